@@ -4,7 +4,7 @@ import statistics
 
 from pydantic import BaseModel
 
-from batonq.v2 import task
+from batonq import task
 
 
 class Summary(BaseModel):

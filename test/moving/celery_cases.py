@@ -11,7 +11,7 @@ import psycopg
 import pytest
 from waits import failed, until
 
-from batonq.v2 import (
+from batonq import (
     BatonError,
     Cancelled,
     Client,
@@ -21,7 +21,7 @@ from batonq.v2 import (
     durable,
     task,
 )
-from batonq.v2.testing import eager
+from batonq.testing import eager
 
 RETRY = {"base": "1ms"}
 

@@ -6,7 +6,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from batonq.v2 import Client, Worker, configure
+from batonq import Client, Worker, configure
 
 
 @pytest.fixture

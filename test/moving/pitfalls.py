@@ -9,7 +9,7 @@ import psycopg
 import pytest
 from waits import failed, until
 
-from batonq.v2 import BatonError, Client, Fatal, current_job, task
+from batonq import BatonError, Client, Fatal, current_job, task
 
 RETRY = {"base": "1ms"}
 TOLD = []

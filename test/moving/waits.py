@@ -2,7 +2,7 @@ import time
 
 import pytest
 
-from batonq.v2 import JobFailedError
+from batonq import JobFailedError
 
 
 def until(look):

@@ -33,7 +33,7 @@ const BATON = [
 ];
 const PYTHON_PROGRAM = `
 import itertools, os
-from batonq.v2 import Client, Worker, task
+from batonq import Client, Worker, task
 
 @task
 def double(number: int) -> int:

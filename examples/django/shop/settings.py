@@ -10,7 +10,7 @@ INSTALLED_APPS = [
     "django.contrib.messages",
     "django.contrib.sessions",
     "django.contrib.staticfiles",
-    "batonq.v2.django",
+    "batonq.django",
     "shop",
 ]
 # PGHOST, PGUSER and PGPASSWORD say where it is.

@@ -1,4 +1,4 @@
-from batonq.v2 import task
+from batonq import task
 
 from .models import Order
 

@@ -1,7 +1,7 @@
 from django.contrib import admin
 from django.urls import include, path
 
-from batonq.v2.django import dashboard_urls
+from batonq.django import dashboard_urls
 
 from . import views
 

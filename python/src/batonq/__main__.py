@@ -40,7 +40,7 @@ def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
     add("--around-step", metavar="PATH", help="middleware around each attempt of a step")
     add("--metrics-port", type=int, help="serves /metrics, /health and /ready; default: none")
     add("--metrics-host", help="default: BATON_METRICS_HOST, 127.0.0.1")
-    _add_application_arguments(parser, "--pru", "--prun")
+    _add_application_arguments(parser)
 
 
 def take_lifetime(flags: dict[str, Any]) -> Lifetime:
@@ -51,38 +51,21 @@ def take_lifetime(flags: dict[str, Any]) -> Lifetime:
     return lifetime
 
 
-def _add_application_arguments(parser: argparse.ArgumentParser, *abbreviations: str) -> None:
+def _add_application_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("--source", help="the name of the application; default: worker")
     add("--source-version", help="the declarations of the newest running one are in force")
     add(
         "--prune",
-        dest="prune_flag",
-        action="store_const",
-        const="typed",
-        help="remove the tasks, subscriptions and schedules that have left the application; "
-        "only the schedules, unless all tasks are from batonq.v2",
-    )
-    add(
-        "--full-prune",
-        dest="prune",
         action="store_const",
         const=True,
-        help=argparse.SUPPRESS,
+        help="remove the tasks, subscriptions and schedules that have left the application",
     )
     add(
         "--prune-schedules",
         action="store_const",
         const=True,
         help="delete the schedules of the source that the code no longer has",
-    )
-    # These abbreviations of `--prune-schedules` would be ambiguous beside `--prune`.
-    add(
-        *abbreviations,
-        dest="prune_schedules",
-        action="store_const",
-        const=True,
-        help=argparse.SUPPRESS,
     )
 
 
@@ -121,7 +104,7 @@ def _parser() -> argparse.ArgumentParser:
     check = _add_command(workflows.add_subparsers(required=True), "check", _check)
     check.add_argument("modules", nargs="+", help=_MODULES)
     _add_server_arguments(check)
-    _add_application_arguments(check, "--p", "--pr", "--pru", "--prun")
+    _add_application_arguments(check)
     check.add_argument("--queues", type=_items, metavar="A,B", help="those of its workers")
     check.add_argument("--url", help="of the server's REST API; default: BATON_URL")
     return parser
@@ -162,12 +145,10 @@ def _work(options: dict[str, Any]) -> None:
     with watched.reporting():
         modules = [_load(name) for name in options.pop("modules")]
         from .worker.job_log import log_by_default
-        from .worker.prune_flag import resolve_prune_flag
         from .worker.worker import Worker
 
         log_by_default()
         options["version"] = options.pop("source_version", None)
-        resolve_prune_flag(options, modules)
         worker = Worker(modules, **options)
         watched.report_start(worker._connected, worker.drain)
         worker._run_for(lifetime)
@@ -176,11 +157,9 @@ def _work(options: dict[str, Any]) -> None:
 def _check(options: dict[str, Any]) -> None:
     """Shows what these modules would change. Fails for a danger, or a run that would pause."""
     from .dev.check_command import run_check
-    from .worker.prune_flag import resolve_prune_flag
 
     modules = [_load(name) for name in options.pop("modules")]
     options["version"] = options.pop("source_version")
-    resolve_prune_flag(options, modules)
     run_check(modules, {name: value for name, value in options.items() if value is not None})
 
 

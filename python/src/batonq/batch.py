@@ -13,7 +13,7 @@ from .duration import Duration
 from .errors import BatonError, Fatal, refuse
 from .options import read_options
 from .signature import Signature, signature_of
-from .untidy import warn_once
+from .warn_once import warn_once
 
 In = TypeVar("In", default=Any)
 Out = TypeVar("Out", default=Any)

@@ -14,7 +14,6 @@ from .client import AsyncClient
 from .client.defaults import worker_options
 from .client.settings import default_url
 from .endpoint import Endpoint, read_endpoint
-from .errors import BatonError
 from .functions.context import RunInfo
 from .functions.core.cursor import base_of
 from .functions.core.history import History
@@ -139,8 +138,6 @@ async def _calls(
                     return bytes(await call(data, metadata=metadata, timeout=_CALL_TIMEOUT_S))
                 except grpc.RpcError as cause:
                     error = error_of_rpc(cause)
-                    if cause.code() == grpc.StatusCode.UNIMPLEMENTED:
-                        error = BatonError("route_not_found", "the server is too old; upgrade it")
                 routes.leave(routes.current)
             raise error
 
@@ -186,7 +183,7 @@ async def _unfinished(
 
 
 def _templates(workflow: Workflow[..., Any]) -> wire.InputTemplates:
-    starts = Subscriptions([workflow], "", "").request.subscriptions
+    starts = Subscriptions([workflow]).specs
     schedules = [schedule_message(*named) for named in workflow.schedules.items()]
     templates = [
         wire.InputTemplate(kind="subscription", name=one.event, text=one.input or None)

@@ -15,7 +15,7 @@ def to_json(name: str, value: object) -> bytes:
 
     Raises `invalid_argument` with the `name` of the value, such as `input`.
     """
-    return with_references(tagged_json(name, value), secrets_in_text=True)
+    return with_references(tagged_json(name, value))
 
 
 def tagged_json(name: str, value: object) -> bytes:

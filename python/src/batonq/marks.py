@@ -119,7 +119,7 @@ def _renamed(value: object, written: Any, stand_in: str) -> object:
 
 
 def _is_mark(mark: dict[str, Any], *, is_alone: bool) -> bool:
-    """SDKs before 0.4 send data under a mark's name. It must not replace the members beside it."""
+    """SDKs before 0.4 have stored data under a mark's name. It must not replace other members."""
     if not mark or not all(isinstance(one, _MEMBERS.get(name, ())) for name, one in mark.items()):
         return False
     if "value" not in mark:

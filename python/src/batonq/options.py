@@ -13,7 +13,6 @@ from typing import Annotated, Any, Literal, Union, get_args, get_origin
 from typing_extensions import Required, get_type_hints, is_typeddict
 
 from .celery_names import advice
-from .defaults import defaults_of
 from .duration import Duration
 from .errors import BatonError, milliseconds, refuse, shown
 
@@ -45,11 +44,9 @@ def read_part(table: Any, given: Mapping[str, Any]) -> dict[str, Any]:
     return read_options(table, {name: given.get(name) for name in table.__annotations__})
 
 
-def with_unique_scope(options: dict[str, Any], *parties: object) -> dict[str, Any]:
-    """Adds to the options of a job the scope that `defaults_of(*parties)` give to a unique key."""
-    if "uniqueKey" in options and defaults_of(*parties).scopes_keys_to_tasks:
-        return {"uniqueScope": "task", **options}
-    return options
+def with_unique_scope(options: dict[str, Any]) -> dict[str, Any]:
+    """Gives a job's unique key the scope `task`. A stored key without a scope means `namespace`."""
+    return {"uniqueScope": "task", **options} if "uniqueKey" in options else options
 
 
 def with_wants(options: Mapping[str, Any]) -> dict[str, Any]:

@@ -20,12 +20,9 @@ def baton(_baton_server: "Callable[[], TemporaryServer]") -> "Iterator[Baton]":
 
 
 @pytest.fixture
-def baton_v2(_baton_server: "Callable[[], TemporaryServer]") -> "Iterator[Baton]":
-    """`baton` for programs that import `batonq.v2`: its clients and workers have those defaults."""
-    from .v2.testing import Baton
-
-    with closing(Baton(_baton_server())) as own:
-        yield own
+def baton_v2(baton: "Baton") -> "Baton":
+    """Another name for `baton`."""
+    return baton
 
 
 @pytest.fixture

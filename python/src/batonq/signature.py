@@ -17,20 +17,16 @@ from typing import Annotated, Any, get_args, get_origin, get_type_hints
 
 from typing_extensions import NotRequired, TypedDict
 
-from .defaults import V1
 from .errors import BatonError, refuse
 from .json_text import not_json, to_json
 from .marks import MARK, NAME, read_marked
-from .typed.earlier import names_types, with_earlier
+from .typed.drafts import Lossy
 from .typed.marking import Level
-from .typed.records import without_iterators
 from .typed.shape import CONFIG, Shape, shape_of
 
 
 class Signature:
     """Annotations are read on first use, so they may name classes that are defined later."""
-
-    _defaults = V1
 
     def __init__(self, function: Callable[..., Any], *, skip: int = 0) -> None:
         """`skip` counts leading parameters that are not input, such as a context."""
@@ -39,12 +35,7 @@ class Signature:
         self._name = getattr(function, "__name__", "the function")
 
     def input_of(
-        self,
-        args: Sequence[Any],
-        kwargs: Mapping[str, Any],
-        level: Level = "omit none",
-        *,
-        is_keyed: bool = False,
+        self, args: Sequence[Any], kwargs: Mapping[str, Any], level: Level = "mark"
     ) -> Any:
         """The JSON value of a call, checked as its worker will check it."""
         given = self._bind(args, kwargs)
@@ -58,17 +49,6 @@ class Signature:
             return None
         rest = given.pop(self._rest.name, None) if self._rest else None
         sent = given[self._whole.name] if self._whole else given
-        if not is_keyed:
-            return self._encoded(sent, rest, level)
-        sent, rest = without_iterators([sent, rest])
-        return with_earlier(self._encoded(sent, rest, level), lambda: self._plain(sent, rest))
-
-    def _plain(self, sent: object, rest: object) -> Any:
-        """As 0.2 wrote it."""
-        value = json.loads(self._input.dump("input", sent))
-        return {**value, **json.loads(self._rest_shape.dump("input", rest))} if rest else value
-
-    def _encoded(self, sent: object, rest: dict[str, Any] | None, level: Level) -> Any:
         value = read_marked(self._input.encode("input", sent, level))
         if not rest:
             return value
@@ -92,10 +72,13 @@ class Signature:
         """The options of a schedule, whose input keeps its classes."""
         # A copy: an annotation that names a later class would be cached as unreadable.
         # A template such as `${tick.nominalTime}` need not fit its annotation.
-        with suppress(BatonError, NameError, TypeError):
-            if names_types(marked := copy(self).json_of(schedule.get("input"))):
-                return {**schedule, "input": marked}
-        return schedule
+        try:
+            marked = copy(self).json_of(schedule.get("input"))
+        except Lossy:
+            raise
+        except (BatonError, NameError, TypeError):
+            return schedule
+        return {**schedule, "input": marked} if _names_types(marked) else schedule
 
     def _bind(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
         """A decorator may supply the parameters whose types have no JSON form, or are unknown."""
@@ -324,6 +307,13 @@ def signature_of(function: Callable[..., Any], *, follow_wrapped: bool = True) -
 
 def _has_json(annotation: Any) -> bool:
     return annotation is Any or bool(shape_of(annotation).nodes())
+
+
+def _names_types(marked: Any) -> bool:
+    """Then its plain JSON stands for another value, such as an approval in place of a decline."""
+    if isinstance(marked, dict):
+        return "types" in marked.get(MARK, ()) or any(map(_names_types, marked.values()))
+    return isinstance(marked, list) and any(map(_names_types, marked))
 
 
 def _part(given: dict[str, Any], names: set[str], *, is_in: bool) -> bytes:

@@ -13,7 +13,6 @@ from typing_extensions import ParamSpec, Required, Self, TypedDict, TypeVar, Unp
 from .app_events.declaration import Declaration, Starts, without_events
 from .batch import Batch, BatchItem, In, ItemSignature, Out, alone, read_batch
 from .celery_names import missing_attribute
-from .defaults import V1, Defaults, checked_under
 from .discovery import source_of
 from .duration import Duration
 from .errors import refuse, shown
@@ -23,8 +22,6 @@ from .gen.options import JobOptions, TaskJobOptions
 from .options import read_options
 from .schedule import ScheduleOptions, add_schedule
 from .signature import Signature
-from .typed.marking import Level
-from .untidy import is_strict
 
 if TYPE_CHECKING:
     from .client import AsyncClient, AsyncJobHandle, Client, JobHandle
@@ -80,7 +77,7 @@ class TaskOptions(TaskJobOptions, total=False):
     """Aborts the handler when no server confirms the lease, before the job can start elsewhere.
 
     Set it if two attempts must never overlap. An outage of the database then repeats the job.
-    Default: False with `batonq.v2`, and True with `batonq`.
+    Default: False.
     """
 
 
@@ -94,6 +91,7 @@ class Call(Generic[R]):
 
 
 _OF_CODE = {"fatal": None, "on_failure": None}
+_MAX_ATTEMPTS_DEFAULT = 10
 
 DEFINED: "dict[str, WeakValueDictionary[str, Task[..., Any]]]" = {}
 """The tasks of this process, by name and source."""
@@ -103,8 +101,6 @@ class Task(Generic[P, R, Direct]):
     """Made by `@task`. Calling it runs the function here and now."""
 
     _is_work = True
-    _defaults = V1
-    _takes_only_text = False
     _batch_handler: Callable[..., Any] | None = None
     _failure_hook: "Task[..., Any] | None" = None
     """The task that runs its `on_failure`. A worker with this task has that one too."""
@@ -120,6 +116,7 @@ class Task(Generic[P, R, Direct]):
             refuse("a task cannot be a generator; write to current_job().stream(name)")
         functools.update_wrapper(self, function, updated=())
         self._settings = read_options(TaskOptions, {**without_events(options), **_OF_CODE})
+        self._settings.setdefault("maxAttempts", _MAX_ATTEMPTS_DEFAULT)
         self._fatal = read_fatal(options.get("fatal"))
         self.function: Callable[P, Direct] = function
         self.name: str = self._settings.pop("name", None) or getattr(function, "__name__", "")
@@ -142,14 +139,6 @@ class Task(Generic[P, R, Direct]):
             self._failure_hook = Task(*read_hook(self.name, self.function, self.signature, hook))
             self._failure_hook.signature = HookSignature()
         DEFINED.setdefault(self.name, WeakValueDictionary())[source_of(function)] = self
-
-    def _use_defaults(self, defaults: Defaults) -> Self:
-        self._defaults = self.signature._defaults = defaults
-        if self._failure_hook is not None:
-            self._failure_hook._use_defaults(defaults)
-        if defaults.task_max_attempts is not None:
-            self._settings.setdefault("maxAttempts", defaults.task_max_attempts)
-        return self
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> Direct:
         return self.function(*args, **kwargs)
@@ -183,12 +172,8 @@ class Task(Generic[P, R, Direct]):
         return Call(self, self._input(args, kwargs), self.options)
 
     def _input(self, args: Sequence[Any], kwargs: dict[str, Any]) -> Any:
-        with checked_under(self, self._client):
-            # Defaults are sent: a limit, also one on the server, may take its key from one.
-            level: Level = "mark" if is_strict() else "omit none"
-            return self.signature.input_of(
-                args, kwargs, level, is_keyed="idempotency_key" in self.options
-            )
+        # Defaults are sent: a limit, also one on the server, may take its key from one.
+        return self.signature.input_of(args, kwargs, "mark")
 
     def using(
         self, *, client: "Client | AsyncClient | None" = None, **options: Unpack[JobOptions]

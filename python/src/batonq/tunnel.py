@@ -147,7 +147,7 @@ def _refusal_of(answer: events.RejectConnection) -> str:
     if status >= 500 or status in (408, 429):
         return f"HTTP {status}: no server is ready behind this URL"
     cause = gateway_cause(status, headers.get(b"location"))
-    cause = cause or "check its scheme and path, and that Baton is 0.4 or newer"
+    cause = cause or "check its scheme and path"
     return f"HTTP {status} in place of a WebSocket; {cause}"
 
 

@@ -1,4 +1,4 @@
-"""A key holds across an upgrade of the SDK, and between typed and untyped callers."""
+"""A key holds between typed and untyped callers."""
 
 from pydantic import BaseModel
 

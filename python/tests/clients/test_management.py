@@ -4,10 +4,8 @@ from datetime import datetime, timedelta, timezone
 
 import pytest
 
-from batonq import BatonError, task, v2
+from batonq import BatonError, task
 from batonq.app_events.subscriptions import Subscriptions
-from batonq.outbox.requests import rpc_of
-from batonq.outbox.store import Entry
 
 
 @task
@@ -15,24 +13,32 @@ def thumbnail(asset: int) -> int:
     return asset
 
 
-@v2.task(on={"event": "asset.added", "unique_key": "${payload.asset}"})
+@task(on={"event": "asset.added", "unique_key": "${payload.asset}"})
 def metadata(asset: int) -> int:
     return -asset
 
 
-def test_a_unique_key_belongs_to_its_task_under_v2(client):
+def test_a_unique_key_belongs_to_its_task(client):
     first = client.enqueue(thumbnail, {"asset": 1}, unique_key="1", delay="1h")
 
     second = client.enqueue(metadata, {"asset": 1}, unique_key="1", delay="1h")
 
     assert not second.is_duplicate
     assert client.enqueue(metadata.name, {"asset": 1}, unique_key="1").id == second.id
-    with v2.Client() as current:
-        assert current.enqueue(thumbnail.name, {"asset": 1}, unique_key="1").id == first.id
+    assert client.enqueue(thumbnail.name, {"asset": 1}, unique_key="1").id == first.id
 
 
-def test_a_v2_subscription_has_keys_of_its_task(client):
-    declared = Subscriptions([metadata], "source", "1").request.subscriptions[0]
+def test_tasks_share_a_unique_key_of_the_scope_namespace(client):
+    shared = {"unique_key": "1", "unique_scope": "namespace", "delay": "1h"}
+    first = client.enqueue(thumbnail, {"asset": 1}, **shared)
+
+    second = client.enqueue(metadata, {"asset": 1}, **shared)
+
+    assert (second.id, second.is_duplicate) == (first.id, True)
+
+
+def test_a_subscription_has_keys_of_its_task(client):
+    [declared] = Subscriptions([metadata]).specs
     client.enqueue(metadata, {"asset": 1}, delay="1h")
     client.enqueue(thumbnail, {"asset": 1}, unique_key="a", delay="1h")
 
@@ -41,27 +47,6 @@ def test_a_v2_subscription_has_keys_of_its_task(client):
 
     assert b'"uniqueScope":"task"' in declared.target.options
     assert client.find_job(metadata, unique_key="a") is not None
-
-
-def test_a_relay_sends_a_key_of_a_task_so_that_older_servers_refuse_it():
-    options = '{"uniqueKey": "a", "uniqueScope": "task", "onConflict": "reject"}'
-
-    job = rpc_of(
-        Entry("id", "job", "t", "1", options, "request", 0, 0), lambda one: one.json
-    ).request
-
-    assert (job.unique_scope, job.on_conflict) == ("task", "reject_in_task")
-
-
-def test_a_relay_sends_a_retention_so_that_older_servers_refuse_it():
-    def on_conflict(options):
-        entry = Entry("id", "job", "t", "1", options, "request", 0, 0)
-        return rpc_of(entry, lambda one: one.json).request.on_conflict
-
-    assert on_conflict('{"deadRetentionMs": 60000}') == "_with_retention"
-    keyed = '{"retentionMs": 60000, "uniqueKey": "a", "uniqueScope": "task"}'
-    assert on_conflict(keyed) == "_in_task_with_retention"
-    assert on_conflict("{}") == ""
 
 
 def test_finds_and_cancels_a_job_by_its_key(client):

@@ -1,9 +1,8 @@
 import json
-from contextlib import closing
 
 import pytest
 
-from batonq import BatonError, Decision, Fatal, JobFailedError, RunFailedError, durable, task, v2
+from batonq import BatonError, Decision, Fatal, JobFailedError, RunFailedError, durable, task
 from batonq.client.http.driver import block
 from batonq.client.http.transport import Request
 
@@ -39,7 +38,7 @@ def test_a_retry_asks_about_a_refunded_charge_and_takes_the_answers(baton):
     asked = {one.step: one.danger for one in run.plan_retry([]).steps if one.action == "decide"}
     assert asked == {"charge": "maybe_reversed", "refund": "reaction"}
     with pytest.raises(BatonError, match="decision"):
-        run.retry([])
+        run.retry()
 
     run.retry([Decision("charge", "not_happened"), Decision("refund", "again")])
 
@@ -60,7 +59,7 @@ def test_a_retry_with_the_count_of_an_old_plan_is_refused(baton):
     assert effects == ["charge", "refund", "charge", "ship"]
 
 
-def test_a_v2_client_is_asked_about_a_uuid_before_a_refunded_charge(baton):
+def test_a_retry_asks_about_a_uuid_before_a_refunded_charge(baton):
     bank = {}
 
     @durable(name="keyed-order")
@@ -79,17 +78,16 @@ def test_a_v2_client_is_asked_about_a_uuid_before_a_refunded_charge(baton):
         await ctx.step("ship", ship)
 
     baton.worker([order])
-    with closing(v2.Client()) as client:
-        run = client.runs.start(order)
-        with pytest.raises(RunFailedError):
-            run.result()
-        assert [one.danger for one in run.plan_retry().steps if one.danger] == ["reused_value"]
-        with pytest.raises(BatonError, match="key: This is a random value"):
-            run.retry()
-
-        run.retry([Decision("key", "again")])
-
+    run = baton.client.runs.start(order)
+    with pytest.raises(RunFailedError):
         run.result()
+    assert [one.danger for one in run.plan_retry().steps if one.danger] == ["reused_value"]
+    with pytest.raises(BatonError, match="key: This is a random value"):
+        run.retry()
+
+    run.retry([Decision("key", "again")])
+
+    run.result()
     assert list(bank.values()) == ["refunded", "paid"]
 
 
@@ -112,7 +110,7 @@ def test_a_redrive_is_not_repeated_after_a_lost_response(baton, connect, proxy):
     assert lost.value.details == {"mayHaveHappened": True}
 
 
-def test_a_v2_client_cannot_redrive_a_job_of_a_graph_after_a_refund(baton):
+def test_a_client_cannot_redrive_a_job_of_a_graph_after_a_refund(baton):
     baton.worker([act])
     steps = {
         "charge": {"task": "act", "input": "charge"},
@@ -124,11 +122,10 @@ def test_a_v2_client_cannot_redrive_a_job_of_a_graph_after_a_refund(baton):
     until(lambda: [one for one in listed(baton, "runs") if one["state"] == "failed"])
     [dead] = [job for job in listed(baton) if job["state"] == "dead"]
 
-    with closing(v2.Client()) as client:
-        job = client.job(dead["id"])
-        for call in (job.plan_redrive, job.redrive):
-            with pytest.raises(BatonError, match="baton runs retry"):
-                call()
+    job = baton.client.job(dead["id"])
+    for call in (job.plan_redrive, job.redrive):
+        with pytest.raises(BatonError, match="baton runs retry"):
+            call()
 
 
 def test_a_misspelt_answer_is_refused(baton):
@@ -136,33 +133,3 @@ def test_a_misspelt_answer_is_refused(baton):
 
     with pytest.raises(BatonError, match="not_happened"):
         run.retry([Decision("charge", "no")])
-
-
-def test_a_pause_after_a_plain_retry_sends_the_step_of_its_command_as_a_field(baton):
-    outage = ["down"]
-
-    def ship():
-        if outage:
-            raise ConnectionError("The response was lost.")
-
-    @durable(name="alerting")
-    async def alerting(ctx) -> None:
-        try:
-            await ctx.step("ship", ship, max_attempts=1)
-        except Exception:
-            await ctx.step("alert $1", lambda: None)
-            raise
-        await ctx.step("bill", lambda: None)
-
-    baton.worker([alerting])
-    run = baton.client.runs.start(alerting)
-    with pytest.raises(RunFailedError):
-        run.result()
-    outage.clear()
-
-    run.retry()
-
-    [paused] = until(lambda: [one for one in listed(baton, "runs") if one["activity"] == "paused"])
-    assert f"baton runs retry {run.id} --happened 'alert $1'" in paused["pause"]["reason"]
-    results = [job.get("result") or {} for job in listed(baton)]
-    assert any(one.get("accept", {}).get("step") == "alert $1" for one in results)

@@ -1,6 +1,5 @@
 """What names a secret in an input, and what is only text."""
 
-import logging
 from queue import SimpleQueue
 from typing import Annotated
 
@@ -15,16 +14,13 @@ from batonq import (
     RunFailedError,
     StepFailed,
     UndoByCall,
-    Worker,
     secret,
     task,
-    v2,
     workflow,
 )
 from batonq.client.http.driver import block
 from batonq.client.http.transport import Request
 from batonq.outbox import OUTBOX_SQL, Outbox, Relay
-from batonq.secret_text import _warn_once
 
 VALUE = "tangerine-value"
 TEXTS = [
@@ -49,33 +45,33 @@ def _worker(baton):
 
 
 def test_text_is_only_text_and_secret_is_the_secret(connect):
-    client, call = connect(secrets_in_text=False), take.prepare(TEXTS, f"Bearer {secret('key')}")
+    client, call = connect(), take.prepare(TEXTS, f"Bearer {secret('key')}")
 
     client.enqueue(take, call.input).result(60)
+    client.enqueue("take", call.input).result(60)
     client.enqueue_many([call])[0].result(60)
 
-    assert [received.get_nowait() for _ in range(2)] == [(TEXTS, f"Bearer {VALUE}")] * 2
+    assert [received.get_nowait() for _ in range(3)] == [(TEXTS, f"Bearer {VALUE}")] * 3
 
 
-def test_the_outbox_follows_its_client_and_that_the_environment(database, monkeypatch):
+def test_the_outbox_keeps_text_and_secrets_apart(database):
     psycopg = pytest.importorskip("psycopg")
-    monkeypatch.setenv("BATON_SECRETS_IN_TEXT", "False")
     call = take.prepare(TEXTS, secret("key"))
     with psycopg.connect(database) as tx:
         tx.execute(OUTBOX_SQL)
-        Outbox(tx, Client()).enqueue(call)
+        Outbox(tx).enqueue(call)
         Outbox(tx, Client()).enqueue_many([call])
 
     with Relay(database):
         assert [received.get(timeout=60) for _ in range(2)] == [(TEXTS, VALUE)] * 2
 
 
-def test_handlers_follow_the_option_of_their_worker(baton):
+def test_the_jobs_of_a_handler_keep_text_and_secrets_apart(baton):
     @task(max_attempts=1)
     def forward() -> None:
         take.enqueue(TEXTS, secret("key")).result(60)
 
-    baton.worker([forward], secrets_in_text=False)
+    baton.worker([forward])
     forward.enqueue().result(60)
 
     assert received.get_nowait() == (TEXTS, VALUE)
@@ -116,7 +112,7 @@ def test_the_calls_of_a_function_fill_only_secret_and_no_tag_is_stored(baton):
 
 
 def test_a_schedule_stores_text_escaped():
-    client, input = Client(secrets_in_text=False), {"texts": TEXTS[:1], "key": secret("key")}
+    client, input = Client(), {"texts": TEXTS[:1], "key": secret("key")}
 
     client.schedules.put("yearly", take, cron="0 0 1 1 *", input=input)
 
@@ -124,32 +120,19 @@ def test_a_schedule_stores_text_escaped():
     assert stored == {"texts": ["hello $${secret.key}"], "key": "${secret.key}"}
 
 
-def test_by_default_text_names_a_secret_with_one_warning(caplog):
-    _warn_once.cache_clear()
-
-    with caplog.at_level(logging.WARNING, "batonq.client"):
-        for _ in range(2):
-            take.enqueue(["$${secret.key}"], "${secret.key}").result(60)
-
-    assert [received.get_nowait() for _ in range(2)] == [(["${secret.key}"], VALUE)] * 2
-    assert caplog.text.count("secret(name)") == 1
-
-
 def test_what_would_silently_mean_something_else_is_refused():
     for wrong in (
         lambda: take.enqueue([], "$" + secret("key")),
         lambda: secret("a b"),
-        lambda: Client(secrets_in_text="false"),
-        lambda: Worker([take], secrets_in_text="false"),
     ):
         with pytest.raises(BatonError, match="secret"):
             wrong()
 
 
 @pytest.mark.parametrize("padding", [0, 2_000_000])
-def test_a_v2_client_shows_the_text_that_was_submitted(padding):
+def test_a_client_shows_the_text_that_was_submitted(padding):
     input = {"texts": [*TEXTS, "x" * padding], "key": TEXTS[0]}
-    job = v2.default_client().enqueue("take", input, delay="1h")
+    job = Client().enqueue("take", input, delay="1h")
     job.cancel(TEXTS[1])
 
     with pytest.raises(JobFailedError) as ended:
@@ -157,13 +140,3 @@ def test_a_v2_client_shows_the_text_that_was_submitted(padding):
 
     assert [job.get().input, ended.value.job.input] == [input, input]
     assert job.get().cancel_reason == TEXTS[1]
-    assert Client().job(job.id).get().input["key"] == "hello $${secret.key}"
-
-
-def test_the_clients_of_the_fixture_baton_v2_send_text_as_text(baton_v2):
-    baton_v2.worker([take])
-
-    baton_v2.client.enqueue("take", {"texts": TEXTS, "key": TEXTS[0]}).result(60)
-
-    assert received.get_nowait() == (TEXTS, TEXTS[0])
-    assert isinstance(baton_v2.async_client, v2.AsyncClient)

@@ -46,7 +46,7 @@ def test_text_stays_text_under_django(start, monkeypatch, tmp_path):
     assert "sizes [16, 16, 16]" in start("-c", code).finish()
 
 
-def test_the_v2_backend_gives_django_tasks_the_current_defaults(start, monkeypatch, tmp_path):
+def test_text_stays_text_in_django_tasks_under_the_v2_names(start, monkeypatch, tmp_path):
     pytest.importorskip("django.tasks")
     (tmp_path / "settings.py").write_text(
         'INSTALLED_APPS = ["batonq.v2.django"]\n'
@@ -63,43 +63,7 @@ def test_the_v2_backend_gives_django_tasks_the_current_defaults(start, monkeypat
     code = """
 import django; django.setup()
 import batonq, mail
-from batonq.v2.django import DjangoOutbox
 job = batonq.Client().job(mail.size.enqueue("${secret.absent}").id)
-print("got", job.result(), job.get().max_attempts, DjangoOutbox()._settings.secrets_in_text_for(""))
+print("got", job.result(), job.get().max_attempts)
 """
-    assert "got 16 10 False" in start("-c", code).finish()
-
-
-@pytest.mark.parametrize(
-    "choice",
-    [
-        "own = {'secrets_in_text': True}",
-        "batonq.configure(secrets_in_text=True)",
-        "os.environ['BATON_SECRETS_IN_TEXT'] = 'true'",
-    ],
-)
-def test_an_application_can_choose_references(start, choice):
-    code = f"import os, batonq, forms; own = {{}}; {choice}; "
-    code += "batonq.embed_baton(tasks=[forms.size], **own); forms.size.enqueue(forms.TEXT).result()"
-
-    assert start("-c", code).expect("Error.*absent")
-
-
-@pytest.mark.parametrize(
-    ("call", "count"),
-    [
-        ("batonq.embed_baton(tasks=[forms])", 1),
-        ("batonq.embed_baton(tasks=[forms], secrets_in_text=False)", 0),
-        ("batonq.v2.embed_baton(tasks=[forms])", 0),
-    ],
-)
-def test_an_embedding_that_has_not_chosen_warns_once_that_text_stays_text(start, call, count):
-    code = (
-        "import batonq.v2, forms, logging, sys; logging.basicConfig(stream=sys.stdout); "
-        f"{call}; print([forms.size.enqueue(forms.TEXT).result() for _ in range(2)])"
-    )
-
-    output = start("-c", code).finish()
-
-    assert "[16, 16]" in output
-    assert output.count("secrets_in_text=True") == count
+    assert "got 16 10" in start("-c", code).finish()

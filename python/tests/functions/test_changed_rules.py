@@ -6,7 +6,7 @@ from datetime import date
 import pytest
 
 from batonq import Fatal, RunFailedError, durable, task, workflow
-from batonq.untidy import warn_once
+from batonq.warn_once import warn_once
 
 
 @task

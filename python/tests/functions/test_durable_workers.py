@@ -127,7 +127,7 @@ def test_check_shows_the_changes_of_tasks_and_fails_for_a_rename(baton, tmp_path
         assert status == 0 and "maxAttempts: 1 -> 2" in text and "is older" in text
         status, text = check(code("ship", 1), "--source", "shop")
         assert status == 1 and "If that is a rename" in text, text
-        status, text = check(code("ship", 1), "--source", "shop", "--full-prune")
+        status, text = check(code("ship", 1), "--source", "shop", "--prune")
         assert status == 0 and 'removed: task "send"' in text
 
 

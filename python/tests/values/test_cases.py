@@ -1,8 +1,9 @@
-"""Hand-picked values: those that JSON changes, and those that released programs send and read."""
+"""Hand-picked values: those that JSON changes, and those that readers without marks must get."""
 
 import enum
 import functools
 import json
+import re
 import sqlite3
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -34,7 +35,7 @@ from batonq.marks import MARK, read_marked
 from batonq.signature import Signature
 from batonq.testing import MemoryRun
 from batonq.typed.messages import with_classes
-from batonq.untidy import warn_once
+from batonq.warn_once import warn_once
 
 from .kinds import Right, described
 
@@ -147,8 +148,7 @@ Rounded = Annotated[float, PlainSerializer(lambda number: round(number, 1))]
 
 
 @pytest.fixture(autouse=True)
-def warnings_anew(monkeypatch):
-    monkeypatch.delenv("BATON_STRICT", raising=False)
+def warnings_anew():
     warn_once.cache_clear()
 
 
@@ -168,12 +168,20 @@ def read(annotation, input):
     return Signature(echo_of(annotation)).arguments_of(to_json("input", input))[0][0]
 
 
-def test_a_server_accepts_what_pydantic_accepts_and_values_arrive_as_sent(baton, monkeypatch):
-    monkeypatch.setenv("BATON_PYTHON_RESULTS", "0.3")  # A subclass comes back too.
+def test_a_subclass_in_an_input_arrives_with_its_fields(baton):
+    @task
+    def attachment_of(mail: Mail, label: str = "") -> str:
+        return mail.attachment
+
+    baton.worker([attachment_of])
+
+    assert attachment_of.enqueue(InvoiceMail(to="a", attachment="7.pdf")).result(60) == "7.pdf"
+
+
+def test_a_server_accepts_what_pydantic_accepts_and_values_arrive_as_sent(baton):
     cases = [
         (Approved | Declined, Declined("stolen card")),
         (Patch, Patch(name="x")),
-        (Mail, InvoiceMail(to="a", attachment="7.pdf")),
         (str | bytes, b"hello"),
         (str | Path, Path("/srv")),
         (Upload, Upload(data=b"\x89PNG")),
@@ -225,30 +233,23 @@ def test_a_function_computes_with_what_its_steps_and_calls_return(baton):
         (Folder, Folder(), Folder(path="/srv")),
     ],
 )
-def test_converts_to_the_declared_type(annotation, value, expected, monkeypatch):
-    monkeypatch.setenv("BATON_STRICT", "true")
-
+def test_converts_to_the_declared_type(annotation, value, expected):
     assert read(annotation, sent(annotation, value)) == expected
 
 
 @pytest.mark.parametrize(
-    ("annotation", "value", "expected"),
+    ("annotation", "value"),
     [
-        (Rounded, 1.26, 1.3),
-        (str | int, ID, str(ID)),
-        (set, {ID}, {str(ID)}),
-        (Row, {"id": 1, "etag": "x"}, {"id": 1}),
-        (Version, Version(major=1), Version(major=1, minor=0)),
-        (tuple[Rounded, Approved | Declined], (1.26, Declined("")), (1.3, Declined(""))),
+        (Rounded, 1.26),
+        (str | int, ID),
+        (set, {ID}),
+        (Row, {"id": 1, "etag": "x"}),
+        (Version, Version(major=1)),
+        (tuple[Rounded, Approved | Declined], (1.26, Declined(""))),
+        (Stamped, Stamped(stamp=ID)),
     ],
 )
-def test_warns_of_a_change_that_the_annotation_asks_for(
-    annotation, value, expected, caplog, monkeypatch
-):
-    assert read(annotation, sent(annotation, value)) == expected
-    assert "input.value" in caplog.text
-
-    monkeypatch.setenv("BATON_STRICT", "true")
+def test_refuses_a_change_that_the_annotation_asks_for(annotation, value):
     with pytest.raises(BatonError, match=r"input\.value"):
         sent(annotation, value)
 
@@ -307,11 +308,6 @@ def test_an_iterator_with_a_bad_member_is_not_sent_without_it(bad):
         sent(list[int], iter([1, bad, 3]))
 
 
-def test_a_validator_may_draw_a_value_anew(caplog):
-    assert read(Stamped, sent(Stamped, Stamped(stamp=ID))).stamp != ID
-    assert "input.value.stamp" in caplog.text
-
-
 def test_the_result_of_a_job_omits_an_excluded_field():
     result = Signature(echo_of(Session)).result
 
@@ -350,8 +346,7 @@ def test_a_message_that_forbids_marks_gets_one_only_beside_a_twin():
     assert MARK in with_classes(Post(id=1, title="a"))
 
 
-def test_a_secret_keeps_its_reference(monkeypatch):
-    monkeypatch.setenv("BATON_STRICT", "true")
+def test_a_secret_keeps_its_reference():
     key = secret("key")
 
     assert sent(Patch, Patch(name=key))["value"]["name"] == key
@@ -363,11 +358,8 @@ def test_names_the_unset_fields_that_arrive_as_set(caplog):
     assert [one.message.split()[0] for one in caplog.records] == ["Closed.id"]
 
 
-@pytest.mark.parametrize("strict", ["false", "true"])
-def test_the_key_of_a_limit_on_the_server_finds_a_default(strict, monkeypatch):
-    monkeypatch.setenv("BATON_STRICT", strict)
-
-    call = task(echo_of(Closed), name=f"closed-{strict}").prepare(Closed(id=ID))
+def test_the_key_of_a_limit_on_the_server_finds_a_default():
+    call = task(echo_of(Closed), name="closed").prepare(Closed(id=ID))
 
     assert call.input["value"]["count"] == 3
 
@@ -444,7 +436,7 @@ def test_a_type_for_type_checkers_counts_as_none(baton_eager):
         total.enqueue([Decimal(1)])
 
 
-def test_a_result_for_any_reader_has_only_the_declared_fields(caplog):
+def test_a_result_for_any_reader_cannot_be_a_subclass():
     class Account(BaseModel):
         name: str
 
@@ -452,10 +444,9 @@ def test_a_result_for_any_reader_has_only_the_declared_fields(caplog):
         password_hash: str
 
     result = Signature(echo_of(Account)).result
-    text = result.encode_result(Stored(name="ada", password_hash="x"), is_exact=False)
 
-    assert json.loads(text) == {"name": "ada"}
-    assert "result (Stored)" in caplog.text
+    with pytest.raises(BatonError, match=r"result \(Stored\)"):
+        result.encode_result(Stored(name="ada", password_hash="x"), is_exact=False)
 
 
 class Meeting(Patch):
@@ -474,19 +465,12 @@ NOON = datetime(2030, 3, 30, 12, tzinfo=ZoneInfo("Europe/Berlin"))
         (Meeting, Meeting(at=NOON), "result.at"),
     ],
 )
-def test_a_lost_time_zone_is_named(kind, value, place, caplog, monkeypatch):
-    warn_once.cache_clear()
-    result = result_type(kind)
-
-    assert result.decode(result.encode(value)) == value
-    assert f"{place} arrives with a fixed offset" in caplog.text
-    monkeypatch.setenv("BATON_STRICT", "true")
-    with pytest.raises(BatonError, match="time zone"):
-        result.encode(value)
+def test_a_lost_time_zone_is_refused_by_name(kind, value, place):
+    with pytest.raises(BatonError, match=re.escape(f"{place} arrives with a fixed offset")):
+        result_type(kind).encode(value)
 
 
-def test_utc_and_a_zone_that_a_validator_restores_lose_nothing(monkeypatch):
-    monkeypatch.setenv("BATON_STRICT", "true")
+def test_utc_and_a_zone_that_a_validator_restores_lose_nothing():
     local = result_type(Annotated[datetime, AfterValidator(lambda at: at.astimezone(NOON.tzinfo))])
 
     assert local.decode(local.encode(NOON)).tzinfo == NOON.tzinfo

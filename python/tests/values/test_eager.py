@@ -51,10 +51,10 @@ def test_a_failure_is_logged_and_raised_by_the_result(caplog):
 
 def test_values_are_encoded():
     @task
-    def kinds(loose: dict, id: UUID) -> list[str]:
-        return [type(loose["id"]).__name__, type(id).__name__]
+    def kinds(pair: tuple[int, int], id: UUID) -> list[str]:
+        return [type(pair).__name__, type(id).__name__]
 
-    assert kinds.enqueue({"id": UUID(int=1)}, UUID(int=1)).result() == ["str", "UUID"]
+    assert kinds.enqueue([1, 2], str(UUID(int=1))).result() == ["tuple", "UUID"]
 
 
 @pytest.mark.parametrize("text", ["${secret.key}", "$${secret.key}", "x" * 3_000_000], ids=len)
@@ -63,7 +63,7 @@ def test_text_arrives_unchanged(text):
     def same(given: str) -> str:
         return given
 
-    assert Client(secrets_in_text=False).enqueue(same, {"given": text}).result() == text
+    assert same.enqueue(text).result() == text
 
 
 def test_tasks_wait_for_tasks_and_keep_their_own_job():

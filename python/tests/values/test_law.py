@@ -23,11 +23,9 @@ _numbers = itertools.count()
 
 
 @pytest.fixture(autouse=True)
-def strict(monkeypatch):
-    """Otherwise a change that a release has accepted is named in a warning."""
-    monkeypatch.setenv("BATON_STRICT", "true")
-    # Its results have subclasses. test_results.py checks that they are narrowed without this.
-    monkeypatch.setenv("BATON_PYTHON_RESULTS", "0.3")
+def subclasses_in_results(monkeypatch):
+    """The tasks return their inputs, subclasses too. test_results.py checks their refusal."""
+    monkeypatch.setattr("batonq.typed.shape.check_subclasses", lambda *_, **__: None)
 
 
 def examples(count):

@@ -54,7 +54,7 @@ def test_a_closed_model_takes_a_forwarded_mark_that_changes_nothing():
 @pytest.mark.parametrize(
     "mark", [{"value": {"cents": 9}}, {"value": 9, "types": []}, {"value": 9, "lost": ""}, {"a": 1}]
 )
-def test_data_from_an_earlier_sdk_replaces_no_member(mark):
+def test_data_that_an_earlier_sdk_has_stored_replaces_no_member(mark):
     form = {"cents": 5, "$batonq": mark}
 
     assert shape_of(dict).load("input", json.dumps(form, separators=(",", ":")).encode()) == form

@@ -39,16 +39,7 @@ def test_a_reader_with_the_class_gets_the_model():
     assert received(Change, lambda one: [one.page_size, *one.model_fields_set]) == [20, "name"]
 
 
-@pytest.mark.parametrize(("release", "count"), [("0.2", 5), ("0.3", 2), ("0.4", 5)])
-def test_a_sender_can_ask_for_the_fields_of_its_release(release, count, monkeypatch):
-    monkeypatch.setenv("BATON_PYTHON_RESULTS", release)
-
-    assert received(None, len) == count
-
-
-def test_a_strict_function_can_pass_it_on(baton, monkeypatch):
-    monkeypatch.setenv("BATON_STRICT", "true")
-
+def test_a_function_can_pass_it_on(baton):
     @task
     def save_patch(typed: dict, untyped):
         return [typed, untyped]

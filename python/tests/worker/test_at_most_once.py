@@ -33,7 +33,7 @@ def test_only_an_explicit_declaration_takes_the_retries_of_a_call(
 ):
     attempts = []
 
-    @task(name="pay", idempotent=of_task, retry={"base": "1ms"})
+    @task(name="pay", idempotent=of_task, max_attempts=3, retry={"base": "1ms"})
     def pay() -> None:
         attempts.append(current_job().attempt)
         raise TimeoutError

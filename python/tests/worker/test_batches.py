@@ -266,12 +266,13 @@ def test_no_ordered_item_overtakes_an_invalid_one(baton):
     assert calls == [[0], [2]]
 
 
-def test_a_validator_that_changes_an_ordered_key_is_reported(baton, caplog):
+def test_a_job_whose_ordered_key_a_validator_changes_is_refused(baton):
     @task(limits=[{"key": "${input.account}", "ordered": True, "shared_as": "accounts"}])
     def book(account: Annotated[str, AfterValidator(lambda text: text.lower())]) -> str:
         return account
 
     baton.worker([book])
 
-    assert baton.client.enqueue("book", {"account": "A"}).result(60) == "a"
-    assert "which its validator changes" in caplog.text
+    assert baton.client.enqueue("book", {"account": "a"}).result(60) == "a"
+    with pytest.raises(JobFailedError, match="which its validator changes"):
+        baton.client.enqueue("book", {"account": "A"}).result(60)

@@ -13,8 +13,7 @@ import pytest
 from clients.peers import listed, typescript, until
 from relay import Relay
 
-import batonq
-from batonq import BatchItem, BatonError, Client, Worker, current_job, current_step, v2
+from batonq import BatchItem, BatonError, Client, Worker, current_job, current_step, durable, task
 from batonq.link import lease as lease_module
 from batonq.link.lease import Lease
 
@@ -124,27 +123,27 @@ def test_a_database_stall_repeats_only_the_code_that_relies_on_an_abort(cluster,
         return await ctx.step("charge", lambda: work.block(name), idempotent=False)
 
     ordered = [{"key": "${input.name}", "ordered": True}]
+    aborting = {"abort_on_lease_expiry": True}
     kept = [
-        v2.task(waits, name="v2-async"),
-        v2.task(watches, name="v2-thread"),
-        v2.durable(waiting_step, name="v2-async-step"),
-        v2.durable(watching_step, name="v2-thread-step"),
-        v2.durable(goes_on_in_the_stall, name="v2-next-step"),
-        v2.task(blocks, name="plain", max_attempts=1),
-        v2.task(blocks, name="at-most-once", idempotent=False),
-        v2.task(blocks, name="ordered", limits=ordered),
-        batonq.task(waits, name="opted-out", abort_on_lease_expiry=False),
-        batonq.durable(blocking_step, name="thread-step"),
-        batonq.durable(waiting_step, name="opted-out-step", abort_on_lease_expiry=False),
+        task(waits, name="kept-async"),
+        task(watches, name="kept-thread"),
+        durable(waiting_step, name="kept-async-step"),
+        durable(watching_step, name="kept-thread-step"),
+        durable(goes_on_in_the_stall, name="kept-next-step"),
+        task(blocks, name="plain", max_attempts=1),
+        task(blocks, name="at-most-once", idempotent=False),
+        task(blocks, name="ordered", limits=ordered),
+        task(waits, name="opted-out", abort_on_lease_expiry=False),
+        durable(blocking_step, name="thread-step", **aborting),
+        durable(waiting_step, name="opted-out-step", abort_on_lease_expiry=False),
     ]
     aborted = [
-        batonq.task(waits, name="async", max_attempts=1),
-        batonq.task(watches, name="watching"),
-        batonq.task(spins, name="interrupted", max_attempts=1),
-        batonq.task(watches_an_item, name="batch", batch={"size": 2}),
-        batonq.durable(waiting_step, name="async-step"),
-        batonq.durable(watching_step, name="watching-step"),
-        v2.task(waits, name="opted-in", abort_on_lease_expiry=True),
+        task(waits, name="async", max_attempts=1, **aborting),
+        task(watches, name="watching", **aborting),
+        task(spins, name="interrupted", max_attempts=1, **aborting),
+        task(watches_an_item, name="batch", batch={"size": 2}, **aborting),
+        durable(waiting_step, name="async-step", **aborting),
+        durable(watching_step, name="watching-step", **aborting),
     ]
     client = client_of(server)
     address = f"127.0.0.1:{server['grpcPort']}"
@@ -168,7 +167,7 @@ def test_the_calls_of_handlers_wait_through_a_stall_and_take_effect_once(cluster
     client = client_of(server)
     settings = client._api.settings
 
-    @v2.task
+    @task
     def child(name: str) -> None:
         children[name] += 1
 
@@ -191,12 +190,12 @@ def test_the_calls_of_handlers_wait_through_a_stall_and_take_effect_once(cluster
             return "gave up"
 
     waiting = [
-        v2.task(submits, name="first", max_attempts=1),
-        v2.task(submits, name="second", max_attempts=1),
-        v2.task(submits_for_an_item, name="batch", batch={"size": 1}, max_attempts=1),
-        v2.durable(submits_in_a_step, name="step"),
+        task(submits, name="first", max_attempts=1),
+        task(submits, name="second", max_attempts=1),
+        task(submits_for_an_item, name="batch", batch={"size": 1}, max_attempts=1),
+        durable(submits_in_a_step, name="step"),
     ]
-    released = batonq.task(gives_up, name="original", abort_on_lease_expiry=True)
+    released = task(gives_up, name="aborting", abort_on_lease_expiry=True)
     address = f"127.0.0.1:{server['grpcPort']}"
 
     with Worker([child, *waiting, released], slots=20, address=address, namespace=client.namespace):
@@ -219,11 +218,11 @@ def test_the_calls_of_handlers_wait_through_a_stall_and_take_effect_once(cluster
 
 @pytest.mark.parametrize("way", ["list", "url"])
 def test_a_frozen_server_beside_a_healthy_one_costs_no_job(cluster, work, way):
-    @v2.task(idempotent=False)
+    @task(idempotent=False)
     async def charge() -> str:
         return await work.wait("charge")
 
-    @v2.task
+    @task
     def probe() -> None:
         pass
 
@@ -252,7 +251,7 @@ def test_a_frozen_server_beside_a_healthy_one_costs_no_job(cluster, work, way):
 def test_a_cut_off_async_handler_is_cancelled_before_its_job_starts_elsewhere(baton, work):
     events = []
 
-    @batonq.task
+    @task(abort_on_lease_expiry=True)
     async def exclusive() -> None:
         events.append("start")
         try:
@@ -274,11 +273,11 @@ def test_a_cut_off_async_handler_is_cancelled_before_its_job_starts_elsewhere(ba
 
 @pytest.mark.parametrize("is_step", [False, True])
 def test_a_reassigned_job_waits_for_its_abandoned_handler(baton, work, is_step):
-    @v2.task
+    @task
     def handler() -> str:
         return work.block("stuck")
 
-    @v2.durable
+    @durable
     async def function(ctx) -> str:
         return await ctx.step("work", lambda: work.block("stuck"))
 
@@ -298,7 +297,7 @@ def test_a_reassigned_job_waits_for_its_abandoned_handler(baton, work, is_step):
 
 
 def test_a_draining_worker_outlasts_an_outage_of_all_servers(cluster, work, caplog):
-    @v2.task(idempotent=False)
+    @task(idempotent=False)
     async def charge() -> str:
         return await work.wait("charge")
 
@@ -324,7 +323,7 @@ def test_a_draining_worker_outlasts_an_outage_of_all_servers(cluster, work, capl
 
 
 def test_an_orphaned_worker_aborts_every_task(baton, work):
-    @v2.task
+    @task
     def spin() -> int:
         work.starts["spin"] += 1
         while current_job().attempt == 1 and not work.released.wait(0.02):
@@ -358,7 +357,7 @@ def test_only_silence_makes_a_worker_an_orphan(monkeypatch):
     assert (told, lease.is_in_contact) == ([False, True], False)
 
 
-@pytest.mark.parametrize("define", [batonq.task, batonq.durable])
+@pytest.mark.parametrize("define", [task, durable])
 def test_the_option_is_a_bool_that_stays_in_the_worker(define):
     async def code(ctx) -> None:
         pass

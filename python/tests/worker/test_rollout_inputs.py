@@ -2,7 +2,7 @@ from typing import Annotated
 
 from pydantic import AfterValidator
 
-from batonq.v2 import durable, task
+from batonq import durable, task
 
 
 def address(text):

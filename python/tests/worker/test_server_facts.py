@@ -1,4 +1,4 @@
-"""The SDK reads what a server means from fields, and from text only if it is a released one."""
+"""The SDK reads what a server means from fields, and not from the text of messages."""
 
 from types import SimpleNamespace
 
@@ -12,31 +12,25 @@ from batonq.gen import wire
 from batonq.worker.registration import read_registration
 from batonq.worker.waits import Waits
 
-RELEASED = "The only slot of the worker for this task is busy."
 
-
-def check(message, worker_count):
-    slots = worker_count and {"needed": 1, "freeMax": 0, "workerCount": worker_count}
-    holds = [{"kind": "slots_busy", "message": message, "slots": slots}]
+def check(worker_count):
+    slots = {"needed": 1, "freeMax": 0, "workerCount": worker_count}
+    holds = [{"kind": "slots_busy", "message": "Any text.", "slots": slots}]
     Waits(lambda _: True, lambda *_: True).check(1, view_of(AwaitedJob, {"holds": holds}))
 
 
 def test_a_deadlock_needs_the_only_worker():
-    check(RELEASED, 2)
-    for told in (("Reworded.", 1), (RELEASED, None)):
-        with pytest.raises(BatonError, match="cannot start"):
-            check(*told)
+    check(2)
+    with pytest.raises(BatonError, match="cannot start"):
+        check(1)
 
 
-@pytest.mark.parametrize(("message", "is_upgrading"), [("other", True), ("older release", False)])
-def test_an_upgrade_is_no_outage(message, is_upgrading):
-    none = Subscriptions([], "", "")
-    code = SimpleNamespace(workflows={"w": {"cancelOn": []}}, subscriptions=none)
-    refusal = wire.DeclarationRefusal(
-        kind="workflow", name="w", code="unavailable", message=message, is_upgrading=is_upgrading
-    )
+@pytest.mark.parametrize(("code", "is_final"), [("unavailable", False), ("invalid_workflow", True)])
+def test_only_an_outage_makes_a_worker_declare_again(code, is_final):
+    worker = SimpleNamespace(subscriptions=Subscriptions([]))
+    refusal = wire.DeclarationRefusal(kind="workflow", name="w", code=code, message="Any text.")
 
-    assert read_registration(code, wire.Registration(refusals=[refusal])) is is_upgrading
+    assert read_registration(worker, wire.Registration(refusals=[refusal])) is is_final
 
 
 @task(on="booked", limits=[{"key": "${input.account}", "ordered": True}])

@@ -35,7 +35,7 @@ from batonq import Client, Worker, task
 def double(n: int) -> int:
     return 2 * n
 
-with Worker([double]), Client(secrets_in_text=False) as client:
+with Worker([double]), Client() as client:
     print(client.enqueue(double, {"n": 21}).result())
 `;
 

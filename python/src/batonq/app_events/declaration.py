@@ -19,7 +19,7 @@ class StartOptions(JobOptions, RunOptions, total=False):
 
     apply_when_full: bool
     """Only for a task. If true, a full limit treats the event's job as its `when_full` says, and so
-    may drop it. If false, the job waits. Default: false, unless 0.4 has created the subscription.
+    may drop it. If false, the job waits. Default: false, unless 0.4 has stored the subscription.
     """
 
 

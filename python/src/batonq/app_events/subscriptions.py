@@ -1,4 +1,4 @@
-"""The subscriptions of one worker: its request, and the errors that name a declaration."""
+"""The subscriptions of one worker: their messages, and the errors that name a declaration."""
 
 from collections.abc import Collection, Mapping
 from typing import Any, Protocol
@@ -9,8 +9,6 @@ from ..json_text import to_json
 from ..options import with_unique_scope
 from ..values import escape
 from .declaration import Declaration
-
-FEATURE = "app-events"
 
 
 class Subscriber(Protocol):
@@ -23,24 +21,16 @@ class Subscriber(Protocol):
 class Subscriptions:
     """Raises `invalid_argument` for an `input` that can never fit its function."""
 
-    def __init__(self, found: Collection[Subscriber], source: str, version: str) -> None:
+    def __init__(self, found: Collection[Subscriber]) -> None:
         declarations = [one._events for one in found]
-        self.declared = [one for one in declarations if one.starts or one.of_runs]
+        self._declared = [one for one in declarations if one.starts or one.of_runs]
         self._owners = [one for one in declarations for _ in one.starts]
-        self.request = wire.ApplyAppSubscriptionsRequest(
-            source=source,
-            version=version,
-            subscriptions=[_spec(one, start) for one in found for start in one._events.starts],
-            tasks=[one.name for one in declarations if one.kind == "task"],
-            workflows=[one.name for one in declarations if one.kind == "workflow"],
-        )
+        self.specs = [_spec(one, start) for one in found for start in one._events.starts]
 
     def refusal_of_starts(self, error: BatonError) -> BatonError:
         index = error.details.get("index")
         if isinstance(index, int) and 0 <= index < len(self._owners):
-            is_old = _lacks_target_in_released_words(error)
-            reason = "the server takes no options in subscriptions; upgrade it" if is_old else error
-            problem = f'on "{self.request.subscriptions[index].event}": {reason}'
+            problem = f'on "{self.specs[index].event}": {error}'
             return self._owners[index].refusal(error.code, problem, "on")
         problem = f"the server refused all subscriptions of its worker: {error}"
         return self._owners[0].refusal(error.code, problem)
@@ -52,7 +42,7 @@ class Subscriptions:
         first, *_ = error.details.get("problems") or [{}]
         option = first.get("field", "").partition("[")[0]
         example = {"cancelOn": "cancel_on", "signalOn": "signal_on"}.get(option)
-        own = (one for one in self.declared if one.kind == "workflow" and one.name == name)
+        own = (one for one in self._declared if one.kind == "workflow" and one.name == name)
         return next((one.refusal(error.code, problem, example) for one in own), None)
 
 
@@ -62,7 +52,7 @@ def _spec(subscriber: Subscriber, start: Mapping[str, Any]) -> wire.AppSubscript
         _check_arguments(subscriber, start["event"], input)
     task, workflow = (target.name, None) if target.kind == "task" else (None, target.name)
     options = {name: start[name] for name in start if name not in ("event", "filter", "input")}
-    text = to_json("options", with_unique_scope(options, subscriber) if task else options)
+    text = to_json("options", with_unique_scope(options) if task else options)
     with_options = wire.AppSubscriptionTarget(task=task, workflow=workflow, options=text)
     return wire.AppSubscriptionSpec(
         event=start["event"],
@@ -84,8 +74,3 @@ def _check_arguments(subscriber: Subscriber, event: str, names: Collection[str])
     if faults:
         problem = f'the input for "{event}" {" and ".join(faults)}'
         raise subscriber._events.refusal("invalid_argument", problem, "on")
-
-
-def _lacks_target_in_released_words(error: BatonError) -> bool:
-    """A server of an older release that does not know the field `target` says so only in words."""
-    return error.message.startswith("task or workflow is required")

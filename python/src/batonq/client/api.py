@@ -8,7 +8,6 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any, NamedTuple, TypeVar
 from urllib.parse import quote
 
-from ..defaults import V1, Defaults
 from ..duration import Duration
 from ..errors import BatonError, milliseconds, refuse, shown
 from ..json_text import to_json
@@ -43,15 +42,13 @@ class Payload(NamedTuple):
     json: bytes
     is_compared: bool = False
     names_secrets: bool = False
-    earlier: Callable[[], Sequence[bytes]] = list
-    """What earlier releases wrote for the same value. See `send_sealed`."""
 
 
 class Api:
     """What all operations of one client share."""
 
-    def __init__(self, options: ClientOptions, driver: Driver, defaults: Defaults = V1) -> None:
-        self.settings = Settings(options, defaults)
+    def __init__(self, options: ClientOptions, driver: Driver) -> None:
+        self.settings = Settings(options)
         self.transport = Transport(self.settings, driver)
         self._store = _HttpStore(Transport(self.settings, BlockingDriver()))
         self.submits = SharedRequests(driver, self.post_jobs, new_id)
@@ -133,7 +130,7 @@ class Api:
         store, limits, codec = self._store, self._store.limits(), self.settings.codec
         return [
             Sealer(store, limits, codec, is_compared, names_secrets).seal(text, field)
-            for field, text, is_compared, names_secrets, _ in payloads
+            for field, text, is_compared, names_secrets in payloads
         ]
 
 
@@ -148,7 +145,7 @@ class _HttpStore:
     def limits(self) -> ValueLimits:
         if self._limits is None or time.monotonic() - self._asked_at > _CACHE_SECONDS:
             told = json.loads(self._send(Request("GET", "/values/limits")))
-            limits = told["payloadBytesMax"], told["valueBytesMax"], told["isSupported"]
+            limits = told["payloadBytesMax"], told["valueBytesMax"]
             self._limits, self._asked_at = ValueLimits(*limits), time.monotonic()
         return self._limits
 

@@ -9,12 +9,11 @@ from urllib.parse import urlencode
 from typing_extensions import TypedDict
 
 from ..app_events.declaration import StartOptions, read_entry
-from ..defaults import checked_under
 from ..errors import BatonError, refuse, shown
 from ..gen.options import JobOptions
 from ..json_text import tagged_json, to_json
 from ..options import read_options, with_unique_scope
-from ..secret_text import with_references
+from ..secret_text import with_escapes
 from ..tasks import Task
 from ..typed.messages import with_classes
 from ..values import escape
@@ -24,7 +23,6 @@ from .http.driver import BlockingDriver
 from .http.transport import Request
 from .outbox_entry import entry_of
 from .remote import OUTBOX_PREFIX
-from .settings import Settings
 from .submissions import ENTRY_NAME, Submission, take_detour, workflow_name
 from .transaction import Transaction
 from .views import view_of
@@ -115,17 +113,14 @@ class _Identity(TypedDict, total=False):
     id: Annotated[str, 1, 255]
 
 
-def event_of(
-    settings: Settings, name: str, payload: Any, id: str | None, tags: Sequence[str] | None
-) -> Submission:
+def event_of(name: str, payload: Any, id: str | None, tags: Sequence[str] | None) -> Submission:
     """In the form of the outbox. It always has an id, so it is safe to repeat."""
     refuse_in_function()
     if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z0-9][\w.:/-]*", name, re.A):
         refuse(f"name must begin with a letter or digit, and may have _-.:/, got {shown(name)}")
     read_options(_Identity, {"name": name, "id": id})
     # Defaults are sent: filters, keys and subscribers do not know the model.
-    with checked_under(settings):
-        text = to_json("payload", with_classes(payload, "mark"))
+    text = to_json("payload", with_classes(payload, "mark"))
     options: dict[str, Any] = {
         "correlationId": name,
         "idempotencyKey": id or new_id(),
@@ -139,7 +134,7 @@ def event_of(
 async def emit(
     api: Api, name: str, payload: Any, id: str | None, tags: Sequence[str] | None, tx: Any
 ) -> EmittedAppEvent:
-    event = event_of(api.settings, name, payload, id, tags)
+    event = event_of(name, payload, id, tags)
     event_id = event.options["idempotencyKey"]
     if tx is not ...:
         transaction = Transaction(tx, is_async=not isinstance(api.transport.driver, BlockingDriver))
@@ -192,15 +187,11 @@ async def subscribe(api: Api, event: str, options: SubscribeOptions) -> AppSubsc
     if isinstance(task := options.get("task"), Task):
         spec["task"] = task.name
     if task and spec["options"]:
-        spec["options"] = with_unique_scope(spec["options"], api.settings, task)
+        spec["options"] = with_unique_scope(spec["options"])
     if workflow := options.get("workflow"):
         spec["workflow"] = workflow_name(workflow)
     spec = {field: value for field, value in spec.items() if value is not None}
-    body = escape(
-        with_references(
-            tagged_json("options", spec), api.settings.secrets_in_text_for(task or workflow)
-        )
-    )
+    body = escape(with_escapes(tagged_json("options", spec)))
     return view_of(AppSubscription, await api.call(Request("PUT", "/app-subscriptions", body)))
 
 

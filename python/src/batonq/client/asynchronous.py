@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Any, Generic
 
 from typing_extensions import Self, TypeVar, Unpack
 
-from ..defaults import V1
 from . import app_events, jobs, management, repairs, runs, schedules
 from .api import Api
 from .app_events import AppEvent, AppSubscription, EmittedAppEvent, SubscribeOptions
@@ -31,12 +30,10 @@ class AsyncClient:
     A call that is cancelled may still take effect.
     """
 
-    _defaults = V1
-
     def __init__(self, **options: Unpack[ClientOptions]) -> None:
         from .http.asyncio_driver import AsyncioDriver  # Blocking programs do without asyncio.
 
-        self._api = Api(options, AsyncioDriver(), self._defaults)
+        self._api = Api(options, AsyncioDriver())
         self.namespace: str = self._api.settings.namespace
         self.runs: AsyncRuns = AsyncRuns(self._api)
         self.schedules: AsyncSchedules = AsyncSchedules(self._api)

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Any, Generic
 
 from typing_extensions import Self, TypeVar, Unpack
 
-from ..defaults import V1
 from . import app_events, jobs, management, repairs, runs, schedules
 from .api import Api
 from .app_events import AppEvent, AppSubscription, EmittedAppEvent, SubscribeOptions
@@ -33,10 +32,8 @@ class Client:
     unknown, its error has `details["mayHaveHappened"]`.
     """
 
-    _defaults = V1
-
     def __init__(self, **options: Unpack[ClientOptions]) -> None:
-        self._api = Api(options, BlockingDriver(), self._defaults)
+        self._api = Api(options, BlockingDriver())
         self.namespace: str = self._api.settings.namespace
         self.runs: Runs = Runs(self._api)
         self.schedules: Schedules = Schedules(self._api)

@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import cache
-from typing import Any, TypeVar
+from typing import Any
 
 from typing_extensions import Unpack
 
@@ -14,8 +14,6 @@ from .asynchronous import AsyncClient
 from .blocking import Client
 from .settings import ClientOptions, default_url
 
-C = TypeVar("C", bound=Client | AsyncClient)
-
 
 class _Defaults:
     """Without a lock: threads that race make a client too many, which is harmless."""
@@ -24,7 +22,6 @@ class _Defaults:
         self.options = options
         self.client: Client | None = None
         self.async_client: AsyncClient | None = None
-        self.versioned: dict[object, Any] = {}
         self.prepare: Callable[[], object] | None = None
 
 
@@ -103,15 +100,6 @@ def default_client() -> Client:
     defaults = _current.get()()
     defaults.client = defaults.client or Client(**defaults.options)
     return defaults.client
-
-
-def default_client_of(kind: Callable[..., C]) -> C:
-    """A default client of `batonq.v2`. It connects like the others, but keeps its own defaults."""
-    defaults = _current.get()()
-    if kind not in defaults.versioned:
-        defaults.versioned[kind] = kind(**{**defaults.options, "secrets_in_text": None})
-    client: C = defaults.versioned[kind]
-    return client
 
 
 def default_async_client() -> AsyncClient:

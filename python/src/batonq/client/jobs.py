@@ -6,21 +6,19 @@ from contextvars import ContextVar
 from itertools import islice
 from typing import Any
 
-from ..defaults import defaults_of
 from ..duration import Duration
 from ..errors import BatonError, refuse
 from ..json_text import to_json
 from ..secret_text import without_escapes
 from ..tasks import Call, Task
 from ..tracing import trace_parent
-from ..untidy import warn_once
+from ..warn_once import warn_once
 from .api import Api, body_of, defining, new_id, segment, wait_of
 from .explanation import AwaitedJob, Risk
 from .guards import WAITER, refuse_in_function, waiting_for
 from .http.transport import SUBSTITUTES, Request
 from .remote import FINAL_STATES, Remote
-from .repeats import send_sealed
-from .submissions import Submission, job_of, job_of_call, take_detour
+from .submissions import job_of, job_of_call, take_detour
 from .transaction import submit_in
 from .views import Job, JobFailedError, view_of
 
@@ -42,10 +40,9 @@ class RemoteJob(Remote):
         return view_of(Job, await self.api.call(Request("GET", self.path), parse=self._parse))
 
     async def _parse(self, text: bytes) -> Any:
-        """Under the v2 defaults, the job's input has the text that was submitted."""
+        """The job's input gets the text that was submitted, without the escapes of secrets."""
         job = await self.api.parse(text)
-        is_literal = defaults_of(self.api.settings, self._signature).is_text_literal
-        if is_literal and b"$${secret." in text and "input" in job:
+        if b"$${secret." in text and "input" in job:
             # Large and encrypted values are stored without escapes, so they are opened afterwards.
             job["input"] = (await self.api.parse(without_escapes(text)))["input"]
         return job
@@ -89,10 +86,7 @@ async def enqueue(
     if ids := take_detour(api.settings, "job", [job]):
         return _accepted(api, task, {"id": ids[0], "isDuplicate": False})
     _note_submitted([task])
-    return await send_sealed(api, [job.input], lambda sealed: _post(api, task, job, *sealed))
-
-
-async def _post(api: Api, task: Task[..., Any] | str, job: Submission, sealed: bytes) -> RemoteJob:
+    [sealed] = await api.seal(job.input)
     item, request_id = body_of({"task": job.name, **job.options}, input=sealed), new_id()
     # A token function may answer each caller differently, and a request has one trace.
     has_function = callable(api.settings.credential) or callable(api.settings.gateway)
@@ -123,13 +117,7 @@ async def enqueue_many(api: Api, given: Iterable[Call[Any]], tx: Any = ...) -> l
         stored = ({"id": id, "isDuplicate": False} for id in ids)
         return [_accepted(api, *pair) for pair in zip(tasks, stored, strict=True)]
     _note_submitted(tasks)
-    inputs = [job.input for job in jobs]
-    return await send_sealed(api, inputs, lambda sealed: _post_bulk(api, tasks, jobs, sealed))
-
-
-async def _post_bulk(
-    api: Api, tasks: Sequence[Task[..., Any]], jobs: Sequence[Submission], inputs: Sequence[bytes]
-) -> list[RemoteJob]:
+    inputs = await api.seal(*(job.input for job in jobs))
     items = b",".join(
         body_of({"task": job.name, **job.options}, input=sealed)
         for job, sealed in zip(jobs, inputs, strict=True)

@@ -3,7 +3,7 @@
 import time
 
 from ..errors import BatonError
-from ..untidy import tolerate
+from ..warn_once import warn_once
 from .settings import Settings
 
 # Privileges can change while the application runs.
@@ -28,7 +28,7 @@ class OutboxProof:
         if severity == "error":
             raise BatonError("invalid_config", message)
         if severity:
-            tolerate(message)
+            warn_once(message)
         self._passed.add(database)
 
 

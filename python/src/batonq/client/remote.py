@@ -53,7 +53,7 @@ class Remote:
 
     collection: ClassVar[str]
     is_of_old_outbox = False
-    """Written to an outbox of 0.2 or earlier, whose entry ids do not become job or run ids."""
+    """Written to an outbox that 0.2 or earlier has installed. Its ids do not become job ids."""
 
     def __init__(
         self, api: Api, id: str, signature: Signature | None = None, is_duplicate: bool = False

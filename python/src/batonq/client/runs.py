@@ -6,7 +6,6 @@ from contextlib import aclosing
 from typing import TYPE_CHECKING, Any, NamedTuple
 from urllib.parse import urlencode
 
-from ..defaults import checked_under
 from ..duration import Duration
 from ..errors import BatonError, refuse, shown
 from ..json_text import to_json
@@ -18,8 +17,6 @@ from .guards import waiting_for
 from .http.transport import Request
 from .http.waits import Wait, events
 from .remote import Remote, located
-from .repeats import send_sealed
-from .settings import Settings
 from .submissions import Key, run_of, start_of, take_detour, workflow_name
 from .transaction import submit_in
 from .views import Run, RunFailedError, SentMessage, view_of
@@ -33,19 +30,9 @@ class Message(NamedTuple):
     payload: Any
     id: str | None
 
-    def encoded(self, settings: Settings) -> Payload:
-        with checked_under(settings):
-            text = to_json("payload", with_classes(self.payload))
-        return Payload("payload", text, self.id is not None, earlier=self._earlier)
-
-    def _earlier(self) -> list[bytes]:
-        """Of 0.4, 0.3 and 0.2."""
-        forms = [
-            with_classes(self.payload, "message"),
-            with_classes(self.payload, "omit"),
-            self.payload,
-        ]
-        return [to_json("payload", one) for one in forms]
+    def encoded(self) -> Payload:
+        text = to_json("payload", with_classes(self.payload))
+        return Payload("payload", text, self.id is not None)
 
 
 class RemoteRun(Remote):
@@ -70,7 +57,7 @@ class RemoteRun(Remote):
                 raise RunFailedError(view_of(Run, run))
 
     async def signal(self, message: Message) -> None:
-        [payload] = await self.api.seal(message.encoded(self.api.settings))
+        [payload] = await self.api.seal(message.encoded())
         await self._signal(message.name, payload, {"id": message.id})
 
     async def decide(
@@ -107,43 +94,22 @@ async def start(
     signature = None if isinstance(workflow, str) else workflow.signature
     if ids := take_detour(api.settings, "run", [run]):
         return RemoteRun(api, ids[0], signature)
-
-    async def post(sealed: list[bytes]) -> Any:
-        body = body_of(
-            {"workflow": run.name, **run.options, "requestId": new_id()}, input=sealed[0]
-        )
-        request = Request("POST", "/runs", body)
-        return await defining(lambda: api.call(request), lambda: define_workflow(api, workflow))
-
-    started = await send_sealed(api, [run.input], post)
+    [sealed] = await api.seal(run.input)
+    body = body_of({"workflow": run.name, **run.options, "requestId": new_id()}, input=sealed)
+    request = Request("POST", "/runs", body)
+    started = await defining(lambda: api.call(request), lambda: define_workflow(api, workflow))
     return RemoteRun(api, started["runId"], signature, started["isDuplicate"])
 
 
 async def send(api: Api, to: Key | str, message: Message) -> SentMessage:
-    return await send_sealed(
-        api, [message.encoded(api.settings)], lambda sealed: _send(api, to, message, *sealed)
-    )
-
-
-async def _send(api: Api, to: Key | str, message: Message, payload: bytes) -> SentMessage:
-    fields, texts = await _addressed(api, to, message, payload)
+    fields, texts = await _addressed(api, to, message)
     request = Request("POST", "/messages", body_of(fields, **texts))
     sent = await defining(lambda: api.call(request), lambda: _define_started(api, to))
     return view_of(SentMessage, sent)
 
 
 async def ask(api: Api, to: Key | str, message: Message, timeout: Duration | None) -> Any:
-    return await send_sealed(
-        api,
-        [message.encoded(api.settings)],
-        lambda sealed: _ask(api, to, message, timeout, *sealed),
-    )
-
-
-async def _ask(
-    api: Api, to: Key | str, message: Message, timeout: Duration | None, payload: bytes
-) -> Any:
-    fields, texts = await _addressed(api, to, message, payload)
+    fields, texts = await _addressed(api, to, message)
     missing = f'the run has not replied to "{message.name}" with the id {fields["id"]}'
     wait = wait_of(timeout, missing, {"messageId": fields["id"]})
 
@@ -196,9 +162,10 @@ async def _define_started(api: Api, to: Key | str) -> bool:
 
 
 async def _addressed(
-    api: Api, to: Key | str, message: Message, payload: bytes
+    api: Api, to: Key | str, message: Message
 ) -> tuple[dict[str, Any], dict[str, bytes]]:
     """The members of a message's body: its values, and its JSON texts."""
+    [payload] = await api.seal(message.encoded())
     fields = {"name": message.name, "id": new_id() if message.id is None else message.id}
     if isinstance(to, str):
         return {**fields, "to": await located(api, "runs", to)}, {"payload": payload}

@@ -3,12 +3,11 @@
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, TypeAlias
 
-from ..defaults import defaults_of
 from ..errors import BatonError
 from ..json_text import tagged_json, to_json
 from ..marks import read_marked
 from ..schedule import read_schedule
-from ..secret_text import with_references
+from ..secret_text import with_escapes
 from ..tasks import Task
 from ..values import escape
 from .api import Api, segment
@@ -31,11 +30,8 @@ async def put(api: Api, name: str, target: Target, options: Mapping[str, Any]) -
             task, target.signature.with_marked_input({**target.options, **options})
         )
     text = tagged_json("input", schedule["job"]["input"])
-    schedule["job"]["input"] = read_marked(
-        with_references(text, api.settings.secrets_in_text_for(target))
-    )
-    is_strict = defaults_of(api.settings, target).refuses_untidy
-    headers = "baton-require-valid-input: true\r\n" if is_strict else ""
+    schedule["job"]["input"] = read_marked(with_escapes(text))
+    headers = "baton-require-valid-input: true\r\n"
     request = Request("PUT", _path(name), escape(to_json("input", schedule)), headers=headers)
     return view_of(Schedule, await api.call(request))
 

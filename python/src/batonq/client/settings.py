@@ -5,7 +5,6 @@ import re
 from collections.abc import Callable
 from typing import NamedTuple
 
-from ..defaults import V1, Defaults, defaults_of
 from ..duration import Duration
 from ..endpoint import (
     UNIX,
@@ -20,7 +19,6 @@ from ..errors import milliseconds, refuse
 from ..gateway import read_gateway
 from ..middleware import PendingJob, read_code
 from ..network import USER_AGENT, read_proxy
-from ..secret_text import SecretsInText, implying_urls, read_secrets_in_text, refuse_secrets_in_text
 from ..values import VALUES_HEADER, Codec, read_codec
 from .tls import Tls
 
@@ -42,11 +40,6 @@ class ClientOptions(CallerOptions, total=False):
     """Of one call, retries included. Default: 30 s."""
     connect_timeout: Duration | None
     """How long to retry while no server can be reached. Default: 10 s, enough for a restart."""
-    secrets_in_text: bool | None
-    """False: only `secret(name)` names a secret. True: so does the text `${secret.name}`.
-
-    Default: `BATON_SECRETS_IN_TEXT`, or else True with a warning.
-    """
     before_enqueue: Callable[[PendingJob], object] | str | None
     """Middleware. It gets each job and run, also for an outbox, and may change its options."""
 
@@ -64,19 +57,15 @@ class Server(NamedTuple):
 class Settings:
     """Checked options. Raises `invalid_argument`."""
 
-    def __init__(self, options: ClientOptions, defaults: Defaults = V1) -> None:
-        self._defaults = defaults
+    def __init__(self, options: ClientOptions) -> None:
         names = ClientOptions.__annotations__
         for name in options.keys() - names.keys():
             refuse(f'unknown option "{name}"; the options of a client are {", ".join(names)}')
         urls = options.get("url") or default_url()
-        self._urls = str(urls)
         files = read_tls_files(options.get("tls"))
         tls = None if files is None else Tls(files)
         self.servers = [server_of(url.strip(), tls) for url in str(urls).split(",")]
         self.codec = read_codec(options.get("codec"))
-        refuse_secrets_in_text(defaults, options.get("secrets_in_text"))
-        self.secrets_in_text = read_secrets_in_text(options.get("secrets_in_text"))
         self.timeout_seconds = _seconds("timeout", options.get("timeout"), default=30, ms_min=1)
         self.connect_timeout_seconds = _seconds(
             "connect_timeout", options.get("connect_timeout"), default=10, ms_min=0
@@ -92,13 +81,6 @@ class Settings:
         self.before_enqueue = read_code("before_enqueue", options.get("before_enqueue"))
         headers = (("baton-namespace", self.namespace), ("user-agent", USER_AGENT), VALUES_HEADER)
         self.headers = "".join(f"{name}: {value}\r\n" for name, value in headers)
-
-    def secrets_in_text_for(self, target: object) -> SecretsInText:
-        """What text means in an input that this client sends to a task or workflow."""
-        if defaults_of(self, target).is_text_literal:
-            return False
-        is_implied = self.secrets_in_text is False and self._urls in implying_urls
-        return "implied" if is_implied else self.secrets_in_text
 
 
 def default_url(address: str | None = None) -> str:

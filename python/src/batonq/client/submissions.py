@@ -4,17 +4,15 @@ from base64 import b64encode
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
-from ..defaults import checked_under
 from ..errors import refuse, shown
 from ..gen.options import JobOptions, RunOptions
 from ..json_text import tagged_json, to_json
 from ..middleware import PendingJob
 from ..options import read_options, with_unique_scope
-from ..secret_text import with_references
+from ..secret_text import with_escapes, with_references
 from ..tasks import DEFINED, Call, Task
-from ..typed.earlier import earlier_of
 from ..typed.shape import EXACT_TAG
-from ..untidy import tolerate, warn_once
+from ..warn_once import warn_once
 from .api import Payload
 from .settings import Settings
 
@@ -62,12 +60,12 @@ def ask_for_exact_result(
 ) -> None:
     """Adds the SDK's own tags. Without room for them, the result may arrive changed.
 
-    That is untidy, unless the result is never read. Raises `invalid_argument` if strict.
+    That raises `invalid_argument`, unless the result is never read.
     """
     own, given = (EXACT_TAG, *more_tags), options.get("tags", ())
     wanted = [*given, *(tag for tag in own if tag not in given)]
     if len(wanted) > _TAGS_MAX and is_read:
-        tolerate(
+        refuse(
             f'a job of task "{task}" should have at most {_TAGS_MAX - len(own)} tags, got '
             f"{len(given)}. Baton needs room for {' and '.join(own)}, or the result may arrive "
             "with other types or fields than the task has returned. Remove a tag."
@@ -79,10 +77,8 @@ def job_of(
     settings: Settings, task: Task[..., Any] | str, input: Any, given: Mapping[str, Any]
 ) -> Submission:
     """Raises `invalid_argument` or `invalid_input`."""
-    secrets_in_text = settings.secrets_in_text_for(task)
     if isinstance(task, Task):
         _warn_of_namesakes(task)
-        secrets_in_text = False if task._takes_only_text else secrets_in_text
         given = {"queue": task._settings.get("queue"), **task.options, **given}
     elif hasattr(task, "definition") and hasattr(task, "name"):
         refuse(f'"{task.name}" is a workflow, not a task. Use runs.start in place of enqueue.')
@@ -90,10 +86,9 @@ def job_of(
         refuse(f"expected a task made by batonq.task or a task's name, got {shown(task)}")
     name = task if isinstance(task, str) else task.name
     options = read_options(JobOptions, _through_middleware(settings, "job", name, input, given))
-    options = with_unique_scope(options, settings, task)
+    options = with_unique_scope(options)
     if isinstance(task, Task) and task.signature.result.is_composed:
-        with checked_under(settings, task):
-            ask_for_exact_result(name, options)
+        ask_for_exact_result(name, options)
     if options.get("inputContentType", "application/json").lower() != "application/json":
         if not isinstance(input, bytes):
             refuse(f"input with a content type must be bytes, got {shown(input)}")
@@ -101,20 +96,12 @@ def job_of(
     elif isinstance(input, bytes | bytearray):
         refuse("input must be JSON; to send bytes, set the option input_content_type")
     else:
-        with checked_under(settings, task):
-            text = tagged_json(
-                "input", task.signature.json_of(input) if isinstance(task, Task) else input
-            )
+        value = task.signature.json_of(input) if isinstance(task, Task) else input
+        text = tagged_json("input", value)
         if isinstance(task, Task):
-            task.signature.arguments_of(with_references(text, secrets_in_text=True))
-        text = with_references(text, secrets_in_text)
+            task.signature.arguments_of(with_references(text))
+        text = with_escapes(text)
     payload = Payload("input", text, "idempotencyKey" in options, names_secrets=True)
-    if payload.is_compared and isinstance(task, Task) and not isinstance(input, bytes):
-        payload = payload._replace(
-            earlier=lambda: [
-                with_references(tagged_json("input", earlier_of(input)), secrets_in_text)
-            ]
-        )
     return Submission(name, payload, options)
 
 
@@ -135,15 +122,11 @@ def run_of(
     if isinstance(workflow, str):
         text = to_json("input", input)
     else:
-        with checked_under(settings, workflow):
-            text = to_json("input", workflow.signature.json_of(input))
+        text = to_json("input", workflow.signature.json_of(input))
         workflow.signature.arguments_of(text)
         given = {**workflow.options, **given}
     options = read_options(RunOptions, _through_middleware(settings, "run", name, input, given))
-    payload = Payload("input", text, "idempotencyKey" in options)
-    if payload.is_compared and not isinstance(workflow, str):
-        payload = payload._replace(earlier=lambda: [to_json("input", earlier_of(input))])
-    return Submission(name, payload, options)
+    return Submission(name, Payload("input", text, "idempotencyKey" in options), options)
 
 
 def start_of(settings: Settings, to: Key) -> Submission | None:

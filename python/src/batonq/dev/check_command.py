@@ -23,7 +23,7 @@ def run_check(modules: list[ModuleType], options: dict[str, Any]) -> None:
     except BatonError as error:
         # Without a source the modules may be those of several workers, which cannot make one.
         is_no_worker = error.code == "invalid_argument" and options.keys() <= _CONNECTION
-        is_skipped = is_no_worker or error.code in ("permission_denied", "route_not_found")
+        is_skipped = is_no_worker or error.code == "permission_denied"
         # Without functions, nothing at all would have been checked.
         if not (functions and is_skipped):
             raise

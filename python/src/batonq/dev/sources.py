@@ -9,7 +9,7 @@ from functools import cache
 from importlib.util import cache_from_source
 from pathlib import Path
 
-from ..untidy import warn_once
+from ..warn_once import warn_once
 
 _FOREIGN = (os.path.realpath(sysconfig.get_path("stdlib")), "/site-packages/", "/dist-packages/")
 

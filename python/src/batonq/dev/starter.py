@@ -8,7 +8,7 @@ from ..errors import refuse
 TASKS_FILE = "baton_tasks.py"
 
 _TASKS = '''\
-from batonq.v2 import WorkflowContext, durable, task
+from batonq import WorkflowContext, durable, task
 
 
 @task(max_attempts=5)

@@ -8,7 +8,6 @@ from django.utils import timezone
 
 from ..client import default_client
 from ..client.http.transport import SUBSTITUTES
-from ..defaults import defaults_of
 from ..gen.options import JobOptions
 from ..outbox.entries import job_entry
 from ..signature import signature_of
@@ -48,9 +47,7 @@ class BatonBackend(BaseTaskBackend):
                 "name": task.module_path,
                 "queue": task.queue_name,
             }
-            own: Task[..., Any] = Task(handler_of(task), options)._use_defaults(defaults_of(self))
-            # Apps that were written for `django.tasks` know nothing of references to secrets.
-            own._takes_only_text = True
+            own: Task[..., Any] = Task(handler_of(task), options)
             own._finder = f"{__name__}:{task_at.__name__}"
             TASKS[task.module_path] = own
         return TASKS[task.module_path]

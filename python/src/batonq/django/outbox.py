@@ -36,7 +36,7 @@ class DjangoOutbox(Outbox):
     """An `Outbox` in the current `atomic()` block. Outside of one, each entry commits at once."""
 
     def __init__(self) -> None:
-        self._settings = self._default_client()._api.settings
+        self._settings = default_client()._api.settings
 
     def _insert(self, entries: Sequence[NewEntry]) -> list[str]:
         connection = connections[outbox_database()]

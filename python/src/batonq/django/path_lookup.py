@@ -13,7 +13,7 @@ from ..client.http.driver import block
 from ..discovery import file_that_defines
 from ..errors import BatonError
 from ..tasks import Task
-from ..untidy import warn_once
+from ..warn_once import warn_once
 from . import outbox
 from .backend import task_at
 from .settings import outbox_database

@@ -77,7 +77,7 @@ def read_result(alias: str, result_id: str) -> Any:
 
 
 def _as_given(call: Any) -> Any:
-    """A stored input has the escapes of text that looks like a secret, unless it is encrypted."""
+    """An entry has the escapes of text that looks like a secret, unless it is encrypted."""
     codec = default_client()._api.settings.codec
     if codec is not None and codec.key_id is not None:
         return call
@@ -105,7 +105,7 @@ def _of_job(alias: str, result_id: str, job: Job) -> Any:
     return new_result(
         _task(job.task, alias, job.priority, job.queue),
         result_id,
-        _as_given(job.input),
+        job.input,
         status=_STATUSES.get(job.state, TaskResultStatus.READY),
         enqueued_at=job.created_at,
         started_at=min(starts, default=job.started_at),

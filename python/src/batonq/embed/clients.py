@@ -44,16 +44,11 @@ def embed_baton(**options: Unpack[EmbedOptions]) -> EmbeddedBaton:
     Draining begins at a signal that the application handles.
     Raises `BatonError` if the server cannot start.
     """
-    return embed_as(EmbeddedBaton, options)
-
-
-def embed_as(kind: type[EmbeddedBaton], options: EmbedOptions) -> EmbeddedBaton:
-    """`embed_baton` with the defaults of this class of clients."""
     tasks = _tasks_of(options)
-    embedding = Embedding(options, kind._defaults)
+    embedding = Embedding(options)
     if tasks:
         embedding.run(lambda: in_background(embedding.worker(tasks)))
-    client = kind(**embedding.client_options)
+    client = EmbeddedBaton(**embedding.client_options)
     client._embedding = embedding
     _describe(client, embedding)
     return client
@@ -62,17 +57,8 @@ def embed_as(kind: type[EmbeddedBaton], options: EmbedOptions) -> EmbeddedBaton:
 @asynccontextmanager
 async def aembed_baton(**options: Unpack[EmbedOptions]) -> AsyncIterator[AsyncEmbeddedBaton]:
     """`embed_baton` for `async with`. Tasks that are `async def` run on your event loop."""
-    async with aembed_as(AsyncEmbeddedBaton, options) as client:
-        yield client
-
-
-@asynccontextmanager
-async def aembed_as(
-    kind: type[AsyncEmbeddedBaton], options: EmbedOptions
-) -> AsyncIterator[AsyncEmbeddedBaton]:
-    """`aembed_baton` with the defaults of this class of clients."""
     tasks = _tasks_of(options)
-    starting = asyncio.ensure_future(asyncio.to_thread(Embedding, options, kind._defaults))
+    starting = asyncio.ensure_future(asyncio.to_thread(Embedding, options))
     async with AsyncExitStack() as stack:
         # Cancelling does not end the thread, so its server must be stopped in that case too.
         stack.push_async_callback(_stop, starting)
@@ -80,7 +66,7 @@ async def aembed_as(
         if tasks and embedding.may_work:
             worker = await asyncio.to_thread(embedding.worker, tasks)
             await stack.enter_async_context(on_this_loop(worker))
-        async with kind(**embedding.client_options) as client:
+        async with AsyncEmbeddedBaton(**embedding.client_options) as client:
             _describe(client, embedding)
             yield client
 

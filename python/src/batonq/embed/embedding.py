@@ -10,10 +10,8 @@ from urllib.parse import parse_qsl
 
 from ..client.defaults import configure, worker_options
 from ..client.settings import ClientOptions
-from ..defaults import V1, Defaults
 from ..errors import refuse
 from ..operating_system import IS_POSIX, require_posix
-from ..secret_text import implying_urls, read_secrets_in_text, refuse_secrets_in_text
 from ..worker.settings import WorkerOptions
 from ..worker.worker import Worker
 from . import process
@@ -40,29 +38,19 @@ class Embedding:
     _deferred: Work | None = None
     _task_names: object = None
 
-    def __init__(self, given: Mapping[str, Any], defaults: Defaults = V1) -> None:
-        refuse_secrets_in_text(defaults, given.get("secrets_in_text"))
+    def __init__(self, given: Mapping[str, Any]) -> None:
         for name in given.keys() - EmbedOptions.__annotations__.keys():
             refuse(f'embed_baton has no option "{name}"')
         given = read_login({name: value for name, value in given.items() if value is not None})
-        # The text of an application's users must not name secrets, unless it says so.
-        chosen = read_secrets_in_text(worker_options(given).get("secrets_in_text"))
-        given = {**given, "secrets_in_text": chosen is True}
         self._working = ExitStack()
         self._stopping = threading.RLock()
         self.place = self._locate(given)
-        if chosen is None and not defaults.is_text_literal:
-            implying_urls.add(self.place.url)
-        else:
-            implying_urls.discard(self.place.url)
         self._options = {**given, "address": self.place.address, "url": self.place.url}
         self.client_options = only(ClientOptions, worker_options(self._options))
         _open.append(self)
         watch_signals()
         with self.stopping_on_error():
             configure(**self.client_options)
-        if defaults.is_text_literal:
-            self.client_options["secrets_in_text"] = False
 
     def _locate(self, given: Mapping[str, Any]) -> Place:
         if process.inherited is not None:

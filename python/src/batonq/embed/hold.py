@@ -131,11 +131,6 @@ class Hold:
         timer.start()
         try:
             return _read_answer(process.stdout.readline)
-        except BatonError as error:
-            if "asksPassword" not in str(error) or not self._request.pop("asksPassword", None):
-                raise
-            _logger.warning("this server is too old to renew its database password; upgrade it")
-            return self._launch()
         finally:
             timer.cancel()
             process.stdout.close()

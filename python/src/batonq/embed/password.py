@@ -6,7 +6,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from threading import Thread
 
-from ..untidy import warn_once
+from ..warn_once import warn_once
 
 _QUESTION = b"\x05"
 

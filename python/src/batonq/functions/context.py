@@ -28,7 +28,7 @@ from ..signature import Signature
 from ..tasks import Call, Task
 from ..typed.marking import Level
 from ..typed.messages import nested, require_unambiguous, with_classes
-from ..untidy import warn_once
+from ..warn_once import warn_once
 from . import specs
 from .core.history import Recorded
 from .core.step import Request, Spec, Value

@@ -15,7 +15,7 @@ from ..fatal_errors import FatalErrors, read_fatal
 from ..gen.options import CallOptions, RetryPolicy, RunOptions
 from ..json_text import tagged_json, to_json
 from ..options import read_options
-from ..secret_text import with_references, without_escapes
+from ..secret_text import with_escapes, with_references
 from ..signature import signature_of
 from ..tasks import Call, Rate, Task
 from ..typed.shape import DECLARED_TAG
@@ -206,7 +206,7 @@ def input_of(target: object, value: object) -> bytes:
     if not isinstance(target, Task | Workflow):
         return tagged_json("input", value)
     text = tagged_json("input", target.signature.json_of(value))
-    target.signature.arguments_of(without_escapes(with_references(text, False)))
+    target.signature.arguments_of(with_references(text))
     return text
 
 
@@ -250,11 +250,10 @@ def call_of(
     if key_on_failure:
         request["keyOnFailure"] = key_on_failure
     head = to_json("step", {**request, kind: checked_name(name)})
-    escaped = with_references(text, False)
-    plain = without_escapes(escaped)
+    plain = with_references(text)
     if kind == "task" and plain != text and not fills_secrets:
         # The server fills all references of an input or none, so the other text is escaped.
-        plain, fills_secrets = escaped, True
+        plain, fills_secrets = with_escapes(text), True
     work = Request(b'%b,"input":%b}' % (head[:-1], plain), fills_secrets)
     return Spec(kind, work, target=name)
 

@@ -138,8 +138,7 @@ class Workflow(Generic[P, R]):
     def _input(self, args: Sequence[Any], kwargs: dict[str, Any]) -> Any:
         # Every worker of `@durable` reads marks.
         level: Level = "mark" if self._rules == "durable" else "omit none"
-        is_keyed = "idempotency_key" in self.options
-        return self.signature.input_of(args, kwargs, level, is_keyed=is_keyed)
+        return self.signature.input_of(args, kwargs, level)
 
     def using(
         self, *, client: "Client | AsyncClient | None" = None, **options: Unpack[RunOptions]

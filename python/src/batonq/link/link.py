@@ -33,7 +33,7 @@ _OUTLAST_S = 1
 _CAUSES_MAX = 5
 """Logged in one outage: the first is often just a cut. After these, only new error codes are."""
 _LEASE_MS_DEFAULT = 7_000
-"""Of servers that name no default in their Welcome."""
+"""What an absent `Welcome.default_lease_ms` means."""
 # Protobuf merges messages that follow each other.
 _HELD = wire.CheckpointAck(is_held=True).SerializeToString()
 _RENEWED = BatonError("connection_failed", "the worker has changed")
@@ -60,8 +60,6 @@ class Link:
         self._renewer = Renewer(
             self._open_for_renewal, lambda: self._endpoint.metadata(), self._renew_lease
         )
-        self._can_renew = False
-        """Some server has offered `RenewLease`. After a rollback, servers just refuse the call."""
         self._channel: Any = None
         self._calls: set[asyncio.Task[None]] = set()
         self._welcomed_at: float | None = None
@@ -118,7 +116,7 @@ class Link:
         can_run = not self._parent.cannot_run()
         if can_run:
             self._session.tick(self._parent.blocked_ms)
-        is_needed = self._can_renew and self._attempts.by_job and self._lease.needs_renewals
+        is_needed = self._attempts.by_job and self._lease.needs_renewals
         if is_needed and can_run and not is_gone:
             self._renewer.tick(self._renewal())
         else:
@@ -144,14 +142,6 @@ class Link:
             text = "a job has arrived too late for the deadline; draining"
             self._pipe.send("say", logging.WARNING, text)
             self.on_shut_down()
-
-    def _tell_deadline(self, welcome: wire.Welcome) -> None:
-        if "deadlines" in welcome.features.split():
-            return self._session.tell_deadline(self._lifetime.left_ms)
-        message = "the server is too old for a worker with a deadline; upgrade it"
-        self._pipe.send("refused", "invalid_argument", message)
-        # Jobs are on their way already, and would count as lost if the stream just ended.
-        self.on_shut_down()
 
     def _bound_drain(self) -> None:
         attempts = self._attempts
@@ -204,9 +194,8 @@ class Link:
             while self._parent.cannot_run():
                 await asyncio.sleep(_TICK_S)
             before, route = self._welcomed_at, routes.current
-            # Every other try waits longer, in case the servers were rolled back to a release that
-            # is silent until its Welcome.
-            error = await self._connect(route, self._can_renew and failure_count % 2 == 1)
+            # Every other try waits longer, or a worker on a slow network would never reconnect.
+            error = await self._connect(route, before is not None and failure_count % 2 == 1)
             if self._session.is_refused and self._welcomed_at is None:
                 raise error
             if self._welcomed_at not in (None, before):
@@ -314,7 +303,6 @@ class Link:
             case "welcome":
                 self._welcomed_at = self._active_at = now()
                 self._welcomed_route = self._route
-                self._can_renew |= "renewals" in message.welcome.features.split()
                 self._hello.sources.is_tentative = self._hello.keeps_definitions = False
                 # It never changes again: a shorter lease would end before what was granted.
                 if not self._hello.lease_ms:
@@ -322,7 +310,7 @@ class Link:
                 self._attempts.disown(message.welcome.stale)
                 self._outgoing.restart(message.welcome)
                 if self._lifetime.has_deadline:
-                    self._tell_deadline(message.welcome)
+                    self._session.tell_deadline(self._lifetime.left_ms)
                 self._pipe.send("welcome", message.welcome.SerializeToString())
                 if not self._attempts.is_taking or self._attempts.is_paused:
                     self._session.drain()

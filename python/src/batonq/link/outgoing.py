@@ -56,7 +56,6 @@ class Outgoing:
         self.checkpoints = Requests[wire.Checkpoint]()
         self.appends = Requests[wire.StreamAppend]()
         self.wake_ups: list[wire.WakeUp] = []
-        self.takes_appends = True
         self._reports: dict[Fence, wire.ProgressReport] = {}
         self._logs: list[wire.LogEntry] = []
         self._log_bytes = 0
@@ -81,7 +80,6 @@ class Outgoing:
         self.outcomes.restart({(ref.job_id, ref.attempt) for ref in welcome.stale})
         self.checkpoints.restart()
         self.appends.restart()
-        self.takes_appends = "streams" in welcome.features.split()
         self.changed.set()
 
     def take(self) -> Iterator[wire.WorkerMessage]:
@@ -94,7 +92,7 @@ class Outgoing:
             reports, self._reports = self._reports, {}
             for some in _batches(reports.values()):
                 yield wire.WorkerMessage(progress=wire.ProgressReports(reports=some))
-        if self.appends.unsent and self.takes_appends:
+        if self.appends.unsent:
             for appends in _batches(self.appends.take()):
                 yield wire.WorkerMessage(stream_appends=wire.StreamAppends(appends=appends))
         if self.checkpoints.unsent:

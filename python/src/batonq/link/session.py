@@ -16,7 +16,7 @@ from ..rpc import error_of_rpc
 from .outgoing import Outgoing
 
 _WELCOME_TIMEOUT_S = 10
-"""For a server's first sign of life. Servers before 0.5 give none until their Welcome."""
+"""For a server's first sign of life."""
 _QUICK_WELCOME_TIMEOUT_S = 3
 """Behind a load balancer, the next try may reach a server that is not frozen."""
 _QUEUED_WELCOME_TIMEOUT_S = 60
@@ -141,8 +141,6 @@ class Session:
                 if ack.sequence >= self._drain_sequence:
                     self.drained_at = now()
                 self._on_lease(sent_at + ack.lease_ms / 1_000)
-                if self._outgoing.appends.unsent and not self._outgoing.takes_appends:
-                    self.end("the server is too old for streams; upgrade it")
             case "goodbye":
                 self.end(f"the server said goodbye: {message.goodbye.reason}")
             case _:

@@ -24,7 +24,7 @@ from ..rpc import error_of_rpc, open_channel
 from ..values import Codec, Sealer, ValueLimits
 from ..values.opaque import as_opaque
 from .line import Keys
-from .requests import GUARDS, rpc_of
+from .requests import rpc_of
 from .store import LEASE_SECONDS, PARKED, Entry, Outline, Refusal, new_request_id
 
 _CALL_SECONDS = 10
@@ -65,14 +65,7 @@ class Sender:
             # The server must not see what this relay is going to encrypt.
             outlines = [one._replace(content="") for one in outlines]
         entries = [wire.EntryOutline(**one._asdict()) for one in outlines]
-        try:
-            data = self._call("JobService/GetOrderKeys", wire.GetOrderKeysRequest(entries=entries))
-        except BatonError as error:
-            if error.code != "route_not_found":
-                raise
-            # An older server tells of ordered jobs by refusing them, and needs events in order.
-            of_events = Keys(("events",), ("events",))
-            return [of_events if one.kind == "event" else Keys() for one in outlines], ""
+        data = self._call("JobService/GetOrderKeys", wire.GetOrderKeysRequest(entries=entries))
         answer = wire.GetOrderKeysResponse.FromString(data)
         keys = [Keys(tuple(one.holds), tuple(one.awaits), one.is_ordered) for one in answer.entries]
         return keys, answer.version
@@ -133,8 +126,7 @@ class Sender:
         if limits is None:
             answer = self._call("ValueService/GetLimits", wire.GetValueLimitsRequest())
             told = wire.ValueLimits.FromString(answer)
-            limits = ValueLimits(told.payload_bytes_max, told.value_bytes_max, told.is_supported)
-            self._limits = limits if limits.is_supported else None
+            limits = self._limits = ValueLimits(told.payload_bytes_max, told.value_bytes_max)
         sealer = Sealer(self, limits, self._codec, payload.is_compared, payload.names_secrets)
         encoded = as_opaque(payload.json)
         if encoded and not encoded.stored:  # Its producer has a codec.
@@ -147,15 +139,7 @@ class Sender:
         try:
             return call(request.SerializeToString(), timeout=_CALL_SECONDS, metadata=metadata)
         except grpc.RpcError as error:
-            if error.code() == grpc.StatusCode.UNIMPLEMENTED:
-                raise BatonError("route_not_found", f"the server lacks {method}") from None
-            refusal = error_of_rpc(error)
-            # The entry is valid, so it must wait for the upgrade instead of being quarantined.
-            for guard, feature in GUARDS.items():
-                if refusal.details.get("field") == "onConflict" and guard in refusal.message:
-                    message = f"the server is too old for {feature}; upgrade it"
-                    raise BatonError("route_not_found", message) from None
-            raise refusal from None
+            raise error_of_rpc(error) from None
 
 
 def _check_age(claimed_at: float, seconds_max: float) -> None:
@@ -173,16 +157,11 @@ def _is_permanent(entry: Entry, code: str) -> bool:
     return code in _PERMANENT
 
 
-def _is_rate_in_released_words(error: BatonError) -> bool:
-    """Servers from before the detail `isRate` tell a rate from another quota only by its text."""
-    return str(error.details.get("quota")).endswith("per second")
-
-
 def retry_of(entry: Entry, error: BatonError) -> Refusal:
     seconds = min(_RETRY_SECONDS_MAX, 0.25 * 2 ** min(entry.attempts - 1, 10))
     message = shortened(error.message, 2_000).replace("\0", "")
     # Only the code is stored, and a rate limit or a busy server must not look like a refusal.
-    is_rate = "isRate" in error.details or _is_rate_in_released_words(error)
+    is_rate = "isRate" in error.details
     is_full = not is_rate and any(name in error.details for name in ("quota", "queue", "runId"))
     code = "unavailable" if error.code == "resource_exhausted" and not is_full else error.code
     return Refusal(code, message, seconds, entry.request_id)

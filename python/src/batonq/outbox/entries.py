@@ -47,7 +47,7 @@ def run_entry(
 def event_entry(
     settings: Settings, name: str, payload: Any, id: str | None, tags: Sequence[str] | None
 ) -> NewEntry:
-    return entry_of(settings, "run", event_of(settings, name, payload, id, tags))
+    return entry_of(settings, "run", event_of(name, payload, id, tags))
 
 
 def message_entry(settings: Settings, to: Key | str, message: Message) -> NewEntry:
@@ -72,7 +72,5 @@ def signal_entry(settings: Settings, target: str, message: Message, **more: Any)
             refuse(f"{field} must be a string that is not empty, got {shown(text)}")
     # Entries with one name and debounce key are relayed in order.
     target = target if more else own_id_of("runs", target)
-    signal = Submission(
-        target, message.encoded(settings), {**options, **more, "debounce": {"key": ""}}
-    )
+    signal = Submission(target, message.encoded(), {**options, **more, "debounce": {"key": ""}})
     return entry_of(settings, "signal", signal)

@@ -203,7 +203,7 @@ class Line:
 
 
 def _completed(entry: Entry | Head, keys: Keys) -> Keys:
-    """A plugin can move a job into an order, and an older server gives no keys.
+    """A plugin can move a job into an order for which the server has given no keys.
 
     Such a job follows all earlier jobs that may be ordered.
     """

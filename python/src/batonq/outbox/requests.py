@@ -22,16 +22,6 @@ from .store import ENTRY_BYTES_MAX, Entry
 
 Seal = Callable[[Payload], bytes]
 
-_SCOPE_GUARD = "_in_task"
-_RETENTION_GUARD = "_with_retention"
-GUARDS = {
-    _RETENTION_GUARD: "the retention of a job",
-    _SCOPE_GUARD: "unique keys that belong to their task",
-}
-"""Suffixes of `on_conflict`, with the features that they stand for. A server of 0.4 refuses them.
-Otherwise it would ignore the feature: it would keep the job for too long, or could answer with the
-job of another task."""
-
 _NOT_OPTIONS = {
     *("task", "workflow", "definition", "input", "wants"),
     *("waitedMs", "isInOrder", "eventsAfterMs"),
@@ -60,7 +50,7 @@ def rpc_of(entry: Entry, seal: Seal) -> Rpc:
             return _signal(entry, options, seal)
         if entry.kind == "event":
             return Rpc("AppEventService/Emit", _event(entry, options, seal))
-        run = _run(entry, options, seal)
+        return Rpc("RunService/Start", _run(entry, options, seal))
     except (
         ParseError,
         ValueError,
@@ -70,10 +60,6 @@ def rpc_of(entry: Entry, seal: Seal) -> Rpc:
         RecursionError,
     ) as error:
         refuse(f"the entry is invalid: {error}")
-    # Older servers lack this method, where they would ignore the key in `Start`.
-    if run.HasField("unique_key"):
-        return Rpc("RunService/StartUnique", wire.StartRunsRequest(runs=[run]))
-    return Rpc("RunService/Start", run)
 
 
 def _job(entry: Entry, options: dict[str, Any], seal: Seal) -> wire.JobSpec:
@@ -85,10 +71,6 @@ def _job(entry: Entry, options: dict[str, Any], seal: Seal) -> wire.JobSpec:
     if wants := options.pop("wants", None):
         _fill(job.wants, wants)
     _fill(job, options)
-    if job.unique_key and job.unique_scope == "task":
-        job.on_conflict += _SCOPE_GUARD
-    if job.HasField("retention_ms") or job.HasField("dead_retention_ms"):
-        job.on_conflict += _RETENTION_GUARD
     text, is_compared = entry.input.encode(), bool(job.idempotency_key)
     if job.input_content_type.lower() in ("", "application/json"):
         job.input = seal(Payload("input", text, is_compared, names_secrets=True))

@@ -23,15 +23,13 @@ if TYPE_CHECKING:
 class Outbox:
     """Writes in the transaction of a psycopg connection, or a SQLAlchemy Session or Connection.
 
-    `client` gives the namespace, the codec and the defaults. Methods return ids of entries.
+    `client` gives the namespace and the codec. Methods return ids of entries.
     For a handle, use `client.enqueue(..., tx=tx)`.
     """
 
-    _default_client = staticmethod(default_client)
-
     def __init__(self, tx: Any, client: Client | AsyncClient | None = None) -> None:
         self._transaction = Transaction(tx, is_async=False)
-        self._settings = (client or self._default_client())._api.settings
+        self._settings = (client or default_client())._api.settings
 
     def enqueue(
         self,
@@ -81,11 +79,9 @@ class Outbox:
 class AsyncOutbox:
     """`Outbox` for an AsyncConnection of psycopg or SQLAlchemy, or an AsyncSession."""
 
-    _default_client = staticmethod(default_client)
-
     def __init__(self, tx: Any, client: Client | AsyncClient | None = None) -> None:
         self._transaction = Transaction(tx, is_async=True)
-        self._settings = (client or self._default_client())._api.settings
+        self._settings = (client or default_client())._api.settings
 
     async def enqueue(
         self,

@@ -36,10 +36,8 @@ class Baton:
                 stack.callback(_set_variable, f"BATON_{name}", os.environ.get(f"BATON_{name}"))
                 _set_variable(f"BATON_{name}", own.get(name))
             stack.enter_context(configured())
-            stack.enter_context(default_client())
-            client, async_client = self._default_clients()
-            self.client: Client = stack.enter_context(client)
-            self.async_client: AsyncClient = async_client
+            self.client: Client = stack.enter_context(default_client())
+            self.async_client: AsyncClient = default_async_client()
             stack.callback(self._cancel_leftovers)
             self._stack = stack.pop_all()
 
@@ -47,7 +45,9 @@ class Baton:
         self, tasks: Iterable[Task[..., Any] | Workflow[..., Any]], **options: Any
     ) -> Worker:
         """Runs a worker in a thread until the end of the test. It takes the options of `Worker`."""
-        worker = self._worker_class()(list(tasks), **options)
+        from .. import Worker
+
+        worker = Worker(list(tasks), **options)
         self._stack.enter_context(worker)
         # The end of a test does not wait for running handlers.
         self._stack.callback(worker.stop)
@@ -63,14 +63,6 @@ class Baton:
     def close(self) -> None:
         """Stops the workers, and cancels what is unfinished."""
         self._stack.close()
-
-    def _default_clients(self) -> tuple[Client, AsyncClient]:
-        return default_client(), default_async_client()
-
-    def _worker_class(self) -> type[Worker]:
-        from .. import Worker
-
-        return Worker
 
     def _cancel_leftovers(self) -> None:
         """A later `skip_time` would wait for them."""

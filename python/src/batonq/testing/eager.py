@@ -92,11 +92,7 @@ class _EagerServer:
         if route == "GET /whoami":
             return {"permissions": ["payloads:read"]}
         if route == "GET /values/limits":
-            return {
-                "payloadBytesMax": 2 * _BYTES_MAX,
-                "valueBytesMax": _BYTES_MAX,
-                "isSupported": True,
-            }
+            return {"payloadBytesMax": 2 * _BYTES_MAX, "valueBytesMax": _BYTES_MAX}
         refuse(
             f"eager mode only runs tasks, and cannot answer {route}; "
             "use MemoryRun for a durable function, or the fixture baton"
@@ -190,7 +186,7 @@ def _leased(task: Task[..., Any], spec: dict[str, Any]) -> wire.LeasedJob:
         input=text,
         input_content_type=content_type,
         priority=spec.get("priority", 0),
-        max_attempts=spec.get("maxAttempts") or task.definition().get("maxAttempts", 3),
+        max_attempts=spec.get("maxAttempts") or task.definition()["maxAttempts"],
         created_at=wire.Timestamp(seconds=int(datetime.now(timezone.utc).timestamp())),
         tags=spec.get("tags"),
         is_at_most_once=False in (spec.get("idempotent"), task.definition().get("idempotent")),

@@ -40,9 +40,6 @@ class MemoryJob:
     def fits(self, timeout_ms: int) -> bool:
         return True
 
-    def supports(self, _feature: str) -> bool:
-        return True
-
     def on_stop(self, _callback: object) -> None:
         pass
 

@@ -33,7 +33,6 @@ from ..job_error import error_of, job_error
 from ..json_text import to_json
 from ..marks import read_marked
 from ..tasks import Task
-from ..typed.earlier import results_like
 from ..typed.messages import with_classes
 from ..typed.restoring import without_marks
 from ..worker.activation import Activation
@@ -384,9 +383,7 @@ class MemoryRun(Generic[R]):
                 return to_json("result", with_classes(result))
             shape = target.signature.result
             return shape.encode_result(
-                result,
-                is_exact=bool(shape.nodes()) or results_like() != "0.2",
-                keeps_subclasses=self._workflow._rules == "durable",
+                result, is_exact=True, keeps_subclasses=self._workflow._rules == "durable"
             )
         except BatonError as error:
             raise failed(job_error("invalid_result", error.message)) from None

@@ -5,11 +5,11 @@ from contextlib import suppress
 from itertools import product
 from typing import Any, NamedTuple, Protocol
 
+from ..errors import BatonError
 from ..json_text import tagged_json, to_json
 from ..marks import MARK
-from ..untidy import tolerate, warn_once
+from ..warn_once import warn_once
 from .difference import Leeway, difference
-from .earlier import results_like
 from .marking import Layout, Level, Marking
 from .records import without_iterators
 
@@ -18,6 +18,16 @@ class Codec(Layout, Protocol):
     def dump(self, name: str, value: object) -> bytes: ...
     def read_back(self, name: str, text: bytes) -> Any: ...
     def convert(self, value: object) -> Any: ...
+
+
+class Lossy(BatonError):
+    """A reader could take the JSON of a value, but would get another type, zone or value.
+
+    Unlike `Changed`, it fails the job whose result it is, whoever reads that result.
+    """
+
+    def __init__(self, problem: str) -> None:
+        super().__init__("invalid_argument", problem)
 
 
 class _Draft(NamedTuple):
@@ -32,10 +42,11 @@ class _Draft(NamedTuple):
         return difference(self.wanted, self.read, self.name, self.leeway._replace(**leeway))
 
     def send(self) -> bytes:
-        for place in filter(None, self.marking.untyped.values()):
-            tolerate(f"{place} arrives as plain JSON; annotate its type to keep it")
-        for place in self.leeway.lost_zones[:1]:
-            tolerate(f"{place} arrives with a fixed offset; send UTC and the name of its time zone")
+        if place := next(filter(None, self.marking.untyped.values()), None):
+            raise Lossy(f"{place} arrives as plain JSON; annotate its type to keep it")
+        if zones := self.leeway.lost_zones:
+            advice = "send UTC and the name of its time zone"
+            raise Lossy(f"{zones[0]} arrives with a fixed offset; {advice}")
         for field in self.marking.now_set:
             warn_once(f"{field} is unset, and arrives as set")
         return self.text
@@ -44,7 +55,7 @@ class _Draft(NamedTuple):
 def best_draft(
     layout_of: Callable[[type], Layout], codec: Codec, name: str, value: object, level: Level
 ) -> tuple[bytes | None, str | None]:
-    """The JSON, or else what would change. A change that the annotation asks for only warns."""
+    """The JSON, or else what would change. Raises `Lossy`."""
     drafts, change = [], None
     for draft in _drafts(layout_of, codec, name, value, level):
         if (change := draft.change()) is None:
@@ -54,8 +65,7 @@ def best_draft(
         if not draft.change(keeps_values=False, keeps_scalar_types=keeps_types):
             if _keeps_changing(codec, name, draft.read):
                 break
-            tolerate(f"{draft.change()}")
-            return draft.send(), None
+            raise Lossy(f"{draft.change()}")
     return None, change
 
 
@@ -71,9 +81,7 @@ def _drafts(
     # Anyone can read the result of a job, and `exclude` is meant to hide a field from them.
     keeps_excluded = name != "result" or is_omitting
     levels: list[Level] = [first, "set", "types"] if is_omitting else [first, "types"]
-    for source, wanted in _sources(
-        codec, value, is_as_given=name == "result" and results_like() == "0.2"
-    ):
+    for source, wanted in _sources(codec, value):
         for level in levels if codec.nodes() else levels[:1]:
             try:
                 marking = Marking(layout_of, level, is_public=is_public)
@@ -88,7 +96,7 @@ def _drafts(
             yield _Draft(name, text, marking, leeway, wanted, read)
 
 
-def _sources(codec: Codec, value: object, *, is_as_given: bool) -> Iterator[tuple[object, object]]:
+def _sources(codec: Codec, value: object) -> Iterator[tuple[object, object]]:
     """What to write, and what must arrive. They differ where a validator must run only once."""
     try:
         wanted, again = (without_iterators(codec.convert(value)) for _ in range(2))
@@ -97,8 +105,6 @@ def _sources(codec: Codec, value: object, *, is_as_given: bool) -> Iterator[tupl
     # A default factory that draws an id would make each repeat of a call another input.
     if difference(wanted, again, ""):
         yield value, value
-    if is_as_given:
-        yield value, wanted
     yield wanted, wanted
     if difference(value, wanted, ""):
         yield value, wanted

@@ -10,7 +10,7 @@ from typing import Any
 from ..errors import BatonError
 from ..json_text import to_json
 from ..marks import DATA_START, MARK_START, NAME, read_marked
-from ..untidy import warn_once
+from ..warn_once import warn_once
 from .difference import Leeway, difference
 from .restoring import without_marks
 

@@ -15,13 +15,13 @@ from .restoring import SCALAR_NAMES
 
 Node = Mapping[str, Any]
 Path = tuple[str | int, ...]
-Level = Literal["public", "omit", "omit none", "set", "message", "patch", "mark", "types"]
+Level = Literal["public", "omit", "omit none", "set", "patch", "mark", "types"]
 """How much JSON says. `public` nothing of unset fields, `mark` all, and `types` also the classes.
-`message` is `mark` in a form that a server removes for workers that would refuse it.
-`patch` is `message`, and also names the fields that a reader without the class must not merge.
+`patch` is `mark` for a message: it also names the fields that a reader without the class must not
+merge.
 
-The others put no mark into a model in which an older worker would see it: they omit its unset
-fields, only those that are None, or none of them.
+The others put no mark into a closed model, which would notice it: they omit its unset fields, only
+those that are None, or none of them.
 """
 
 _NATIVE = (type(None), bool, int, float, str)
@@ -171,11 +171,8 @@ class Marking:
                     plain[key] = self._visit(one, plain[key], inner, own, (key,), where)
             for key, one in (getattr(value, "__pydantic_extra__", None) or {}).items():
                 self._visit(one, plain.get(key), [_ANY], own, (key,), f"{place}.{key}")
-            is_closed, is_message = (
-                reads_unknown_members(value),
-                self._level in ("message", "patch"),
-            )
-            hidden = _hide(value, plain, unset) if is_closed and self._level == "patch" else []
+            is_closed, is_message = reads_unknown_members(value), self._level == "patch"
+            hidden = _hide(value, plain, unset) if is_closed and is_message else []
             if is_closed and not is_message and self._level not in ("mark", "types"):
                 self._omit(value, plain, unset)
                 unset = []

@@ -6,13 +6,9 @@ from typing import Any, Literal, get_args, get_origin
 
 from typing_extensions import TypeAliasType
 
-from ..defaults import defaults_in_force
 from ..errors import BatonError, refuse
 from ..marks import MARK, read_marked
-from ..untidy import tolerate, warn_once
-from .earlier import results_like
 from .marking import Level, choices
-from .patches import SEPARATOR
 from .records import is_record, key_of, name_of, reads_unknown_members
 from .shape import Shape, shape_of
 
@@ -20,19 +16,15 @@ _MAPPINGS = {"dict", "typed-dict"}
 _OWN_JSON = {"str", "int", "float", "bool", "list", "literal", "any", *_MAPPINGS}
 _RECORDS = {"model", "dataclass"}
 _TEXT = {"type": "str"}
-_LEVELS: dict[str, Level] = {"": "patch", "0.2": "message", "0.3": "omit", "0.4": "message"}
 
 
-def with_classes(payload: Any, level: Level | None = None) -> Any:
+def with_classes(payload: Any, level: Level = "patch") -> Any:
     """Each model and dataclass in it as JSON that names its class."""
     if is_record(payload):
-        level = level or _LEVELS[results_like()]
         try:
             marked = read_marked(shape_of(type(payload)).encode("payload", payload, level))
         except BatonError as error:
-            tolerate(error.message)
-            return payload
-        _warn_of_patch(payload, marked)
+            refuse(error.message)
         if isinstance(marked, dict) and _may_be_mistaken(payload, marked):
             marked[MARK] = {**marked.get(MARK, {}), "like": name_of(type(payload))}
         return marked
@@ -41,16 +33,6 @@ def with_classes(payload: Any, level: Level | None = None) -> Any:
     if type(payload) in (list, tuple):
         return [with_classes(one, level) for one in payload]
     return payload
-
-
-def _warn_of_patch(model: object, marked: Any) -> None:
-    is_patch = isinstance(marked, dict) and SEPARATOR in marked.get(MARK, {}).get("unset", ())
-    if is_patch and defaults_in_force().warns_of_patches:
-        warn_once(
-            f"{type(model).__name__} is sent with unset fields. A Python reader without that class "
-            "gets their defaults only by index, and a TypeScript reader gets them as members. Set "
-            "BATON_PYTHON_RESULTS=0.3 to omit them for all readers, or 0.4 to include them."
-        )
 
 
 @lru_cache(maxsize=1_000)
@@ -96,7 +78,7 @@ def _inner_places(options: list[Any]) -> list[list[Any]]:
 
 
 def _may_be_mistaken(record: Any, marked: dict[str, Any]) -> bool:
-    """An older worker cannot read a mark in such a model, so it gets one only beside a twin."""
+    """A reader that knows no marks would notice one in a closed model, so only a twin needs it."""
     if not reads_unknown_members(record):
         return True
     kind = type(record)

@@ -1,7 +1,7 @@
 """A closed model in a message, for a reader that takes it as a dictionary.
 
-Programs of 0.3 merge such a dictionary into a record, so an unset `email` must not be a member: it
-would erase the address. Programs of 0.2 and 0.4 read `payload["email"]`, so that must not raise.
+A program may merge such a dictionary into a record, so an unset `email` must not be a member: it
+would erase the address. Another may read `payload["email"]`, so that must not raise.
 """
 
 from typing import Any
@@ -11,8 +11,7 @@ from ..marks import MARK
 SEPARATOR = ""
 """In the `unset` list of a mark, the keys after it are no members for such a reader.
 
-Released SDKs would take a mark with a new member for data, but they ignore an unknown field here.
-Messages that they have sent lack it, so a replay reads those as before.
+Messages that SDKs before 0.5 have stored lack it. A replay gets all their fields as members.
 """
 
 

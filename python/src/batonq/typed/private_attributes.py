@@ -4,7 +4,7 @@ from collections import deque
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
-from ..untidy import warn_once
+from ..warn_once import warn_once
 from .difference import difference
 from .records import fields_of, is_record
 

@@ -30,7 +30,7 @@ def key_of(record: Any, field: str) -> str:
 
 
 def reads_unknown_members(record: Any) -> bool:
-    """Whether an older worker would refuse a mark, keep it, or give it to a validator."""
+    """Whether the model by itself would refuse a mark, keep it, or give it to a validator."""
     return is_model(record) and (
         type(record).model_config.get("extra") in ("forbid", "allow")
         or any(

@@ -7,7 +7,7 @@ from typing import Any, Protocol
 
 from ..json_text import to_json
 from ..marks import MARK
-from ..untidy import tolerate
+from ..warn_once import warn_once
 from .patches import as_patch
 from .records import fields_of, is_model, is_record, key_of, name_of
 
@@ -67,7 +67,7 @@ class Restoring:
         problem = f"the class {name} is unknown here; import its module"
         if (kind := self._class_of(base)) is None:
             raise LookupError(problem)
-        tolerate(f"{problem}, or it is read as {kind.__name__}")
+        warn_once(f"{problem}, or it is read as {kind.__name__}")
         return kind
 
     def _class_of(self, name: str) -> type | None:

@@ -4,15 +4,13 @@ import json
 from functools import cached_property, lru_cache, partial
 from typing import TYPE_CHECKING, Any
 
-from ..errors import BatonError
+from ..errors import BatonError, refuse
 from ..json_text import check_unmasked, not_json, tagged_json, to_json
 from ..marks import DATA_START, MARK, MARK_START, read_marked
 from ..secret_text import with_references
-from ..untidy import tolerate
-from .declared import declared_result
+from .declared import check_subclasses
 from .difference import Changed, difference
 from .drafts import best_draft, write_json
-from .earlier import results_like
 from .forwarded import load_forwarded
 from .marking import Level, Marking, is_binary, wrap
 from .patches import with_patches
@@ -31,7 +29,7 @@ CONFIG: "ConfigDict" = {
 EXACT_TAG = "batonq:exact"
 """Of a job whose result Python reads by its annotation. Other readers may not expect marks."""
 DECLARED_TAG = "batonq:declared"
-"""Of a job that a `@workflow` calls. Unlike `@durable`, it may get only the annotated fields."""
+"""Stored on a job that the older function form has called. It may get only the annotated fields."""
 OWN_TAGS = (EXACT_TAG, DECLARED_TAG)
 _ISSUES_SHOWN_MAX = 5
 _SCALARS = (type(None), bool, int, float, str)
@@ -58,7 +56,7 @@ class Shape:
     ) -> bytes:
         """JSON from which `load` gives the value as Pydantic would give it to a function.
 
-        Raises `Changed`, and the errors of `dump` and `load`.
+        Raises `Changed`, `Lossy`, and the errors of `dump` and `load`.
         """
         if value is None or (type(value) is self._annotation and type(value) in _SCALARS):
             text = write_json(name, value)
@@ -79,8 +77,8 @@ class Shape:
                 return text
         except Exception as error:  # Validators can raise anything.
             refusal = error
-        if name == "result" and level != "public" and self.is_composed and results_like() != "0.3":
-            value = declared_result(shape_of, self, value, keeps_subclasses=keeps_subclasses)
+        if name == "result" and level != "public" and self.is_composed:
+            check_subclasses(shape_of, self, value, keeps_subclasses=keeps_subclasses)
         marked, change = best_draft(shape_of, self, name, value, level)
         if marked is not None:
             return marked
@@ -89,7 +87,7 @@ class Shape:
     def encode_result(
         self, value: object, *, is_exact: bool, keeps_subclasses: bool = True
     ) -> bytes:
-        """The work is done, so a value that would change fails its reader, and not its job."""
+        """The work is done, so for an exact reader a `Changed` fails that reader, not the job."""
         value = without_iterators(value)
         try:
             if is_exact and self._adapter is None:
@@ -102,8 +100,7 @@ class Shape:
             text = self.dump("result", value)
             if is_exact:
                 return to_json("result", wrap(json.loads(text), lost=change.message))
-            tolerate(change.message)
-            return text
+            refuse(change.message)
         except Exception as error:
             if isinstance(error, BatonError) and error.code != "invalid_result":
                 raise
@@ -142,7 +139,7 @@ class Shape:
         return self._adapter.validate_python(value, strict=False)
 
     def read_back(self, name: str, text: bytes) -> Any:
-        return self.load(name, with_references(text, secrets_in_text=True))
+        return self.load(name, with_references(text))
 
     def load(self, name: str, text: bytes) -> Any:
         """Raises `invalid_input` or `invalid_result` if the JSON does not fit."""

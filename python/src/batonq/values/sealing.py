@@ -26,7 +26,6 @@ class ValueLimits(NamedTuple):
 
     payload_bytes_max: int
     value_bytes_max: int
-    is_supported: bool = True
 
 
 def is_plain(json: bytes, payload_bytes_max: int, codec: Codec | None) -> bool:
@@ -48,8 +47,8 @@ class Sealer(NamedTuple):
 
     def seal(self, json: bytes, field: str = "input") -> bytes:
         """Returns the payload for one value. `field` names it in errors."""
-        payload_bytes_max, value_bytes_max, is_supported = self.limits
-        bytes_max = max(payload_bytes_max, value_bytes_max if is_supported else 0)
+        payload_bytes_max, value_bytes_max = self.limits
+        bytes_max = max(payload_bytes_max, value_bytes_max)
         if len(json) > bytes_max:
             raise BatonError(
                 "payload_too_large",
@@ -60,7 +59,7 @@ class Sealer(NamedTuple):
         if self.codec is not None and self.codec.key_id is not None:
             return self._opaque(json)
         if len(json) <= payload_bytes_max:
-            return escape(json) if is_supported else json
+            return escape(json)
         # Only the largest members are stored, so that templates and limit keys can read the rest.
         largest = nlargest(_MEMBERS_STORED_MAX, members_of(json), lambda one: one.end - one.start)
         left_bytes = len(json)
@@ -82,9 +81,6 @@ class Sealer(NamedTuple):
 
     def place(self, encoded: bytes, key_id: str, fingerprint: str) -> bytes:
         """Returns the opaque value of encoded bytes: in place if it fits, otherwise stored."""
-        if not self.limits.is_supported:
-            message = "encrypted payloads cannot be sent while a server of an earlier release runs"
-            raise BatonError("unavailable", message)
         if len(encoded) * 4 / 3 + _REFERENCE_BYTES_MAX <= self.limits.payload_bytes_max:
             return Opaque(None, key_id, fingerprint, b64encode(encoded)).text()
         return Opaque(upload(self.store, encoded), key_id, fingerprint).text()

@@ -33,7 +33,7 @@ class Activation(Protocol):
 
     @property
     def code_version(self) -> str | None:
-        """None if the server keeps no versions."""
+        """None for a run in memory."""
 
     @property
     def result_bytes_max(self) -> int: ...
@@ -72,8 +72,6 @@ class Activation(Protocol):
 
     def fits(self, timeout_ms: int) -> bool:
         """Whether a step with this timeout would end before the worker's deadline."""
-
-    def supports(self, feature: str) -> bool: ...
 
     def on_stop(self, callback: Callable[[Exception], object]) -> None:
         """Calls back once, when there is a `stop_reason`."""

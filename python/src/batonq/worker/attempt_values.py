@@ -49,9 +49,6 @@ class AttemptValues:
 
     async def open_input(self) -> None:
         job = self._job
-        if self._codec and self._codec.key_id and not self._limits().is_supported:
-            # No work starts whose result could not be sent.
-            raise self._unreadable(BatonError("unavailable", "the server is too old for a codec"))
         if not has_marker(job.input):
             return
         # A job that has not started frees its slot during an outage.

@@ -21,8 +21,7 @@ class ConnectedHost(Host):
         self.registered = asyncio.Event()
         self.connection_count = 0
         self.is_draining = False
-        self.features: list[str] = []
-        self.limits = ValueLimits(PAYLOAD_BYTES_MAX_DEFAULT, 0, False)
+        self.limits = ValueLimits(PAYLOAD_BYTES_MAX_DEFAULT, 0)
         self._lease_ends_at = 0.0
         self._lease_told = asyncio.Event()
 

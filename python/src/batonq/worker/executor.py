@@ -7,7 +7,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, ParamSpec, TypeVar
 
 from ..context import CURRENT_JOB, JobContext
-from ..untidy import warn_once
+from ..warn_once import warn_once
 
 P = ParamSpec("P")
 T = TypeVar("T")

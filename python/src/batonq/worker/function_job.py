@@ -54,10 +54,7 @@ class _Activation:
         self.run_id = attempt.job.run_id
         self.connection = runner.connection_count
         self.result_bytes_max = max(runner.limits.payload_bytes_max, runner.limits.value_bytes_max)
-        has_versions = "code-versions" in runner.features
-        self.code_version = (
-            runner.settings.code_versions[attempt.job.task] if has_versions else None
-        )
+        self.code_version = runner.settings.code_versions[attempt.job.task]
         self.fatal = runner.fatal
         self.around_step = runner.settings.around_step
         self._attempt = attempt
@@ -98,9 +95,6 @@ class _Activation:
 
     def fits(self, timeout_ms: int) -> bool:
         return self.worker.settings.lifetime.fits(timeout_ms)
-
-    def supports(self, feature: str) -> bool:
-        return feature in self.worker.features
 
     def on_stop(self, callback: Callable[[Exception], object]) -> None:
         if self.stop_reason is None:

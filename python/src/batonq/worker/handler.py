@@ -6,7 +6,6 @@ import inspect
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-from ..defaults import checked_under
 from ..errors import BatonError
 from ..gen.wire import LeasedJob
 from ..job_error import job_error
@@ -93,12 +92,11 @@ def result_json(task: Task[..., Any], job: LeasedJob, value: object) -> bytes | 
     if value is None:
         return None
     try:
-        with checked_under(task):
-            return task.signature.result.encode_result(
-                value,
-                is_exact=EXACT_TAG in job.tags,
-                keeps_subclasses=bool(job.run_id) and DECLARED_TAG not in job.tags,
-            )
+        return task.signature.result.encode_result(
+            value,
+            is_exact=EXACT_TAG in job.tags,
+            keeps_subclasses=bool(job.run_id) and DECLARED_TAG not in job.tags,
+        )
     except BatonError as error:
         # The next attempt would repeat the work, and return the same.
         raise failed(job_error("invalid_result", error.message)) from None

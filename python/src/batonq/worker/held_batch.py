@@ -15,7 +15,7 @@ from ..context import JobContext
 from ..errors import Snooze, refuse
 from ..gen import wire
 from ..tasks import Task
-from ..untidy import warn_once
+from ..warn_once import warn_once
 from .attempt import Attempt
 from .chunks import StreamWriter
 from .handler import arguments_of, call_function, result_json

@@ -8,7 +8,7 @@ from contextlib import suppress
 from ..discovery import file_that_defines
 from ..errors import BatonError
 from ..gen import wire
-from ..untidy import warn_once
+from ..warn_once import warn_once
 from .settings import Settings
 
 

@@ -3,25 +3,23 @@
 import re
 from typing import Any
 
-from ..defaults import checked_under
+from ..errors import refuse
 from ..tasks import Task
-from ..untidy import tolerate
 
 
 def check_order_keys(task: Task[..., Any], text: bytes, validated: object) -> None:
-    """Warns if the handler gets another key than the one that its job was ordered by."""
+    """Refuses an input that gives the handler another key than its job was ordered by."""
     for limit in task._settings.get("limits", ()):
         if not limit.get("ordered"):
             continue
         for path in re.findall(r"\binput(?:\.\w+)*", limit.get("key", "")):
             sent, read = _key_at(task.signature.unvalidated(text), path), _key_at(validated, path)
             if sent and read and sent != read:
-                with checked_under(task):
-                    tolerate(
-                        f'task "{task.name}" is ordered by {path}, which its validator changes, '
-                        "so jobs that spell a key differently run in any order; "
-                        "enqueue the changed value"
-                    )
+                refuse(
+                    f'task "{task.name}" is ordered by {path}, which its validator changes, '
+                    "so jobs that spell a key differently run in any order; "
+                    "enqueue the changed value"
+                )
 
 
 def _key_at(value: object, path: str) -> list[str] | None:

@@ -73,11 +73,7 @@ class RecordValues:
         question = wire.GetChildInputRequest(
             run_id=job.run_id, job_id=job.job_id, name=record.name, compensates=record.compensates
         )
-        answer = await values.patiently(
-            lambda sealer: (
-                values.call("GetChildInput", question) if sealer.limits.is_supported else b""
-            )
-        )
+        answer = await values.patiently(lambda _: values.call("GetChildInput", question))
         payload = wire.ChildInput.FromString(answer).input.encode()
         if not payload:
             return None

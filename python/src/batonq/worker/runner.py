@@ -32,7 +32,7 @@ from .held_batch import HeldBatch
 from .isolation import Processes
 from .namesakes import judge_namesakes
 from .outcome import LEASE_EXPIRED, TIMEOUTS, Ended, failed, outcome_of_stop
-from .registration import read_registration, register, warn_of_leftovers
+from .registration import read_registration
 from .server_checkpoints import ServerCheckpoints
 from .settings import Settings
 from .waits import POLL_INTERVAL_S, JobWaits, Waits
@@ -148,9 +148,7 @@ class Runner(ConnectedHost):
         async def introduce() -> None:
             settings = self.settings
             try:
-                if not has_manifests:
-                    await register(self, settings, self.features)
-                elif not read_registration(settings, welcome.registration):
+                if not read_registration(settings, welcome.registration):
                     await asyncio.sleep(1)
                     self._introduced_count = 0
                     return self.pipe.send("tasks", settings.hello.SerializeToString())
@@ -164,16 +162,10 @@ class Runner(ConnectedHost):
             self._on_ready()
             names = ", ".join(task.name for task in self.settings.hello.tasks)
             _logger.info("connected to %s, with the tasks %s", welcome.server, names)
-            if not has_manifests:
-                await warn_of_leftovers(self, settings.subscriptions, self.features)
 
         if self._refusal:
             return self.registered.set()
         welcome = wire.Welcome.FromString(data)
-        has_manifests = welcome.HasField("registration")
-        if message := _unenforced(self.settings.hello, welcome.features.split()):
-            self._refusal = BatonError("invalid_argument", message)
-            return self.pipe.send("shut_down")
         refusal = judge_namesakes(self.settings, welcome.namesakes.namesakes)
         if refusal and not self.settings.has_connected:
             self._refusal = refusal
@@ -185,22 +177,13 @@ class Runner(ConnectedHost):
         is_resumed = self.is_connected and task_count == self._introduced_count
         self.is_connected = self.settings.has_connected = True
         self.connection_count += 1
-        self.features = welcome.features.split()
-        has_batches = any(task.HasField("batch") for task in self.settings.hello.tasks)
-        if has_batches and "batches" not in self.features:
-            _logger.warning(
-                "each batch has one item: the server is too old for batches; upgrade it"
-            )
-        self.limits = ValueLimits(
-            welcome.payload_bytes_max or PAYLOAD_BYTES_MAX_DEFAULT,
-            welcome.value_bytes_max,
-            welcome.HasField("value_bytes_max"),
-        )
-        # After a blockage. Its schedules would replace those of a worker that has started since.
+        payload_bytes_max = welcome.payload_bytes_max or PAYLOAD_BYTES_MAX_DEFAULT
+        self.limits = ValueLimits(payload_bytes_max, welcome.value_bytes_max)
+        # After a blockage, the worker has been introduced already.
         if is_resumed:
             return
         # The server has left out the disputed tasks, which the next hello brings.
-        if was_tentative and has_manifests:
+        if was_tentative:
             return self.registered.set()
         self._introduced_count = task_count
         with suppress(KeyError):
@@ -383,19 +366,3 @@ class Runner(ConnectedHost):
                 if asked_at >= warned_at + _TOKEN_INTERVAL_S:
                     warned_at = asked_at
                     _logger.warning("cannot renew the token: %s", error)
-
-
-def _unenforced(hello: wire.Hello, features: list[str]) -> str | None:
-    """Names a guarantee that a server with these features would silently break."""
-    for task in hello.tasks:
-        if any(one.ordered for one in task.limits) and "ordered" not in features:
-            return "the server is too old for ordered limits; upgrade it"
-        if any(one.shared_as for one in task.limits) and "shared-orders" not in features:
-            return "the server is too old for shared_as; upgrade it"
-        if task.has_failure_hook and "failure-hooks" not in features:
-            return f"the server is too old for on_failure of {task.name}; upgrade it"
-        if (task.retention_ms or task.dead_retention_ms) and "retention" not in features:
-            return f"the server is too old for the retention of {task.name}; upgrade it"
-        if task.HasField("idempotent") and not task.idempotent and "at-most-once" not in features:
-            return f"the server is too old for idempotent=False of {task.name}; upgrade it"
-    return None

@@ -5,7 +5,7 @@ import logging
 
 from google.protobuf.message import Message
 
-from ..errors import BatonError, refuse
+from ..errors import BatonError
 from ..gen import wire
 from .attempt import Attempt
 from .attempt_values import AttemptValues
@@ -46,8 +46,6 @@ class ServerCheckpoints:
             try:
                 return await attempt.host.ask("call", f"WorkerService/{method}", data)
             except BatonError as error:
-                if error.code == "route_not_found" or error.message.startswith("UNIMPLEMENTED"):
-                    refuse("the server is too old for the checkpoints of jobs; upgrade it")
                 if error.code not in _TRANSIENT:
                     raise
                 _logger.warning(

@@ -13,7 +13,6 @@ from typing_extensions import TypedDict
 from ..app_events.subscriptions import Subscriptions
 from ..client.defaults import worker_options
 from ..context import AroundStep
-from ..defaults import V1, Defaults, defaults_of
 from ..discovery import members_of, source_of
 from ..duration import Duration
 from ..endpoint import EndpointOptions, read_endpoint
@@ -26,18 +25,16 @@ from ..middleware import read_around, read_code
 from ..network import USER_AGENT
 from ..operating_system import require_posix
 from ..options import read_options
-from ..secret_text import UNDECLARED, read_secrets_in_text
 from ..tasks import Task
-from ..typed.earlier import results_like
 from ..values import Codec, read_codec
 from .activation import FUNCTION_PREFIX, Function
 from .code_version import code_version, project_version
 from .host import Around
 from .isolation import module_of, setup_of
 from .registration import schedule_message, task_message
-from .wider_results import warn_of_wider_results
 
 _OF_CODE = {"around", "around_step", "fatal"}
+_RESTART_GRACE_MS_DEFAULT = 30_000
 
 
 class _PlainOptions(TypedDict, total=False):
@@ -65,7 +62,7 @@ class _PlainOptions(TypedDict, total=False):
     restart_grace: Annotated[Duration, 0, 86_400_000]
     """Its declarations stay in force for this long while it restarts beside older workers.
 
-    Default with `batonq.v2`: 30 s. Otherwise the same, but only until the worker has drained.
+    Default: 30 s.
     """
     code_version: Annotated[str, 1, 128]
     """Must change with the functions. Default: `BATON_CODE_VERSION`, else a digest of sources."""
@@ -90,8 +87,6 @@ class WorkerOptions(_PlainOptions, EndpointOptions, total=False):
     """For the jobs that handlers enqueue. Default: as for `Client`."""
     codec: Codec | str | None
     """Encrypts payloads. Default: `BATON_CODEC_KEYS`."""
-    secrets_in_text: bool | None
-    """For the jobs that handlers enqueue. Default: as for `Client`."""
     around: Around | str | Sequence[Around | str] | None
     """Middleware: each makes a context manager that wraps each handler and step, in its thread."""
     around_step: AroundStep | str | None
@@ -103,10 +98,7 @@ class WorkerOptions(_PlainOptions, EndpointOptions, total=False):
 class Settings:
     """Raises `invalid_argument`."""
 
-    def __init__(
-        self, given: Iterable[object], options: WorkerOptions, defaults: Defaults = V1
-    ) -> None:
-        self._defaults = defaults
+    def __init__(self, given: Iterable[object], options: WorkerOptions) -> None:
         require_posix("a worker")
         if f"{__package__}.isolated" in sys.modules:
             refuse(
@@ -118,14 +110,6 @@ class Settings:
         connection = worker_options(self.connection)
         self.endpoint = read_endpoint(connection)
         self.codec = read_codec(connection.get("codec"))
-        secrets_in_text = read_secrets_in_text(connection.get("secrets_in_text"))
-        if secrets_in_text is None and defaults.is_text_literal:
-            self.connection["secrets_in_text"] = UNDECLARED
-        self._of_isolated = dict(self.connection)
-        # An isolated process may never run the `configure` or `embed_baton` that has set it.
-        if connection.get("secrets_in_text") is False:
-            self._of_isolated["secrets_in_text"] = False
-        results_like()  # A wrong value must stop the worker, not fail jobs after their work.
         self.around = read_around(options.get("around"))
         self.around_step = read_code("around_step", options.get("around_step"))
         self.fatal = read_fatal(options.get("fatal"))
@@ -157,8 +141,7 @@ class Settings:
 
     def aborts_on_lease_expiry(self, task: str) -> bool:
         code = self._found.get(task)
-        own = code._abort_on_lease_expiry if code else None
-        return defaults_of(code).aborts_on_lease_expiry if own is None else own
+        return code is not None and bool(code._abort_on_lease_expiry)
 
     def add_queues(self, queues: Iterable[str]) -> None:
         """They count from the next `add`."""
@@ -170,24 +153,12 @@ class Settings:
         found = self._found = _by_name(given, self._found)
         self.tasks = {name: one for name, one in found.items() if isinstance(one, Task)}
         self.functions = {name: one for name, one in found.items() if not isinstance(one, Task)}
-        warn_of_wider_results(self.tasks.values(), self.functions.values())
         self.modules = {name: module_of(one) for name, one in self.tasks.items() if one.is_isolated}
         if self.modules:
             self.isolation.update(
-                setup_of(self.modules.values(), self.around, self.fatal, self._of_isolated)
+                setup_of(self.modules.values(), self.around, self.fatal, self.connection)
             )
-        self.schedules = wire.ApplySchedulesRequest(
-            source=plain.get("source", "worker"),
-            version=plain.get("version"),
-            is_pruning=plain.get("pruneSchedules"),
-            schedules=[
-                schedule_message(*named)
-                for one in found.values()
-                for named in one.schedules.items()
-            ],
-        )
-        owner = self.schedules.source, self.schedules.version
-        self.subscriptions = Subscriptions(found.values(), *owner)
+        self.subscriptions = Subscriptions(found.values())
         self.workflows = {one.name: one.definition() for one in self.functions.values()}
         self.code_versions = {
             name: code_version(one.function, plain.get("codeVersion"))
@@ -228,11 +199,11 @@ class Settings:
 
     def _manifest(self, plain: dict[str, Any]) -> wire.Manifest:
         functions = (one.function for one in self.functions.values())
-        defaults = defaults_of(self, *self._found.values())
-        prunes = ["schedule"] if self.schedules.is_pruning else []
+        schedules = (named for one in self._found.values() for named in one.schedules.items())
+        prunes = ["schedule"] if plain.get("pruneSchedules") else []
         return wire.Manifest(
-            source=self.schedules.source,
-            version=self.schedules.version,
+            source=plain.get("source", "worker"),
+            version=plain.get("version", ""),
             code_version=project_version(functions, plain.get("codeVersion")),
             workflows=[
                 wire.ManifestWorkflow(
@@ -242,12 +213,12 @@ class Settings:
                 )
                 for one in self.functions.values()
             ],
-            subscriptions=self.subscriptions.request.subscriptions,
-            schedules=self.schedules.schedules,
+            subscriptions=self.subscriptions.specs,
+            schedules=[schedule_message(*named) for named in schedules],
             prunes=["task", "subscription", "schedule"] if plain.get("prune") else prunes,
             database_schema=self.database_schema,
-            restart_grace_ms=plain.get("restartGraceMs", defaults.restart_grace_ms),
-            protects_older_work=defaults.protects_older_work or None,
+            restart_grace_ms=plain.get("restartGraceMs", _RESTART_GRACE_MS_DEFAULT),
+            protects_older_work=True,
         )
 
 

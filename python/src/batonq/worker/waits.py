@@ -8,7 +8,7 @@ from collections.abc import Callable
 from ..client.explanation import AwaitedJob, WaitReason
 from ..errors import BatonError
 from ..pipe import now
-from ..untidy import warn_once
+from ..warn_once import warn_once
 
 POLL_INTERVAL_S = 2
 _WARNING_S = 10
@@ -106,17 +106,9 @@ class JobWaits:
 
 
 def _fills_only_worker(hold: WaitReason) -> bool:
-    if slots := hold.slots:
-        return slots.worker_count == 1 and slots.needed == 1 and slots.free_max == 0
-    return _is_busy_in_released_words(hold, " of the worker ")
+    slots = hold.slots
+    return slots is not None and (slots.worker_count, slots.needed, slots.free_max) == (1, 1, 0)
 
 
 def _lacks_several_slots(hold: WaitReason) -> bool:
-    if slots := hold.slots:
-        return slots.needed > max(1, slots.free_max)
-    return _is_busy_in_released_words(hold, "The job takes ")
-
-
-def _is_busy_in_released_words(hold: WaitReason, words: str) -> bool:
-    """Released servers send no `slots`, and say how the slots are busy only in their text."""
-    return hold.kind == "slots_busy" and words in hold.message
+    return hold.slots is not None and hold.slots.needed > max(1, hold.slots.free_max)

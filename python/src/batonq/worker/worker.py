@@ -18,7 +18,6 @@ from typing_extensions import Self, Unpack
 
 from ..client.defaults import follow_worker
 from ..client.guards import OPEN_WAITS
-from ..defaults import V1
 from ..duration import Duration
 from ..errors import BatonError, refuse
 from ..link.lifetime import Lifetime, read_lifetime
@@ -46,14 +45,12 @@ class Worker:
     `async with worker:` on your event loop. Both wait for the connection, and drain at their end.
     """
 
-    _defaults = V1
-
     def __init__(
         self,
         tasks: Iterable[Task[..., Any] | Function | ModuleType],
         **options: Unpack[WorkerOptions],
     ) -> None:
-        self._settings = Settings(tasks, options, self._defaults)
+        self._settings = Settings(tasks, options)
         self._runner: Runner | None = None
         self._tasks_lock = threading.Lock()
         self._is_started = self._is_ending = self._is_forced = False

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from contextvars import ContextVar
 
 from ...errors import BatonError
-from ...untidy import warn_once
+from ...warn_once import warn_once
 
 IS_CALLER_RUNNING: ContextVar[Callable[[], bool] | None] = ContextVar("baton_caller", default=None)
 """Set for a handler or step that is not aborted when the lease expires.

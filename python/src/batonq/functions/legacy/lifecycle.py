@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Collection, Coroutine
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from ...untidy import warn_once
+from ...warn_once import warn_once
 from ..core.history import FAILURE, HALT, SECOND_STOP, STOP, UNWIND, History
 from ..core.kept_effects import KeptEffects, shifted_loop
 from ..core.lifecycle import HAS_FAILED

@@ -1,25 +1,15 @@
-"""All of `batonq.django`, with the current defaults. See docs/frameworks.md."""
+"""Another name for `batonq.django`."""
 
 from typing import TYPE_CHECKING
 
-from ...django import dashboard_urls, outbox, periodic, public_urls
-from ..outbox import Outbox
+from ...django import DjangoOutbox, dashboard_urls, periodic, public_urls
 
 __all__ = ["BatonBackend", "DjangoOutbox", "dashboard_urls", "periodic", "public_urls"]
 
-
-class DjangoOutbox(outbox.DjangoOutbox, Outbox):
-    """An `Outbox` in the current `atomic()` block. Outside of one, each entry commits at once."""
-
-
 if TYPE_CHECKING:
-    from .backend import BatonBackend
+    from ...django import BatonBackend
 else:
+    import batonq.django
 
-    def __getattr__(name: str) -> object:
-        # Only the backend needs `django.tasks` or its backport.
-        if name != "BatonBackend":
-            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        from .backend import BatonBackend
-
-        return BatonBackend
+    # Only the backend needs `django.tasks` or its backport, so it is imported on first use.
+    __getattr__ = batonq.django.__getattr__

@@ -28,7 +28,6 @@ from batonq.embed import process
 from batonq.link.lifetime import ENDLESS
 from batonq.middleware import read_around
 from batonq.worker.job_log import log_by_default
-from batonq.worker.prune_flag import resolve_prune_flag
 from batonq.worker.settings import WorkerOptions
 
 _NO_TASKS = "Found no tasks. Put them in an app's tasks.py, or name their module."
@@ -73,7 +72,6 @@ class Command(BaseCommand):
         if not tasks and (not looks_up or self._lifetime != ENDLESS):
             raise CommandError(_NO_TASKS)
         try:
-            resolve_prune_flag(flags, tasks)
             options = _options_of(flags)
             needs_relay = outbox.has_outbox()
             if embed_options() is not None:
