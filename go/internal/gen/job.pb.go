@@ -3619,7 +3619,7 @@ type RedriveRequest struct {
 	Filter *JobFilter             `protobuf:"bytes,2,opt,name=filter,proto3" json:"filter,omitempty"`
 	// For a filter: 1 to 10,000, default 1,000.
 	Limit *int32 `protobuf:"varint,3,opt,name=limit,proto3,oneof" json:"limit,omitempty"`
-	// For one job of a run: refuse the redrive if a retry of the run would need decisions.
+	// Has no effect: the job of a run is always refused if a retry of the run would need decisions.
 	RequireDecisions *bool `protobuf:"varint,4,opt,name=require_decisions,json=requireDecisions,proto3,oneof" json:"require_decisions,omitempty"`
 	// For one job of a run, from a plan. The redrive is refused if the run has accepted another repair since.
 	RepairCount   *int32 `protobuf:"varint,5,opt,name=repair_count,json=repairCount,proto3,oneof" json:"repair_count,omitempty"`

@@ -90,7 +90,7 @@ type JobServiceClient interface {
 	Delete(ctx context.Context, in *DeleteJobRequest, opts ...grpc.CallOption) (*DeleteJobResponse, error)
 	// Puts one dead job or, by filter, up to `limit` dead jobs back to their queues.
 	Redrive(ctx context.Context, in *RedriveRequest, opts ...grpc.CallOption) (*RedriveResponse, error)
-	// Redrive with `require_decisions` or `repair_count`. A server that would ignore them refuses it.
+	// The same as Redrive.
 	RedriveChecked(ctx context.Context, in *RedriveRequest, opts ...grpc.CallOption) (*RedriveResponse, error)
 	// One job: its present shape at once, again after each change, and the end of the stream after its final state.
 	// A filter: each change of state of a matching job from now on, or from `after_sequence` on.
@@ -366,7 +366,7 @@ type JobServiceServer interface {
 	Delete(context.Context, *DeleteJobRequest) (*DeleteJobResponse, error)
 	// Puts one dead job or, by filter, up to `limit` dead jobs back to their queues.
 	Redrive(context.Context, *RedriveRequest) (*RedriveResponse, error)
-	// Redrive with `require_decisions` or `repair_count`. A server that would ignore them refuses it.
+	// The same as Redrive.
 	RedriveChecked(context.Context, *RedriveRequest) (*RedriveResponse, error)
 	// One job: its present shape at once, again after each change, and the end of the stream after its final state.
 	// A filter: each change of state of a matching job from now on, or from `after_sequence` on.

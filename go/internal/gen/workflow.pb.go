@@ -3078,7 +3078,7 @@ func (x *RetryRunRequest) GetRepairCount() int32 {
 type RetryDecisions struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Items []*RetryDecision       `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
-	// Also ask about a random value that a repeated step may send as its key. Otherwise the repair only warns of that value.
+	// Has no effect: every repair is refused until each of its questions has a decision.
 	RequireDecisions *bool `protobuf:"varint,2,opt,name=require_decisions,json=requireDecisions,proto3,oneof" json:"require_decisions,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -6277,7 +6277,7 @@ type RunChange struct {
 	CorrelationId *string                `protobuf:"bytes,3,opt,name=correlation_id,json=correlationId,proto3,oneof" json:"correlation_id,omitempty"`
 	// Why it was not changed.
 	Refusal *string `protobuf:"bytes,4,opt,name=refusal,proto3,oneof" json:"refusal,omitempty"`
-	// Of a retry without decisions: the warnings that the run has after it. In a dry run, those that the retry would add.
+	// Of a retry: the warnings that the run has after it. In a dry run, those that the retry would add.
 	Warning       *string `protobuf:"bytes,5,opt,name=warning,proto3,oneof" json:"warning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -329,9 +329,9 @@ type RunServiceClient interface {
 	GetState(ctx context.Context, in *GetStateRequest, opts ...grpc.CallOption) (*PublishedState, error)
 	// Runs failed and cancelled steps again, and those behind them.
 	Retry(ctx context.Context, in *RetryRunRequest, opts ...grpc.CallOption) (*RetryRunResponse, error)
-	// Retry with decisions. A server that would ignore them refuses it.
+	// The same as Retry.
 	RetryDecided(ctx context.Context, in *RetryRunRequest, opts ...grpc.CallOption) (*RetryRunResponse, error)
-	// Retry with a repair count. A server that would ignore the count refuses it.
+	// The same as Retry.
 	RetryChecked(ctx context.Context, in *RetryRunRequest, opts ...grpc.CallOption) (*RetryRunResponse, error)
 	// What Retry would do now. It changes nothing. It lists undecided steps, and is otherwise refused when Retry would be.
 	PlanRetry(ctx context.Context, in *PlanRetryRequest, opts ...grpc.CallOption) (*RetryPlan, error)
@@ -345,7 +345,7 @@ type RunServiceClient interface {
 	Rerun(ctx context.Context, in *RerunStepRequest, opts ...grpc.CallOption) (*RerunStepResponse, error)
 	// Goes on as if a step had succeeded without an output.
 	Skip(ctx context.Context, in *SkipStepRequest, opts ...grpc.CallOption) (*SkipStepResponse, error)
-	// Rerun and Skip with decisions or a repair count. A server that would ignore them refuses these calls.
+	// The same as Rerun and Skip.
 	RerunDecided(ctx context.Context, in *RerunStepRequest, opts ...grpc.CallOption) (*RerunStepResponse, error)
 	SkipDecided(ctx context.Context, in *SkipStepRequest, opts ...grpc.CallOption) (*SkipStepResponse, error)
 	// As PlanRetry, for a retry, a rerun or a skip.
@@ -866,9 +866,9 @@ type RunServiceServer interface {
 	GetState(context.Context, *GetStateRequest) (*PublishedState, error)
 	// Runs failed and cancelled steps again, and those behind them.
 	Retry(context.Context, *RetryRunRequest) (*RetryRunResponse, error)
-	// Retry with decisions. A server that would ignore them refuses it.
+	// The same as Retry.
 	RetryDecided(context.Context, *RetryRunRequest) (*RetryRunResponse, error)
-	// Retry with a repair count. A server that would ignore the count refuses it.
+	// The same as Retry.
 	RetryChecked(context.Context, *RetryRunRequest) (*RetryRunResponse, error)
 	// What Retry would do now. It changes nothing. It lists undecided steps, and is otherwise refused when Retry would be.
 	PlanRetry(context.Context, *PlanRetryRequest) (*RetryPlan, error)
@@ -882,7 +882,7 @@ type RunServiceServer interface {
 	Rerun(context.Context, *RerunStepRequest) (*RerunStepResponse, error)
 	// Goes on as if a step had succeeded without an output.
 	Skip(context.Context, *SkipStepRequest) (*SkipStepResponse, error)
-	// Rerun and Skip with decisions or a repair count. A server that would ignore them refuses these calls.
+	// The same as Rerun and Skip.
 	RerunDecided(context.Context, *RerunStepRequest) (*RerunStepResponse, error)
 	SkipDecided(context.Context, *SkipStepRequest) (*SkipStepResponse, error)
 	// As PlanRetry, for a retry, a rerun or a skip.

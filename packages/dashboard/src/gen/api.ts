@@ -1223,7 +1223,7 @@ export type RunChanges = {
     readonly correlationId: string | null;
     /** Why it was not changed. */
     readonly refusal: string | null;
-    /** Of a retry without decisions: the warnings that the run has after it. In a dry run, those that the retry would add. */
+    /** Of a retry: the warnings that the run has after it. In a dry run, those that the retry would add. */
     readonly warning: string | null;
   })[];
   /** Of a dry run: all that match, up to 100,000. */

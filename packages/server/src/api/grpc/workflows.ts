@@ -19,7 +19,7 @@ import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import { MESSAGE_BYTES_MAX } from "../../base/limits.ts";
 import { memberOf } from "../../base/pages.ts";
-import type { GivenDecisions } from "../../workflows/repair-rules/domain/decisions.ts";
+import type { GivenDecision } from "../../workflows/repair-rules/domain/decisions.ts";
 import { ListedStep } from "../../workflows/runs/domain/dismissal.ts";
 import { REPAIR_KINDS } from "../../workflows/runs/domain/retry-plan.ts";
 import { UNRESOLVED_REASONS } from "../../workflows/runs/domain/unresolved.ts";
@@ -187,7 +187,8 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
           ...{ kind: memberOf(REPAIR_KINDS, kind), step, repairCount },
           ...{ input: newInput(input), decisions: decisionsOf(decisions) },
         }),
-      planRedrive: ({ jobId, ...checks }, operations) => operations.redrivePlan(jobId, checks),
+      planRedrive: ({ jobId, repairCount }, operations) =>
+        operations.redrivePlan(jobId, { repairCount }),
       listApprovals: (request, operations) => operations.approvalList(request),
       listRecords: async ({ runId, revision, code }, operations) => {
         const page = await operations.stepRecordList(runId, revision, code?.templates);
@@ -232,12 +233,11 @@ function skip(
   return operations.runSkip(runId, step, decisionsOf(decisions), repairCount);
 }
 
-function decisionsOf(given: RetryRunRequest["decisions"]): GivenDecisions | undefined {
-  const items = given?.items.map(({ result, ...one }) => ({
+function decisionsOf(given: RetryRunRequest["decisions"]): readonly GivenDecision[] | undefined {
+  return given?.items.map(({ result, ...one }) => ({
     ...one,
     result: result === "" ? undefined : checkedJson("result", result, MESSAGE_BYTES_MAX).text,
   }));
-  return items && { items, requireDecisions: given?.requireDecisions };
 }
 
 /**

@@ -155,8 +155,6 @@ function noteWarnings(changes: readonly RunChange[]): void {
     const others = runs.length > 1 ? ` and ${runs.length - 1} more` : "";
     note(`warning: run ${runs[0]?.runId}${others}: ${printable(text)}`);
   }
-  if (warned.length > 0)
-    note("With --require-decisions, a run is not retried while it has undecided steps.");
 }
 
 export const CHANGE_COLUMNS: readonly Column<RunChange>[] = [

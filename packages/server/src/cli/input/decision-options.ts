@@ -1,6 +1,6 @@
 /** The flags with which an operator decides about steps in a repair. */
 import type { RetryDecision } from "@baton/sdk";
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 
 import { parseInteger } from "./option-values.ts";
 import { parseJsonText } from "../output/json-text.ts";
@@ -27,7 +27,12 @@ export function withDecisionOptions(command: Command): Command {
     .option("--result <json>", "what the step of the preceding --happened returns", collectResult)
     .option("--not-happened <step>", "it has no effect, or no longer, so it runs", collect)
     .option("--again <step>", "it runs, even if that repeats its effect", collect)
-    .option("--require-decisions", "refuse a repair that would only warn of undecided steps");
+    .addOption(requireDecisionsOption());
+}
+
+/** It has no effect. Scripts that follow the guides of release 0.5 send it, and an unknown option would fail them. */
+export function requireDecisionsOption(): Option {
+  return new Option("--require-decisions").hideHelp();
 }
 
 export interface RepairCountFlags {

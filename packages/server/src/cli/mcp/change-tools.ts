@@ -1,7 +1,7 @@
 /** The tools that change work. A change takes only the id of a dry run, so it reaches nothing that the dry run has not shown. */
 import { randomUUID } from "node:crypto";
 
-import { BatonError, type Client, type RetryDecision } from "@baton/sdk";
+import { BatonError, type Client, type RetryDecision, type RetryPlan } from "@baton/sdk";
 import { ANSWERS, DANGER_TEXTS, DANGERS } from "@baton/sdk/internal";
 import { z } from "zod";
 
@@ -32,9 +32,11 @@ interface Target {
   readonly name?: string;
   readonly state?: string;
   readonly finishedAt?: string | undefined;
+  /** Of a job that is a step of a run. */
+  readonly runId?: string | undefined;
   /** Why it is left as it is. */
   readonly refusal?: string;
-  /** The first ones of its retry. */
+  /** The first ones of its retry or redrive. */
   readonly steps?: readonly object[];
   readonly warnings?: readonly string[];
   readonly repairCount?: number;
@@ -60,7 +62,11 @@ const ACTIONS: Readonly<Record<(typeof ACTION_NAMES)[number], Action>> = {
     read: readRun,
     apply: (client, id) => client.runs.cancel(id, REASON),
   },
-  redrive_jobs: { states: ["dead"], read: readJob, apply: (client, id) => client.redrive(id) },
+  redrive_jobs: {
+    states: ["dead"],
+    read: readRedrive,
+    apply: (client, id, { repairCount }) => client.redrive(id, { repairCount }),
+  },
   cancel_jobs: {
     states: ["waiting", "scheduled", "queued", "running"],
     read: readJob,
@@ -77,29 +83,35 @@ function retrying(given: z.infer<typeof Decisions>): Action {
     read: async (client, id) => {
       const run = await readRun(client, id);
       if (!states.includes(run.state ?? "")) return run;
-      const decisions = decisionsOf(id);
-      const first = await client.runs.planRetry(id, { decisions });
-      // `apply` sends the count, with which decisions reach further steps. The user must see the plan that will be carried out.
-      const { repairCount } = first;
-      const plan =
-        decisions.length === 0
-          ? first
-          : await client.runs.planRetry(id, { decisions, repairCount });
-      const steps = plan.steps.slice(0, STEPS_MAX).map((step) => {
-        const danger = DANGERS.find((one) => one === step.danger);
-        return { ...step, ...(danger && DANGER_TEXTS[danger]) };
-      });
-      const refusal = "It needs the user's decision about each step whose action is decide.";
-      return {
-        ...run,
-        steps,
-        repairCount,
-        ...(plan.warnings.length > 0 && { warnings: plan.warnings }),
-        ...(steps.some(({ action }) => action === "decide") && { refusal }),
-      };
+      return withPlan(run, await client.runs.planRetry(id, { decisions: decisionsOf(id) }));
     },
     apply: (client, id, { repairCount }) =>
       client.runs.retry(id, { decisions: decisionsOf(id), repairCount }),
+  };
+}
+
+/** The redrive of a run's job repairs that run, so the user must see the run's steps, or why the server would refuse. */
+async function readRedrive(client: Client, id: string): Promise<Target> {
+  const job = await readJob(client, id);
+  if (job.state !== "dead" || job.runId === undefined) return job;
+  return client.planRedrive(id).then(
+    (plan) => withPlan(job, plan),
+    (error: unknown) => ({ ...job, ...refused(id, error) }),
+  );
+}
+
+function withPlan(target: Target, { steps: all, warnings, repairCount }: RetryPlan): Target {
+  const steps = all.slice(0, STEPS_MAX).map((step) => {
+    const danger = DANGERS.find((one) => one === step.danger);
+    return { ...step, ...(danger && DANGER_TEXTS[danger]) };
+  });
+  const refusal = "It needs the user's decision about each step whose action is decide.";
+  return {
+    ...target,
+    steps,
+    repairCount,
+    ...(warnings.length > 0 && { warnings }),
+    ...(steps.some(({ action }) => action === "decide") && { refusal }),
   };
 }
 
@@ -185,6 +197,6 @@ async function readRun(client: Client, id: string): Promise<Target> {
 }
 
 async function readJob(client: Client, id: string): Promise<Target> {
-  const { task, state, finishedAt } = await client.getJob(id);
-  return { id, name: task, state, finishedAt: finishedAt?.toISOString() };
+  const { task, state, runId, finishedAt } = await client.getJob(id);
+  return { id, name: task, state, runId, finishedAt: finishedAt?.toISOString() };
 }

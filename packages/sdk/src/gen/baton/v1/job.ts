@@ -671,7 +671,7 @@ export interface RedriveRequest {
   limit?:
     | number
     | undefined;
-  /** For one job of a run: refuse the redrive if a retry of the run would need decisions. */
+  /** Has no effect: the job of a run is always refused if a retry of the run would need decisions. */
   requireDecisions?:
     | boolean
     | undefined;
@@ -6459,7 +6459,7 @@ export const JobServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Redrive with `require_decisions` or `repair_count`. A server that would ignore them refuses it. */
+    /** The same as Redrive. */
     redriveChecked: {
       name: "RedriveChecked",
       requestType: RedriveRequest as typeof RedriveRequest,
@@ -6688,7 +6688,7 @@ export const JobServiceService = {
     responseSerialize: (value: RedriveResponse): Buffer => Buffer.from(RedriveResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RedriveResponse => RedriveResponse.decode(value),
   },
-  /** Redrive with `require_decisions` or `repair_count`. A server that would ignore them refuses it. */
+  /** The same as Redrive. */
   redriveChecked: {
     path: "/baton.v1.JobService/RedriveChecked" as const,
     requestStream: false as const,
@@ -6774,7 +6774,7 @@ export interface JobServiceServer extends UntypedServiceImplementation {
   delete: handleUnaryCall<DeleteJobRequest, DeleteJobResponse>;
   /** Puts one dead job or, by filter, up to `limit` dead jobs back to their queues. */
   redrive: handleUnaryCall<RedriveRequest, RedriveResponse>;
-  /** Redrive with `require_decisions` or `repair_count`. A server that would ignore them refuses it. */
+  /** The same as Redrive. */
   redriveChecked: handleUnaryCall<RedriveRequest, RedriveResponse>;
   /**
    * One job: its present shape at once, again after each change, and the end of the stream after its final state.
@@ -7069,7 +7069,7 @@ export interface JobServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RedriveResponse) => void,
   ): ClientUnaryCall;
-  /** Redrive with `require_decisions` or `repair_count`. A server that would ignore them refuses it. */
+  /** The same as Redrive. */
   redriveChecked(
     request: RedriveRequest,
     callback: (error: ServiceError | null, response: RedriveResponse) => void,

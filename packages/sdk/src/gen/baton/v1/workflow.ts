@@ -511,7 +511,7 @@ export interface RetryRunRequest {
 
 export interface RetryDecisions {
   items: RetryDecision[];
-  /** Also ask about a random value that a repeated step may send as its key. Otherwise the repair only warns of that value. */
+  /** Has no effect: every repair is refused until each of its questions has a decision. */
   requireDecisions?: boolean | undefined;
 }
 
@@ -972,7 +972,7 @@ export interface RunChange {
   refusal?:
     | string
     | undefined;
-  /** Of a retry without decisions: the warnings that the run has after it. In a dry run, those that the retry would add. */
+  /** Of a retry: the warnings that the run has after it. In a dry run, those that the retry would add. */
   warning?: string | undefined;
 }
 
@@ -10320,7 +10320,7 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Retry with decisions. A server that would ignore them refuses it. */
+    /** The same as Retry. */
     retryDecided: {
       name: "RetryDecided",
       requestType: RetryRunRequest as typeof RetryRunRequest,
@@ -10329,7 +10329,7 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Retry with a repair count. A server that would ignore the count refuses it. */
+    /** The same as Retry. */
     retryChecked: {
       name: "RetryChecked",
       requestType: RetryRunRequest as typeof RetryRunRequest,
@@ -10392,7 +10392,7 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Rerun and Skip with decisions or a repair count. A server that would ignore them refuses these calls. */
+    /** The same as Rerun and Skip. */
     rerunDecided: {
       name: "RerunDecided",
       requestType: RerunStepRequest as typeof RerunStepRequest,
@@ -10729,7 +10729,7 @@ export const RunServiceService = {
     responseSerialize: (value: RetryRunResponse): Buffer => Buffer.from(RetryRunResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RetryRunResponse => RetryRunResponse.decode(value),
   },
-  /** Retry with decisions. A server that would ignore them refuses it. */
+  /** The same as Retry. */
   retryDecided: {
     path: "/baton.v1.RunService/RetryDecided" as const,
     requestStream: false as const,
@@ -10739,7 +10739,7 @@ export const RunServiceService = {
     responseSerialize: (value: RetryRunResponse): Buffer => Buffer.from(RetryRunResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RetryRunResponse => RetryRunResponse.decode(value),
   },
-  /** Retry with a repair count. A server that would ignore the count refuses it. */
+  /** The same as Retry. */
   retryChecked: {
     path: "/baton.v1.RunService/RetryChecked" as const,
     requestStream: false as const,
@@ -10809,7 +10809,7 @@ export const RunServiceService = {
     responseSerialize: (value: SkipStepResponse): Buffer => Buffer.from(SkipStepResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SkipStepResponse => SkipStepResponse.decode(value),
   },
-  /** Rerun and Skip with decisions or a repair count. A server that would ignore them refuses these calls. */
+  /** The same as Rerun and Skip. */
   rerunDecided: {
     path: "/baton.v1.RunService/RerunDecided" as const,
     requestStream: false as const,
@@ -11015,9 +11015,9 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   getState: handleUnaryCall<GetStateRequest, PublishedState>;
   /** Runs failed and cancelled steps again, and those behind them. */
   retry: handleUnaryCall<RetryRunRequest, RetryRunResponse>;
-  /** Retry with decisions. A server that would ignore them refuses it. */
+  /** The same as Retry. */
   retryDecided: handleUnaryCall<RetryRunRequest, RetryRunResponse>;
-  /** Retry with a repair count. A server that would ignore the count refuses it. */
+  /** The same as Retry. */
   retryChecked: handleUnaryCall<RetryRunRequest, RetryRunResponse>;
   /** What Retry would do now. It changes nothing. It lists undecided steps, and is otherwise refused when Retry would be. */
   planRetry: handleUnaryCall<PlanRetryRequest, RetryPlan>;
@@ -11031,7 +11031,7 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   rerun: handleUnaryCall<RerunStepRequest, RerunStepResponse>;
   /** Goes on as if a step had succeeded without an output. */
   skip: handleUnaryCall<SkipStepRequest, SkipStepResponse>;
-  /** Rerun and Skip with decisions or a repair count. A server that would ignore them refuses these calls. */
+  /** The same as Rerun and Skip. */
   rerunDecided: handleUnaryCall<RerunStepRequest, RerunStepResponse>;
   skipDecided: handleUnaryCall<SkipStepRequest, SkipStepResponse>;
   /** As PlanRetry, for a retry, a rerun or a skip. */
@@ -11352,7 +11352,7 @@ export interface RunServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RetryRunResponse) => void,
   ): ClientUnaryCall;
-  /** Retry with decisions. A server that would ignore them refuses it. */
+  /** The same as Retry. */
   retryDecided(
     request: RetryRunRequest,
     callback: (error: ServiceError | null, response: RetryRunResponse) => void,
@@ -11368,7 +11368,7 @@ export interface RunServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RetryRunResponse) => void,
   ): ClientUnaryCall;
-  /** Retry with a repair count. A server that would ignore the count refuses it. */
+  /** The same as Retry. */
   retryChecked(
     request: RetryRunRequest,
     callback: (error: ServiceError | null, response: RetryRunResponse) => void,
@@ -11480,7 +11480,7 @@ export interface RunServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SkipStepResponse) => void,
   ): ClientUnaryCall;
-  /** Rerun and Skip with decisions or a repair count. A server that would ignore them refuses these calls. */
+  /** The same as Rerun and Skip. */
   rerunDecided(
     request: RerunStepRequest,
     callback: (error: ServiceError | null, response: RerunStepResponse) => void,

@@ -194,10 +194,9 @@ async function cancel(request: CancelRequest, operations: Operations): Promise<C
 
 async function redrive(request: RedriveRequest, operations: Operations): Promise<RedriveResponse> {
   const target = targetFromMessage(request);
-  const { requireDecisions, repairCount } = request;
   switch (target.kind) {
     case "job":
-      await operations.redrive(target.jobId, { requireDecisions, repairCount });
+      await operations.redrive(target.jobId, { repairCount: request.repairCount });
       return { redrivenCount: 1, hasMore: false };
     case "filter":
       return operations.redriveMany(target.filter, request.limit);

@@ -12,7 +12,7 @@ import { RetryPlan } from "../../../workflows/runs/domain/run-schemas.ts";
 import type { HttpApp } from "../../http/app.ts";
 import { viewOf } from "../../http/view-json.ts";
 import { refusals } from "../refusals.ts";
-import { repairCount } from "../repairs/decisions.ts";
+import { repairCount, requireDecisions } from "../repairs/decisions.ts";
 import { closed, routesOf } from "../route.ts";
 import { FilterBody, filterOfBody } from "./job-filter.ts";
 import { JobParams } from "./jobs.ts";
@@ -28,14 +28,7 @@ const limit = optional(
   }),
 );
 const hasMore = Type.Boolean({ description: "The filter matched more than limit: call again." });
-const redriveChecks = {
-  requireDecisions: Type.Optional(
-    Type.Boolean({
-      description: "Refuses the redrive of a run's job if a retry of the run would need decisions.",
-    }),
-  ),
-  repairCount,
-};
+const redriveChecks = { requireDecisions, repairCount };
 
 /** @throws AppError invalid_argument: runAt is not an instant */
 export function changeOfBody({
@@ -131,6 +124,7 @@ export function jobChangeRoutes(app: HttpApp): void {
   route("POST /jobs/:id/redrive", {
     operationId: "redriveJob",
     summary: "Redrives a dead job",
+    description: "The job of a run is refused if a retry of the run would need decisions.",
     params: JobParams,
     calls: ["redrive"],
     body: closed(redriveChecks),

@@ -3,7 +3,7 @@ import { ANSWERS } from "@baton/sdk/internal";
 import { Type, type Static } from "@fastify/type-provider-typebox";
 
 import { exactJson } from "../../../base/json/exact-json.ts";
-import type { GivenDecisions } from "../../../workflows/repair-rules/domain/decisions.ts";
+import type { GivenDecision } from "../../../workflows/repair-rules/domain/decisions.ts";
 import { memberOf } from "../../http/json-body.ts";
 import { payloadText, type WithPayloads } from "../../values/body-payloads.ts";
 import { closed } from "../route.ts";
@@ -14,20 +14,18 @@ const Decision = closed({
   result: Type.Optional(Type.Unknown({ description: "Of a step in doubt that has happened." })),
 });
 
+/** Bodies refuse unknown fields, and programs that follow the guides of release 0.5 send this one. */
+export const requireDecisions = Type.Optional(Type.Boolean({ description: "Has no effect." }));
+
 /** The fields with which the body of a repair answers its questions. */
 export const decisionFields = {
   decisions: Type.Optional(
     Type.Array(Decision, {
       description:
-        "About the steps whose action in the plan of the repair is decide. Without this list, even an empty one, a repair only warns of some of these steps. For a graph, also send requireDecisions.",
+        "About the steps whose action in the plan of the repair is decide. The repair is refused until each of them has a decision.",
     }),
   ),
-  requireDecisions: Type.Optional(
-    Type.Boolean({
-      description:
-        "Counts as a list of decisions, and asks every question, also about the steps of graphs and about a random value that a repeated step may send as its key.",
-    }),
-  ),
+  requireDecisions,
 };
 
 export const repairCount = Type.Optional(
@@ -40,17 +38,13 @@ export const repairCount = Type.Optional(
 /** Their results keep their exact numbers. */
 export function decisionsOf(
   request: WithPayloads & {
-    readonly body: {
-      readonly decisions?: readonly Static<typeof Decision>[];
-      readonly requireDecisions?: boolean;
-    };
+    readonly body: { readonly decisions?: readonly Static<typeof Decision>[] };
   },
-): GivenDecisions | undefined {
+): readonly GivenDecision[] | undefined {
   const { body, bodyText } = request;
-  const { decisions, requireDecisions } = body;
-  if (decisions === undefined && requireDecisions !== true) return undefined;
-  const exact = decisions && memberOf(exactJson(body, bodyText), "decisions");
-  const items = (decisions ?? []).map(({ step, answer }, index) => {
+  if (body.decisions === undefined) return undefined;
+  const exact = memberOf(exactJson(body, bodyText), "decisions");
+  return body.decisions.map(({ step, answer }, index) => {
     const result = memberOf(Array.isArray(exact) ? exact[index] : undefined, "result");
     return {
       step,
@@ -58,5 +52,4 @@ export function decisionsOf(
       result: result === undefined ? undefined : payloadText(request, result),
     };
   });
-  return { items, requireDecisions };
 }

@@ -119,8 +119,6 @@ export interface JobOwner {
 
 /** What the caller of a redrive asks the job's run to check. They mean nothing for a job without a run. */
 export interface RedriveChecks {
-  /** Refuse the redrive where a retry of the run would ask questions. */
-  readonly requireDecisions?: boolean | undefined;
   /** Refuse the redrive unless the run has accepted exactly this number of repairs. */
   readonly repairCount?: number | undefined;
 }

@@ -33,7 +33,7 @@ import {
 } from "../../runs/store/run-tree.ts";
 import { runReceivedCopy } from "../../runs/store/run-value.ts";
 import * as store from "../../runs/store/run.ts";
-import { branchOfFlags, resumeTimer, timerDeleteCancels } from "../../runs/store/timer.ts";
+import { REPEAT_PLANNED, resumeTimer, timerDeleteCancels } from "../../runs/store/timer.ts";
 import {
   programFind,
   workflowProgram,
@@ -191,12 +191,9 @@ async function continueChildren(
       if (order === "repeated") await timerDeleteCancels(tx, id);
       if ("name" in run.workflow && run.workflow.name)
         await resubscribeRuns(tx, dependencies, [id]);
-      // The repair has asked or warned about an `each` or a loop as a whole, so its succeeded children and the runs below them need not.
+      // The repair has asked about an `each` or a loop as a whole, so its succeeded children and the runs below them need not.
       const isPlanned = (hasSucceeded && run.isOneOfMany) || row.state.isRepeatPlanned;
-      const flags = branchOfFlags({
-        requiresDecisions: row.state.requiresDecisions === true,
-        isRepeatPlanned: order === "repeated" && isPlanned === true,
-      });
+      const flags = order === "repeated" && isPlanned === true ? REPEAT_PLANNED : undefined;
       timers.push({ ...resumeTimer(id, order), branch: flags });
     };
     // The child may be live, because an operator has retried it directly. It may even have succeeded since, which the next lookup finds.

@@ -39,7 +39,7 @@ export async function decideRun(
     ms: Math.max(batch.ms, RUN_BUDGET_MIN.ms),
   };
   const given = { ...budget };
-  noteRepairFlags(run.row.state, events);
+  noteRepeatPlanned(run.row.state, events);
   const decider = await chooseDecider(tx, dependencies, run);
   const decided = await decider.decide(tx, dependencies, run, events, budget);
   batch.characters -= given.characters - budget.characters;
@@ -57,8 +57,7 @@ export async function decideRun(
   // `hasDeadTurns` says that dead jobs of the run may still block ordered keys, and `releaseDeadTickets` looks only at such runs. A graph
   // that is restarted or repeated gets a fresh state without the flag. It could then succeed and leave those keys blocked.
   if (run.row.state.hasDeadTurns === true) decided.state.hasDeadTurns = true;
-  // A child graph that begins again gets a fresh state too, and must still pass these flags on to its own children.
-  if (run.row.state.requiresDecisions === true) decided.state.requiresDecisions = true;
+  // A child graph that begins again gets a fresh state too, and must still pass this flag on to its own children.
   if (run.row.state.isRepeatPlanned === true) decided.state.isRepeatPlanned = true;
   await noteFailedStep(tx, decided);
   const stateText = writeState(decided.state);
@@ -68,12 +67,10 @@ export async function decideRun(
   return Object.assign(decided, { stateText });
 }
 
-/** Sets `RunState.requiresDecisions` and `isRepeatPlanned` before the decision, because that decision may already continue children. */
-function noteRepairFlags(state: Partial<RunState>, events: readonly RunEvent[]): void {
+/** Sets `RunState.isRepeatPlanned` before the decision, because that decision may already continue children. */
+function noteRepeatPlanned(state: Partial<RunState>, events: readonly RunEvent[]): void {
   for (const event of events) {
     if (!isRepair(event)) continue;
-    if ("requiresDecisions" in event && event.requiresDecisions) state.requiresDecisions = true;
-    else delete state.requiresDecisions;
     if (event.kind === "repeated" && event.isRepeatPlanned) state.isRepeatPlanned = true;
     else delete state.isRepeatPlanned;
   }

@@ -24,7 +24,7 @@ import {
 import {
   CANCELLED_AGAIN,
   FORCED,
-  flagsOfBranch,
+  REPEAT_PLANNED,
   RESUME_KINDS,
   timerDeleteOrphans,
   timerDueRuns,
@@ -134,9 +134,8 @@ function toEvent(timer: TimerRow, ends: ReadonlyMap<string, RunEndRow>): RunEven
     case "resume": {
       // Timers of the kinds `resume` and `cancel` belong to no step. Their `step` column says which variant they are.
       const kind = RESUME_KINDS[step] ?? "resumed";
-      return kind === "continued" || kind === "repeated"
-        ? { kind, ...flagsOfBranch(timer.branch) }
-        : { kind };
+      if (kind !== "repeated") return { kind };
+      return { kind, isRepeatPlanned: ((timer.branch ?? 0) & REPEAT_PLANNED) !== 0 };
     }
     case "cancel":
       return {

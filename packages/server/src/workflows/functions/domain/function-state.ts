@@ -47,9 +47,7 @@ export interface FunctionState {
   /** The decisions of discarded approvals. Each applies again if the function makes the same request after the repair. */
   decisions?: KeptDecision[] | undefined;
   /** The operator's answers from the retry of an ancestor. They are kept here until the parent continues this run. */
-  fromParent?:
-    | Pick<Retry, "decisions" | "hasOuterReaction" | "isPlain" | "requiresDecisions">
-    | undefined;
+  fromParent?: Pick<Retry, "decisions" | "hasOuterReaction"> | undefined;
   /** The arrivals of the buffered signals, by name, in the order of `RunState.signals`. See `ReceivedSignal`. */
   arrivals?: Record<string, number[]> | undefined;
   lastArrival?: number | undefined;

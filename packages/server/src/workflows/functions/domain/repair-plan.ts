@@ -9,15 +9,9 @@
 import { baseOf, type Danger } from "@baton/sdk/internal";
 
 import { RefusedChange } from "../../runs/domain/decision.ts";
-import {
-  dangerOf,
-  needsNewKey,
-  requireReversible,
-  reversalText,
-} from "../../repair-rules/domain/dangers.ts";
+import { dangerOf, needsNewKey, requireReversible } from "../../repair-rules/domain/dangers.ts";
 import type { DecisionFor } from "../../repair-rules/domain/decisions.ts";
 import type { RetryDecision } from "../../runs/domain/retry-plan.ts";
-import { stepsText } from "../../runs/domain/unresolved.ts";
 import {
   affectedSteps,
   causesOf,
@@ -36,7 +30,6 @@ import {
   unreachedEffects,
   type RecordedStep,
 } from "./history.ts";
-import { mayBeList, tolerate, type PlainRetry, type Tolerance } from "./plain-retry.ts";
 import { ReplayOrder } from "./replay-order.ts";
 
 export interface RepairRequest {
@@ -50,17 +43,6 @@ export interface RepairRequest {
   readonly hasSucceeded?: boolean;
   readonly hasLostSignal?: (step: RecordedStep) => boolean;
   readonly decisionFor: DecisionFor;
-  /** Present for a retry whose caller cannot answer questions. */
-  readonly plain?: PlainRetry | undefined;
-  /** The caller can answer questions about the steps that a rerun keeps. Otherwise the rerun only warns of them. */
-  readonly canAnswer?: boolean | undefined;
-  /** Ask whether a `ctx.uuid` or `ctx.random` before a repeated step must change. Otherwise the value stays, with a warning. */
-  readonly asksAboutValues?: boolean | undefined;
-  /**
-   * List even the questions that a plain retry would not ask. The dry run of one run does so, because programs of 0.4 and the dashboard
-   * answer them.
-   */
-  readonly listsAll?: boolean | undefined;
 }
 
 export class RepairPlan {
@@ -72,8 +54,6 @@ export class RepairPlan {
   readonly decisions = new Map<RecordedStep, RetryDecision>();
   /** The steps whose records are discarded. Each runs again if the function comes to it. */
   readonly discarded: ReadonlySet<RecordedStep>;
-  /** Present if a plain retry goes through in spite of dangers. */
-  readonly tolerance: Tolerance | undefined;
   /** Whether one of its steps may have reversed others. */
   hasReaction = false;
   readonly #history: Pick<FunctionFacts, "steps" | "resets">;
@@ -103,8 +83,6 @@ export class RepairPlan {
       this.#ask();
       this.#askAboutValues();
     } while (this.decisions.size > decidedCount);
-    this.tolerance = this.#tolerate();
-    if (this.tolerance !== undefined && request.listsAll !== true) this.dangers.clear();
     this.discarded = this.#affected.all.difference(this.#kept());
   }
 
@@ -114,16 +92,12 @@ export class RepairPlan {
 
   /** Dangers that need no decision: the operator has named a rerun, or steps are declared harmless to repeat. */
   *warnings(): Generator<string> {
-    if (this.tolerance !== undefined)
-      yield (
-        (this.dangers.size > 0 ? "A retry without decisions goes through. " : "") +
-        this.tolerance.warning
-      );
     const order = this.#order;
     const effects = this.steps.filter((step) => this.#hasEffect(step));
     const reaction = effects.find((one) => this.#affected.reactions.has(one) && this.isRerun(one));
     const kept = effects.findLast((one) => !this.discarded.has(one) && !this.dangers.has(one));
-    if (reaction && kept) yield reversalText(reaction.name, kept.name);
+    if (reaction && kept)
+      yield `Step ${reaction.name} had reacted to the end of the run. If it has reversed ${kept.name} or an earlier step, the run goes on without that effect.`;
     const repeated = [...this.undone].filter((one) => this.discarded.has(one));
     const before = (step: RecordedStep | undefined): readonly RecordedStep[] =>
       repeated.filter((one) => step !== undefined && order.follows(step, one));
@@ -141,12 +115,6 @@ export class RepairPlan {
       this.steps.findLast((one) => keyed && isRelisted(one) && order.follows(keyed, one));
     if (keyed && source)
       yield `Step ${source.name} may give another result, but ${keyed.name} keeps its key. If that result decides what ${keyed.name} does, its service may answer for the earlier work.`;
-    const [value, ...others] = this.#reusedValues().filter(
-      (one) => !this.dangers.has(one) && !this.decisions.has(one),
-    );
-    const user = value && this.#repeatedEffects().find((one) => order.follows(one, value));
-    if (value && user)
-      yield `Step ${user.name} takes effect again, but the random value of ${stepsText([value, ...others].map(({ name }) => ({ step: name })))} stays the same. If a repeated step sends such a value as an idempotency key, its service may answer with the old result. To get a new value, answer "again" for it.`;
   }
 
   /** Whether a step is the one that a rerun names, or has started after it. */
@@ -256,7 +224,7 @@ export class RepairPlan {
   /** Gives each effect its danger, and looks up the operator's decisions. A step keeps the first danger that it gets. */
   #ask(): void {
     const { all, reactions, outdated, hasThrown } = this.#affected;
-    const { skipped, rerun, canAnswer, decisionFor } = this.#request;
+    const { skipped, rerun, decisionFor } = this.#request;
     const effects = this.steps.filter(
       (one) => this.#hasEffect(one) && !this.isRerun(one) && one !== skipped,
     );
@@ -270,7 +238,7 @@ export class RepairPlan {
     const hasReaction =
       this.hasReaction ||
       this.#request.hasOuterReaction === true ||
-      (canAnswer === true && this.steps.some(isRerunReaction));
+      this.steps.some(isRerunReaction);
     const laterEffect = this.#followerAmong(effects);
     for (const step of effects) {
       const effect = {
@@ -297,36 +265,15 @@ export class RepairPlan {
     }
   }
 
-  /** A caller that is not asked can still decide about a value by its full name. */
+  /** A value that is no question can still get a decision by its full name. */
   #askAboutValues(): void {
-    const { asksAboutValues, decisionFor } = this.#request;
-    if (asksAboutValues === true)
-      for (const value of this.#reusedValues()) this.dangers.set(value, "reused_value");
+    const { decisionFor } = this.#request;
+    for (const value of this.#reusedValues()) this.dangers.set(value, "reused_value");
     for (const value of this.steps.filter(isValue)) {
       const isAsked = this.dangers.has(value);
       const decision = decisionFor({ name: value.name, isAsked, hasSucceeded: true });
       if (decision !== undefined) this.decisions.set(value, decision);
     }
-  }
-
-  /** Whether a plain retry may go through in spite of dangers. See plain-retry.ts. */
-  #tolerate(): Tolerance | undefined {
-    const { plain, hasOuterReaction, isAll } = this.#request;
-    if (plain === undefined || this.dangers.size === 0 || hasOuterReaction || isAll)
-      return undefined;
-    const { steps, resets } = this.#history;
-    const laterEffect = this.#followerAmong(this.steps.filter((one) => this.#hasEffect(one)));
-    return tolerate(
-      {
-        steps: this.steps,
-        dangers: this.dangers,
-        affected: this.#affected,
-        hasUnreachedSteps: resets.values().some((one) => isAction(one) && !steps.has(one.name)),
-        isNumbered: (step) => this.#isNumbered(step),
-        hasLaterEffect: (step) => laterEffect(step) !== undefined,
-      },
-      plain,
-    );
   }
 
   /** Whether an operator has given this step's result, and no later step has succeeded with that result. */
@@ -430,6 +377,11 @@ export class RepairPlan {
       reactions.map((one) => ({ name: one.name, isKept: this.#stays(one) })),
     );
   }
+}
+
+/** Whether a step's result may be a list. A large or encrypted result cannot be read here, so it counts as one. */
+function mayBeList({ output = "", outputStart = output }: RecordedStep): boolean {
+  return /^\s*(?:\[|\{"\$baton)/.test(outputStart);
 }
 
 function hasResult({ output = "null", outputBytes }: RecordedStep): boolean {

@@ -15,7 +15,6 @@ import {
   namesOwnStep,
   UndecidedRepair,
 } from "../../repair-rules/domain/decisions.ts";
-import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import { warnOfRefusal } from "../../repair-rules/domain/decided-child.ts";
 import { interrupting } from "../../repair-rules/domain/interruptions.ts";
 import type { Retry } from "../../runs/domain/retry-plan.ts";
@@ -85,7 +84,7 @@ export function repair(run: FunctionDraft, command: Repair): void {
   else
     planAndReset(
       run,
-      { ...requestOf(command, named, run.own), hasSucceeded: ending === undefined },
+      { ...requestOf(command, named), hasSucceeded: ending === undefined },
       command.isDryRun,
     );
   if (command.kind === "retried") requireProgress(run, steps, ending?.error?.code);
@@ -104,19 +103,11 @@ export function repair(run: FunctionDraft, command: Repair): void {
 export function requestOf(
   command: Repair,
   named: RecordedStep | undefined,
-  own: { readonly isDurable?: boolean | undefined } | undefined,
   childId?: string,
 ): RepairRequest {
-  const retry: Omit<Retry, "kind"> = command.kind === "retried" ? command : {};
-  // A child cannot pause before the next step of its parent.
-  const canPause = retry.canPause === true && childId === undefined;
   return {
     ...(command.kind === "rerun" ? { rerun: named } : { skipped: named }),
     decisionFor: decisionsOf(command, childId),
-    canAnswer: command.isPlain !== true,
-    asksAboutValues: command.requiresDecisions,
-    plain: retry.isPlain ? { canPause, isDurable: own?.isDurable === true } : undefined,
-    listsAll: retry.isDryRun === true && retry.isBulk !== true,
     hasOuterReaction: command.hasOuterReaction,
   };
 }
@@ -136,12 +127,7 @@ export function retryForParent(run: FunctionDraft, isAll: boolean): void {
   }
   if (isClosed !== true || (ending === undefined && !isAll)) return;
   const { signals } = run.state;
-  const request = requestOf(
-    { kind: "retried", ...run.own.fromParent },
-    undefined,
-    run.own,
-    run.facts.id,
-  );
+  const request = requestOf({ kind: "retried", ...run.own.fromParent }, undefined, run.facts.id);
   try {
     const leftovers = leftoversOf(run.facts);
     if (leftovers.length === 0) requireRepairable(run);
@@ -326,10 +312,9 @@ function askAboutOpenStep(run: FunctionDraft, command: Repair, step: RecordedSte
     step: step.name,
     idempotencyKey: usedKeyOf(step, (name, round) => run.keyOf(name, round)),
   };
-  const { undecided, warnings } = interrupting(command, [running]);
+  const { undecided } = interrupting(command, [running]);
   if (undecided.length > 0 && command.isDryRun !== true) throw new UndecidedRepair(undecided);
   run.plan.push(...undecided);
-  for (const text of warnings) warnOfRepair(run.state, text);
 }
 
 /** Continues a run that has paused because its code does not come back to these effects, or cannot read a given result. */

@@ -100,7 +100,6 @@ export function resetSteps(
         : undefined,
     });
   }
-  for (const { name } of plan.tolerance?.accepted ?? []) accept(run, name);
   for (const text of plan.warnings()) warnOfRepair(run.state, text);
   // An earlier repair has discarded these steps, and they were undone before the function came back to them. They need new keys, or a
   // refunded charge would be answered with its old success.

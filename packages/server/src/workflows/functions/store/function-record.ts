@@ -12,7 +12,6 @@ import { BatchColumns, nameFor } from "../../../db/batch-columns.ts";
 import { ms } from "../../../db/clock.ts";
 import type { Db } from "../../../db/db.ts";
 import { readableJson, sql, type Statement } from "../../../db/sql.ts";
-import { FUNCTION_TASK_PREFIX } from "../../../engine/jobs/domain/job.ts";
 import { PAUSED_BY_BATON } from "../../../engine/pauses/domain/pause.ts";
 import type { Checkpoint } from "../domain/checkpoint.ts";
 import {
@@ -382,23 +381,6 @@ export async function isSameDeployment(db: Db, jobId: string): Promise<boolean> 
               order by id desc limit 1) as newest
      where job.id = ${jobId} and newest.id = job.worker_id and not newest.is_draining and newest.detached_at is null`);
   return rows.length > 0;
-}
-
-/**
- * Whether the workers of a function pause before new work that would pass an effect which a retry has left open. SDKs before 0.4 do so
- * only after a change of the code. While no worker runs, the last one stands for those to come.
- */
-export async function areEffectsGuarded(
-  db: Db,
-  namespaceId: number,
-  workflow: string,
-): Promise<boolean> {
-  const [row] = await db.query<{ readonly is_guarded: boolean | null }>(sql`
-    select bool_and(sdk !~ '^(baton-sdk-js|batonq)/0[.][0-3][.]') as is_guarded
-      from (select sdk, gone_at, id = max(id) over () as is_last from baton.worker
-             where namespace_id = ${namespaceId} and ${FUNCTION_TASK_PREFIX + workflow} = any(tasks)) as worker
-     where gone_at is null or is_last`);
-  return row?.is_guarded === true;
 }
 
 /** Further paused runs are not woken at once. Their own probe timers find the new code. */

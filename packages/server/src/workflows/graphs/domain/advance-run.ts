@@ -9,13 +9,14 @@ import { FINALLY } from "../../runs/domain/program-graph.ts";
 import { TOP } from "../../runs/domain/run-state.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import { unresolvedText } from "../../runs/domain/unresolved.ts";
-import { applyDeferred, beginAgain, waitsForFork } from "./commands.ts";
+import { beginAgain, waitsForFork } from "./commands.ts";
 import {
   compensateNext,
   COMPENSATION_FAILED,
   hasLeftovers,
   stepWithLeftovers,
 } from "./compensate.ts";
+import { continueDeferred } from "./decided-repair.ts";
 import { endsAsFailed } from "./handled-failures.ts";
 import { isOver } from "./readiness.ts";
 import { isEnding, willSucceed } from "./refusals.ts";
@@ -33,7 +34,7 @@ export function advanceRun(run: RunDraft): boolean {
   const [deferred] = state.deferred ?? [];
   // A repair that only waited for an `each` to cancel its items is applied as soon as that is done, even while other steps run.
   if (deferred !== undefined && !isEnding(run) && !waitsForFork(run, deferred))
-    return applyDeferred(run);
+    return continueDeferred(run);
   // Compensation waits for all running steps, because a cancelled job can still succeed. Otherwise the run could end first, and that job's
   // charge would never be refunded. For the steps before `finally`, `isOver` makes that test too. Only `runningSteps` sees a running
   // compensation, which `compensateNext` would otherwise put back on the log and start a second time.
@@ -52,7 +53,7 @@ export function advanceRun(run: RunDraft): boolean {
     for (const step of run.childrenOf(FINALLY)) run.touch(step);
   } else if (state.repeat === "due" && !hasLeftovers(state)) {
     beginAgain(run);
-  } else if (!applyDeferred(run)) {
+  } else if (!continueDeferred(run)) {
     close(run);
   }
   return true;

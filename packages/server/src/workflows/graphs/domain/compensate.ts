@@ -274,7 +274,7 @@ export function forgetUndone(run: RunDraft): void {
 
 /**
  * Queues the failed compensations again. One that is in doubt and not idempotent is queued only by a rerun or redrive that names it,
- * because a plain retry could send a refund twice.
+ * because a retry, which names no step, could send a refund twice.
  */
 export function retryCompensations({ state: { undo: log } }: RunDraft, command?: Repair): void {
   if (log === undefined) return;

@@ -4,8 +4,7 @@
  */
 import { RefusedChange, UnchangedRun } from "../../runs/domain/decision.ts";
 import { stepsFrom } from "../../runs/domain/program-graph.ts";
-import { PLAIN_RETRY } from "../../repair-rules/domain/children.ts";
-import { repeatedReversalText, warnOfRepair } from "../../repair-rules/domain/dangers.ts";
+import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import { warnOfRefusal } from "../../repair-rules/domain/decided-child.ts";
 import {
   UndecidedRepair,
@@ -14,7 +13,8 @@ import {
 } from "../../repair-rules/domain/decisions.ts";
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
-import { repair, repeat, skipStep } from "./commands.ts";
+import { warn } from "../../runs/domain/unresolved.ts";
+import { applyDeferred, repair, repeat, skipStep } from "./commands.ts";
 import { hasLeftovers } from "./compensate.ts";
 import { noteSkippedEffect } from "./graph-effects.ts";
 import {
@@ -77,9 +77,33 @@ export function repairGraph(
 }
 
 /**
+ * Applies the first deferred repair, unless it has questions that no operator was asked.
+ *
+ * In a state of schema 0199 or earlier, a deferred repair with `isPlain` was accepted without its questions, and so may a redrive have been.
+ * If it ran after the refund that it has waited for, the order would ship unpaid.
+ *
+ * @returns whether there was a deferred repair
+ */
+export function continueDeferred(run: RunDraft): boolean {
+  const [command] = run.state.deferred ?? [];
+  if (command === undefined) return false;
+  const mayBeUnasked =
+    command.kind === "redriven" || ("isPlain" in command && command.isPlain === true);
+  const questions = mayBeUnasked
+    ? planGraphRepair(run, { ...command, decisions: undefined }).undecided
+    : [];
+  if (questions.length === 0) return applyDeferred(run);
+  run.state.deferred?.shift();
+  warn(
+    run.state,
+    `A repair that had waited for the run to stop was not applied. ${undecidedText(questions)}`,
+  );
+  return true;
+}
+
+/**
  * Retries a child run because its parent was repaired. No operator can be asked at this point, so it uses the decisions that the parent's
- * repair has stored in the child. If a question has no stored decision, the child is not retried and ends with its old failure. A child
- * without any stored decisions is retried plainly, unless the parent's repair has `requiresDecisions`.
+ * repair has stored in the child. If a question has no stored decision, the child is not retried and ends with its old failure.
  *
  * @param isRepeated the parent has reset the child's step, so the child begins again
  */
@@ -87,18 +111,20 @@ export function retryForParent(run: RunDraft, isRepeated: boolean): void {
   const { state } = run;
   const isAll = isRepeated || state.repeat !== undefined;
   const { hasOuterReaction } = state.fromParent ?? {};
-  const stored = takeParentDecisions(run);
+  const decisions = takeParentDecisions(run);
   // A child that is live or has succeeded has no failure to end with. If it has decisions, it was retried directly, and they are out of date.
   const hasFailed = state.isClosed === true && !willSucceed(run);
-  if (isRepeated && stored === undefined && state.isRepeatPlanned === true)
+  if (isRepeated && decisions === undefined && state.isRepeatPlanned === true)
     return repeatAsPart(run, hasFailed);
-  const unforeseen = unforeseenQuestions(run, isAll);
-  if (isAll && !hasFailed && unforeseen.length > 0) return failInsteadOfRepeat(run, unforeseen);
-  const decisions = stored ?? (hasFailed && unforeseen.length > 0 ? [] : undefined);
   // `repeat` runs every step again under its old key. With decisions, that would send a refunded charge under its old key, and ship unpaid.
-  if (isAll && (decisions === undefined || !hasFailed)) return repeatWithWarnings(run);
-  const isPlain = decisions === undefined;
-  const command = { kind: "retried", decisions, hasOuterReaction, isPlain, isAll } as const;
+  if (isAll && (decisions === undefined || !hasFailed)) {
+    // The parent's plan does not list these questions if a function gives the child another input, or if the parent has more failed children
+    // than one repair plans.
+    const unforeseen = planGraphRepair(run, { kind: "retried", isAll }, run.facts.id).undecided;
+    if (unforeseen.length === 0) return repeat(run);
+    if (!hasFailed) return failInsteadOfRepeat(run, unforeseen);
+  }
+  const command = { kind: "retried", decisions, hasOuterReaction, isAll } as const;
   try {
     const plan = planGraphRepair(run, command, run.facts.id);
     if (plan.undecided.length > 0) throw new UndecidedRepair(plan.undecided);
@@ -115,17 +141,13 @@ export function retryForParent(run: RunDraft, isRepeated: boolean): void {
 }
 
 /**
- * Repeats a child as part of an `each` or loop above it. The question or warning about that whole step covers the child, except for the child's
+ * Repeats a child as part of an `each` or loop above it. The question about that whole step covers the child, except for the child's
  * reactions to a failure. The operator must have cleared those.
  */
 function repeatAsPart(run: RunDraft, hasFailed: boolean): void {
   const { state } = run;
   const reactions = state.harmlessAt === state.executions ? [] : reactionsToFailure(run);
   if (reactions.length === 0) return repeat(run);
-  if (state.requiresDecisions !== true) {
-    warnOfRepair(state, repeatedReversalText(reactions));
-    return repeat(run);
-  }
   const questions = reactions.map((step): PlannedStep => ({
     step,
     action: "decide",
@@ -135,21 +157,6 @@ function repeatAsPart(run: RunDraft, hasFailed: boolean): void {
   if (!hasFailed) return failInsteadOfRepeat(run, questions);
   warnOfRefusal(state, new UndecidedRepair(questions));
   state.repeat = "cancelled";
-}
-
-function repeatWithWarnings(run: RunDraft): void {
-  const { warnings } = planGraphRepair(run, { ...PLAIN_RETRY, isAll: true });
-  for (const text of warnings) warnOfRepair(run.state, text);
-  repeat(run);
-}
-
-/**
- * The questions that a child has if no decisions were stored for it, and the parent's caller wants every question. The parent's plan does not
- * list them if a function gives the child another input, or if the parent has more failed children than one repair plans.
- */
-function unforeseenQuestions(run: RunDraft, isAll: boolean): readonly PlannedStep[] {
-  if (run.state.requiresDecisions !== true) return [];
-  return planGraphRepair(run, { kind: "retried", isAll }, run.facts.id).undecided;
 }
 
 /** Fails a child that would have to begin again, so that the next repair of its parent finds the child and lists its questions. */

@@ -5,7 +5,7 @@
  */
 import { stepsFrom } from "../../runs/domain/program-graph.ts";
 import { dangerOf, type Effect } from "../../repair-rules/domain/dangers.ts";
-import { canAnswer, type DecisionFor } from "../../repair-rules/domain/decisions.ts";
+import type { DecisionFor } from "../../repair-rules/domain/decisions.ts";
 import type { RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair, StepAddress } from "../../runs/domain/run-state.ts";
 import { isAll, scopeOf } from "./commands.ts";
@@ -47,7 +47,9 @@ export function reactionsOf(effects: readonly GraphEffect[]): readonly number[] 
 /** The effects of a run, in the order of its steps. Call it before the repair changes the run. */
 export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[] {
   const { isFinally, continued } = scopeOf(run, command);
-  const named = namedStep(command);
+  // A redrive names its step as a rerun does, so that step is no effect. Otherwise a job in doubt that is not idempotent would be a question,
+  // and its redrive, which takes no answers, would always be refused.
+  const named = stepOf(command);
   const rerun = stepsFrom(run.program, command.kind === "rerun" ? [command.step] : []);
   const restarted = restartedBy(run, command);
   const discarded = restarted.union(new Set(continued));
@@ -113,14 +115,6 @@ export function effectsOf(run: GraphRun, command: Repair): readonly GraphEffect[
       },
     ];
   });
-}
-
-/**
- * A redrive that requires decisions names its step as a rerun does, so that step is no effect. That matters for a job in doubt that is not
- * idempotent, or whose run has a reaction. Its own step would be a question, and a redrive cannot answer, so it would be refused.
- */
-function namedStep(command: Repair): number | undefined {
-  return command.kind === "redriven" && !canAnswer(command) ? undefined : stepOf(command);
 }
 
 /** Whether a step is the named one, or inside it. A redrive names only one item, so an `each` with finished items stays an effect. */

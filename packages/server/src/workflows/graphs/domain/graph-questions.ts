@@ -7,19 +7,8 @@ import type { Answer, Danger } from "@baton/sdk/internal";
 
 import { RefusedChange } from "../../runs/domain/decision.ts";
 import { stepsFrom } from "../../runs/domain/program-graph.ts";
-import {
-  dangerOf,
-  needsNewKey,
-  repetitionText,
-  requireReversible,
-  reversalText,
-} from "../../repair-rules/domain/dangers.ts";
-import {
-  canAnswer,
-  decisionsOf,
-  nameInChild,
-  namesOwnStep,
-} from "../../repair-rules/domain/decisions.ts";
+import { dangerOf, needsNewKey, requireReversible } from "../../repair-rules/domain/dangers.ts";
+import { decisionsOf, nameInChild, namesOwnStep } from "../../repair-rules/domain/decisions.ts";
 import { NO_INTERRUPTION } from "../../repair-rules/domain/interruptions.ts";
 import type { PlannedStep, RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { Repair, StepAddress } from "../../runs/domain/run-state.ts";
@@ -39,10 +28,6 @@ import { keyOf } from "./keys.ts";
 import { mayListChange, restartedBy } from "./restarted-steps.ts";
 import { spentAddresses } from "./spent-keys.ts";
 
-/** See repairs/transactions/released-callers.ts. */
-export const UNAPPLIED_DECISIONS =
-  "The decisions do not apply to the steps of graphs, because a script may have meant them for functions. To apply them, send both the dry run and the repair with --require-decisions or a repair count.";
-
 /** An effect that needs a decision, with the decision if the caller has sent one. */
 export interface Question extends GraphEffect {
   readonly name: string;
@@ -60,7 +45,7 @@ export interface GraphPlan {
   readonly command: Repair;
   /** The name of a step that may have reversed others. */
   readonly reaction: string | undefined;
-  /** The effects that need decisions, answered or not. Empty for a plain repair, which gets warnings instead. */
+  /** The effects that need decisions, answered or not. */
   readonly questions: readonly Question[];
   /** The questions without a decision, including those about running steps, as a dry run lists them. */
   readonly undecided: readonly PlannedStep[];
@@ -92,8 +77,7 @@ export function planGraphRepair(run: GraphRun, command: Repair, childId?: string
     const decision = decisionAbout(effect, name, reaction !== undefined, decisionFor);
     return [{ ...effect, name, danger, decision }];
   });
-  const isPlain = !canAnswer(command);
-  const repeatsMainStep = !isPlain && all.some((one) => runsAgain(one) && !run.isFinally(one.step));
+  const repeatsMainStep = all.some((one) => runsAgain(one) && !run.isFinally(one.step));
   // A repair of `finally` alone leaves the run at its end, so `finally` would run beside the repeated step, and not after it.
   if (repeatsMainStep && scopeOf(run, command).isFinally) {
     if (command.kind === "retried")
@@ -102,8 +86,8 @@ export function planGraphRepair(run: GraphRun, command: Repair, childId?: string
       "This repair names a step in finally, so no step before finally can run again. Retry the run, or rerun that earlier step.",
     );
   }
-  const restarted = restartedBy(run, command, isPlain ? [] : restartedSteps(all));
-  const questions = (isPlain ? [] : all).map((one) => ({
+  const restarted = restartedBy(run, command, restartedSteps(all));
+  const questions = all.map((one) => ({
     ...one,
     isInRestartedLoop: run.loopsAround(one.step).some((loop) => restarted.has(loop)),
   }));
@@ -123,16 +107,10 @@ export function planGraphRepair(run: GraphRun, command: Repair, childId?: string
       ...interruption.undecided,
       ...questions.flatMap((one) => (one.decision ? [] : plannedQuestion(run, one))),
     ],
-    warnings: [
-      ...interruption.warnings,
-      ...(isPlain ? warningsOf(all, reaction, command) : []),
-      ...(isPlain ? all : questions.filter((one) => runsAgain(one) && !isRenewed(one)))
-        .filter(
-          (one) =>
-            hasKeysInUse(one) && !one.isSkipped && mayListChange(run, command, one.step, restarted),
-        )
-        .map(({ name }) => changedListText(name)),
-    ],
+    warnings: questions
+      .filter((one) => repeatsUnderOldKeys(one) && !one.isSkipped)
+      .filter(({ step }) => mayListChange(run, command, step, restarted))
+      .map(({ name }) => changedListText(name)),
   };
 }
 
@@ -293,29 +271,4 @@ function plannedQuestion(run: GraphRun, question: Question): PlannedStep {
   const isJob = run.stepAt(step).action.kind === "job";
   const idempotencyKey = isJob ? keyOf(run, question.address) : undefined;
   return { step: name, action: "decide", isNewKey: false, danger, hasSucceeded, idempotencyKey };
-}
-
-/**
- * The warnings of a plain repair. It is not refused, because released programs rely on such repairs, and an alert under `when: failed`
- * looks exactly like a refund.
- */
-function warningsOf(
-  dangers: readonly Question[],
-  reaction: string | undefined,
-  { decisions = [] }: Repair,
-): readonly string[] {
-  const exposed = dangers.filter(({ danger }) => danger === "maybe_reversed");
-  const kept = exposed.findLast(({ isDiscarded }) => !isDiscarded) ?? exposed.at(-1);
-  const repeated = dangers.filter(
-    (one) =>
-      (one.hasSucceeded || one.repeatsItems === true) &&
-      one.isDiscarded &&
-      !one.isReaction &&
-      one.isIdempotent !== true,
-  );
-  return [
-    ...(kept === undefined ? [] : [reversalText(reaction, kept.name)]),
-    ...(repeated.length > 0 ? [repetitionText(repeated.map(({ name }) => name))] : []),
-    ...(dangers.length > 0 && decisions.length > 0 ? [UNAPPLIED_DECISIONS] : []),
-  ];
 }

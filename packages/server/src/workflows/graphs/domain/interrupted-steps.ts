@@ -1,7 +1,6 @@
 /** Finds the running steps that a rerun or a skip of a graph would stop. repair-rules/domain/interruptions.ts has the rule for them. */
 import { RefusedChange } from "../../runs/domain/decision.ts";
 import { stepsFrom } from "../../runs/domain/program-graph.ts";
-import { canAnswer } from "../../repair-rules/domain/decisions.ts";
 import {
   interrupting,
   NO_INTERRUPTION,
@@ -44,8 +43,7 @@ function interruptedSteps(run: GraphRun, named: number, isRerun: boolean): reado
 function deferredInterruption(run: GraphRun, command: Repair): Interruption {
   if (command.kind !== "rerun" || !run.state.deferred?.some(({ kind }) => kind === "rerun"))
     return NO_INTERRUPTION;
-  const fact = "Another rerun is already waiting for the run to stop";
-  if (canAnswer(command))
-    throw new RefusedChange(`${fact}. Wait until it has run, and check the run then.`);
-  return { ...NO_INTERRUPTION, warnings: [`${fact}. Both run, so steps may take effect twice.`] };
+  throw new RefusedChange(
+    "Another rerun is already waiting for the run to stop. Wait until it has run, and check the run then.",
+  );
 }

@@ -2,7 +2,7 @@
 import { stepsFrom } from "../../runs/domain/program-graph.ts";
 import type { Fate } from "../../repair-rules/domain/children.ts";
 import { dangerOf, needsNewKey } from "../../repair-rules/domain/dangers.ts";
-import { canAnswer, decisionsOf, type DecisionFor } from "../../repair-rules/domain/decisions.ts";
+import { decisionsOf, type DecisionFor } from "../../repair-rules/domain/decisions.ts";
 import type { Repair, StepAddress } from "../../runs/domain/run-state.ts";
 import { scopeOf } from "./commands.ts";
 import {
@@ -51,7 +51,7 @@ export function fatesOf(run: GraphRun, repair: Repair, childId: string | undefin
   const answered = answeredSteps(
     run,
     effects,
-    canAnswer(repair) ? decisionsOf(repair, childId) : undefined,
+    decisionsOf(repair, childId),
     repair.hasOuterReaction === true,
   );
   // As in `planGraphRepair`, such an answer widens a retry of `finally` to the whole run.
@@ -119,7 +119,7 @@ function fatesAfter(
     if (compensates !== undefined && run.state.undo?.renewed?.[compensates] !== false)
       return undefined;
     const step = compensates ?? owner;
-    // A step that has succeeded is an effect itself, so its own question or warning covers its children. An undone step is no effect.
+    // A step that has succeeded is an effect itself, so its own question covers its children. An undone step is no effect.
     const isUnfinished = ["failed", "cancelled", "ignored"].includes(run.steps.get(step));
     if (!isUnfinished && !undone.has(step)) return undefined;
     if (rerun.has(step) || replacedBlocks.some((one) => run.contains(one, step))) return "replaced";
@@ -137,14 +137,12 @@ function exposureOf(run: GraphRun, effects: readonly GraphEffect[]): StepFates["
   return (step) => hasReaction && !asked.has(run.stepAt(step).compensates ?? step);
 }
 
-/** @param decisionFor undefined for a plain repair */
 function answeredSteps(
   run: GraphRun,
   effects: readonly GraphEffect[],
-  decisionFor: DecisionFor | undefined,
+  decisionFor: DecisionFor,
   hasOuterReaction: boolean,
 ): AnsweredSteps {
-  if (decisionFor === undefined) return { repeated: [], renewed: [], repeatsMainStep: false };
   const hasReaction = reactionOf(effects) !== undefined;
   const [repeated, renewed] = [new Array<number>(), new Array<number>()];
   for (const effect of effects) {

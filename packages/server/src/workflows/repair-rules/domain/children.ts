@@ -1,7 +1,6 @@
 /** What the repair of a run means for a failed or cancelled run below it. README.md of this feature has the rule. */
 import type { Retry } from "../../runs/domain/retry-plan.ts";
 import type { Repair, RunState } from "../../runs/domain/run-state.ts";
-import { canAnswer } from "./decisions.ts";
 
 /**
  * - `continued`: the child goes on where it has failed.
@@ -9,8 +8,6 @@ import { canAnswer } from "./decisions.ts";
  * - `replaced`: the child runs nothing again, because its step, or that of a run above it, is skipped or gets a new key.
  */
 export type Fate = "continued" | "reset" | "replaced";
-
-export const PLAIN_RETRY: Retry = { kind: "retried", isPlain: true };
 
 /**
  * The retry with which a repair of any kind goes on in a child graph.
@@ -20,8 +17,8 @@ export const PLAIN_RETRY: Retry = { kind: "retried", isPlain: true };
 export function retryBelow(repair: Repair, fate: Fate, state: Partial<RunState>): Retry {
   // A new child does all the work of a replaced one again, also the optional parts that have failed and refunded. Without `isAll`, the
   // repair would overlook such a refund, and keep the charge that it has reversed.
-  if (fate === "replaced") return { ...PLAIN_RETRY, isAll: true };
+  if (fate === "replaced") return { kind: "retried", isAll: true };
   const { decisions, isBulk } = repair;
   const isAll = fate === "reset" || state.repeat !== undefined;
-  return { kind: "retried", decisions, isBulk, isPlain: !canAnswer(repair), isAll };
+  return { kind: "retried", decisions, isBulk, isAll };
 }

@@ -6,8 +6,7 @@
 import type { Answer, Danger } from "@baton/sdk/internal";
 
 import { RefusedChange } from "../../runs/domain/decision.ts";
-import type { RunNotices } from "../../runs/domain/unresolved.ts";
-import { stepsText, warn } from "../../runs/domain/unresolved.ts";
+import { warn, type RunNotices } from "../../runs/domain/unresolved.ts";
 
 /** A step that has succeeded or is in doubt, and that no compensation has undone. The step that a rerun or skip names is none. */
 export interface Effect {
@@ -91,18 +90,4 @@ export function requireReversible(
 export function warnOfRepair(state: RunNotices, text: string): void {
   warn(state, text);
   state.repairWarningCount = (state.repairWarningCount ?? 0) + 1;
-}
-
-/** @param reaction absent if it is a step of a parent or child run */
-export function reversalText(reaction: string | undefined, kept: string): string {
-  const step = reaction === undefined ? "A step of a parent or child run" : `Step ${reaction}`;
-  return `${step} had reacted to the end of the run. If it has reversed ${kept} or an earlier step, the run goes on without that effect.`;
-}
-
-export function repeatedReversalText(reactions: readonly string[]): string {
-  return `This run begins again under its old idempotency keys, although these steps had reacted to a failure: ${stepsText(reactions.map((step) => ({ step })))}. If they have reversed an effect, the run goes on without that effect.`;
-}
-
-export function repetitionText(names: readonly string[]): string {
-  return `These steps had succeeded, and run again under their old idempotency keys: ${stepsText(names.map((step) => ({ step })))}. If a service ignores the key, the effect is repeated.`;
 }

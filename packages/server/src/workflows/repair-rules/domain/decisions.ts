@@ -7,7 +7,6 @@ import { ANSWERS, DANGER_TEXTS, type Answer } from "@baton/sdk/internal";
 import { refuse } from "../../../base/pages.ts";
 import { RefusedChange } from "../../runs/domain/decision.ts";
 import type { PlannedStep, RepairOptions, RetryDecision } from "../../runs/domain/retry-plan.ts";
-import type { Repair } from "../../runs/domain/run-state.ts";
 import { stepsText } from "../../runs/domain/unresolved.ts";
 
 /** A child run stores its decisions in its state until its parent continues it, so their number and size must be bounded. */
@@ -16,18 +15,6 @@ const CHARACTERS_MAX = 256 * 1024;
 
 /** A decision as it was sent. */
 export type GivenDecision = Omit<RetryDecision, "answer"> & { readonly answer: string };
-
-/** The list of decisions that a caller has sent with a repair. */
-export interface GivenDecisions {
-  readonly items: readonly GivenDecision[];
-  /** See `RepairOptions.requiresDecisions`. */
-  readonly requireDecisions?: boolean | undefined;
-}
-
-/** Whether the caller of a repair gets questions. Otherwise the repair is plain, and only warns of some dangers. */
-export function canAnswer(repair: Repair): boolean {
-  return repair.kind === "redriven" ? repair.requiresDecisions === true : repair.isPlain !== true;
-}
 
 /**
  * A repair could repeat or lose an effect, and no question can be asked about that. If the owner of an item refuses in this way, the item's

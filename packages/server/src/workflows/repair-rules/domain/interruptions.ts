@@ -1,13 +1,11 @@
 /**
  * The rule for running steps that a rerun or a skip would stop. Stopping a job does not take back the request that it has sent, so a rerun
- * of a running charge can charge twice, and a skip of it can ship unpaid. A caller that can answer must decide about each such step. A plain
- * repair goes through with a warning.
+ * of a running charge can charge twice, and a skip of it can ship unpaid. So the operator must decide about each such step.
  */
 import { RefusedChange } from "../../runs/domain/decision.ts";
 import type { PlannedStep } from "../../runs/domain/retry-plan.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
-import { stepsText } from "../../runs/domain/unresolved.ts";
-import { canAnswer, decisionsOf } from "./decisions.ts";
+import { decisionsOf } from "./decisions.ts";
 
 export interface RunningStep {
   readonly step: string;
@@ -18,22 +16,12 @@ export interface Interruption {
   /** The steps for which the caller may send decisions. */
   readonly askedNames: readonly string[];
   readonly undecided: readonly PlannedStep[];
-  readonly warnings: readonly string[];
 }
 
-export const NO_INTERRUPTION: Interruption = { askedNames: [], undecided: [], warnings: [] };
+export const NO_INTERRUPTION: Interruption = { askedNames: [], undecided: [] };
 
-/** The questions or the warning of a rerun or a skip that stops these steps. @throws RefusedChange */
+/** The questions of a rerun or a skip that stops these steps. @throws RefusedChange */
 export function interrupting(command: Repair, steps: readonly RunningStep[]): Interruption {
-  if (steps.length === 0) return NO_INTERRUPTION;
-  if (!canAnswer(command)) {
-    const danger =
-      command.kind === "rerun"
-        ? "They run again under new idempotency keys, so they may take effect twice."
-        : "The run goes on whether or not they take effect.";
-    const warning = `These steps were running when a repair stopped them: ${stepsText(steps)}. ${danger}`;
-    return { ...NO_INTERRUPTION, warnings: [warning] };
-  }
   const decisionFor = decisionsOf(command);
   const [action, unfit] = command.kind === "rerun" ? ["rerun", "happened"] : ["skip", "again"];
   const undecided = steps.flatMap(({ step, idempotencyKey }): PlannedStep[] => {
@@ -49,5 +37,5 @@ export function interrupting(command: Repair, steps: readonly RunningStep[]): In
     const question = { action: "decide", danger: "running", hasSucceeded: false } as const;
     return [{ step, isNewKey: false, idempotencyKey, ...question }];
   });
-  return { askedNames: steps.map(({ step }) => step), undecided, warnings: [] };
+  return { askedNames: steps.map(({ step }) => step), undecided };
 }

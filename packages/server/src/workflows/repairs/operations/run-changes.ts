@@ -20,7 +20,7 @@ import { withRequestId } from "../../../engine/submit/transactions/request-ids.t
 import { requireValues } from "../../../engine/jobs/dispatch/require-values.ts";
 import { decisionText } from "../../approvals/domain/approvers.ts";
 import type { RetryPlanView } from "../../runs/domain/run-view.ts";
-import { readDecisions, type GivenDecisions } from "../../repair-rules/domain/decisions.ts";
+import { readDecisions, type GivenDecision } from "../../repair-rules/domain/decisions.ts";
 import type { RepairKind, RepairOptions, Retry } from "../../runs/domain/retry-plan.ts";
 import { unresolvedText } from "../../runs/domain/unresolved.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
@@ -74,8 +74,7 @@ export interface GivenRepair {
   readonly step?: string | undefined;
   /** Of a rerun: a template in place of the step's own, as JSON text. */
   readonly input?: string | undefined;
-  /** Absent: the caller cannot answer questions. */
-  readonly decisions?: GivenDecisions | undefined;
+  readonly decisions?: readonly GivenDecision[] | undefined;
   /** From a plan. Absent: the repair applies whatever repairs came before it. */
   readonly repairCount?: number | undefined;
 }
@@ -162,7 +161,7 @@ export const RUN_CHANGES = {
     run: async (
       context: WorkflowContext,
       runId: string,
-      decisions?: GivenDecisions,
+      decisions?: readonly GivenDecision[],
       repairCount?: number,
     ) => retryRun(context, runId, { ...(await retryOf(context, decisions)), repairCount }),
   }),
@@ -170,7 +169,7 @@ export const RUN_CHANGES = {
   runRetryPlan: operation({
     ...CHANGES_RUN,
     isChange: false,
-    run: async (context: WorkflowContext, runId: string, decisions?: GivenDecisions) =>
+    run: async (context: WorkflowContext, runId: string, decisions?: readonly GivenDecision[]) =>
       planOf(context, runId, await repairOf(context, { kind: "retry", decisions })),
   }),
   /** The same for a retry, a rerun or a skip. @throws what that repair throws, but lists undecided steps */
@@ -213,7 +212,7 @@ export const RUN_CHANGES = {
       runId: string,
       step: string,
       input: string | undefined,
-      decisions?: GivenDecisions,
+      decisions?: readonly GivenDecision[],
       repairCount?: number,
     ) => {
       const repair = await repairOf(context, {
@@ -233,7 +232,7 @@ export const RUN_CHANGES = {
       context: WorkflowContext,
       runId: string,
       step: string,
-      decisions?: GivenDecisions,
+      decisions?: readonly GivenDecision[],
       repairCount?: number,
     ) => {
       const repair = await repairOf(context, { kind: "skip", step, decisions, repairCount });
@@ -280,7 +279,7 @@ export const RUN_CHANGES = {
 /** @throws AppError invalid_argument, value_not_found */
 export async function retryOf(
   context: WorkflowContext,
-  given: GivenDecisions | undefined,
+  given: readonly GivenDecision[] | undefined,
 ): Promise<Retry> {
   return { kind: "retried", ...(await optionsOf(context, given)) };
 }
@@ -302,20 +301,16 @@ async function repairOf(
 
 async function optionsOf(
   context: WorkflowContext,
-  given: GivenDecisions | undefined,
+  given: readonly GivenDecision[] | undefined,
 ): Promise<RepairOptions> {
-  // A caller that sends no list may be a released program that cannot answer questions. With a list, even an empty one, the caller can
-  // answer about functions. released-callers.ts decides whether that also holds for graphs.
-  if (given === undefined) return { isPlain: true };
-  const requiresDecisions = given.requireDecisions;
-  if (given.items.length === 0) return { requiresDecisions };
-  const decisions = readDecisions(given.items);
+  if (given === undefined || given.length === 0) return {};
+  const decisions = readDecisions(given);
   await requireValues(
     context.db,
     context,
     decisions.map(({ result = "" }) => result),
   );
-  return { decisions, requiresDecisions };
+  return { decisions };
 }
 
 export function retryRun(context: WorkflowContext, runId: string, retry: Retry): Promise<void> {

@@ -8,7 +8,6 @@ import { addressOfChild } from "../../graphs/domain/earlier-child.ts";
 import type { GraphRun } from "../../graphs/domain/graph-run.ts";
 import { fatesOf, type StepFates, type StepPlace } from "../../graphs/domain/step-fates.ts";
 import { retryBelow, type Fate } from "../../repair-rules/domain/children.ts";
-import { canAnswer } from "../../repair-rules/domain/decisions.ts";
 import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
 import { runIsSuperseded } from "../../runs/store/run-command.ts";
 import { runFull } from "../../runs/store/run-read.ts";
@@ -33,8 +32,6 @@ export interface FailedChild extends FailedBelow {
   readonly callerIds: readonly string[];
   /** The steps of those runs, in the same order. */
   readonly places: readonly Place[];
-  /** The step of the repaired run under which the child lies. */
-  readonly topStep: number;
   /** The child is known not to be superseded: a function's history names it, or a step in a loop still has its idempotency key. */
   readonly isCurrent: boolean;
   /** A graph above the child has a reaction, and no question about that graph's own steps covers the child. */
@@ -50,12 +47,11 @@ interface Parent {
   readonly graph?: StepFates;
 }
 
-/** A repair, and the form in which graphs get it. The two differ if its decisions are only for functions. */
-export interface Repairs {
+/** What the fates of the children depend on. */
+export interface FateQuery {
   readonly repair: Repair;
-  readonly ofGraphs: Repair;
   /** Whether a reaction in another run puts the effects of this graph in question, so that the answers about those effects count. */
-  readonly isInQuestion?: (graphId: string) => boolean;
+  readonly isInQuestion: (graphId: string) => boolean;
 }
 
 const UNREAD: Parent = { fateOf: () => "continued" };
@@ -65,10 +61,10 @@ export async function childrenByKind(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  repairs: Repairs,
+  query: FateQuery,
 ): Promise<Readonly<Record<"called" | "graphs", readonly FailedChild[]>>> {
   const [called, graphs] = [new Array<FailedChild>(), new Array<FailedChild>()];
-  for (const child of await failedChildrenOf(tx, dependencies, top, repairs)) {
+  for (const child of await failedChildrenOf(tx, dependencies, top, query)) {
     const { isFunction } = await dependencies.programs.get(tx, child.program_id);
     (isFunction === true ? called : graphs).push(child);
   }
@@ -80,7 +76,7 @@ async function failedChildrenOf(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  repairs: Repairs,
+  query: FateQuery,
 ): Promise<readonly FailedChild[]> {
   const byParent = Map.groupBy(await runsFailedBelow(tx, top.id), (child) => child.parent_id);
   if (byParent.size === 0) return [];
@@ -100,12 +96,11 @@ async function failedChildrenOf(
       found.push({
         ...{ ...child, fate, callerIds, isCurrent: isCurrent?.(child) === true },
         places: [place, ...(above?.places ?? [])],
-        topStep: above?.topStep ?? step,
         isBelowReaction: above?.isBelowReaction === true || graph?.exposes(step) === true,
       });
     }
   };
-  addChildren(top.id, await readTop(tx, dependencies, top, { ...repairs, byParent }));
+  addChildren(top.id, await readTop(tx, dependencies, top, { ...query, byParent }));
   let readCount = 0;
   // Each round reads the runs that the round before it has added, which are one level further down.
   for (let from = 0; from < found.length;) {
@@ -115,7 +110,7 @@ async function failedChildrenOf(
       readCount += 1;
       return readCount > PARENTS_MAX
         ? UNREAD
-        : readBetween(tx, dependencies, top, { child, byParent, ...repairs });
+        : readBetween(tx, dependencies, top, { child, byParent, ...query });
     });
     for (const [at, child] of level.entries()) {
       const parent = parents[at];
@@ -140,7 +135,7 @@ export async function readChild(
   return runFull(tx, top.namespace_id, id);
 }
 
-interface Search extends Repairs {
+interface Search extends FateQuery {
   readonly byParent: ReadonlyMap<string, readonly FailedBelow[]>;
 }
 
@@ -150,11 +145,11 @@ async function readTop(
   top: RunRow,
   search: Search,
 ): Promise<Parent> {
-  const { repair, ofGraphs } = search;
+  const { repair } = search;
   if (top.state.function !== undefined) return functionParent(await summaryOf(tx, top, repair));
   const graph = await readGraph(tx, dependencies, top);
   if (graph !== undefined && !graph.facts.dialect.isRepairPlain)
-    return graphParent(tx, graph, { ...search, repair: ofGraphs });
+    return graphParent(tx, graph, search);
   // A run under Conductor's rules has no questions of its own. Only its retry plans its children.
   const states = storedStepStates(top.state);
   const isContinued = (child: FailedBelow): boolean =>
@@ -169,14 +164,14 @@ async function readBetween(
   top: RunRow,
   { child, ...search }: Search & { readonly child: FailedChild },
 ): Promise<Parent | undefined> {
-  const { repair, ofGraphs } = search;
+  const { repair } = search;
   const row = await readChild(tx, top, child);
   if (row === undefined) return undefined;
   if (row.state.function !== undefined)
     return functionParent(await summaryBelow(tx, row, repair, child.fate));
   const graph = await readGraph(tx, dependencies, row);
   if (graph === undefined || graph.facts.dialect.isRepairPlain) return UNREAD;
-  const retry = retryBelow(ofGraphs, child.fate, row.state);
+  const retry = retryBelow(repair, child.fate, row.state);
   return graphParent(tx, graph, { ...search, repair: retry }, row.id);
 }
 
@@ -190,14 +185,13 @@ async function graphParent(
   { repair, byParent, isInQuestion }: Search,
   childId?: string,
 ): Promise<Parent> {
-  const hasOuterReaction = isInQuestion?.(run.facts.id) === true;
+  const hasOuterReaction = isInQuestion(run.facts.id);
   const graph = fatesOf(run, { ...repair, hasOuterReaction }, childId);
   // A restart with the latest version may have given the run a program with fewer steps.
   const hasStep = (child: FailedBelow): boolean => stepOf(child) < run.program.steps.length;
   // The iterations of a loop can give their children the same input, and `runIsSuperseded` would then take one child for the replacement of
-  // another. The plan would not ask about that child, and the child would refuse every retry. A plain repair takes no answers anyway.
-  const children = canAnswer(repair) ? (byParent.get(run.facts.id) ?? []) : [];
-  const ids = children
+  // another. The plan would not ask about that child, and the child would refuse every retry.
+  const ids = (byParent.get(run.facts.id) ?? [])
     .filter((child) => hasStep(child) && run.loopsAround(stepOf(child)).length > 0)
     .map(({ id }) => id);
   const inLoops = new Map<string, Fate>();

@@ -4,8 +4,6 @@
  */
 import type { Transaction } from "../../../db/transaction.ts";
 import { hasFailureWorkflow, isFailureFollowed } from "../../graphs/domain/handled-failures.ts";
-import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
-import type { Repair } from "../../runs/domain/run-state.ts";
 import { warn } from "../../runs/domain/unresolved.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
@@ -15,16 +13,12 @@ import { readGraph } from "./stored-graph.ts";
 /** The repaired run, with the outcome that it had before it was revived. */
 export type RevivedRun = RunRow & { readonly hadFailed: boolean };
 
-/**
- * The runs whose effects a failure workflow may have reversed: each run that has started one, and the runs above and below it.
- *
- * @returns no runs without `requiresDecisions`, because scripts for release 0.4 know no such questions. Their repair gets a warning.
- */
+/** The runs whose effects a failure workflow may have reversed: each run that has started one, and the runs above and below it. */
 export async function runsNearFailureWorkflows(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RevivedRun,
-  { repair, children }: { readonly repair: Repair; readonly children: readonly FailedChild[] },
+  children: readonly FailedChild[],
 ): Promise<ReadonlySet<string>> {
   const failed = children.filter((child) => child.had_failed);
   const hadFailed = top.hadFailed || (await isReopenedAfterFailure(tx, dependencies, top));
@@ -38,10 +32,6 @@ export async function runsNearFailureWorkflows(
     warning = `The failure of run ${run.id} has started the workflow ${program.onFailure}. If that workflow reverses a step that the repair keeps, as a refund does, the run goes on without that effect.`;
   }
   if (warning === undefined) return exposedIds;
-  if (repair.requiresDecisions !== true) {
-    warnOfRepair(top.state, warning);
-    return new Set();
-  }
   // The plan lists no step of the failure workflow, so only this text tells the operator where to look.
   warn(top.state, warning);
   for (const { id, callerIds } of children)

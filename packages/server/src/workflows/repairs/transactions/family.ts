@@ -1,17 +1,15 @@
 /** Finds the reactions in the runs above and below a repaired one, and the runs whose effects those reactions may have reversed. */
 import type { Transaction } from "../../../db/transaction.ts";
-import { canAnswer } from "../../repair-rules/domain/decisions.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { besideReactions } from "./beside-reactions.ts";
-import { childrenByKind, type FailedChild, type Repairs } from "./child-fates.ts";
+import { childrenByKind, type FailedChild, type FateQuery } from "./child-fates.ts";
 import { runsNearFailureWorkflows, type RevivedRun } from "./failure-workflows.ts";
 import type { ChildAnswers } from "./function-summary.ts";
 import { functionsBelow, type Relative } from "./plan-child-functions.ts";
 import { planChildGraphs, surveyChildGraphs } from "./plan-child-graphs.ts";
 import { hasReactionAbove } from "./plan-parents.ts";
-import { askedFunctions } from "./released-callers.ts";
 
 /** The runs around a repaired one, and the reactions of the functions among them. */
 interface NearRuns {
@@ -22,9 +20,7 @@ interface NearRuns {
   readonly graphs: readonly FailedChild[];
   /** A function above the repaired run has a reaction. */
   readonly isBelowReaction: boolean;
-  /** The id of a child function that has reacted to its failure, which a warning names as an example. Undefined if no child function has. */
-  readonly reactedId: string | undefined;
-  /** The runs above those child functions, and the runs near a failure workflow. */
+  /** The runs above the child functions that have reacted to their failures, and the runs near a failure workflow. */
   readonly exposedIds: ReadonlySet<string>;
   /** The child functions with `FailedChild.isBelowReaction`. */
   readonly belowGraphReaction: ReadonlySet<string>;
@@ -33,9 +29,7 @@ interface NearRuns {
 interface GraphSurvey {
   /** The child graphs whose own steps or reactions matter to the repair. */
   readonly chosen: ReadonlySet<FailedChild>;
-  /** The id of a child graph that has reacted to its failure, which a warning names as an example. Undefined if no child graph has. */
-  readonly reactedId: string | undefined;
-  /** The runs above those graphs, and the runs beside any reaction. */
+  /** The runs above the child graphs that have reacted to their failures, and the runs beside any reaction. */
   readonly exposedIds: ReadonlySet<string>;
 }
 
@@ -57,18 +51,16 @@ export async function readFamily(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RevivedRun,
-  repairs: Repairs,
+  repair: Repair,
 ): Promise<Family> {
-  const { ofGraphs } = repairs;
-  const repeatsSteps =
-    canAnswer(ofGraphs) && ofGraphs.decisions?.some(({ answer }) => answer !== "happened") === true;
+  const repeatsSteps = repair.decisions?.some(({ answer }) => answer !== "happened") === true;
   const askedIds = new Set<string>();
   const isInQuestion = (id: string): boolean => askedIds.has(id);
   let family: Family | undefined;
   for (let count = 1; ; count += 1) {
-    const near = await readNearRuns(tx, dependencies, top, { ...repairs, isInQuestion });
+    const near = await readNearRuns(tx, dependencies, top, { repair, isInQuestion });
     const runs = keepExposed(near, family);
-    const survey = await surveyGraphs(tx, dependencies, top, { repair: ofGraphs, runs });
+    const survey = await surveyGraphs(tx, dependencies, top, runs);
     family = { ...runs, survey: keepExposed(survey, family?.survey) };
     const found = graphsInQuestion(family, top);
     if (!repeatsSteps || count === SEARCHES_MAX || found.isSubsetOf(askedIds)) return family;
@@ -106,24 +98,22 @@ async function readNearRuns(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RevivedRun,
-  repairs: Repairs,
+  query: FateQuery,
 ): Promise<NearRuns> {
-  const { repair } = repairs;
-  const isBelowReaction = await hasReactionAbove(tx, dependencies, top, repair);
-  const { called, graphs } = await childrenByKind(tx, dependencies, top, repairs);
+  const isBelowReaction = await hasReactionAbove(tx, dependencies, top);
+  const { called, graphs } = await childrenByKind(tx, dependencies, top, query);
   const functions =
     called.length + graphs.length === 0
       ? new Map<string, Relative>()
-      : await functionsBelow(tx, top, repair, askedFunctions(top, repair, called));
+      : await functionsBelow(tx, top, query.repair, called);
   const reacted = [...functions.values()].filter((one) => one.hasReaction && one.row !== top);
   const children = [...called, ...graphs];
-  const followed = await runsNearFailureWorkflows(tx, dependencies, top, { repair, children });
+  const followed = await runsNearFailureWorkflows(tx, dependencies, top, children);
   const exposedIds = followed.union(new Set(reacted.flatMap((one) => one.callerIds)));
-  const reactedId = reacted[0]?.row.id;
   const belowGraphReaction = new Set(
     called.filter((one) => one.isBelowReaction).map(({ id }) => id),
   );
-  return { functions, called, graphs, isBelowReaction, reactedId, exposedIds, belowGraphReaction };
+  return { functions, called, graphs, isBelowReaction, exposedIds, belowGraphReaction };
 }
 
 /** Whether a run above a child graph, or a function below it, has a reaction that puts the child's effects in question. */
@@ -143,24 +133,23 @@ async function surveyGraphs(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  { repair, runs }: { readonly repair: Repair; readonly runs: NearRuns },
+  runs: NearRuns,
 ): Promise<GraphSurvey> {
   const { called, graphs, functions } = runs;
   const { chosen, reacted } = await surveyChildGraphs(tx, dependencies, top, {
-    ...{ repair, children: graphs },
+    children: graphs,
     isNearReaction: (child) => isNearReaction(runs, child),
   });
   const isBeside = besideReactions([
     ...reacted,
     ...called.filter(({ id }) => functions.get(id)?.hasReaction),
   ]);
-  // Scripts for release 0.4 know no questions about the children beside a reaction.
-  const beside = repair.requiresDecisions === true ? [...called, ...graphs].filter(isBeside) : [];
+  const beside = [...called, ...graphs].filter(isBeside);
   const exposedIds = new Set([
     ...reacted.flatMap(({ callerIds }) => callerIds),
     ...beside.map(({ id }) => id),
   ]);
-  return { chosen, reactedId: reacted[0]?.id, exposedIds };
+  return { chosen, exposedIds };
 }
 
 /** Gives the child graphs their decisions. @throws RefusedChange */

@@ -25,9 +25,6 @@ export interface ChildAnswers {
 /** What is needed of a plan. The histories of all children would not fit in memory. */
 export interface Summary extends ChildAnswers {
   readonly hasReaction: boolean;
-  /** It goes on only because the retry is a plain one. */
-  readonly isPlain: boolean;
-  readonly requiresDecisions: boolean | undefined;
   /** The fates of the child runs of its discarded calls. */
   readonly calls: ReadonlyMap<string | undefined, Fate>;
   /** Why a child would refuse its decisions. */
@@ -42,10 +39,8 @@ export function summaryBelow(
   fate: Fate,
 ): Promise<Summary> {
   if (fate === "replaced") return summaryOf(tx, row, { kind: "retried" });
-  // Only a plain retry may go through a function's dangers (see plain-retry.ts), so the other repairs do not pass `isPlain` on.
-  const { decisions, requiresDecisions, hasOuterReaction } = repair;
-  const retry = { kind: "retried", decisions, requiresDecisions, hasOuterReaction } as const;
-  return summaryOf(tx, row, repair.kind === "retried" ? repair : retry, row.id);
+  const { decisions, isBulk, hasOuterReaction } = repair;
+  return summaryOf(tx, row, { kind: "retried", decisions, isBulk, hasOuterReaction }, row.id);
 }
 
 /** @param childId of a run below the repaired one that goes on */
@@ -58,7 +53,7 @@ export async function summaryOf(
   const history = await historyOf(tx, id);
   const named = "name" in repair ? history.steps.get(repair.name ?? "") : undefined;
   const plan = new RepairPlan(history, {
-    ...requestOf(repair, named, state.function, childId),
+    ...requestOf(repair, named, childId),
     isAll: state.function?.isOutdated,
   });
   // A child goes on if an earlier repair has kept it for its call, or if this one discards the call and keeps its key. A call with a new
@@ -76,8 +71,6 @@ export async function summaryOf(
   );
   return {
     hasReaction: plan.hasReaction,
-    isPlain: plan.tolerance !== undefined,
-    requiresDecisions: repair.requiresDecisions,
     questions: asked.map((one) => ({ ...one, step: nameInChild(one.step, id) })),
     decisions: [...new Set(plan.decisions.values())],
     calls,

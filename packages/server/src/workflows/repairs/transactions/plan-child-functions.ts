@@ -85,19 +85,15 @@ export async function functionsBelow(
 async function handDown(
   tx: Transaction,
   { id, state }: Row,
-  { decisions, isPlain, requiresDecisions }: Summary,
+  { decisions }: Summary,
   hasOuterReaction: boolean,
 ): Promise<void> {
-  if (decisions.length === 0 && !isPlain) return;
+  if (decisions.length === 0) return;
   await valuesOwn(
     tx,
     decisions.map(({ result: input }) => ({ id, input })),
   );
-  const fromParent = { decisions, hasOuterReaction, isPlain, requiresDecisions };
-  const own = {
-    ...state.function,
-    fromParent,
-  };
-  const stored = { ...state, function: own };
+  const fromParent = { decisions, hasOuterReaction };
+  const stored = { ...state, function: { ...state.function, fromParent } };
   await runFinishedStateSet(tx.unawaited(), id, JSON.stringify(stored));
 }

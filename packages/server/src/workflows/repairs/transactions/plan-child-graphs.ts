@@ -2,20 +2,15 @@
  * The graphs below a repaired run. The repair continues them later, when no operator can be asked, so their questions are part of its plan.
  */
 import type { Transaction } from "../../../db/transaction.ts";
-import type { Program } from "../../definitions/domain/program.ts";
 import { hasLeftovers } from "../../graphs/domain/compensate.ts";
 import { effectsOf, reactionOf } from "../../graphs/domain/graph-effects.ts";
-import {
-  planGraphRepair,
-  UNAPPLIED_DECISIONS,
-  type GraphPlan,
-} from "../../graphs/domain/graph-questions.ts";
+import { planGraphRepair, type GraphPlan } from "../../graphs/domain/graph-questions.ts";
 import type { GraphRun } from "../../graphs/domain/graph-run.ts";
 import { hasReactions } from "../../graphs/domain/reactions.ts";
 import { refusalOf } from "../../graphs/domain/refusals.ts";
-import { PLAIN_RETRY, retryBelow } from "../../repair-rules/domain/children.ts";
+import { retryBelow } from "../../repair-rules/domain/children.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
-import { canAnswer, nameInChild, UnsafeRepair } from "../../repair-rules/domain/decisions.ts";
+import { nameInChild, UnsafeRepair } from "../../repair-rules/domain/decisions.ts";
 import type { Repair, RunState } from "../../runs/domain/run-state.ts";
 import { warn } from "../../runs/domain/unresolved.ts";
 import { runFinishedStateSet } from "../../runs/store/run-tree.ts";
@@ -38,7 +33,6 @@ export interface ChildGraphs {
 }
 
 interface Below {
-  readonly repair: Repair;
   /** The children that are no functions, each before its own children. */
   readonly children: readonly FailedChild[];
   /** Whether a reaction in another run puts this child's effects in question. */
@@ -57,7 +51,8 @@ export async function surveyChildGraphs(
     if (!hasReactions(await dependencies.programs.get(tx, child.program_id))) return [];
     const row = await readChild(tx, top, child);
     const run = row && (await readGraph(tx, dependencies, row));
-    const plan = run && planGraphRepair(run, retryBelow(PLAIN_RETRY, child.fate, run.state));
+    const plan =
+      run && planGraphRepair(run, retryBelow({ kind: "retried" }, child.fate, run.state));
     return plan?.reaction === undefined ? [] : child;
   });
   return { chosen, reacted: reacted.flat() };
@@ -68,7 +63,7 @@ export async function planChildGraphs(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  { repair, children, isNearReaction }: Below,
+  { repair, children, isNearReaction }: Below & { readonly repair: Repair },
 ): Promise<readonly ChildAnswers[]> {
   // A replaced child runs nothing again.
   const continued = children.filter(({ fate }) => fate !== "replaced");
@@ -76,24 +71,16 @@ export async function planChildGraphs(
     planChild(tx, dependencies, top, { repair, child, hasOuterReaction: isNearReaction(child) }),
   );
   const planned = plans.filter((plan) => plan !== undefined);
-  const warning = planned.find((one) => one.warning !== undefined)?.warning;
   const refusal = planned.findLast((one) => one.refusal !== undefined)?.refusal;
-  // Each child gets its own warnings when it goes on, so one example is enough for their parent. With `requiresDecisions`, such a child
-  // refuses instead of going on.
-  if (warning !== undefined && repair.requiresDecisions !== true) warnOfRepair(top.state, warning);
   // A child that cannot go on gives only a warning. Its parent may tolerate the child's failure, or may have other children that can go on.
   if (refusal !== undefined) warn(top.state, refusal);
-  if (planned.some(({ ignoresDecisions }) => ignoresDecisions))
-    warn(top.state, UNAPPLIED_DECISIONS);
   return planned.flatMap(({ answers }) => answers);
 }
 
 /** What is needed of a child's plan. The states of all children would not fit in memory. */
 interface ChildPlan {
-  readonly ignoresDecisions: boolean;
   /** Those of the child, and of the succeeded runs below it that begin again. */
   readonly answers: readonly ChildAnswers[];
-  readonly warning?: string | undefined;
   readonly refusal?: string | undefined;
 }
 
@@ -117,35 +104,28 @@ async function planChild(
   // A child with unfinished compensations gets no questions. If its step is reset, the child finishes those compensations and begins
   // again at once, so it would repeat a refunded charge under the old key.
   if (retry.isAll && hasLeftovers(run.state) && reactionOf(effectsOf(run, retry)) !== undefined)
-    refuseLeftovers(top, repair, id);
+    throw new UnsafeRepair(
+      `The child run ${id} has unfinished compensations, and would then begin again under its old idempotency keys. Retry that run or skip them first.`,
+    );
   const items = await planRepeatedItems(tx, dependencies, top, { run, plan });
   return {
-    ignoresDecisions: plan.warnings.includes(UNAPPLIED_DECISIONS),
     answers: [await handDown(tx, row, plan), ...items],
-    warning: plan.warnings[0] && `In the child run ${id}: ${plan.warnings[0]}`,
     refusal: refusalIn(run, retry, plan),
   };
 }
 
-/**
- * The child graphs to plan. Those that begin again, may have a reaction, or are near a reaction come first. The others are asked about only
- * with `requiresDecisions`, because a script for release 0.4 may send a fixed list of decisions that lacks their questions. A plain repair
- * plans them for their warnings if they have compensations, since the steps after an undone step run again.
- */
+/** The child graphs to plan. Those that begin again, may have a reaction, or are near a reaction come first. */
 async function chooseGraphs(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  { repair, children, isNearReaction }: Below,
+  { children, isNearReaction }: Below,
 ): Promise<ReadonlySet<FailedChild>> {
-  const isWanted = ({ steps }: Program): boolean =>
-    repair.requiresDecisions === true ||
-    (!canAnswer(repair) && steps.some(({ compensates }) => compensates !== undefined));
   const [risky, others] = [new Array<FailedChild>(), new Array<FailedChild>()];
   for (const child of children) {
     const program = await dependencies.programs.get(tx, child.program_id);
     if (child.fate === "reset" || hasReactions(program) || isNearReaction(child)) risky.push(child);
-    else if (child.fate === "continued" && isWanted(program)) others.push(child);
+    else if (child.fate === "continued") others.push(child);
   }
   if (risky.length > CHILDREN_MAX)
     warnOfRepair(
@@ -159,16 +139,6 @@ async function chooseGraphs(
 function refusalIn(run: GraphRun, retry: Repair, { permitted }: GraphPlan): string | undefined {
   const reason = refusalOf(run, retry, permitted);
   return reason && `The child run ${run.facts.id} cannot go on, and will fail again. ${reason}`;
-}
-
-/** A plain repair only gets a warning, because released scripts rely on it. @throws RefusedChange */
-function refuseLeftovers(top: RunRow, repair: Repair, childId: string): void {
-  const fact = `The child run ${childId} has unfinished compensations, and would then begin again under its old idempotency keys.`;
-  if (canAnswer(repair)) throw new UnsafeRepair(`${fact} Retry that run or skip them first.`);
-  warnOfRepair(
-    top.state,
-    `${fact} If one of its steps has reversed another, that effect is missing.`,
-  );
 }
 
 /** Stores the decisions that a child's plan has used in the child's state, where its retry finds them when the parent continues it. */

@@ -2,9 +2,8 @@
 import type { Transaction } from "../../../db/transaction.ts";
 import { hasLeftovers } from "../../graphs/domain/compensate.ts";
 import { planGraphRepair } from "../../graphs/domain/graph-questions.ts";
-import { PLAIN_RETRY } from "../../repair-rules/domain/children.ts";
 import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
-import { canAnswer, UnsafeRepair } from "../../repair-rules/domain/decisions.ts";
+import { UnsafeRepair } from "../../repair-rules/domain/decisions.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { runFull } from "../../runs/store/run-read.ts";
 import type { RunRow } from "../../runs/store/run.ts";
@@ -26,22 +25,20 @@ export async function guardGraphAbove(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  repair: Repair,
 ): Promise<void> {
   const { parent_id: parentId, is_parent_told: isTold } = top;
   if (parentId === null || !isTold || hasLeftovers(top.state)) return;
   const parent = await runFull(tx, top.namespace_id, parentId);
   if (parent === undefined || parent.outcome === "succeeded") return;
   const graph = await readGraph(tx, dependencies, parent);
-  const reaction = graph && planGraphRepair(graph, PLAIN_RETRY).reaction;
+  const reaction = graph && planGraphRepair(graph, { kind: "retried" }).reaction;
   const hadFailed = parent.outcome === "failed" || parent.state.isFailureFollowed === true;
   const hasFollower = graph && hadFailed && hasFailureWorkflow(graph.program);
   if (reaction === undefined && hasFollower !== true) return;
   const what = reaction === undefined ? `workflow ${graph?.program.onFailure}` : `step ${reaction}`;
   const text = `Its parent ${parentId} has reacted to the failure with the ${what}, which may have reversed earlier effects.`;
   // The repair of an item continues its parent too.
-  const isAsked = reaction === undefined ? repair.requiresDecisions === true : canAnswer(repair);
-  if (isAsked && isItem(top)) throw new UnsafeRepair(`${text} Retry the parent instead.`);
+  if (isItem(top)) throw new UnsafeRepair(`${text} Retry the parent instead.`);
   warnOfRepair(top.state, text);
 }
 
@@ -64,12 +61,9 @@ export async function hasReactionAbove(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RunRow,
-  repair: Repair,
 ): Promise<boolean> {
   // An item does not go on alone, because its repair continues its owner.
   const isOwned = isItem(top);
-  // Release 0.4 has not looked above an item, so the questions would refuse its scripts.
-  if (isOwned && repair.requiresDecisions !== true) return false;
   for (let id = top.is_parent_told ? top.parent_id : null; id !== null;) {
     const row = await runFull(tx, top.namespace_id, id);
     // Until the owner of an item has ended, no run above that owner knows of the item's failure.

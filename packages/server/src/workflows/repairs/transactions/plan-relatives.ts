@@ -10,17 +10,14 @@ import { planGraphRepair } from "../../graphs/domain/graph-questions.ts";
 import { RefusedChange } from "../../runs/domain/decision.ts";
 import { compensationOf } from "../../functions/domain/history.ts";
 import { leftoversOf } from "../../functions/domain/repairs.ts";
-import { canAnswer, namesOwnStep } from "../../repair-rules/domain/decisions.ts";
+import { namesOwnStep } from "../../repair-rules/domain/decisions.ts";
 import type { PlannedStep } from "../../runs/domain/retry-plan.ts";
-import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
 import { storedStepStates, type Repair } from "../../runs/domain/run-state.ts";
-import { areEffectsGuarded } from "../../functions/store/function-record.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { isAboveReaction, planGraphs, readFamily } from "./family.ts";
 import type { RevivedRun } from "./failure-workflows.ts";
-import { repairsOfCaller, skipsFunctions } from "./released-callers.ts";
 import { historyOf, type ChildAnswers } from "./function-summary.ts";
 import { planChildFunctions } from "./plan-child-functions.ts";
 import { guardGraphAbove, hasItemReacted } from "./plan-parents.ts";
@@ -46,47 +43,27 @@ export async function planRelatives(
   tx: Transaction,
   dependencies: RunDependencies,
   top: RevivedRun,
-  given: Repair,
+  repair: Repair,
 ): Promise<Relatives> {
-  const isGraph = top.state.function === undefined;
-  const { ofGraphs, repair: called } = await repairsOfCaller(tx, dependencies, top, given);
-  await guardGraphAbove(tx, dependencies, top, ofGraphs);
-  await guardStoppingChildren(tx, dependencies, top, ofGraphs);
-  if (!(await continuesWork(tx, top, called)))
-    return { questions: [], repair: called, exposesOwner: false };
-  // A plain retry of a function may rely on a pause before new work. A child run cannot, because its parent's next step would not wait for
-  // that pause.
-  const repair =
-    given.kind === "retried" && given.isPlain === true && !isGraph && top.parent_id === null
-      ? { ...given, canPause: await areEffectsGuarded(tx, top.namespace_id, top.workflow) }
-      : called;
-  const family = await readFamily(tx, dependencies, top, { repair, ofGraphs });
-  const asksGraphs = canAnswer(ofGraphs);
-  const graphs = family.survey;
-  const ofChildGraphs = await planGraphs(tx, dependencies, top, { repair: ofGraphs, family });
+  await guardGraphAbove(tx, dependencies, top);
+  await guardStoppingChildren(tx, dependencies, top, repair);
+  if (!(await continuesWork(tx, top, repair)))
+    return { questions: [], repair, exposesOwner: false };
+  const family = await readFamily(tx, dependencies, top, repair);
+  const ofChildGraphs = await planGraphs(tx, dependencies, top, { repair, family });
   const exposesOwner =
     isAboveReaction(family, top) ||
-    given.hasOuterReaction === true ||
+    repair.hasOuterReaction === true ||
     (await hasItemReacted(tx, dependencies, top, repair));
-  const asksFunctions = !skipsFunctions(top, repair);
   // A reaction in another run may have reversed a run's effects. Without `hasOuterReaction`, the repair would keep a charge that a child has
-  // refunded, and ship unpaid. Where a reaction raises no questions, the repair warns of it.
+  // refunded, and ship unpaid.
   const isExposed = (id: string): boolean =>
     family.isBelowReaction ||
     family.exposedIds.has(id) ||
-    (asksGraphs && (graphs.exposedIds.has(id) || family.belowGraphReaction.has(id)));
-  const asksTop = isGraph ? asksGraphs : asksFunctions;
-  const unaskedId =
-    (asksTop ? undefined : family.reactedId) ?? (asksGraphs ? undefined : graphs.reactedId);
-  if (unaskedId !== undefined)
-    warnOfRepair(
-      top.state,
-      `The child run ${unaskedId} has reacted to its failure. If that reaction, such as a refund, has reversed a step that the repair does not repeat, this run goes on without that effect.`,
-    );
-  if (!asksFunctions) return { questions: [], repair, exposesOwner };
+    family.survey.exposedIds.has(id) ||
+    family.belowGraphReaction.has(id);
   const functions = await planChildFunctions(tx, family.functions, repair, isExposed);
-  const ofTop = isGraph ? ofGraphs : repair;
-  const own = asksTop && isExposed(top.id) ? { ...ofTop, hasOuterReaction: true } : ofTop;
+  const own = isExposed(top.id) ? { ...repair, hasOuterReaction: true } : repair;
   const mayRepeatItems = own.decisions?.some(({ answer }) => answer === "again") === true;
   const run = mayRepeatItems ? await readGraph(tx, dependencies, top) : undefined;
   const items =

@@ -30,8 +30,8 @@ export function planRedrive(run: ChangedRun, redrive: Redrive, by: Approver): Pr
   );
 }
 
-function redriveOf({ step, branch, requireDecisions, repairCount }: Redrive): Repair {
-  return { kind: "redriven", step, branch, requiresDecisions: requireDecisions, repairCount };
+function redriveOf({ step, branch, repairCount }: Redrive): Repair {
+  return { kind: "redriven", step, branch, repairCount };
 }
 
 /** The caller of a redrive knows only the job. If decisions are needed, the refusal names the command of the run that takes them. */
@@ -44,11 +44,7 @@ async function namingRetry<Result>(
   } catch (error) {
     if (!(error instanceof AppError && error.cause instanceof UndecidedRepair)) throw error;
     const [namespace = ""] = (await namespaceNames(db, [namespaceId])).values();
-    const flags = {
-      "require-decisions": true,
-      "repair-count": error.cause.repairCount?.toString(),
-      "dry-run": true,
-    };
+    const flags = { "repair-count": error.cause.repairCount?.toString(), "dry-run": true };
     const command = commandText({ name: "runs retry", operands: [runId], flags }, namespace);
     const advice = `A redrive takes no decisions, so retry the run with --happened, --not-happened or --again for each of these steps. Start with the dry run, which explains them: ${command}`;
     const message = undecidedText(error.cause.steps, advice);

@@ -166,8 +166,7 @@ export async function planRepair(
       warnings: state.warnings ?? [],
       repairCount,
     };
-    if (below.repair.requiresDecisions === true && isItem(row))
-      await reopenParent(tx, run, row, by, below);
+    if (isItem(row)) await reopenParent(tx, run, row, by, below);
     // This rolls the transaction back.
     throw new UnchangedRun();
   });
@@ -205,7 +204,7 @@ function commandOf(repair: Repair | Command, by: Approver | undefined): NewRunCo
  * rules. If the parent refuses, only the savepoint is rolled back, and the child goes on alone.
  *
  * @param relatives the plan of the child's repair
- * @throws RefusedChange if the repair has `requiresDecisions` and the parent has questions or another danger, because only the parent's own repair takes answers
+ * @throws RefusedChange if the run is an item and its owner has questions or another danger, because only the owner's own repair takes answers
  */
 export async function reopenParent(
   tx: Transaction,
@@ -228,10 +227,7 @@ export async function reopenParent(
     end.outcome !== "succeeded" && { failure: childEnded(step, branch, row.id, end) };
   if (failure && !deciderOf((await runFull(tx, namespaceId, parentId))?.state ?? {}).hasJournal)
     return NO_EFFECTS;
-  const options = isItem(row) && {
-    requiresDecisions: relatives?.repair.requiresDecisions,
-    hasOuterReaction: relatives?.exposesOwner,
-  };
+  const options = isItem(row) && { hasOuterReaction: relatives?.exposesOwner };
   const child = { childId: row.id, ...options, ...failure };
   const redriven = { kind: "redriven", step, branch, ...child } as const;
   try {
@@ -239,11 +235,11 @@ export async function reopenParent(
       repairIn(part, { ...run, runId: parentId }, () => redriven, by),
     );
   } catch (error) {
-    if (error instanceof UndecidedRepair && redriven.requiresDecisions === true) {
+    if (error instanceof UndecidedRepair && isItem(row)) {
       const advice = `This repair also continues the run ${parentId}. Retry that run instead.`;
       throw new UnsafeRepair(undecidedText(error.steps, advice));
     }
-    if (error instanceof UnsafeRepair) throw error;
+    if (error instanceof UnsafeRepair && isItem(row)) throw error;
     const isGoneOrFull =
       error instanceof AppError &&
       ["run_not_found", "run_limit_reached", "unique_conflict"].includes(error.code);

@@ -6,15 +6,14 @@ import type { Transaction } from "../../../db/transaction.ts";
 import { waitsForEnd, waitsForFork } from "../../graphs/domain/commands.ts";
 import { STILL_STOPPING } from "../../graphs/domain/decided-repair.ts";
 import { hasReactions } from "../../graphs/domain/reactions.ts";
-import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
-import { canAnswer, UnsafeRepair } from "../../repair-rules/domain/decisions.ts";
+import { UnsafeRepair } from "../../repair-rules/domain/decisions.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import { runProgramsBelow } from "../../runs/store/run-tree.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { readGraph } from "./stored-graph.ts";
 
-/** Refuses a deferred repair whose caller can answer, or warns of a plain one, if a child may react to the stop. @throws RefusedChange */
+/** Refuses a deferred repair if a child may react to the stop. @throws RefusedChange */
 export async function guardStoppingChildren(
   tx: Transaction,
   dependencies: RunDependencies,
@@ -26,13 +25,7 @@ export async function guardStoppingChildren(
   if (!waitsForEnd(run, repair) && !waitsForFork(run, repair)) return;
   for (const programId of await runProgramsBelow(tx, top.id, run.runningSteps())) {
     const program = await dependencies.programs.get(tx, programId);
-    if (canAnswer(repair) && (program.isFunction === true || hasReactions(program)))
+    if (program.isFunction === true || hasReactions(program))
       throw new UnsafeRepair(STILL_STOPPING);
-    // A child function needs no warning, because it refuses by itself if it has reacted.
-    if (hasReactions(program) && repair.requiresDecisions !== true)
-      return warnOfRepair(
-        top.state,
-        "A child run was still stopping when this run was repaired. If one of its steps reverses another, as an unlock does, the child goes on without that effect.",
-      );
   }
 }

@@ -93,16 +93,12 @@ export type RunEvent =
   /** @param isLatest with the latest versions of workflows */
   | { readonly kind: "restarted"; readonly isLatest?: boolean }
   /** The parent of a run that has ended retries it. */
-  | { readonly kind: "continued"; readonly requiresDecisions?: boolean }
+  | { readonly kind: "continued" }
   /**
    * Like `continued`, but with another input: all steps of the run execute again, and those that were not undone keep their idempotency
    * keys.
    */
-  | {
-      readonly kind: "repeated";
-      readonly requiresDecisions?: boolean;
-      readonly isRepeatPlanned?: boolean;
-    }
+  | { readonly kind: "repeated"; readonly isRepeatPlanned?: boolean }
   /** An operator undoes or dismisses an unresolved step. A run that has ended is reopened for it, and ends again. */
   | { readonly kind: "resolved"; readonly name: string; readonly action: "undo" | "dismiss" }
   /** The parent of an item that has ended undoes it. */

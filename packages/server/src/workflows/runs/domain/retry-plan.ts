@@ -45,19 +45,6 @@ export interface RepairOptions {
   /** A run above or below it has reacted to the failure, which may have reversed its effects. */
   readonly hasOuterReaction?: boolean | undefined;
   readonly decisions?: readonly RetryDecision[] | undefined;
-  /**
-   * The request has no list of decisions, so it may come from a client of an earlier release that cannot answer questions. For some
-   * dangers, the repair then warns instead of refusing.
-   */
-  readonly isPlain?: boolean | undefined;
-  /**
-   * The caller wants every question, as v2 clients and the dashboard do. A script for release 0.4 can send a list of decisions too, but
-   * would be refused by a question that its list cannot know. So without this flag, the danger `reused_value` gives only a warning, and a
-   * redrive, which takes no list, is plain. `repairsOfCaller` also sets the flag for a list that such a script cannot have sent.
-   */
-  readonly requiresDecisions?: boolean | undefined;
-  /** Of a plain retry: the run has no parent, and its workers pause before new work that would pass a remaining effect. */
-  readonly canPause?: boolean | undefined;
   /** The decisions are for many runs, so they count only where a plan asks. Otherwise they could mark a declined charge as paid. */
   readonly isBulk?: boolean | undefined;
   /** The repair is refused unless the run has accepted exactly this number of repairs. */

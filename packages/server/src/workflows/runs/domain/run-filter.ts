@@ -121,7 +121,7 @@ export const RunChanges = resource(
         warning: optional(
           Type.String({
             description:
-              "Of a retry without decisions: the warnings that the run has after it. In a dry run, those that the retry would add.",
+              "Of a retry: the warnings that the run has after it. In a dry run, those that the retry would add.",
           }),
         ),
       }),

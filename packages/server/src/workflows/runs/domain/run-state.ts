@@ -300,9 +300,7 @@ export interface RunState extends Inherited, RunNotices {
   skippedEffects?: number[];
   /** Succeeded steps that an operator has kept while a step before them runs again. Later steps wait for that earlier step through them. */
   kept?: number[];
-  /** The run's latest repair, or the repair of the parent that has continued it, had `requiresDecisions`. The run passes that on to its children. */
-  requiresDecisions?: true;
-  /** The run begins again as part of an `each` or loop above it, about which a repair has asked or warned. The run passes that on too. */
+  /** The run begins again as part of an `each` or loop above it, about which a repair has asked. The run passes that on to its children. */
   isRepeatPlanned?: true;
   /** An operator has said that this child's reactions have reversed nothing. That holds only while the run has this number of `executions`. */
   harmlessAt?: number;

@@ -27,7 +27,7 @@ import {
   type RunFilter,
   type RunSelection,
 } from "../domain/run-filter.ts";
-import { undecidedText, type GivenDecisions } from "../../repair-rules/domain/decisions.ts";
+import { undecidedText, type GivenDecision } from "../../repair-rules/domain/decisions.ts";
 import type { Retry } from "../domain/retry-plan.ts";
 import type { RunOutcome, RunSummary } from "../domain/run-view.ts";
 import type { SharedRead } from "../../../engine/background/dispatch/shared-reads.ts";
@@ -63,7 +63,7 @@ export interface RunChangeOptions extends PageOptions {
   /** The reason for a cancel or a pause. */
   readonly reason?: string | undefined;
   /** The operator's decisions for a retry. Each applies only to the runs whose plans ask about its step. */
-  readonly decisions?: GivenDecisions | undefined;
+  readonly decisions?: readonly GivenDecision[] | undefined;
   /** Changes nothing, and counts. */
   readonly isDryRun?: boolean | undefined;
   /** After this time, the page ends with the current run, and has a cursor for the rest. Absent: only `limit` ends it. */

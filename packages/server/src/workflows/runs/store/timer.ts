@@ -27,28 +27,11 @@ export const CANCELLED_AGAIN = 2;
  */
 export const RESUME_KINDS = ["resumed", "woken", "continued", "undone", "repeated"] as const;
 
-/** A `resume` timer with a parent's command uses its column `branch` for flags. These bits pass on the members of `RunState` with those names. */
-const PARENT_FLAGS = { requiresDecisions: 1, isRepeatPlanned: 2 } as const;
-
-export type ParentFlags = Readonly<Record<keyof typeof PARENT_FLAGS, boolean>>;
-
-export function branchOfFlags({
-  requiresDecisions,
-  isRepeatPlanned,
-}: ParentFlags): number | undefined {
-  const bits =
-    (requiresDecisions ? PARENT_FLAGS.requiresDecisions : 0) |
-    (isRepeatPlanned ? PARENT_FLAGS.isRepeatPlanned : 0);
-  return bits === 0 ? undefined : bits;
-}
-
-export function flagsOfBranch(branch: number | null): ParentFlags {
-  const has = (bit: number): boolean => ((branch ?? 0) & bit) !== 0;
-  return {
-    requiresDecisions: has(PARENT_FLAGS.requiresDecisions),
-    isRepeatPlanned: has(PARENT_FLAGS.isRepeatPlanned),
-  };
-}
+/**
+ * The bit in the column `branch` of a `resume` timer that passes on `RunState.isRepeatPlanned`. Timers of schema 0199 can also have the bit 1,
+ * which is ignored, so do not give it a meaning.
+ */
+export const REPEAT_PLANNED = 2;
 
 export function resumeTimer(
   runId: string,
