@@ -47,6 +47,33 @@ export async function aShop(
   return { name, act, step, start, stateOf, calls, effects, gates, runs: client.runs };
 }
 
+/** Deletes the answers that a repair has stored in its child runs. Their states are then those that a repair without questions left in schema 0199. */
+export async function forgetAnswers({ pool }: TestedBaton): Promise<void> {
+  await pool.query(`
+    update baton.run_finished
+       set state = ((state::jsonb - 'fromParent' - 'harmlessAt') #- '{function,fromParent}')::json
+     where state::text ~ '"(fromParent|harmlessAt)"'`);
+}
+
+/**
+ * Retries a run whose child runs then go on without answers.
+ *
+ * @param change applies to the stored children before the run continues them
+ */
+export async function retryWithoutAnswers(
+  baton: TestedBaton,
+  id: string,
+  answers: Parameters<typeof deciding>[0],
+  change: (baton: TestedBaton) => Promise<unknown> = forgetAnswers,
+): Promise<void> {
+  const { runs, holds } = baton.client;
+  const { workflow } = await runs.get(id);
+  await holds.pause("workflow", workflow);
+  await runs.retry(id, deciding(answers));
+  await change(baton);
+  await holds.resume("workflow", workflow);
+}
+
 export const deciding = (answers: Record<string, RetryDecision["answer"]>) => ({
   decisions: Object.entries(answers).map(([step, answer]) => ({ step, answer })),
 });

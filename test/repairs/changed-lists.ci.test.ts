@@ -2,8 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import * as original from "@baton/sdk";
-import * as v2 from "@baton/sdk/v2";
+import { durable } from "@baton/sdk";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { until } from "../../packages/server/test/until.ts";
@@ -13,7 +12,7 @@ describe("a rerun of the step that lists the items of a loop", () => {
   let count = 0;
 
   /** The payment of Ann has worked, and its response was lost. The provider acts once for each key. */
-  async function aFailedPayroll({ durable }: typeof v2 | typeof original) {
+  async function aFailedPayroll() {
     const paid = new Map<string, string>();
     const payroll = durable({
       name: `payroll-${(count += 1)}`,
@@ -48,8 +47,8 @@ describe("a rerun of the step that lists the items of a loop", () => {
     return { id, runs, settled, payees: () => [...paid.values()], keepAnn: () => (isStale = true) };
   }
 
-  it("pauses a v2 function before another item gets the first item's key", async () => {
-    const { id, runs, settled, payees } = await aFailedPayroll(v2);
+  it("pauses the function before another item gets the first item's key", async () => {
+    const { id, runs, settled, payees } = await aFailedPayroll();
 
     await runs.rerun(id, "list");
 
@@ -58,7 +57,7 @@ describe("a rerun of the step that lists the items of a loop", () => {
   });
 
   it("goes on when an operator confirms that the first item is the same", async () => {
-    const { id, runs, settled, payees, keepAnn } = await aFailedPayroll(v2);
+    const { id, runs, settled, payees, keepAnn } = await aFailedPayroll();
     keepAnn();
     await runs.rerun(id, "list");
     await settled();
@@ -69,8 +68,8 @@ describe("a rerun of the step that lists the items of a loop", () => {
     assert.deepEqual(payees(), ["ann", "bob", "cy"]);
   });
 
-  it("warns beforehand, because a function with the original defaults does not pause", async () => {
-    const { id, runs } = await aFailedPayroll(original);
+  it("has a warning in its dry run", async () => {
+    const { id, runs } = await aFailedPayroll();
 
     const { warnings } = await runs.planRerun(id, "list");
 

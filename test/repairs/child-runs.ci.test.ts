@@ -9,7 +9,7 @@ import { durable, task, type Task } from "@baton/sdk/v2";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { until } from "../../packages/server/test/until.ts";
-import { aShop, deciding } from "./a-shop.ts";
+import { aShop, deciding, retryWithoutAnswers } from "./a-shop.ts";
 
 describe("a child run that has refunded", () => {
   const baton = new TestedBaton();
@@ -197,34 +197,6 @@ describe("a child run that has refunded", () => {
     assert.equal(await stateOf(id), "succeeded");
     assert.deepEqual(calls, ["seat", "mail", "ship", "seat", "ship"]);
   });
-
-  for (const failing of ["ship", "bill"])
-    it(`warns if a script gives it another input after ${failing} has failed, and it mails again`, async (t) => {
-      const { name, act, step, stateOf, calls, runs } = await aShop(baton, t, [failing]);
-      const steps = { mail: step("mail"), ship: step("ship", { needs: ["mail"] }) };
-      await baton.client.workflows.put({ name, steps });
-      const parent = durable({
-        name: `${name}-function`,
-        run: async (_: null, ctx) => {
-          const seat = await ctx.step("seat", () => calls.push("seat"), { compensate: () => {} });
-          await ctx.call("confirm", { workflow: name }, seat);
-          await ctx.call("bill", act, "bill");
-        },
-      });
-      await baton.worker({ workflows: [parent] });
-      const { id } = await runs.start(parent.name, null);
-      await stateOf(id);
-
-      await baton.client.runs.retry(id);
-
-      assert.equal(await stateOf(id), "succeeded");
-      const child = await runs.get(await childOf(id));
-      assert.match(child.warnings.join(), /run again under their old idempotency keys: mail/);
-      const risks = "select kind from baton.incident where subject = $1";
-      assert.deepEqual((await baton.pool.query(risks, [child.id])).rows, [
-        { kind: "repair_warned" },
-      ]);
-    });
 
   it("fails instead of mailing again if it has succeeded, and gets another input", async (t) => {
     const { name, act, step, stateOf, calls, runs } = await aShop(baton, t, ["ship"]);
@@ -485,7 +457,7 @@ describe("a child run that has refunded", () => {
         });
 
       it(`is not started again by a ${kind} that refuses the retry of its parent`, async (t) => {
-        const { name, step, start, stateOf, runs } = await aShop(baton, t, ["mail"]);
+        const { name, step, start, stateOf, runs } = await aShop(baton, t, []);
         const [workflow, onFailure] = [`${name}-${kind}`, `${name}-refund`];
         const { workflows } = baton.client;
         await workflows.put({ name: onFailure, steps: { refund: step("refund") } });
@@ -506,21 +478,14 @@ describe("a child run that has refunded", () => {
             onFailure,
             steps: { pay: { task: pay.name, input: null } },
           });
-        const reserve = step("reserve", { compensate: step("free") });
-        const order = { workflow, input: null, needs: ["reserve"], optional: true };
-        // A plain retry lists the questions of a child function, unless that function is under an optional step.
-        const isOptional = kind === "function";
-        const mail = step("mail", { needs: ["order"] });
-        const id = await start({
-          steps: isOptional ? { reserve, order, mail } : { order: { workflow } },
-        });
+        const id = await start({ steps: { order: { workflow, input: null } } });
         await stateOf(id);
 
         const childId = await childOf(id);
         // A paused graph refuses in one decision, and ends in a later one.
         await baton.client.holds.pause("workflow", workflow);
 
-        await baton.client.runs.retry(id);
+        await retryWithoutAnswers(baton, id, { "pay*": "not_happened" });
 
         await until(async () =>
           /has refused the retry/.test((await runs.get(childId)).warnings.join()),
@@ -529,108 +494,11 @@ describe("a child run that has refunded", () => {
         await stateOf(id);
         assert.equal((await Array.fromAsync(runs.list({ workflow: onFailure }))).length, 1);
       });
-
-      it(`only warns a script that retries a ${kind}`, async (t) => {
-        const { workflow, refunded, runs } = await anOrderWithFollower(t, kind);
-        const id = await refunded((await runs.start(workflow, null)).id);
-
-        await baton.client.runs.retry(id);
-
-        const { state, warnings } = await runs.wait(id);
-        assert.deepEqual(
-          [state, /has started the workflow/.test(warnings.join())],
-          ["succeeded", true],
-        );
-      });
     }
   });
 
-  describe("and a script for release 0.4", () => {
-    async function aRefundingFunction(t: TestContext, failing: string[]) {
-      const shop = await aShop(baton, t, failing);
-      const child = durable({
-        name: `${shop.name}-function`,
-        run: async (_: null, ctx) => {
-          await ctx.call("charge", shop.act, "charge");
-          await ctx.call("ship", shop.act, "ship").catch(async (error: unknown) => {
-            await ctx.call("refund", shop.act, "refund");
-            throw error;
-          });
-        },
-      });
-      await baton.worker({ workflows: [child] });
-      return { ...shop, workflow: child.name };
-    }
-
-    it("retries a graph plainly, although a function under an optional step has a question", async (t) => {
-      const { step, start, stateOf, workflow } = await aRefundingFunction(t, ["ship", "mail"]);
-      const reserve = step("reserve", { compensate: step("free") });
-      const order = { workflow, needs: ["reserve"], optional: true };
-      const mail = step("mail", { needs: ["order"] });
-      const id = await start({ steps: { reserve, order, mail } });
-      await stateOf(id);
-
-      await baton.client.runs.retry(id);
-
-      assert.equal(await stateOf(id), "succeeded");
-    });
-
-    it("retries a graph with an alert by answering only for its child function", async (t) => {
-      const { step, start, stateOf, workflow, effects, runs } = await aRefundingFunction(t, [
-        "ship",
-      ]);
-      const order = { workflow, needs: ["fetch"] };
-      const alert = step("alert", { needs: ["order"], when: "failed" });
-      const id = await start({ steps: { fetch: step("fetch"), order, alert } });
-      await stateOf(id);
-
-      await baton.client.runs.retry(id, paidAgain);
-
-      assert.deepEqual([await stateOf(id), ofOrder(effects)], ["succeeded", PAID]);
-      assert.match((await runs.get(id)).warnings.join(), /Step alert had reacted/);
-    });
-
-    it("gives a pattern to the child function of a graph with an alert", async (t) => {
-      const { step, start, stateOf, workflow, effects } = await aRefundingFunction(t, ["ship"]);
-      const alert = step("alert", { needs: ["order"], when: "failed" });
-      const id = await start({ steps: { order: { workflow }, alert } });
-      await stateOf(id);
-
-      await baton.client.runs.retry(id, deciding({ "*": "not_happened" }));
-
-      assert.deepEqual([await stateOf(id), ofOrder(effects)], ["succeeded", PAID]);
-    });
-
-    it("retries an item by answering for its child function, although its owner has an alert", async (t) => {
-      const { step, start, stateOf, workflow, effects } = await aRefundingFunction(t, ["ship"]);
-      const orders = { each: [1], steps: { order: { workflow } } };
-      const alert = step("alert", { needs: ["orders"], when: "failed" });
-      const id = await start({ steps: { orders, alert } });
-      await stateOf(id);
-
-      await baton.client.runs.retry(await childOf(id), paidAgain);
-
-      assert.deepEqual([await stateOf(id), ofOrder(effects)], ["succeeded", PAID]);
-    });
-
-    it("retries an item plainly, although a function above its owner has sent an alert", async (t) => {
-      const { name, act, step, stateOf, effects, runs } = await aShop(baton, t, ["ship"]);
-      const steps = { charge: step("charge"), ship: step("ship", { needs: ["charge"] }) };
-      await baton.client.workflows.put({ name, steps: { orders: { each: [1], steps } } });
-      const id = await startAlerting(`${name}-function`, name, act);
-      await stateOf(id);
-      const ownerId = await childOf(id);
-
-      await baton.client.runs.retry(await childOf(ownerId));
-
-      assert.deepEqual(
-        [await stateOf(ownerId), ofOrder(effects)],
-        ["succeeded", ["charge", "ship"]],
-      );
-      assert.match((await runs.get(ownerId)).warnings.join(), /goes on alone/);
-    });
-
-    it("retries a Conductor workflow plainly, although the function above it has sent an alert", async (t) => {
+  describe("under Conductor's rules", () => {
+    it("is retried without a question, although the function above it has sent an alert", async (t) => {
       const { name, act, step, stateOf, effects } = await aShop(baton, t, ["ship"]);
       const definition = { name, dialect: "conductor", steps: { ship: step("ship") } };
       await baton.client.workflows.put(definition);
@@ -641,27 +509,6 @@ describe("a child run that has refunded", () => {
       await baton.client.runs.retry(childId);
 
       assert.deepEqual([await stateOf(childId), effects], ["succeeded", ["alert", "ship"]]);
-    });
-
-    it("is told that its pattern has not reached a child graph", async (t) => {
-      const { name, start, stateOf, runs } = await aShop(baton, t, ["ship"]);
-      const id = await start({ steps: { order: { workflow: name } } });
-      await stateOf(id);
-
-      await baton.client.runs.retry(id, deciding({ "*": "not_happened" }));
-
-      assert.match((await runs.wait(id)).warnings.join(), /The decisions do not apply/);
-    });
-
-    it("does not repeat the step of a graph by a pattern for its child function", async (t) => {
-      const { step, start, stateOf, workflow, calls } = await aRefundingFunction(t, ["ship"]);
-      const id = await start({ steps: { fee: step("fee"), order: { workflow, needs: ["fee"] } } });
-      await stateOf(id);
-
-      await baton.client.runs.retry(id, deciding({ "*": "not_happened" }));
-
-      assert.equal(await stateOf(id), "succeeded");
-      assert.deepEqual(calls, ["fee", "charge", "ship", "refund", "charge", "ship"]);
     });
   });
 });

@@ -176,7 +176,7 @@ describe("a retry that could repeat or lose an effect", () => {
       assert.deepEqual(effects.get(top), ["reserve", "charge", "release", "reserve"]);
     });
 
-  it("warns when a graph goes on behind its finally steps", async () => {
+  it("asks before a graph goes on behind its finally steps", async () => {
     const { runs } = baton.client;
     const free = { workflow: "pay", input: "free" };
     failedOnce.add(free.input);
@@ -190,9 +190,7 @@ describe("a retry that could repeat or lose an effect", () => {
     );
     await runs.wait(id);
 
-    await runs.retry(id);
-
-    assert.match((await runs.wait(id)).warnings.join(), /unlock .* reversed lock/);
+    await assert.rejects(runs.retry(id), /\block: .* unlock: /);
   });
 
   it("pauses before another path passes an effect, and goes on without a deployment", async () => {
@@ -200,6 +198,13 @@ describe("a retry that could repeat or lose an effect", () => {
     await runs.retry(id);
     await until(async () => (await runs.get(id)).pause !== undefined);
     assert.deepEqual(effects.get("path"), ["reserve", "pay Rome", "release", "reserve"]);
+    const command = `: baton runs retry ${id} --happened 'pay Rome' --repair-count 1`;
+    assert.match((await runs.get(id)).pause?.reason ?? "", new RegExp(`${command}$`));
+    const { rows } = await baton.pool.query(
+      `select result::json -> 'accept' ->> 'step' as step from baton.job_finished where run_id = $1`,
+      [id],
+    );
+    assert.ok(rows.some(({ step }) => step === "pay Rome"));
 
     await runs.retry(id, { decisions: [{ step: "pay Rome", answer: "happened" }] });
 

@@ -83,7 +83,7 @@ describe("a retry after a refund", () => {
       );
     });
 
-  it("asks the same when the child is skipped, given a result, or retried by itself", async () => {
+  it("asks the same when the child is skipped, given a result, rerun, or retried by itself", async () => {
     const { runs } = baton.client;
     const ASKS = /pay: A step that ran after the failure/;
     const id = await failed(...shapes["by its child"]);
@@ -92,8 +92,7 @@ describe("a retry after a refund", () => {
       runs.retry(id, { decisions: [{ step: "child", answer: "happened" }] }),
       ASKS,
     );
-    await runs.rerun(id, "child");
-    assert.match((await runs.wait(id)).warnings.join(), /has reacted to its failure/);
+    await assert.rejects(runs.rerun(id, "child"), ASKS);
 
     const { steps } = await runs.get(await failed(...shapes["by its parent"]));
     const childId = steps.find(({ name }) => name === "child")?.childId ?? "";

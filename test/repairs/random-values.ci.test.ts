@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { durable, Fatal, type RetryDecision } from "@baton/sdk";
-import * as v2 from "@baton/sdk/v2";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 
@@ -21,7 +20,7 @@ describe("a repair that repeats a charge after a random value", () => {
   let count = 0;
 
   /** The charge was refunded, because shipping has failed. The bank acts once for each key. */
-  async function aRefundedOrder(t: { after(close: () => unknown): void }, shape: Shape = {}) {
+  async function aRefundedOrder(shape: Shape = {}) {
     const bank = new Map<string, "paid" | "refunded">();
     const shipped: string[] = [];
     let isOpen = false;
@@ -48,9 +47,7 @@ describe("a repair that repeats a charge after a random value", () => {
       run: (_: null, ctx) => ctx.call("order", order, null),
     });
     await baton.worker({ workflows: [order, parent] });
-    const client = v2.createClient({ address: baton.server.address });
-    t.after(() => client.close());
-    const { runs } = client;
+    const { runs } = baton.client;
     const { id } = await runs.start((shape.isChild ? parent : order).name, null);
     await runs.wait(id);
     isOpen = true;
@@ -81,8 +78,8 @@ describe("a repair that repeats a charge after a random value", () => {
       ["again", PAID],
       ["happened", SAME_VALUE],
     ] as const)
-      it(`asks about a value ${where}, and follows the answer ${answer}`, async (t) => {
-        const { id, runs, outcome } = await aRefundedOrder(t, shape);
+      it(`asks about a value ${where}, and follows the answer ${answer}`, async () => {
+        const { id, runs, outcome } = await aRefundedOrder(shape);
         const known = shape.refundsInCatch ? REFUNDED : [];
 
         await assert.rejects(
@@ -100,8 +97,8 @@ describe("a repair that repeats a charge after a random value", () => {
         assert.deepEqual((await runs.get(id)).warnings, []);
       });
 
-  it("asks in a rerun of the charge too", async (t) => {
-    const { id, runs, outcome } = await aRefundedOrder(t);
+  it("asks in a rerun of the charge too", async () => {
+    const { id, runs, outcome } = await aRefundedOrder();
 
     await assert.rejects(runs.rerun(id, "charge"), /key: This is a random value/);
     await runs.rerun(id, "charge", undefined, { decisions: [{ step: "key", answer: "again" }] });
@@ -109,29 +106,10 @@ describe("a repair that repeats a charge after a random value", () => {
     assert.deepEqual(await outcome(), PAID);
   });
 
-  it("asks nothing about a value that the repair renews anyway", async (t) => {
-    const { id, runs, outcome } = await aRefundedOrder(t, { hasReservation: true });
+  it("asks nothing about a value that the repair renews anyway", async () => {
+    const { id, runs, outcome } = await aRefundedOrder({ hasReservation: true });
 
     await runs.retry(id);
-
-    assert.deepEqual(await outcome(), PAID);
-  });
-
-  it("only warns a script for release 0.4, whose list cannot know the question", async (t) => {
-    const { id, outcome } = await aRefundedOrder(t, { refundsInCatch: true, hasLookUp: true });
-    const decisions = [...REFUNDED, { step: "*", answer: "happened" } as const];
-
-    await baton.client.runs.retry(id, { decisions });
-
-    assert.deepEqual(await outcome(), SAME_VALUE);
-    const { warnings } = await baton.client.runs.get(id);
-    assert.match(warnings.join(), /charge takes effect again, but the random value of key stays/);
-  });
-
-  it("renews a value that a caller with the original import names", async (t) => {
-    const { id, outcome } = await aRefundedOrder(t);
-
-    await baton.client.runs.retry(id, { decisions: [{ step: "key", answer: "again" }] });
 
     assert.deepEqual(await outcome(), PAID);
   });

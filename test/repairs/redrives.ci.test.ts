@@ -14,14 +14,15 @@ describe("the redrive of a job", () => {
     runCli(testCleanup(t), [...words, "--address", baton.server.address]);
   let count = 0;
 
-  /** An order that has charged, has failed to ship, and has refunded. Shipping works from then on. */
-  async function aRefundedOrder(form: "graph" | "function") {
+  /** An order that has charged and has failed to ship. Shipping works from then on. */
+  async function aFailedOrder(form: "graph" | "function", { hasRefund = true } = {}) {
+    let isDown = true;
     const name = `order-${(count += 1)}`;
     const effects = new Array<string>();
     const act = task({
       name: `act-${count}`,
       run: (what: string) => {
-        if (what === "ship" && !effects.includes("refund")) throw new Fatal("No carrier.");
+        if (what === "ship" && isDown) throw new Fatal("No carrier.");
         effects.push(what);
       },
     });
@@ -37,59 +38,64 @@ describe("the redrive of a job", () => {
     });
     await baton.worker({ tasks: [act], workflows: form === "function" ? [order] : [] });
     const step = (input: string) => ({ task: act.name, input });
+    const refund = { ...step("refund"), needs: "ship", when: "failed" } as const;
     if (form === "graph")
       await baton.client.workflows.put({
         name,
         steps: {
           charge: step("charge"),
           ship: { ...step("ship"), needs: ["charge"] },
-          refund: { ...step("refund"), needs: ["ship"], when: "failed" },
+          ...(hasRefund && { refund }),
         },
       });
     const { id: runId } = await baton.client.runs.start(name, null);
     await baton.client.runs.wait(runId);
+    isDown = false;
     const [dead] = await Array.fromAsync(baton.client.jobs({ task: act.name, states: ["dead"] }));
     return { runId, jobId: dead?.id ?? "", task: act.name, effects };
   }
 
-  it("has a dry run that changes nothing, and gives the warnings of the redrive", async (t) => {
+  it("has a dry run that changes nothing, and lists the steps of the redrive", async (t) => {
     const { client } = baton;
-    const { runId, jobId, effects } = await aRefundedOrder("graph");
+    const { runId, jobId, effects } = await aFailedOrder("graph", { hasRefund: false });
     const before = await client.runs.get(runId);
 
     const plan = await client.planRedrive(jobId);
     const printed = await cli(t, "dlq", "redrive", jobId, "--dry-run");
 
     assert.deepEqual(await client.runs.get(runId), before);
-    assert.deepEqual(effects, ["charge", "refund"]);
+    assert.deepEqual(effects, ["charge"]);
     assert.ok(plan.steps.some(({ step, action }) => step === "ship" && action === "run"));
-    assert.match(printed.stdout, /ship +run[^]*Warning: Step refund had reacted/);
+    assert.match(printed.stdout, /ship +run/);
     await client.redrive(jobId);
-    assert.deepEqual((await client.runs.wait(runId)).warnings, plan.warnings);
+    const { state, warnings } = await client.runs.wait(runId);
+    assert.deepEqual([state, warnings, effects], ["succeeded", plan.warnings, ["charge", "ship"]]);
   });
 
-  it("is refused like its dry run, with a command that leads to the decisions", async (t) => {
-    const { client } = baton;
-    const { runId, jobId, effects } = await aRefundedOrder("function");
-    const refusalOf = (call: Promise<unknown>) =>
-      call.then(
-        () => assert.fail("It was not refused."),
-        ({ code, message }: BatonError) => `${code}: ${message}`,
-      );
+  for (const form of ["graph", "function"] as const)
+    it(`is refused like its dry run after a refund in a ${form}, with a command that leads to the decisions`, async (t) => {
+      const { client } = baton;
+      const { runId, jobId, effects } = await aFailedOrder(form);
+      const refusalOf = (call: Promise<unknown>) =>
+        call.then(
+          () => assert.fail("It was not refused."),
+          ({ code, message }: BatonError) => `${code}: ${message}`,
+        );
 
-    const refusal = await refusalOf(client.redrive(jobId));
+      const refusal = await refusalOf(client.redrive(jobId));
 
-    const words = /: baton (runs retry .*)$/.exec(refusal)?.[1]?.split(" ") ?? assert.fail(refusal);
-    assert.equal(await refusalOf(client.planRedrive(jobId)), refusal);
-    assert.match((await cli(t, ...words)).stdout, /charge +decide[^]*refund +decide/);
-    const answers = ["--not-happened", "charge", "--again", "refund"];
-    await cli(t, ...words.filter((word) => word !== "--dry-run"), ...answers);
-    assert.equal((await client.runs.wait(runId)).state, "succeeded");
-    assert.deepEqual(effects, ["charge", "refund", "charge", "ship"]);
-  });
+      const command = `runs retry ${runId} --repair-count 0`;
+      assert.ok(refusal.endsWith(`: baton ${command} --dry-run`), refusal);
+      assert.equal(await refusalOf(client.planRedrive(jobId)), refusal);
+      const words = command.split(" ");
+      assert.match((await cli(t, ...words, "--dry-run")).stdout, /charge +decide[^]*refund +decide/);
+      await cli(t, ...words, "--not-happened", "charge", "--again", "refund");
+      assert.equal((await client.runs.wait(runId)).state, "succeeded");
+      assert.deepEqual(effects, ["charge", "refund", "charge", "ship"]);
+    });
 
   it("leaves out the jobs of runs in bulk, and names the dry run for those", async (t) => {
-    const { task: name } = await aRefundedOrder("graph");
+    const { task: name } = await aFailedOrder("graph");
 
     const { exitCode, stderr } = await cli(t, "dlq", "redrive", "--task", name, "--dry-run");
 

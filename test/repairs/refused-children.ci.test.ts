@@ -6,7 +6,7 @@ import { task } from "@baton/sdk/v2";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { until } from "../../packages/server/test/until.ts";
-import { aShop, deciding } from "./a-shop.ts";
+import { aShop, deciding, forgetAnswers, retryWithoutAnswers } from "./a-shop.ts";
 
 describe("a child run that a repair of its parent reaches", () => {
   const baton = new TestedBaton();
@@ -67,7 +67,7 @@ describe("a child run that a repair of its parent reaches", () => {
     const [child] = await Array.fromAsync(runs.list({ parentId: id }));
     const childId = child?.id ?? "";
     await holds.pause("workflow", name);
-    await baton.client.runs.retry(id);
+    await retryWithoutAnswers(baton, id, { "*": "not_happened" });
     await until(async () => /has refused/.test((await runs.get(childId)).warnings.join()));
     return { ...shop, id, childId, resume: () => holds.resume("workflow", name) };
   }
@@ -110,8 +110,9 @@ describe("a child run that a repair of its parent reaches", () => {
     });
     await stateOf(id);
     failing.push("reserve");
-    await baton.client.runs.retry(id);
+    await runs.retry(id, deciding({ orders: "again", "*": "happened" }));
     await stateOf(id);
+    await forgetAnswers(baton);
 
     await runs.retry(id, deciding({ "*": "happened" }));
 

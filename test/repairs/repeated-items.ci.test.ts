@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
-import { aShop, deciding } from "./a-shop.ts";
+import { aShop, deciding, forgetAnswers } from "./a-shop.ts";
 
 describe("an each or a loop with succeeded children", () => {
   const baton = new TestedBaton();
@@ -90,11 +90,12 @@ describe("an each or a loop with succeeded children", () => {
     await assert.rejects(retry, /onFailure@/);
   });
 
-  it("does not ship after a failure workflow if an earlier plain retry has reset the each", async (t) => {
+  it("does not ship after a failure workflow if a retry without questions has reset the each", async (t) => {
     const { id, runs, failing, stateOf, effects } = await aFollowedItem(t);
     failing.push("reserve");
-    await baton.client.runs.retry(id);
+    await runs.retry(id, deciding({ orders: "again", "*": "happened" }));
     await stateOf(id);
+    await forgetAnswers(baton);
 
     await runs.retry(id, deciding({ "*": "happened" }));
 
@@ -154,30 +155,17 @@ describe("an each or a loop with succeeded children", () => {
     assert.equal(await stateOf(id), "succeeded");
   });
 
-  it("fails instead of shipping if an earlier plain retry has reset the each", async (t) => {
+  it("fails instead of shipping if a retry without questions has reset the each", async (t) => {
     const { id, runs, stateOf, failing, countsOf } = await reactedItems(t, "refund");
     failing.push("reserve");
-    await baton.client.runs.retry(id);
+    await runs.retry(id, deciding({ orders: "again", "*": "happened" }));
     await stateOf(id);
+    await forgetAnswers(baton);
 
     await runs.retry(id, deciding({ "*": "happened" }));
 
     assert.deepEqual([await stateOf(id), countsOf("charge", "ship")], ["failed", [4, 1]]);
     await assert.rejects(runs.retry(id), /react@/);
-  });
-
-  it("gives each refunded item a warning if a script starts it again", async (t) => {
-    const { id, runs, stateOf } = await reactedItems(t, "refund");
-
-    await baton.client.runs.retry(id);
-
-    await stateOf(id);
-    const items = await Array.fromAsync(runs.list({ parentId: id }));
-    const warnings = await Promise.all(items.map(async (one) => (await runs.get(one.id)).warnings));
-    assert.equal(
-      warnings.filter((own) => /had reacted to a failure: react/.test(own.join())).length,
-      3,
-    );
   });
 
   it("does not ask about the refund of a child that a new key has replaced", async (t) => {

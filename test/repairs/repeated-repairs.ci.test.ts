@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 
 import { durable, Fatal, task, type BatonError } from "@baton/sdk";
-import { createClient } from "@baton/sdk/v2";
 
 import { runCli } from "../../packages/server/test/cli.ts";
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
@@ -63,9 +62,8 @@ describe("a repair that is sent again", () => {
     const { id } = await baton.client.runs.start(name, null);
     const { steps } = await baton.client.runs.wait(id);
     const jobId = steps.find((one) => one.name === "ship")?.jobId ?? "";
-    const v2 = createClient({ address: baton.server.address });
-    t.after(() => v2.close());
-    return { id, jobId, effects, declined, blocked, release: release.resolve, v2 };
+    const { client } = baton;
+    return { id, jobId, effects, declined, blocked, release: release.resolve, client };
   }
 
   /** The same order after a rerun of `charge`, while `running` has had its effect and has not returned. */
@@ -77,84 +75,63 @@ describe("a repair that is sent again", () => {
     const order = await aRefundedOrder(t, form);
     order.declined.clear();
     order.blocked.add(running);
-    await order.v2.runs.rerun(order.id, "charge");
+    await order.client.runs.rerun(order.id, "charge");
     await until(() => order.effects.at(-1) === running);
     return order;
   }
 
   for (const running of ["charge", "ship"] as const)
     it(`asks before a rerun of a graph repeats ${running} while it is running`, async (t) => {
-      const { id, effects, release, v2 } = await aRunningOrder(t, running);
+      const { id, effects, release, client } = await aRunningOrder(t, running);
 
-      await assert.rejects(v2.runs.rerun(id, "charge"), { ...REFUSED, message: /is running/ });
+      await assert.rejects(client.runs.rerun(id, "charge"), { ...REFUSED, message: /is running/ });
 
-      const [asked] = (await v2.runs.planRerun(id, "charge")).steps;
+      const [asked] = (await client.runs.planRerun(id, "charge")).steps;
       assert.deepEqual([asked?.step, asked?.action, asked?.danger], [running, "decide", "running"]);
       release();
-      await v2.runs.wait(id);
+      await client.runs.wait(id);
       assert.deepEqual(effects, ["charge", "refund", "charge", "ship"]);
     });
 
   for (const form of ["graph", "function"] as const)
     it(`skips a running step of a ${form} only with a decision that names it and fits`, async (t) => {
-      const { id, v2 } = await aRunningOrder(t, "charge", form);
+      const { id, client } = await aRunningOrder(t, "charge", form);
       const skip = (step: string, answer: "happened" | "again") =>
-        v2.runs.skip(id, "charge", { decisions: [{ step, answer }] });
+        client.runs.skip(id, "charge", { decisions: [{ step, answer }] });
 
-      await assert.rejects(v2.runs.skip(id, "charge"), REFUSED);
+      await assert.rejects(client.runs.skip(id, "charge"), REFUSED);
       await assert.rejects(skip("*", "happened"), REFUSED);
       await assert.rejects(skip("charge", "again"), REFUSED);
-      const [asked] = (await v2.runs.planSkip(id, "charge")).steps;
+      const [asked] = (await client.runs.planSkip(id, "charge")).steps;
       await skip("charge", "happened");
 
       assert.deepEqual(
         [asked?.step, asked?.action, asked?.danger],
         ["charge", "decide", "running"],
       );
-      const { steps } = await v2.runs.get(id);
+      const { steps } = await client.runs.get(id);
       assert.equal(steps.find(({ name }) => name === "charge")?.state, "skipped");
     });
 
-  it("skips a running step of a function without decisions, and leaves a warning", async (t) => {
-    const { id } = await aRunningOrder(t, "charge", "function");
-
-    await baton.client.runs.skip(id, "charge");
-
-    assert.match((await baton.client.runs.get(id)).warnings.join(), /were running.*charge/);
-  });
-
-  it("reruns a running step without decisions, and leaves a warning and a risk", async (t) => {
-    const { id } = await aRunningOrder(t, "charge");
-
-    await baton.client.runs.rerun(id, "charge");
-
-    assert.match((await baton.client.runs.get(id)).warnings.join(), /were running.*charge/);
-    const { rows } = await baton.pool.query("select kind from baton.incident where subject = $1", [
-      id,
-    ]);
-    assert.ok(rows.some(({ kind }) => kind === "repair_warned"));
-  });
-
   it("refuses a second rerun while the first waits for a cancelled run to stop", async (t) => {
-    const { id, v2 } = await aRunningOrder(t, "charge");
-    await v2.runs.cancel(id);
-    await v2.runs.rerun(id, "charge");
+    const { id, client } = await aRunningOrder(t, "charge");
+    await client.runs.cancel(id);
+    await client.runs.rerun(id, "charge");
 
-    await assert.rejects(v2.runs.rerun(id, "charge"), { ...REFUSED, message: /already waiting/ });
+    await assert.rejects(client.runs.rerun(id, "charge"), { ...REFUSED, message: /already waiting/ });
   });
 
   for (const form of ["graph", "function"] as const)
     it(`does not apply old decisions to the next failure of a ${form}`, async (t) => {
-      const { id, jobId, effects, declined, v2 } = await aRefundedOrder(t, form);
-      const { repairCount } = await v2.runs.planRetry(id);
+      const { id, jobId, effects, declined, client } = await aRefundedOrder(t, form);
+      const { repairCount } = await client.runs.planRetry(id);
       const options = { decisions: CHARGE_AGAIN, repairCount };
       declined.add("refund");
-      await v2.runs.retry(id, options);
-      await v2.runs.wait(id);
+      await client.runs.retry(id, options);
+      await client.runs.wait(id);
 
-      await assert.rejects(v2.runs.retry(id, options), STALE);
+      await assert.rejects(client.runs.retry(id, options), STALE);
 
-      const { client } = baton;
       await assert.rejects(client.runs.retry(id, { repairCount }), STALE);
       await assert.rejects(client.runs.planRetry(id, { repairCount }), STALE);
       await assert.rejects(client.runs.rerun(id, "ship", undefined, { repairCount }), STALE);
@@ -164,60 +141,48 @@ describe("a repair that is sent again", () => {
     });
 
   it("accepts one of two simultaneous repairs with the same repair count", async (t) => {
-    const { id, effects, declined, v2 } = await aRefundedOrder(t);
+    const { id, effects, declined, client } = await aRefundedOrder(t);
     declined.clear();
     const rerun = () => baton.client.runs.rerun(id, "charge", undefined, { repairCount: 0 });
 
     const results = await Promise.allSettled([rerun(), rerun()]);
 
     assert.deepEqual(results.map(({ status }) => status).toSorted(), ["fulfilled", "rejected"]);
-    await v2.runs.wait(id);
+    await client.runs.wait(id);
     assert.deepEqual(effects, ["charge", "refund", "charge", "ship"]);
   });
 
   it("gets its repair count from the CLI's dry run, and from a refusal with questions", async (t) => {
-    const { id, v2 } = await aRefundedOrder(t);
+    const { id, client } = await aRefundedOrder(t);
     const retry = ["runs", "retry", id, "--not-happened", "charge", "--again", "refund"];
 
     const { stdout } = await cli(t, ...retry, "--dry-run");
     const first = await cli(t, ...retry, "--repair-count", "0");
-    await v2.runs.wait(id);
+    await client.runs.wait(id);
     const second = await cli(t, ...retry, "--repair-count", "0");
 
     assert.match(stdout, /--repair-count 0/);
     assert.equal(first.exitCode, 0);
     assert.match(second.stderr, STALE.message);
-    await assert.rejects(v2.runs.retry(id), ({ details, message }: BatonError) => {
+    await assert.rejects(client.runs.retry(id), ({ details, message }: BatonError) => {
       assert.equal(details["repairCount"], 1);
       return message.includes("--repair-count 1");
     });
   });
 
   it("does not advise a rerun when its decisions have been carried out already", async (t) => {
-    const { id, declined, v2 } = await aRefundedOrder(t);
+    const { id, declined, client } = await aRefundedOrder(t);
     declined.clear();
-    await v2.runs.retry(id, { decisions: CHARGE_AGAIN });
-    await v2.runs.wait(id);
+    await client.runs.retry(id, { decisions: CHARGE_AGAIN });
+    await client.runs.wait(id);
 
-    await assert.rejects(v2.runs.retry(id, { decisions: CHARGE_AGAIN }), {
+    await assert.rejects(client.runs.retry(id, { decisions: CHARGE_AGAIN }), {
       message: /no decision about "charge". An earlier repair may have/,
     });
   });
 
-  it("refuses a redrive after a refund, if its caller can answer questions", async (t) => {
-    const { id, jobId, effects, declined, v2 } = await aRefundedOrder(t);
-    declined.clear();
-    const message = new RegExp(`baton runs retry ${id} --require-decisions --repair-count 0`);
-
-    await assert.rejects(v2.redrive(jobId), { ...REFUSED, message });
-
-    await assert.rejects(v2.planRedrive(jobId), { ...REFUSED, message });
-    assert.match((await cli(t, "dlq", "redrive", jobId, "--require-decisions")).stderr, message);
-    assert.deepEqual(effects, ["charge", "refund"]);
-  });
-
-  it("lets such a caller redrive a step that no reaction has followed", async (t) => {
-    const { v2 } = await aRefundedOrder(t);
+  it("redrives a step that no reaction has followed", async (t) => {
+    const { client } = await aRefundedOrder(t);
     let attemptCount = 0;
     const pay = task({
       name: "pay-once",
@@ -225,12 +190,12 @@ describe("a repair that is sent again", () => {
       run: () => ((attemptCount += 1) === 1 ? Promise.reject(new Error("Lost.")) : null),
     });
     await baton.worker({ tasks: [pay] });
-    await v2.workflows.put({ name: "payment", steps: { pay: { task: pay.name, input: null } } });
-    const { id } = await v2.runs.start("payment", null);
-    const { steps } = await v2.runs.wait(id);
+    await client.workflows.put({ name: "payment", steps: { pay: { task: pay.name, input: null } } });
+    const { id } = await client.runs.start("payment", null);
+    const { steps } = await client.runs.wait(id);
 
-    await v2.redrive(steps[0]?.jobId ?? "");
+    await client.redrive(steps[0]?.jobId ?? "");
 
-    assert.equal((await v2.runs.wait(id)).state, "succeeded");
+    assert.equal((await client.runs.wait(id)).state, "succeeded");
   });
 });

@@ -67,28 +67,6 @@ describe("replaced work", () => {
         );
       });
 
-  it("keeps a graph's charge if the pattern of a script may be meant for an optional function", async (t) => {
-    const shop = await aShop(baton, t, ["score", "ship"]);
-    const { name, act, step, start, stateOf, effects } = shop;
-    const score = durable({
-      name: `${name}-score`,
-      run: (_: unknown, ctx) => ctx.call("score", act, "score"),
-    });
-    await baton.worker({ workflows: [score] });
-    const steps = {
-      pay: step("pay"),
-      score: { workflow: score.name, needs: ["pay"], optional: true },
-      order: { workflow: name, needs: ["score"] },
-    };
-    const id = await start({ steps });
-    await stateOf(id);
-
-    await baton.client.runs.retry(id, deciding({ "pay*": "not_happened", "*": "again" }));
-
-    await stateOf(id);
-    assert.equal(effects.filter((one) => one === "pay").length, 1);
-  });
-
   /** The step `orders`. In its second item, an optional part two runs further down fails and refunds, and then a later step fails. */
   async function ordersWithOptionalRefund(t: TestContext, refunder: string) {
     const shop = await aShop(baton, t, ["ship 1", "last 1"]);
@@ -154,7 +132,7 @@ describe("replaced work", () => {
       );
     });
 
-    it(`asks about a charge before an each that a rerun repeats, and warns a plain rerun: ${refunder}`, async (t) => {
+    it(`asks about a charge before an each that a rerun repeats: ${refunder}`, async (t) => {
       const shop = await ordersWithOptionalRefund(t, refunder);
       const { name, step, start, stateOf, runs } = shop;
       const orders = { ...shop.orders, workflow: name, needs: ["charge"] };
@@ -162,10 +140,6 @@ describe("replaced work", () => {
       await stateOf(id);
 
       await assert.rejects(runs.rerun(id, "orders"), /charge.*may have reversed/);
-
-      await baton.client.runs.rerun(id, "orders");
-      const { warnings } = await runs.wait(id);
-      assert.match(warnings.join(), /goes on without/);
     });
 
     it(`still protects the owner's charge if an answer in an item replaces the child that has refunded: ${refunder}`, async (t) => {

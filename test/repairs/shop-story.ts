@@ -19,12 +19,6 @@ import { generateShop, withoutDeposit, withRenames, type ShopPlan } from "./shop
 
 type MakeWorker = (plan: ShopPlan, network: Network & Teller) => Pick<Task, "run"> | undefined;
 
-interface Options {
-  readonly makeWorker?: MakeWorker;
-  /** The operator first tries a retry without a list of decisions. */
-  readonly isPlain?: boolean;
-}
-
 const TURNS_MAX = 5_000;
 /** From this one on, there is no outage or incident. */
 const PASSES = 4;
@@ -39,15 +33,12 @@ const EVENTS = [
 ];
 
 /** @returns by broken law, how often and its first story; and what no story has reached */
-export async function judgeShops(
-  count: number,
-  { makeWorker = inTypeScript, isPlain = false }: Options = {},
-) {
+export async function judgeShops(count: number, makeWorker: MakeWorker = inTypeScript) {
   const faults: Record<string, { count: number; first: string }> = {};
-  const unseen = new Set([...EVENTS, ...(isPlain ? ["tolerated"] : [])]);
+  const unseen = new Set(EVENTS);
   for (let number = 0; number < count; number += 1) {
     const random = randomOf(SEED, number);
-    const story = new ShopStory((most) => Math.floor(random() * most), makeWorker, isPlain);
+    const story = new ShopStory((most) => Math.floor(random() * most), makeWorker);
     const {
       log,
       faults: [fault],
@@ -78,12 +69,10 @@ class ShopStory {
   readonly #business: Business;
   readonly #site: MemorySite;
   readonly #first: ShopPlan;
-  readonly #isPlain: boolean;
   #plan: ShopPlan;
   #isChanged = false;
 
-  constructor(draw: Draw, makeWorker: MakeWorker, isPlain: boolean) {
-    this.#isPlain = isPlain;
+  constructor(draw: Draw, makeWorker: MakeWorker) {
     this.#draw = draw;
     this.#first = this.#plan = generateShop(draw);
     const business = (this.#business = new Business(this.#plan.wanted));
@@ -140,9 +129,6 @@ class ShopStory {
       if (turn === incidentTurn && end === undefined) this.#incident();
       // The rest of the order is left to a new run, so this one must only not count as done.
       if (pause?.includes("another list") === true) return void this.events.add("other list");
-      // The warning tells the operator to restart such a run, so it too must only not count as done.
-      if (pause !== undefined && site.root.state.warnings?.join().includes("cancel and restart"))
-        return;
       if (pause !== undefined && turn % 500 === 499) this.#mend(pause);
       await site.turn();
     }
@@ -201,10 +187,7 @@ class ShopStory {
         log.push(
           `(retry ${decisions?.map(({ step, answer }) => `${step}=${answer}`).join(" ") ?? ""})`,
         );
-        const isPlain = this.#isPlain && decisions === undefined;
-        const hasDangers = isPlain && root.questions().length > 0;
-        root.decide({ kind: "retried", decisions, isPlain, canPause: true });
-        if (hasDangers) this.events.add("tolerated");
+        root.decide({ kind: "retried", decisions });
         return;
       } catch (error) {
         if (!(error instanceof RefusedChange)) throw error;

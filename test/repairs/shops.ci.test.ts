@@ -10,20 +10,16 @@ import { judgeShops } from "./shop-story.ts";
 const CASES = Number(process.env["BATON_TEST_CASES"] || sized({ usual: 600, full: 5_000 }));
 const timeout = 120_000 + 200 * CASES;
 
-for (const [retries, isPlain] of Object.entries({ retries: false, "plain retries": true })) {
-  it(`keeps a shop's laws through ${retries} in TypeScript`, { timeout }, async () => {
-    assert.deepEqual(await judgeShops(CASES, { isPlain }), { faults: {}, unseen: [] });
-  });
+it("keeps a shop's laws through retries in TypeScript", { timeout }, async () => {
+  assert.deepEqual(await judgeShops(CASES), { faults: {}, unseen: [] });
+});
 
-  const options = { timeout, skip: lacksPython() };
-  it(`keeps a shop's laws through ${retries} in Python`, options, async (t) => {
-    const python = new PythonSimulator(t);
+it("keeps a shop's laws through retries in Python", { timeout, skip: lacksPython() }, async (t) => {
+  const python = new PythonSimulator(t);
 
-    const verdict = await judgeShops(Math.max(200, CASES / 10), {
-      isPlain,
-      makeWorker: (shop, network) => python.worker({ shop }, network),
-    });
+  const verdict = await judgeShops(Math.max(200, CASES / 10), (shop, network) =>
+    python.worker({ shop }, network),
+  );
 
-    assert.deepEqual({ ...verdict, errors: python.errors }, { faults: {}, unseen: [], errors: "" });
-  });
-}
+  assert.deepEqual({ ...verdict, errors: python.errors }, { faults: {}, unseen: [], errors: "" });
+});

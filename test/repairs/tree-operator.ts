@@ -23,7 +23,7 @@ export interface Scene {
 export interface Habits {
   /** If all answers are the same, the operator sends them as `*`. */
   usesPattern: boolean;
-  /** The operator uses a client with the original defaults, and sends the repair count instead of `requireDecisions`. */
+  /** The operator sends the repair count with the answers. */
   usesCount: boolean;
 }
 
@@ -45,16 +45,15 @@ export class AnsweredRepair {
 
   /** @returns the refusal */
   async send(
-    clients: Record<"v2" | "original", Pick<Client, "runs">>,
+    { runs }: Pick<Client, "runs">,
     { usesPattern, usesCount }: Habits,
   ): Promise<string | undefined> {
-    const refusal = await this.#answerQuestions(clients.v2);
+    const refusal = await this.#answerQuestions(runs);
     if (refusal !== undefined) return refusal;
     const { books } = this.#scene;
     const [id, step] = [this.#id, this.#rerunStep];
     const repair = (decisions: RetryDecision[]) => {
       const hasCount = usesCount && decisions.length > 0;
-      const { runs } = hasCount ? clients.original : clients.v2;
       const options = { decisions, ...(hasCount && { repairCount: this.#repairCount }) };
       books.log.push(`> ${step ? `rerun ${step}` : "retry"} ${JSON.stringify(options)}`);
       return refusalOf(step ? runs.rerun(id, step, undefined, options) : runs.retry(id, options));
@@ -70,7 +69,7 @@ export class AnsweredRepair {
   }
 
   /** Makes dry runs until no question is left. @returns the refusal */
-  async #answerQuestions({ runs }: Pick<Client, "runs">): Promise<string | undefined> {
+  async #answerQuestions(runs: Client["runs"]): Promise<string | undefined> {
     const [id, step] = [this.#id, this.#rerunStep];
     for (let planCount = 0; planCount < PLANS_MAX; planCount += 1) {
       const options = { decisions: this.#decisions() };

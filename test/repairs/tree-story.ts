@@ -72,8 +72,7 @@ export class TreeJudge {
     });
   }
 
-  /** @param isPlain the operator is a script that sends no decisions. It may break a law, but only with a warning. */
-  async play(story: Story, isPlain = false) {
+  async play(story: Story) {
     const { runs, workflows } = this.#client;
     const name = `tree${this.#plays.size}`;
     const wanted = resourcesOf(story.root).toReversed();
@@ -98,17 +97,16 @@ export class TreeJudge {
       // In a parallel tree, a repair can leave another failure, or can continue a function that was cancelled while it handled a failure.
       const mayRetryAgain = books.failed.length === 0 && spareRetryCount-- > 0;
       if (books.failed.length === 0 && !mayRetryAgain) {
-        if (!isDocumentedFailure(run, books, isPlain))
+        if (!isDocumentedFailure(run, books))
           books.faults.push(`a repair was accepted, and has not worked: ${run.error?.message}`);
         break;
       }
-      if (!(await (isPlain ? this.#repairPlainly(play, id) : this.#repair(play, id)))) break;
+      if (!(await this.#repair(play, id))) break;
       run = await this.#end(id);
     }
     if (run.state === "succeeded") books.audit();
-    // A function pauses after a plain retry if it cannot tell an alert from a refund. That retry has a warning.
     if (run.pause !== undefined) books.faults.push(`paused: ${run.pause.reason}`);
-    const faults = isPlain && run.warnings.length > 0 ? [] : books.faults;
+    const { faults } = books;
     const report = [...faults, outline(story.root), ...books.log].join("\n");
     return { faults, report, isRepaired: run.state === "succeeded" };
   }
@@ -128,12 +126,6 @@ export class TreeJudge {
     let id = (await this.#client.getJob(jobId)).runId;
     for (; id; id = (await this.#client.runs.get(id)).parentId) ids.push(id);
     return ids;
-  }
-
-  async #repairPlainly({ books }: Play, id: string): Promise<boolean> {
-    books.log.push("> retry without decisions");
-    books.beginRepair();
-    return (await refusalOf(this.#baton.client.runs.retry(id))) === undefined;
   }
 
   /** @returns whether the root goes on */
@@ -180,22 +172,17 @@ export class TreeJudge {
   }
 
   #retry(play: Play, id: string, rerunStep?: string): Promise<string | undefined> {
-    const clients = { v2: this.#client, original: this.#baton.client };
-    return new AnsweredRepair(play, id, rerunStep).send(clients, play.story);
+    return new AnsweredRepair(play, id, rerunStep).send(this.#client, play.story);
   }
 }
 
 /**
- * The retry of an `each` runs its other items, and fails again at an item that is in doubt and not idempotent. A plain retry cannot answer
- * for such a job in a child run either, so the parent fails again with the child's error. Any other repair must have warned of that.
+ * The retry of an `each` runs its other items, and fails again at an item that is in doubt and not idempotent. Any other repair that
+ * ends with such an error must have warned of that.
  */
-function isDocumentedFailure(
-  { error, warnings }: Run,
-  books: TreeBooks,
-  isPlain: boolean,
-): boolean {
+function isDocumentedFailure({ error, warnings }: Run, books: TreeBooks): boolean {
   if (!DEAD_ENDS.test(error?.message ?? "")) return false;
-  if (isPlain || warnings.some((text) => text.includes("will fail again"))) return true;
+  if (warnings.some((text) => text.includes("will fail again"))) return true;
   return books.hasAdvanced && /Redrive its job/.test(error?.message ?? "");
 }
 

@@ -161,21 +161,17 @@ describe(
         assert.deepEqual([faults, isRepaired], [[], !isGivenUp], report);
       });
 
-    for (const [what, isPlain] of Object.entries({
-      "neither lose nor repeat an effect when the operator answers truthfully": false,
-      "warn wherever a retry without decisions loses or repeats an effect": true,
-    }))
-      it(what, async () => {
-        let repairedCount = 0;
+    it("neither lose nor repeat an effect when the operator answers truthfully", async () => {
+      let repairedCount = 0;
 
-        const keepsLaws = fc.asyncProperty(stories(MAY_BE_PARALLEL), async (story) => {
-          const { faults, isRepaired, report } = await judge.play(story, isPlain);
-          assert.deepEqual(faults, [], report);
-          if (isRepaired) repairedCount += 1;
-        });
-        await fc.assert(keepsLaws, { seed: SEED, numRuns: CASES, includeErrorInReport: true });
-
-        assert.ok(repairedCount > CASES / 4, `only ${repairedCount} trees were repaired`);
+      const keepsLaws = fc.asyncProperty(stories(MAY_BE_PARALLEL), async (story) => {
+        const { faults, isRepaired, report } = await judge.play(story);
+        assert.deepEqual(faults, [], report);
+        if (isRepaired) repairedCount += 1;
       });
+      await fc.assert(keepsLaws, { seed: SEED, numRuns: CASES, includeErrorInReport: true });
+
+      assert.ok(repairedCount > CASES / 4, `only ${repairedCount} trees were repaired`);
+    });
   },
 );

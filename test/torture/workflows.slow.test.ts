@@ -95,7 +95,7 @@ test("workflows do what the reference does while their servers and workers are k
   const failed = Object.fromEntries(failures.counts);
   t.diagnostic(
     `seed ${TORTURE_SEED}: ${killCount} servers killed, ${model.runCount} generated runs, ${model.roundCount} ends compared, ` +
-      `${model.abandonedCount} runs abandoned, ${shapes.accepted.length} shapes; failed calls: ${JSON.stringify(failed)}`,
+      `${model.abandonedCount} runs abandoned, ${model.askedCount} stopped at questions, ${shapes.accepted.length} shapes; failed calls: ${JSON.stringify(failed)}`,
   );
   assert.deepEqual([...model.violations, ...orders.violations], []);
   assert.deepEqual(

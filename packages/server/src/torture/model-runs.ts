@@ -36,6 +36,8 @@ export interface ModelVerdict {
   roundCount: number;
   /** Runs whose remaining rounds were dropped, because a command got no answer and had no visible effect. */
   abandonedCount: number;
+  /** Runs whose remaining rounds were dropped, because a repair needs an operator's answers. The reference interpreter knows no questions. */
+  askedCount: number;
 }
 
 /** The interval grows with each poll, so that runs which wait for a lease to expire do not load the servers. */
@@ -51,6 +53,9 @@ const FAULTS_MAX = 3;
 const PAGE = 1_000;
 const LASTING: ReadonlySet<string> = new Set(["invalid_workflow", "run_not_found"]);
 const REFUSALS: ReadonlySet<string> = new Set(["change_refused", "run_finished"]);
+/** The refusals of a repair that could repeat or lose an effect. */
+const NEEDS_OPERATOR =
+  /could repeat or lose an effect|is still stopping|Retry the parent instead|would then begin again/;
 
 export async function driveModelRuns(options: ModelRunsOptions): Promise<ModelVerdict> {
   const { directory, seed, concurrency, hasMore, signal } = options;
@@ -59,6 +64,7 @@ export async function driveModelRuns(options: ModelRunsOptions): Promise<ModelVe
     runCount: 0,
     roundCount: 0,
     abandonedCount: 0,
+    askedCount: 0,
   };
   const journal = new JournalReader(directory);
   const times = new Map<string, number>();
@@ -92,8 +98,8 @@ interface Surroundings extends ModelRunsOptions {
   readonly timeOf: (job: Job, edge: "start" | "end") => number | undefined;
 }
 
-/** `unknown`: the call got no answer, and may still take effect. */
-type Answer = "accepted" | "refused" | "unknown";
+/** `asked`: the call was refused until an operator has decided. `unknown`: the call got no answer, and may still take effect. */
+type Answer = "accepted" | "refused" | "asked" | "unknown";
 
 class ModelRun {
   readonly plan: Plan;
@@ -132,11 +138,20 @@ class ModelRun {
         verdict.abandonedCount += 1;
         break;
       }
+      if (answer === "asked") {
+        verdict.askedCount += 1;
+        break;
+      }
       if ((answer !== "refused") !== isAccepted) {
         return [`${JSON.stringify(command)} was ${isAccepted ? "refused" : "accepted"}`];
       }
       const run = await (this.plan.isRetried ? this.#retryToEnd(round) : this.#untilEnd(round));
       const faults = await this.#judge(round, run);
+      if (faults.length > 0 && command !== undefined && (await this.#hasAsked(this.id))) {
+        verdict.askedCount += 1;
+        this.#times.pop();
+        break;
+      }
       verdict.roundCount += 1;
       if (faults.length > 0) return faults;
     }
@@ -259,6 +274,17 @@ class ModelRun {
     return false;
   }
 
+  /** Whether a run or a run below it has stopped at a question that the plan of the repair could not foresee. */
+  async #hasAsked(id: string): Promise<boolean> {
+    const { runs } = this.#around.client;
+    const { warnings, error } = await this.#insist(() => runs.get(id));
+    if ([...warnings, error?.message ?? ""].some((text) => NEEDS_OPERATOR.test(text))) return true;
+    for (const child of await this.#insist(() => Array.fromAsync(runs.list({ parentId: id })))) {
+      if (await this.#hasAsked(child.id)) return true;
+    }
+    return false;
+  }
+
   /** Of the whole tree, newest first. */
   async #jobs(): Promise<readonly Job[]> {
     const jobs: Job[] = [];
@@ -278,8 +304,8 @@ class ModelRun {
     const answer = call.then(
       (): Answer => "accepted",
       (error: unknown): Answer => {
-        if (error instanceof BatonError && REFUSALS.has(error.code)) return "refused";
-        throw error;
+        if (!(error instanceof BatonError && REFUSALS.has(error.code))) throw error;
+        return NEEDS_OPERATOR.test(error.message) ? "asked" : "refused";
       },
     );
     return (await this.#around.failures.tolerate(answer)) ?? "unknown";

@@ -148,7 +148,7 @@ describe("limited steps", () => {
 
     await runs.pause(paused);
     await runs.cancel(cancelled, { force: true });
-    await runs.skip(skipped, "work");
+    await runs.skip(skipped, "work", { decisions: [{ step: "work", answer: "not_happened" }] });
     await runs.cancel(holder, { force: true });
     await ends(others);
     await runs.resume(paused);

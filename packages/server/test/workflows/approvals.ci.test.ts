@@ -218,7 +218,9 @@ describe("approvals", () => {
       const runId = await bench.start({ steps });
 
       await assert.rejects((await as("bob", "admin")).runSkip(runId, "it"), DENIED);
-      await (await as("ada", "operator")).runSkip(runId, "it");
+      const isWork = "each" in steps.it || "workflow" in steps.it;
+      const decisions = isWork ? [{ step: "it", answer: "not_happened" }] : [];
+      await (await as("ada", "operator")).runSkip(runId, "it", decisions);
     });
   }
 
@@ -349,6 +351,7 @@ describe("approvals", () => {
     };
     const runId = await bench.start({ steps });
     await sent(1);
+    await untilState(runId, "ask", "succeeded");
     await bench.operations.runRerun(runId, "quote", "6");
     await assert.rejects(decide(await sent(1)), VOID);
     await decide(await sent(2));
@@ -373,6 +376,7 @@ describe("approvals", () => {
       [rerun, restarted].map((runId) => bench.operations.runApprovalLink(runId, "approve")),
     );
 
+    await untilState(rerun, "quote", "succeeded");
     await bench.operations.runRerun(rerun, "quote", "999999");
     await bench.operations.runRestart(restarted, "999999");
 

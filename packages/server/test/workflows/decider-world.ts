@@ -1,4 +1,9 @@
-/** The compiler and the decider with all that surrounds them in memory: rows, jobs, child runs and their messages. */
+/**
+ * The compiler and the decider with all that surrounds them in memory: rows, jobs, child runs and their messages.
+ *
+ * It is for the resets of a repair, and answers no questions. So it sends each repair as a dry run, in which the decider resets the steps in spite
+ * of open questions, and it keeps the result. graph-repairs.ci.test.ts and test/repairs judge the questions.
+ */
 import assert from "node:assert/strict";
 
 import { readJson } from "../../src/base/json/exact-json.ts";
@@ -8,6 +13,7 @@ import { compileWorkflow } from "../../src/workflows/definitions/domain/compile-
 import { decide } from "../../src/workflows/graphs/domain/decide.ts";
 import { hasLeftovers, hasOnlyDoubts } from "../../src/workflows/graphs/domain/compensate.ts";
 import { trackKeys } from "../../src/workflows/graphs/domain/keys.ts";
+import { UnsafeRepair } from "../../src/workflows/repair-rules/domain/decisions.ts";
 import {
   RefusedChange,
   UnchangedRun,
@@ -54,6 +60,8 @@ export class DeciderWorld implements World {
   isLagging = () => false;
   /** Told of each job that ends. @returns whether it is in doubt */
   onEnd = (_job: { readonly input: string; readonly key: string }, _state: string) => false;
+  /** A run has refused a repair because an operator must decide first. The reference interpreter knows no such refusals. */
+  hasAsked = false;
   readonly #parts: ReadonlyMap<string, Program>;
   readonly #budget: Budget;
   readonly #runs: Run[] = [];
@@ -132,12 +140,12 @@ export class DeciderWorld implements World {
     if (move.kind === "redrive") {
       return this.#redrive(this.#dead.get(move.job) ?? assert.fail(move.job));
     }
-    if (move.kind === "retry") return this.#command(root, { kind: "retried", isPlain: true });
+    if (move.kind === "retry") return this.#command(root, { kind: "retried", isDryRun: true });
     if (move.kind === "restart") return this.#command(root, { kind: "restarted" });
     if (move.kind === "skip")
-      return this.#command(root, { kind: "skipped", step: number(move.step), isPlain: true });
+      return this.#command(root, { kind: "skipped", step: number(move.step), isDryRun: true });
     if (move.kind === "rerun")
-      return this.#command(root, { ...move, step: number(move.step), isPlain: true });
+      return this.#command(root, { ...move, step: number(move.step), isDryRun: true });
     if (root.end !== undefined) return false;
     if (move.kind === "signal") {
       const { name: signal, payload } = move;
@@ -159,7 +167,7 @@ export class DeciderWorld implements World {
   #redrive({ run, step, branch }: Place): boolean {
     const wasAwaited = run.isAwaited;
     if (run.program.isInSaga && !wasAwaited && !hasLeftovers(stateOf(run))) return false;
-    if (!this.#command(run, { kind: "redriven", step, branch })) return false;
+    if (!this.#command(run, { kind: "redriven", step, branch, isDryRun: true })) return false;
     const isGood = (run.end?.state ?? "succeeded") === "succeeded";
     if (run.program.isPart && !wasAwaited && isGood && run.parent) this.#redrive(run.parent);
     return true;
@@ -171,8 +179,9 @@ export class DeciderWorld implements World {
       return true;
     } catch (error) {
       if (error instanceof UnchangedRun) return true;
-      if (error instanceof RefusedChange) return false;
-      throw error;
+      if (!(error instanceof RefusedChange)) throw error;
+      this.hasAsked ||= error instanceof UnsafeRepair || error.message.startsWith("Another rerun");
+      return false;
     }
   }
 
@@ -226,7 +235,11 @@ export class DeciderWorld implements World {
       ...{ dialect: dialectOf(run.program), budget: this.#budget },
     };
     for (;;) {
-      const answer = decide(run.program, facts, storedState(run), [happening], (ref) =>
+      const state = storedState(run);
+      // As after the answers that let a child begin again under its old keys.
+      if (happening.kind === "repeated")
+        Object.assign(state, { isRepeatPlanned: true, harmlessAt: state.executions });
+      const answer = decide(run.program, facts, state, [happening], (ref) =>
         known.get(valueKey(ref)),
       );
       if (answer.kind === "decided") return this.#carryOut(run, answer);
@@ -237,6 +250,7 @@ export class DeciderWorld implements World {
   #carryOut(run: Run, decided: Decided): void {
     if (!decided.state.ending && this.#isRunPaused(run)) this.#paused.add(run);
     run.state = writeState(decided.state);
+    this.hasAsked ||= run.state.includes("could repeat or lose an effect");
     run.end = decided.end;
     for (const { step, what, branch = -1, value } of decided.values) {
       const key = `${step} ${what}`;

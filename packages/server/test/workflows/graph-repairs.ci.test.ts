@@ -7,7 +7,6 @@ import { describe, it } from "node:test";
 
 import fc from "fast-check";
 
-import { sql } from "../../src/db/sql.ts";
 import type { GivenDecision } from "../../src/workflows/repair-rules/domain/decisions.ts";
 import { SEED, sized } from "../seed.ts";
 import { until } from "../until.ts";
@@ -91,7 +90,7 @@ describe("the repairs of graphs", () => {
     return { step, answer: kind === "take" && !held.has(index) ? "not_happened" : "happened" };
   }
 
-  async function play(story: Story, canAnswer: boolean) {
+  async function play(story: Story) {
     const { operations } = bench;
     const graph = graphOf(story);
     await operations.workflowPut({ name: "ship", steps: { ship: job("ship") } });
@@ -116,16 +115,10 @@ describe("the repairs of graphs", () => {
       await bench.over(id);
       const outerKind = at === 0 && story.afterCancel !== "none" ? story.afterCancel : "retry";
       const [kind, step] = isOuter ? [outerKind, "beside"] : [wish, "ship"];
-      const plan = await operations.runRepairPlan(id, {
-        kind,
-        step,
-        decisions: { items: [], requireDecisions: true },
-      });
+      const plan = await operations.runRepairPlan(id, { kind, step });
       const { held } = judge(story, bench.calls);
       const asked = plan.steps.filter(({ action }) => action === "decide");
-      const decisions = canAnswer
-        ? { items: asked.map((one) => answerTo(one.step, story, held)), requireDecisions: true }
-        : undefined;
+      const decisions = asked.map((one) => answerTo(one.step, story, held));
       if (kind === "retry") await operations.runRetry(id, decisions);
       else if (kind === "skip") await operations.runSkip(id, step, decisions);
       else await operations.runRerun(id, step, undefined, decisions);
@@ -139,28 +132,10 @@ describe("the repairs of graphs", () => {
 
   it("neither lose nor repeat an effect when the operator answers truthfully", async () => {
     for (const story of sample) {
-      const { run, broken, report } = await play(story, true);
+      const { run, broken, report } = await play(story);
 
       assert.deepEqual([run.state, broken], ["succeeded", []], `${broken.join()}: ${report}`);
     }
-  });
-
-  it("go through without decisions, and leave a warning and a risk wherever an effect is lost", async () => {
-    const silent = [];
-    let brokenCount = 0;
-    for (const story of sample) {
-      const { run, broken, report } = await play(story, false);
-      const risks = JSON.stringify(
-        await bench.database.query(sql`select kind from baton.incident where subject = ${run.id}`),
-      );
-
-      assert.equal(run.state, "succeeded", report);
-      brokenCount += broken.length;
-      const isTold = run.warnings.length > 0 && risks.includes("repair_warned");
-      if (broken.length > 0 && !isTold) silent.push(report);
-    }
-    assert.deepEqual(silent, []);
-    assert.ok(brokenCount > 0, "the judge has noticed no unpaid order");
   });
 
   const paid = {
@@ -180,16 +155,14 @@ describe("the repairs of graphs", () => {
       message: /charge: A step that ran after the failure/,
     };
 
-    await assert.rejects(operations.runRetry(id, { items: [], requireDecisions: true }), refused);
-    await assert.rejects(operations.runRerun(id, "ship", undefined, { items: [] }), refused);
-    await assert.rejects(operations.runSkip(id, "ship", { items: [] }), refused);
+    await assert.rejects(operations.runRetry(id), refused);
+    await assert.rejects(operations.runRerun(id, "ship", undefined), refused);
+    await assert.rejects(operations.runSkip(id, "ship"), refused);
     const lopsided = [
       { step: "charge", answer: "not_happened" },
       { step: "refund", answer: "happened" },
     ];
-    await assert.rejects(operations.runRetry(id, { items: lopsided }), {
-      message: /could never reverse/,
-    });
+    await assert.rejects(operations.runRetry(id, lopsided), { message: /could never reverse/ });
     assert.deepEqual(bench.ran, ["charge", "ship", "refund"]);
   });
 
@@ -201,12 +174,10 @@ describe("the repairs of graphs", () => {
     const id = await bench.start({ steps }, null, ["ship", "ship"]);
     await bench.over(id);
     const [{ id: childId } = { id: "" }] = await bench.children(id);
-    const answers = (suffix: string) => ({
-      items: [
-        { step: `charge${suffix}`, answer: "not_happened" },
-        { step: `refund${suffix}`, answer: "again" },
-      ],
-    });
+    const answers = (suffix: string) => [
+      { step: `charge${suffix}`, answer: "not_happened" },
+      { step: `refund${suffix}`, answer: "again" },
+    ];
     bench.held.set("reserve", undefined);
     await operations.runRetry(id, answers(`@${childId}`));
     await operations.runRetry(childId, answers(""));
@@ -234,7 +205,7 @@ describe("the repairs of graphs", () => {
     };
     const retry = async (id: string, answers: Record<string, string>) => {
       const items = Object.entries(answers).map(([step, answer]) => ({ step, answer }));
-      await bench.operations.runRetry(id, { items, requireDecisions: true });
+      await bench.operations.runRetry(id, items);
       return (await bench.over(id)).state;
     };
     const countOf = (input: string) => bench.ran.filter((one) => one === input).length;
@@ -332,11 +303,7 @@ describe("the repairs of graphs", () => {
       const id = await bench.start(graph, null, ["ship"]);
       await bench.over(id);
 
-      const plan = await bench.operations.runRepairPlan(id, {
-        kind,
-        step: "ship",
-        decisions: { items: [], requireDecisions: true },
-      });
+      const plan = await bench.operations.runRepairPlan(id, { kind, step: "ship" });
 
       assert.deepEqual(
         plan.steps.flatMap(({ step, danger }) => (danger ? `${step}: ${danger}` : [])),
@@ -348,10 +315,7 @@ describe("the repairs of graphs", () => {
     const id = await bench.start(paid, null, ["ship", "ship"]);
     await bench.over(id);
 
-    await bench.operations.runRetry(id, {
-      items: [{ step: "*", answer: "happened" }],
-      requireDecisions: true,
-    });
+    await bench.operations.runRetry(id, [{ step: "*", answer: "happened" }]);
 
     await bench.over(id);
     assert.deepEqual(bench.ran, ["charge", "ship", "refund", "ship"]);
@@ -366,13 +330,10 @@ describe("the repairs of graphs", () => {
       bench.doubted = ["pay"];
       const id = await bench.start({ steps });
       await bench.over(id);
-      const plan = await bench.operations.runRepairPlan(id, {
-        kind: "retry",
-        decisions: { items: [], requireDecisions: true },
-      });
+      const plan = await bench.operations.runRepairPlan(id, { kind: "retry" });
       assert.equal(plan.steps[0]?.danger, "in_doubt");
 
-      await bench.operations.runRetry(id, { items: [{ step: "pay", answer }] });
+      await bench.operations.runRetry(id, [{ step: "pay", answer }]);
 
       assert.deepEqual([(await bench.over(id)).state, bench.ran], ["succeeded", expected]);
     });

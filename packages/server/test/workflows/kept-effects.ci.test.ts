@@ -8,10 +8,8 @@ import { job, RunBench } from "./a-run-bench.ts";
 describe("an effect behind an undone step", () => {
   const bench = new RunBench();
   const reserve = job("reserve", { compensate: job("free") });
-  const deciding = (answers: Record<string, string>) => ({
-    items: Object.entries(answers).map(([step, answer]) => ({ step, answer })),
-    requireDecisions: true,
-  });
+  const deciding = (answers: Record<string, string>) =>
+    Object.entries(answers).map(([step, answer]) => ({ step, answer }));
   const keysOf = (input: string) =>
     bench.calls.filter((one) => one.input === input).map(({ key }) => key);
 
@@ -232,13 +230,14 @@ describe("an effect behind an undone step", () => {
         const id = await aFailedRun({ reserve, pay, end: job("end", { needs: "pay" }) }, failing);
 
         const plan = await bench.operations.runRetryPlan(id, deciding({}));
-        const plain = await bench.operations.runRetryPlan(id);
+        const again = await bench.operations.runRetryPlan(id, deciding({ pay: "again" }));
 
         assert.deepEqual(
           plan.steps.flatMap(({ step, danger }) => (danger ? `${step}: ${danger}` : [])),
           ["pay: changed_list"],
         );
-        assert.match(plain.warnings.join(), WARNING);
+        // The answer `again` gives new keys to an `each` that has succeeded.
+        assert.equal(WARNING.test(again.warnings.join()), !what.startsWith("succeeded"));
         assert.equal(await retry(id, { pay: "not_happened" }), "succeeded");
         assert.equal(new Set(keysOf("pay a")).size, 2);
         assert.doesNotMatch((await bench.over(id)).warnings.join(), WARNING);

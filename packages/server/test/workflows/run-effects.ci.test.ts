@@ -66,7 +66,7 @@ describe("the effects of a graph", () => {
   it("keep keys and signals inside items that run again", async () => {
     const inner = {
       paid: { wait: { signal: "paid" } },
-      mail: job("mail ${paid.output}"),
+      mail: job("mail ${paid.output}", { idempotent: true }),
       c: undoable("c", { needs: "mail" }),
     };
     bench.doubted = ["c"];
@@ -231,7 +231,7 @@ describe("the effects of a graph", () => {
     bench.held.set("b", undefined);
     const runId = await bench.start({ steps: SAGA });
     await running("b");
-    await bench.operations.runSkip(runId, "b");
+    await bench.operations.runSkip(runId, "b", [{ step: "b", answer: "happened" }]);
     await bench.held.get("b")?.("succeeded");
     assert.deepEqual(await endOf(runId), [...SUCCEEDED, "b in_doubt"]);
     await bench.operations.runUndo(runId, "b");

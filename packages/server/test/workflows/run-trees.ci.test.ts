@@ -122,7 +122,7 @@ describe("a run with children", () => {
     bench.ran = [];
     await bench.operations.runRetry(runId);
     assert.equal((await bench.over(runId)).error?.code, "branches_failed");
-    await bench.operations.runRetry(runId);
+    await bench.operations.runRetry(runId, [{ step: "*", answer: "again" }]);
     assert.equal((await bench.over(runId)).state, "succeeded");
     assert.equal(bench.ran.join(), "undo charge 1,charge 1,mail 1,charge 2,mail 2");
   });

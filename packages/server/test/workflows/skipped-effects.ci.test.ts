@@ -12,10 +12,8 @@ describe("a step that the run has gone on without", () => {
     // Without the condition, the refund would also follow a failed charge.
     refund: job("refund", { needs: "ship", if: "ship.state == 'failed'", when: "failed" }),
   };
-  const deciding = (answers: Record<string, string>) => ({
-    items: Object.entries(answers).map(([step, answer]) => ({ step, answer })),
-    requireDecisions: true,
-  });
+  const deciding = (answers: Record<string, string>) =>
+    Object.entries(answers).map(([step, answer]) => ({ step, answer }));
   const keysOf = (input: string) =>
     bench.calls.filter((one) => one.input === input).map(({ key }) => key);
 
@@ -129,7 +127,7 @@ describe("a step that the run has gone on without", () => {
     await bench.over(id);
     const { warnings } = await bench.operations.runRetryPlan(id, deciding({}));
 
-    await bench.operations.redrive(bench.jobIds.get("pay a") ?? "", { requireDecisions: true });
+    await bench.operations.redrive(bench.jobIds.get("pay a") ?? "");
 
     assert.equal((await bench.over(id)).state, "succeeded");
     assert.match(warnings.join(), /cannot go on/);

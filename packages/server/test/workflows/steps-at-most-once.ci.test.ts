@@ -10,6 +10,7 @@ import { TestedBaton } from "../functions/a-baton.ts";
 import { until } from "../until.ts";
 
 const REFUSAL = /may have had its effect.*rerun.*skip/;
+const QUESTION = /\ba\S*: The step may have taken effect, and is not idempotent/;
 const pay = (input: string) => ({ task: "pay", input });
 
 describe("a step that runs at most once", () => {
@@ -48,7 +49,7 @@ describe("a step that runs at most once", () => {
       const { client } = baton;
       const id = await aFailedRun({ steps: { a: { ...pay("lost"), compensate: pay("paid") } } });
 
-      await assert.rejects(client.runs.retry(id), REFUSAL);
+      await assert.rejects(client.runs.retry(id), QUESTION);
       await assert.rejects(client.runs.undo(id, "a"), { code: "change_refused" });
       await (command === "redrive"
         ? client.redrive(jobIds.get("lost") ?? "")
@@ -74,16 +75,15 @@ describe("a step that runs at most once", () => {
     await baton.client.runs.cancel(id);
     await stateOf(id);
 
-    await assert.rejects(baton.client.runs.retry(id), REFUSAL);
+    await assert.rejects(baton.client.runs.retry(id), QUESTION);
   });
 
-  it("fails in place of running again when a retry resets it in passing", async () => {
+  it("is asked about when a retry resets it in passing", async () => {
     const id = await aFailedRun({ steps: { a: pay("declined") }, finally: { fee: pay("paid") } });
 
-    await baton.client.runs.retry(id);
+    await assert.rejects(baton.client.runs.retry(id), /fee: The step began after the failure/);
+    await baton.client.runs.retry(id, { decisions: [{ step: "fee", answer: "happened" }] });
 
-    assert.match((await baton.client.runs.wait(id)).error?.message ?? "", REFUSAL);
-    await baton.client.runs.skip(id, "fee");
     assert.equal(await stateOf(id), "succeeded");
     assert.deepEqual(calls, ["declined", "paid", "declined"]);
   });
@@ -92,7 +92,7 @@ describe("a step that runs at most once", () => {
     await baton.client.workflows.put({ name: "child", steps: { a: pay("lost") } });
     const id = await aFailedRun({ steps: { child: { workflow: "child" } } });
 
-    await baton.client.runs.retry(id);
+    await assert.rejects(baton.client.runs.retry(id), QUESTION);
 
     assert.equal(await stateOf(id), "failed");
     assert.deepEqual(calls, ["lost"]);

@@ -196,7 +196,9 @@ describe("a generated workflow", () => {
         const move = randomMove(choose, steps, sight, dead, turn);
         if (move.kind === "end" && move.state === "failed") dead.push(move.job);
         note(move);
-        assert.equal(engine.play(move), reference.play(move), "only one of them accepts the move");
+        const isAccepted = engine.play(move);
+        if (engine.hasAsked) return;
+        assert.equal(isAccepted, reference.play(move), "only one of them accepts the move");
       }
       if (turns % 4 === 0) finish(engine, definition);
     }, CASES);
@@ -234,6 +236,7 @@ describe("a generated workflow", () => {
         fc.pre(rough.play({ kind: "retry" }));
         succeeded.push(...finish(rough, definition));
       }
+      fc.pre(!rough.hasAsked);
       assert.deepEqual(rough.look(), smooth.look());
       if (!text.includes("compensate")) return assert.deepEqual(succeeded.sort(), expected);
       // What was undone is done again, with all that depends on it. A child workflow that has succeeded is not undone.
@@ -274,6 +277,7 @@ describe("a generated workflow", () => {
         finish(rough, definition);
         fc.pre(rough.play({ kind: "retry" }));
       }
+      fc.pre(!rough.hasAsked);
       assert.equal(rough.look().end?.state, "succeeded");
       assert.deepEqual(bank.effects(), expected.effects());
       assert.deepEqual(rough.unresolved(), []);

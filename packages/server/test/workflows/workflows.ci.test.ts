@@ -169,7 +169,7 @@ describe("workflows", () => {
     await worker.connection.outcomes([{ jobId, attempt, kind: "cancelled", durationMs: 1 }]);
     await worker.succeed(await worker.job());
     assert.equal((await over(runId)).error?.message, "not needed");
-    await engine.operations.runRetry(runId);
+    await engine.operations.runRetry(runId, [{ step: "*", answer: "again" }]);
     for (const task of ["a", "b"]) {
       const job = await worker.job();
       assert.equal(job.lane.task, task);

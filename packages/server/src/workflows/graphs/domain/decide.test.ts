@@ -436,7 +436,11 @@ describe("a run", () => {
     const run = new Rehearsal({ steps, finally: { clean: task("clean") } }, { b }).start();
     assert.equal(run.end?.state, "failed");
     isBroken = false;
-    const retried = run.tell({ kind: "retried", isPlain: true }).work();
+    const decisions = [
+      { step: "a", answer: "happened" },
+      { step: "clean", answer: "again" },
+    ] as const;
+    const retried = run.tell({ kind: "retried", decisions }).work();
     assert.equal(retried.end?.state, "succeeded");
     assert.deepEqual(run.ran, ["a", "b", "clean", "b", "c", "clean"]);
   });
