@@ -1,8 +1,8 @@
 /**
- * `npm run contracts`: fails when a public surface has lost something; otherwise records what it has gained. With `--check` it
+ * `npm run contracts`: fails when a public surface breaks a promise to the last release; otherwise records it. With `--check` it
  * writes nothing. See contracts/README.md.
  */
-import { mkdtempSync, rmSync, writeSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 
@@ -11,17 +11,14 @@ import { declarationSurface } from "./contracts/declarations.ts";
 import { jsonOutputSurface, unsampledCommands } from "./contracts/json-output.ts";
 import { migrationSurface, misnumberedMigrations } from "./contracts/migrations.ts";
 import { openApiSurface } from "./contracts/openapi.ts";
+import { brokenPromises, lastUserDocs } from "./contracts/promise.ts";
 import { protoChanges } from "./contracts/proto.ts";
 import { pythonSurface } from "./contracts/python.ts";
 import { startSampleSite } from "./contracts/sample-site.ts";
 import { settingSurface } from "./contracts/settings.ts";
-import {
-  acceptedChanges,
-  committedSnapshots,
-  readSnapshot,
-  writeSnapshot,
-} from "./contracts/snapshots.ts";
+import { readSnapshot, releasedSnapshot, writeSnapshot } from "./contracts/snapshots.ts";
 import { breakingChanges } from "./contracts/surface.ts";
+import { LAST_RELEASE, missingHistory } from "./revisions.ts";
 
 const root = dirname(import.meta.dirname);
 const isCheck = process.argv.includes("--check");
@@ -62,17 +59,27 @@ async function readSurfaces() {
 
 async function compare(): Promise<void> {
   const surfaces = await readSurfaces();
-  const found = [
-    ...(await protoChanges(root)),
-    ...misnumberedMigrations(readSnapshot(root, "migrations"), surfaces.migrations),
+  const noHistory = await missingHistory(root, LAST_RELEASE.commit);
+  if (noHistory !== false)
+    console.log(`skipped buf breaking, and used the working tree's snapshots: ${noHistory}`);
+  const before = async (name: string) =>
+    noHistory === false ? releasedSnapshot(root, name) : readSnapshot(root, name);
+  const { migrations, ...offered } = surfaces;
+  const changes = noHistory === false ? [...(await protoChanges(root))] : [];
+  for (const [name, now] of Object.entries(offered))
+    changes.push(...breakingChanges(await before(name), now, name));
+  const released = await before("migrations");
+  const problems = [
+    ...brokenPromises(changes, {
+      docs: noHistory === false ? await lastUserDocs(root) : undefined,
+      changelog: readFileSync(join(root, "CHANGELOG.md"), "utf8"),
+    }),
+    // No upgrade step excuses these.
+    ...breakingChanges(released, migrations, "migrations").map(({ text }) => text),
+    ...misnumberedMigrations(released, migrations),
     ...unsampledCommands(surfaces.cli, surfaces.json),
   ];
-  for (const [name, now] of Object.entries(surfaces)) {
-    const versions = [readSnapshot(root, name), ...(await committedSnapshots(root, name))];
-    found.push(...versions.flatMap((before) => breakingChanges(before, now, name)));
-  }
-  const problems = new Set(found).difference(acceptedChanges(root));
-  if (problems.size > 0) {
+  if (problems.length > 0) {
     console.error([...problems, "No snapshot was written. See contracts/README.md."].join("\n"));
     process.exitCode = 1;
     return;
@@ -80,7 +87,9 @@ async function compare(): Promise<void> {
   for (const [name, now] of Object.entries(surfaces)) {
     if (now.lines().join() === readSnapshot(root, name).lines().join()) continue;
     if (!isCheck) writeSnapshot(root, name, now);
-    console.log(`${name} has grown: ${isCheck ? "record it with npm run contracts" : "recorded"}`);
+    console.log(
+      `${name} has changed: ${isCheck ? "record it with npm run contracts" : "recorded"}`,
+    );
   }
-  console.log("No breaking changes.");
+  console.log("No promise is broken.");
 }

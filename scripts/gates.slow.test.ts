@@ -401,9 +401,9 @@ proves(
       files: replaced('operationId: "listJobs"', 'operationId: "zz"'),
       says: /openapi > \/api\/v1\/jobs GET lost: listJobs/,
     },
-    "a removed proto field, against each release": {
+    "a removed proto field": {
       files: replaced("  int32 slots = 5;\n", ""),
-      says: /proto of 3ad186d .*"slots".*deleted[^]*proto of 7599a007 .*"slots".*deleted/,
+      says: /proto > .*"slots".*deleted/,
       skip: noHistory,
     },
     "a newly required option of the SDK": {
@@ -415,8 +415,8 @@ proves(
       says: /@baton\/tasks > BuiltInTasksOptions > analysis lost: AnalysisOptions/,
     },
     "a removed name of the Python SDK": {
-      files: { "contracts/python.txt": (text) => `${text}batonq\n  Client\n    zz\n` },
-      says: /python > batonq > Client > zz was removed/,
+      files: { "python/src/batonq/__init__.py": (text) => text.replace('    "Fatal",\n', "") },
+      says: /python > batonq > Fatal was removed/,
       skip: noPython,
     },
     "a removed test helper": {
@@ -450,7 +450,7 @@ proves(
       files: { [`${MIGRATIONS}/0001-jobs.sql`]: (text) => `${text}-- edited\n` },
       says: /0001-jobs\.sql lost: sha256/,
     },
-    "a new migration below the highest": {
+    "a new migration below a released one": {
       files: { [`${MIGRATIONS}/0076-zz.sql`]: "select;\n" },
       says: /0076-zz\.sql is new, and needs a number from/,
     },
@@ -458,6 +458,8 @@ proves(
   {
     files: {
       [`${MIGRATIONS}/9999-harmless.sql`]: "select;\n",
+      // An upgrade step excuses no edit of a migration.
+      "CHANGELOG.md": (text) => text.replace("### Upgrade steps", "$&\n\n`0001-jobs.sql`"),
       ...replaced(
         'export interface ResultOptions extends Durations<"timeout"> {',
         "$&\n  harmless?: 1;",

@@ -2,7 +2,7 @@ import { hash } from "node:crypto";
 import { globSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 
-import { RELEASES } from "../revisions.ts";
+import { LAST_RELEASE } from "../revisions.ts";
 import { Surface } from "./surface.ts";
 
 /** The migrations with their checksums. */
@@ -15,13 +15,10 @@ export function migrationSurface(root: string): Surface {
   return surface;
 }
 
-/** Finds new migrations that are not above all recorded and released ones. */
-export function misnumberedMigrations(recorded: Surface, now: Surface): readonly string[] {
-  const least = Math.max(
-    ...recorded.items.keys().map((name) => Number.parseInt(name, 10) + 1),
-    ...RELEASES.map(({ lastMigration }) => lastMigration + 1),
-  );
+/** Finds new migrations that are not above all released ones. */
+export function misnumberedMigrations(released: Surface, now: Surface): readonly string[] {
+  const least = LAST_RELEASE.lastMigration + 1;
   return [...now.items.keys()]
-    .filter((name) => !recorded.items.has(name) && Number.parseInt(name, 10) < least)
+    .filter((name) => !released.items.has(name) && Number.parseInt(name, 10) < least)
     .map((name) => `migrations > ${name} is new, and needs a number from ${least} on`);
 }
