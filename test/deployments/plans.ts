@@ -31,7 +31,7 @@ const declarations = fc.record({
   periodMs: fc.constantFrom(1_000, 1_100, 1_300),
   lacks: fc.subarray(["ledger", "invoice", "remind", "archive"], { maxLength: 2 }),
   untriggered: fc.subarray(["ledger", "invoice", "remind"], { maxLength: 1 }),
-  restartGraceMs: fc.constantFrom(undefined, 300, LONG_GRACE_MS),
+  restartGraceMs: fc.constantFrom(0, 300, LONG_GRACE_MS),
 });
 const age = fc.integer({ min: 0, max: 2 });
 const kind = <Kind extends string>(name: Kind) => fc.constant(name);
@@ -77,7 +77,7 @@ export function codeOf({ versions, application, hasVersions }: Plan, own: number
     limits: { pay: [], export: [{ count: 8 }], text: [], sync: [] },
     lacks: [],
     untriggered: [],
-    restartGraceMs: undefined,
+    restartGraceMs: 0,
   };
   const prune = application === "pruning";
   // The first version has what the operator pauses and what has a history. Without `prune`, only a subscription can leave.
@@ -89,7 +89,7 @@ export function codeOf({ versions, application, hasVersions }: Plan, own: number
       source: application === "unnamed" ? "worker" : "shop",
       version: hasVersions ? `1.${9 + own}` : "",
       ...(prune && { prune }),
-      ...(restartGraceMs !== undefined && { restartGraceMs }),
+      restartGraceMs,
     },
     maxAttempts: 5 + own,
     limits: { ...declared.limits, ...(isOuter && { sync: [perAccount(2)] }) },

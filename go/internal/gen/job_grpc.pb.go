@@ -66,7 +66,7 @@ type JobServiceClient interface {
 	// was not committed and never will be, so it is safe to send it again with a new id.
 	Recover(ctx context.Context, in *RecoverRequest, opts ...grpc.CallOption) (*SubmitManyResponse, error)
 	// The receipt of a request id that starts with ffffffff does not expire. This lets such receipts, of jobs or runs, expire in 15
-	// minutes. Fails with outcome_unknown while a server is running that writes no receipts.
+	// minutes.
 	ReleaseReceipts(ctx context.Context, in *ReleaseReceiptsRequest, opts ...grpc.CallOption) (*ReleaseReceiptsResponse, error)
 	// Tells a relay which entries of an outbox can affect each other. See docs/protocol.md#outbox.
 	GetOrderKeys(ctx context.Context, in *GetOrderKeysRequest, opts ...grpc.CallOption) (*GetOrderKeysResponse, error)
@@ -342,7 +342,7 @@ type JobServiceServer interface {
 	// was not committed and never will be, so it is safe to send it again with a new id.
 	Recover(context.Context, *RecoverRequest) (*SubmitManyResponse, error)
 	// The receipt of a request id that starts with ffffffff does not expire. This lets such receipts, of jobs or runs, expire in 15
-	// minutes. Fails with outcome_unknown while a server is running that writes no receipts.
+	// minutes.
 	ReleaseReceipts(context.Context, *ReleaseReceiptsRequest) (*ReleaseReceiptsResponse, error)
 	// Tells a relay which entries of an outbox can affect each other. See docs/protocol.md#outbox.
 	GetOrderKeys(context.Context, *GetOrderKeysRequest) (*GetOrderKeysResponse, error)

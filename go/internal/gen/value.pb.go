@@ -65,7 +65,7 @@ type ValueLimits struct {
 	PayloadBytesMax int32 `protobuf:"varint,1,opt,name=payload_bytes_max,json=payloadBytesMax,proto3" json:"payload_bytes_max,omitempty"`
 	// Largest payload with its stored values. 0: none are stored.
 	ValueBytesMax int32 `protobuf:"varint,2,opt,name=value_bytes_max,json=valueBytesMax,proto3" json:"value_bytes_max,omitempty"`
-	// False while servers of an earlier release run: no payload may have a stored or encoded value.
+	// Always true.
 	IsSupported   bool `protobuf:"varint,3,opt,name=is_supported,json=isSupported,proto3" json:"is_supported,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -568,7 +568,7 @@ type Hello struct {
 	AutomaticPrefetch *AutomaticPrefetch `protobuf:"bytes,14,opt,name=automatic_prefetch,json=automaticPrefetch,proto3,oneof" json:"automatic_prefetch,omitempty"`
 	// The code version of each function, by the name of its workflow. 1 to 128 printable characters.
 	CodeVersions map[string]string `protobuf:"bytes,15,rep,name=code_versions,json=codeVersions,proto3" json:"code_versions,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// The worker follows the `rules` of a function's history.
+	// Ignored. A worker must follow the `rules` of a function's history.
 	KnowsRules *bool        `protobuf:"varint,16,opt,name=knows_rules,json=knowsRules,proto3,oneof" json:"knows_rules,omitempty"`
 	Sources    *TaskSources `protobuf:"bytes,17,opt,name=sources,proto3,oneof" json:"sources,omitempty"`
 	// Tasks that the server knows keep their definitions, as when a worker only resumes.
@@ -813,10 +813,9 @@ type Manifest struct {
 	// Of an embedding application: the schema that its database URL selects, or "public".
 	DatabaseSchema *string `protobuf:"bytes,8,opt,name=database_schema,json=databaseSchema,proto3,oneof" json:"database_schema,omitempty"`
 	// How long it stays in force beside older code after its last worker has stopped taking jobs, up to a day.
-	// Absent: 30 s, but only until that worker has left in order.
+	// Absent: 30 s.
 	RestartGraceMs *int32 `protobuf:"varint,9,opt,name=restart_grace_ms,json=restartGraceMs,proto3,oneof" json:"restart_grace_ms,omitempty"`
-	// While this code is in force, a call may have an input that only another running version accepts. Its check has dangers instead of
-	// notices for unfinished work that a changed queue, input schema or ordered key would harm.
+	// Ignored.
 	ProtectsOlderWork *bool `protobuf:"varint,10,opt,name=protects_older_work,json=protectsOlderWork,proto3,oneof" json:"protects_older_work,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -1050,7 +1049,7 @@ type DeclarationRefusal struct {
 	Message string `protobuf:"bytes,5,opt,name=message,proto3" json:"message,omitempty"`
 	// The field of the declaration that the message is about, such as cancelOn[0].key.
 	Field *string `protobuf:"bytes,6,opt,name=field,proto3,oneof" json:"field,omitempty"`
-	// Of `unavailable`: it is no outage, but needs the end of a rolling upgrade.
+	// Never set.
 	IsUpgrading   *bool `protobuf:"varint,7,opt,name=is_upgrading,json=isUpgrading,proto3,oneof" json:"is_upgrading,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

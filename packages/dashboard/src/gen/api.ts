@@ -316,7 +316,7 @@ export type DeploymentList = {
   /** Those that have workers, then those that are only in force: by application, the newest first. At most 100. */
   readonly manifests: readonly ({
     readonly id: string;
-    /** The application. `worker` means unnamed. Empty if an earlier SDK does not say it. */
+    /** The application. `worker` means unnamed. Empty if its worker has sent no manifest. */
     readonly source: string;
     readonly version: string;
     /** Of the whole project. */

@@ -85,8 +85,6 @@ export interface CompatibilityConfig {
   readonly decisionLog?: string | undefined;
   /** The server was told to join a cluster. Without an address, it was only told that it is not the first server. */
   readonly join?: { readonly from: string; readonly hasAddress: boolean } | undefined;
-  /** Every metric is served under this prefix too. */
-  readonly secondMetricsPrefix?: string | undefined;
 }
 
 export interface Config extends SharedConfig {

@@ -65,11 +65,9 @@ export function loadConfig({ options = {}, environment, directory }: LoadOptions
   putVariable("BATON_PROFILE", "CONDUCTOR_PROFILE");
   if (file === environment["CONFIG_PATH"]) putVariable("BATON_CONFIG_FILE", "CONFIG_PATH");
   const others = new OtherValues(sources.others);
-  let compatibility = translateOthers(others, settings);
+  const compatibility = translateOthers(others, settings);
   const { given, unreadable } = settings.readAll();
   if (environment["CONDUCTOR_PROFILE"] && !given.has("BATON_METRICS_PREFIX")) {
-    // Schema 0075 served them as `baton_…` despite this variable.
-    compatibility = { ...compatibility, secondMetricsPrefix: "baton" };
     given.set("BATON_METRICS_PREFIX", { value: "conductor", from: "variable CONDUCTOR_PROFILE" });
   }
   const config = configOf(given, environment, others.peek("scheduler.host"), settings);

@@ -234,7 +234,7 @@ export class TopicConsumer {
     const { db, loop, open, source, wake } = this.#options;
     await this.#leave();
     for (const { name, id } of topics) {
-      // 7599a007 makes keys without the id, and both must make the same ones during an upgrade.
+      // The keys that schema 0075 has stored have no id. A record that is read again must get the same key, or it would start a second job.
       const isFirst = (await topicFirstId(db, name, id)) === id;
       await quarantineClear(db, loop, `topic ${name}`);
       this.#keyPrefixes.set(name, `kafka/${isFirst ? name : id}`);

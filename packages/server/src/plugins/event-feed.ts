@@ -96,7 +96,7 @@ export class EventFeed<Fed extends Item> {
     const [page] = await store.eventPageEnd(db, range, PAGE);
     onLag(page?.age_ms ?? 0);
     if (page !== undefined && page.floor > reader.sequence) {
-      // Retention waits for a running listener, but not for one that was off for long, and 7599a007 does not wait.
+      // Retention waits for a running listener, but not for one that was off for long.
       const error = "Retention deleted events before they were delivered.";
       await this.#setAside(`events after ${reader.sequence}`, undefined, error);
     }

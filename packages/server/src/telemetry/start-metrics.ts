@@ -30,10 +30,9 @@ export async function startMetrics({
   reads,
   logger,
 }: StartMetricsOptions): Promise<MetricsServer | undefined> {
-  const { metricsHost: host, metricsPort, metricsPrefix, compatibility } = config;
-  const others = [compatibility.secondMetricsPrefix ?? [], config.metricsExtraPrefix ?? []];
+  const { metricsHost: host, metricsPort, metricsPrefix, metricsExtraPrefix } = config;
   // Prometheus refuses a scrape that has a metric twice.
-  const prefixes = [...new Set([metricsPrefix, ...others.flat()])];
+  const prefixes = [...new Set([metricsPrefix, metricsExtraPrefix ?? metricsPrefix])];
   if (metricsPort === "off") return undefined;
   const port = metricsPort ?? METRICS_PORT_DEFAULT;
   const now = (): number => performance.now();

@@ -11,7 +11,8 @@ export function aNamespace(baton: TestedBaton, t: TestContext) {
   const client = createClient({ address: baton.server.address, namespace });
   t.after(() => client.close());
   const deploy = async (options: Parameters<TestedBaton["worker"]>[0]) => {
-    const worker = await baton.worker({ namespace, ...options });
+    // Without a grace period, a rollback is complete when the drain of its last worker returns.
+    const worker = await baton.worker({ namespace, restartGraceMs: 0, ...options });
     t.after(() => worker.stop());
     return worker;
   };

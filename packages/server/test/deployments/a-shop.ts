@@ -33,7 +33,9 @@ export function aShop(baton: TestedBaton, t: TestContext) {
       return (await client.keys.create({ name, roles: [name] })).key;
     },
     deploy: async (tasks: WorkerOptions["tasks"], options: Partial<WorkerOptions> = {}) => {
-      const worker = await baton.worker({ namespace, apiKey, source: "shop", tasks, ...options });
+      // Without a grace period, a rollback is complete when the drain of its last worker returns.
+      const own = { namespace, apiKey, source: "shop", tasks, restartGraceMs: 0 };
+      const worker = await baton.worker({ ...own, ...options });
       t.after(() => worker.stop());
       return worker;
     },

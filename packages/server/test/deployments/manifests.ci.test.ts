@@ -23,7 +23,13 @@ describe("manifests", () => {
     const warn = (message: string) => void warnings.push(message);
     const logger = { debug: () => undefined, info: () => undefined, warn, error: warn };
     const deploy = async (tasks: WorkerOptions["tasks"], options: Partial<WorkerOptions> = {}) => {
-      const worker = await baton.worker({ namespace, logger, tasks, ...options });
+      const worker = await baton.worker({
+        namespace,
+        logger,
+        tasks,
+        restartGraceMs: 0,
+        ...options,
+      });
       t.after(() => worker.stop());
       return worker;
     };

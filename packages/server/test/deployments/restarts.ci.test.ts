@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 
 import { durable, task, type Client } from "@baton/sdk";
-import { task as currentTask } from "@baton/sdk/v2";
 
 import { TestedBaton } from "../functions/a-baton.ts";
 import { until } from "../until.ts";
@@ -32,12 +31,11 @@ describe("deployments", () => {
   const baton = new TestedBaton();
 
   describe("when the last worker of the newest code leaves", () => {
-    it("keep that code in force through the restart of a v2 worker", async (t) => {
+    it("keep that code in force through its restart by default", async (t) => {
       const { client, deploy } = aNamespace(baton, t);
       await deploy(versionOf(1));
-      const tasks = [currentTask({ name: "a", maxAttempts: 2, run: () => null })];
 
-      await (await deploy(versionOf(2, { tasks }))).drain();
+      await (await deploy(versionOf(2, { restartGraceMs: undefined }))).drain();
 
       assert.equal(await attemptsOf(client), 2);
     });

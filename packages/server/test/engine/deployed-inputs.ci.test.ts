@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 
-import { task as originalTask } from "@baton/sdk";
 import { durable, Fatal, task, type WorkerOptions } from "@baton/sdk/v2";
 import { z } from "zod";
 
@@ -210,19 +209,6 @@ describe("new code and unfinished work", () => {
     assert.equal(callCount, 1);
   });
 
-  it("keeps a job from a canary while a worker with the original imports restarts", async (t) => {
-    const { declare, deploy, client, untilMismatched } = aShop(t);
-    const old = code("1", { input: OLD }, originalTask);
-    await declare(old);
-    const job = await client.enqueue("mail", { to: "a" });
-
-    await deploy(code("2", { input: STRICT }, originalTask));
-
-    await untilMismatched(job.id);
-    await deploy(old);
-    assert.equal(await job.result(), "1");
-  });
-
   it("keeps an order while its jobs go to different versions", async (t) => {
     const { deploy, client } = aShop(t);
     const done: number[] = [];
@@ -357,35 +343,5 @@ describe("new code and unfinished work", () => {
     await assert.rejects(job.result());
     assert.equal((await client.getJob(job.id)).error?.code, "invalid_input");
     await assert.rejects(client.enqueue("mail", { to: "a" }), { code: "invalid_input" });
-  });
-
-  it("has notices instead of dangers under the original defaults", async (t) => {
-    const { declare, client } = aShop(t);
-    await declare(code("1", { queue: "mail", input: OLD }, originalTask));
-    await client.enqueue("mail", { to: "a" });
-
-    const check = await client.deployments.check(
-      code("2", { queue: "email", input: STRICT }, originalTask),
-    );
-
-    assert.deepEqual(check.dangers, []);
-    assert.match(
-      check.notices.join("\n"),
-      /would strand 1 unfinished job.*\n.*refuses 1 unfinished job/,
-    );
-  });
-
-  it("refuses old callers under the original defaults, and still protects the backlog", async (t) => {
-    const { deploy, client, untilMismatched } = aShop(t);
-    await deploy({ ...code("1", { input: OLD }, originalTask), name: "old" });
-    await client.holds.pause("worker", "old");
-    const job = await client.enqueue("mail", { to: "a" });
-
-    await deploy(code("2", { input: STRICT }, originalTask));
-
-    await assert.rejects(client.enqueue("mail", { to: "a" }), { code: "invalid_input" });
-    await untilMismatched(job.id);
-    await client.holds.resume("worker", "old");
-    assert.equal(await job.result(), "1");
   });
 });

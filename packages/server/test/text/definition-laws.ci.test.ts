@@ -109,6 +109,16 @@ for (const [name, { schema, valid, read, inFile }] of Object.entries(KINDS)) {
 }
 
 describe("a workflow", () => {
+  it("may have the fields of translations only if it is one", () => {
+    const inner = { one: { pass: 1, permissive: true } };
+    const native = { name: "w", steps: { group: { steps: inner } }, origin: 1 };
+
+    assert.partialDeepStrictEqual(checkWorkflow(native), {
+      problems: [{ field: "origin" }, { field: "steps.group.steps.one.permissive" }],
+    });
+    assert.equal(checkWorkflow({ ...native, dialect: "conductor" }).kind, "definition");
+  });
+
   it("keeps the key __proto__ and all digits of its payloads", () => {
     const text =
       '{"name":"w","steps":{"__proto__":{"set":{"__proto__":12345678901234567890,"__proto___":1.0}}}}';

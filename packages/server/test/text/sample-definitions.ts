@@ -60,7 +60,11 @@ const STEPS = [
 ];
 
 export const WORKFLOWS = [
-  ...STEPS.map((step) => ({ name: "w", steps: { first: { pass: 1 }, step } })),
+  ...STEPS.map((step) => ({
+    name: "w",
+    steps: { first: { pass: 1 }, step },
+    dialect: "conductor",
+  })),
   {
     name: "w",
     description: "d",

@@ -15,7 +15,7 @@ import { isFinal, isMarker, SHORT_KEYS } from "./fold-record.ts";
 import type { Replay } from "./replay.ts";
 import { isShortKey } from "./step-keys.ts";
 import { permitRelease, permitRequest } from "./step-permits.ts";
-import { isPost, type Step, type StepCode } from "./step.ts";
+import { isOutgoing, isPost, type Step, type StepCode } from "./step.ts";
 
 /** These three keep a worker within the server's limits. Further waits and records queue in the worker. */
 const WAITS_MAX = 1_000;

@@ -4,6 +4,7 @@ import type { ConnectionFacts } from "../../access/dispatch/identities.ts";
 import type { Entrance } from "../../app/entrance.ts";
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
+import { requireSupportedSdk } from "../../base/sdk-release.ts";
 import { credentialHeaderOf } from "../credential-header.ts";
 import type { HttpApp } from "./app.ts";
 import { sessionOf } from "./session-cookie.ts";
@@ -19,6 +20,7 @@ declare module "fastify" {
 export function enterNamespaces(app: HttpApp, entrance: Entrance): void {
   app.decorateRequest("operations");
   app.addHook("onRequest", async (request) => {
+    requireSupportedSdk(request.headers["user-agent"]);
     const from = factsOf(request);
     request.operations = await entrance.enter({ namespace: takeNamespace(request), from });
   });

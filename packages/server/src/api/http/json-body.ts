@@ -5,7 +5,6 @@ import { exactJson } from "../../base/json/exact-json.ts";
 import { parsedBytesOf } from "../../base/json/json-outline.ts";
 import { parseJsonText } from "../../base/json/json-text.ts";
 import { asData } from "../../base/json/opaque-json.ts";
-import { writtenBy } from "../../base/json/type-notes.ts";
 import { TEXT_FACTOR } from "../../base/memory/memory-budget.ts";
 import { payloadText, type WithPayloads } from "../values/body-payloads.ts";
 import { wantsReferences } from "../values/inline-values.ts";
@@ -48,9 +47,7 @@ export function acceptJson(app: FastifyInstance, depthAround: number): void {
     }
     // Fastify shows a body that is not there as null too.
     if (json.value === null) return done(NULL_BODY);
-    request.bodyText = wantsReferences(request)
-      ? writtenBy(request.headers["user-agent"], json.text)
-      : asData(json.text);
+    request.bodyText = wantsReferences(request) ? json.text : asData(json.text);
     return done(null, request.bodyText === json.text ? json.value : JSON.parse(request.bodyText));
   });
 }

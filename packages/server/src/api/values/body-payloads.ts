@@ -25,7 +25,6 @@ import { exactJson, readJson } from "../../base/json/exact-json.ts";
 import { contentOf } from "../../base/json/fingerprints.ts";
 import { PARSED_FACTOR_MAX, parsedBytesOf, payloadPlaces } from "../../base/json/json-outline.ts";
 import { parseJsonText } from "../../base/json/json-text.ts";
-import { writtenBy } from "../../base/json/type-notes.ts";
 import { PAYLOAD_BYTES_MAX_DEFAULT } from "../../base/limits.ts";
 import { TEXT_FACTOR } from "../../base/memory/memory-budget.ts";
 import { isLivePath } from "../rest/live/cors.ts";
@@ -169,9 +168,7 @@ function compact(
 ): string | { readonly message: string } {
   if (json.kind === "invalid") return json;
   const text = JSON.stringify(exactJson(json.value, json.text));
-  return wantsReferences(request)
-    ? writtenBy(request.headers["user-agent"], text)
-    : escapeOpaque(text);
+  return wantsReferences(request) ? text : escapeOpaque(text);
 }
 
 /** The server never parses a stored message, but a worker must, and the holder of a run token can be anyone. */
@@ -207,10 +204,7 @@ async function stored(
   }
   const namesSecrets = request.routeOptions.url?.includes("/jobs");
   const keepsNotes = wantsReferences(request);
-  const data =
-    keepsNotes && hasEscapedName(json)
-      ? Buffer.from(unescapeNames(writtenBy(request.headers["user-agent"], String(json))))
-      : json;
+  const data = keepsNotes && hasEscapedName(json) ? Buffer.from(unescapeNames(String(json))) : json;
   const sealed = await seal(name, data, {
     keepsNotes,
     ...limits,

@@ -17,13 +17,12 @@ import type { FastifyRequest } from "fastify";
 
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
-import { isPython03, withNamesForPython03 } from "../../base/json/type-notes.ts";
 import { partsOf, throwAsOwn } from "./value-calls.ts";
 import type { HttpApp } from "../http/app.ts";
 
 /**
- * Clients before 0.4 would show the tilde of data that has the name of type notes. These need it: the dashboard sends inputs back as
- * they are, and Python's SDK removes it itself from 0.4 on. That of 0.2 sends no user agent.
+ * Data with the name of type notes loses its tilde, except for these clients: the dashboard sends inputs back as they are, and Python's SDK
+ * removes the tilde itself.
  */
 const KEEPS_ESCAPED_NAMES = /^(?:Mozilla|batonq)\//;
 
@@ -34,7 +33,7 @@ export function wantsReferences({ headers }: Pick<FastifyRequest, "headers">): b
 export function needsInlining(request: FastifyRequest, text: string): boolean {
   if (!wantsReferences(request)) return text.includes(OPAQUE_MARKER) || hasEscapedName(text);
   const agent = request.headers["user-agent"] ?? "";
-  return hasEscapedName(text) && (isPython03(agent) || !KEEPS_ESCAPED_NAMES.test(agent));
+  return hasEscapedName(text) && !KEEPS_ESCAPED_NAMES.test(agent);
 }
 
 /** For all routes of `app`. */
@@ -63,10 +62,7 @@ export function inlineValues(app: HttpApp): void {
  */
 export async function* inlined(request: FastifyRequest, text: string): AsyncGenerator<Uint8Array> {
   if (wantsReferences(request)) {
-    const unescape = isPython03(request.headers["user-agent"])
-      ? withNamesForPython03
-      : unescapeNames;
-    yield Buffer.from(unescape(text));
+    yield Buffer.from(unescapeNames(text));
     return;
   }
   // Absent on public routes.

@@ -1,4 +1,4 @@
-/** Clients that know no opaque values, such as those of earlier releases, get the values themselves or an error. */
+/** Clients that know no opaque values, such as plain gRPC callers, get the values themselves or an error. */
 import {
   copyOf,
   escapeFields,
@@ -6,7 +6,6 @@ import {
   opaqueValuesIn,
   openerFor,
   openFields,
-  setField,
   storedBytesOf,
   unescapeFields,
   unescapeNames,
@@ -16,7 +15,6 @@ import {
 
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
-import { writtenBy } from "../../base/json/type-notes.ts";
 import { busyWithValues } from "../../values/dispatch/value-store.ts";
 import { partsOf, throwAsOwn } from "./value-calls.ts";
 import type { Decoded } from "../grpc/decode.ts";
@@ -31,24 +29,17 @@ export function isPlainPeer({ metadata }: Pick<IncomingCall, "metadata">): boole
   return metadata.get(VALUES_HEADER).length === 0;
 }
 
-/** What such a peer sends is data, whatever it looks like. @param sdk of a worker, whose release may not escape all names */
+/** What such a peer sends is data, whatever it looks like. */
 export function fromPeer<Request>(
   call: Pick<IncomingCall, "metadata">,
   request: Decoded<Request>,
-  sdk?: string,
 ): Decoded<Request> {
   if (request.kind !== "ok" || !request.isMarked) return request;
   if (isPlainPeer(call)) escapeFields(request.message);
-  else if (sdk !== undefined)
-    for (const field of markedFields(request.message)) {
-      const text = String(field.content);
-      const escaped = writtenBy(sdk, text);
-      if (escaped !== text) setField(field, escaped);
-    }
   return request;
 }
 
-/** SDKs before 0.4 know opaque values, but would show the tilde of data that has the name of type notes. */
+/** A gRPC client that asks for references need not know type notes, so data with their name loses its tilde here. */
 export function withNames<Response>(response: Response): Response {
   const copy = copyOf({ response });
   unescapeFields(copy, unescapeNames);

@@ -140,7 +140,7 @@ export function withDeclared(
   };
 }
 
-/** What the call of a released SDK writes for targets that no manifest has had. It deletes none. */
+/** What the call of a worker without a manifest writes. It deletes none. */
 export function applyDeclarations(
   namespaceId: number,
   stored: readonly Subscription[],

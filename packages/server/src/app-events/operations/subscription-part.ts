@@ -162,12 +162,8 @@ function decide(
     tasks: manifest.targets,
     workflows: manifest.targets.flatMap((target) => workflowOfTarget(target) ?? []),
   };
-  const appliesWhenFull = manifest.origin === "whole" && manifest.isAfter04 !== true;
   const written = put
-    .map(({ name, old, definition }): Subscription => ({
-      ...withDeclared(old, name, definition, manifest),
-      appliesWhenFull,
-    }))
+    .map(({ name, old, definition }): Subscription => withDeclared(old, name, definition, manifest))
     .concat(returning);
   const activated = written.filter((one) => !stored.some(({ id }) => id === one.id));
   return {

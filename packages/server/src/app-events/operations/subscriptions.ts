@@ -38,7 +38,6 @@ import {
   deleteSubscription,
   SUBSCRIPTIONS_MAX,
 } from "../transactions/change-subscriptions.ts";
-import { targetOf } from "../../engine/deployments/domain/manifest.ts";
 
 /** The options that a subscription is checked by. None can be a template. */
 const CHECKED_OPTIONS = {
@@ -103,7 +102,7 @@ export const APP_SUBSCRIPTIONS = {
     },
   }),
   /**
-   * Registers what the worker of a released SDK declares. One that declares nothing calls it too, which finds left-over subscriptions. It
+   * Registers what a worker without a manifest declares. One that declares nothing calls it too, which finds left-over subscriptions. It
    * marks them only if it could also unsubscribe: the mark outranks all lower versions.
    *
    * @throws AppError invalid_argument with `details.index`, resource_exhausted
@@ -209,28 +208,15 @@ async function apply(context: EngineContext, code: Declarations): Promise<Applie
   }
   if (!isPermittedForAll(context.caller, "app_events:change"))
     return { warnings: await leftOverWarnings(context, code), hasWritten: false };
-  const governed = await context.manifests.noteCall(context, {
-    ...{ part: "subscription", source, version, tasks: code.tasks },
-    targets: [...code.tasks, ...code.workflows.map((workflow) => targetOf({ workflow }))],
-    declarations: subscriptions.map((spec) => ({
-      kind: "subscription",
-      name: spec.event,
-      target: targetOf(spec),
-      read: () => spec,
-    })),
-  });
   const { put: written, renamed } = await withRetry(db, () =>
     changeSubscriptions(db, namespaceId, (stored) => ({
       renamed: maybeRenamed(namespaceId, stored, code),
-      put: applyDeclarations(namespaceId, stored, code).filter(
-        ({ definition }) => governed?.has(targetOf(definition)) !== true,
-      ),
+      put: applyDeclarations(namespaceId, stored, code),
     })),
   );
   const warnings = (await listAll(context)).flatMap((one) => {
     if (renamed.some(({ id }) => id === one.id))
       return renamedWarning(one.id, one, context.namespace);
-    if (governed?.has(targetOf(one)) === true) return [];
     const differs = hashes.has(one.id)
       ? hashes.get(one.id) !== hashOf(one)
       : one.isUndeclared && hasTarget(code, one);

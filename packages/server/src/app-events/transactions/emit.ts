@@ -142,7 +142,7 @@ async function reachRuns(
   }: StoredEmit<unknown>,
   ofRules: readonly Delivery[],
 ): Promise<void> {
-  // An older relay tells no time. With the present one, its event would reach runs that were written after it.
+  // A relay need not tell the time of an entry. With the present time, its event would reach runs that were written after it.
   if (writtenAtMs !== undefined || requestId === undefined || !isDeferred(requestId))
     await eventPlace(tx.unawaited(), eventNumber, writtenAtMs);
   const { runIds, others } = await matchRuns(tx, eventNumber, ofRules);

@@ -12,7 +12,7 @@ import {
 import { withoutHints } from "./type-notes.ts";
 
 export interface Fingerprints {
-  /** With members in the order in which they were sent. Earlier releases stored only this one. */
+  /** With members in the order in which they were sent. Keys from before schema 0115 have only this one. */
   readonly fingerprint: string;
   readonly unordered: string;
 }
@@ -34,7 +34,7 @@ export function fingerprintsOf(
 
 /** Each upload or encryption of one value gives another text, but the same fingerprint. */
 export function comparable(given: string): string {
-  // Releases before 0.4 sent data of that name without its tilde.
+  // The fingerprints that releases before 0.4 have stored are of data without that tilde.
   const payload = given.includes(NOTE_NAME)
     ? withoutHints(given.replaceAll(/(?<=[{,]"\$batonq)~(?=~*":)/g, ""))
     : given;

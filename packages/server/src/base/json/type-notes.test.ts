@@ -17,24 +17,12 @@ it("lets templates read and print data with markers as it was sent", () => {
   assert.deepEqual(filled, { kind: "input", input: [["a"], `is ${JSON.stringify(DATA)}`] });
 });
 
-it("gives earlier workers the names of data, unless they would obey it", () => {
+it("gives workers the names of data, except Python's, which would obey it", () => {
   const namesFor = (sdk: string) =>
     Object.keys(JSON.parse(readableBy(sdk, asData('{"$batonq":{"value":1}}'))));
 
-  assert.deepEqual(["baton-sdk-js/0.3.0", "batonq/0.2.0", "batonq/0.3.0"].flatMap(namesFor), [
-    "$batonq",
+  assert.deepEqual(["baton-sdk-js/0.5.0", "batonq/0.5.0"].flatMap(namesFor), [
     "$batonq",
     "$batonq~",
-  ]);
-});
-
-it("gives only workers of 0.3 a closed model without its unset fields", () => {
-  const patch = '{"id":1,"email":null,"$batonq":{"unset":["id","email","","email"],"like":""}}';
-  const namesFor = (sdk: string) => Object.keys(JSON.parse(readableBy(sdk, patch))).join();
-
-  assert.deepEqual(["batonq/0.3.0", "baton-sdk-js/0.3.0", "baton-sdk-js/0.4.0"].map(namesFor), [
-    "id,$batonq",
-    "id",
-    "id,email",
   ]);
 });

@@ -1,6 +1,6 @@
 import path from "node:path";
 
-import { BatonError, type LoopView, type RefusalView, type ServerView } from "@baton/sdk";
+import { type RefusalView, type ServerView } from "@baton/sdk";
 import { Command } from "commander";
 
 import { loopsText } from "../cluster/loops-text.ts";
@@ -58,12 +58,7 @@ function statusCommand(): Command {
     "Shows the servers, the leader, the background loops and any warnings.",
   ).action(async (flags: ClientFlags) => {
     const [servers, workers, refusals, loops] = await useClient(flags, (client) =>
-      Promise.all([
-        client.servers(),
-        client.workers(),
-        client.refusals(),
-        client.loops().catch(noneIfOlder),
-      ]),
+      Promise.all([client.servers(), client.workers(), client.refusals(), client.loops()]),
     );
     const alive = servers.filter(({ isAlive }) => isAlive);
     if (flags.json) return writeView({ servers: alive, refusals, loops });
@@ -78,12 +73,6 @@ function statusCommand(): Command {
     }
     for (const problem of clusterProblems(alive, loops)) note(`warning: ${problem}`);
   });
-}
-
-/** Older servers do not list their loops. */
-function noneIfOlder(error: unknown): readonly LoopView[] {
-  if (error instanceof BatonError && error.code === "route_not_found") return [];
-  throw error;
 }
 
 function stepDownCommand(): Command {

@@ -65,7 +65,7 @@ function exitCodeFor({ findings }: Diagnosis, failOn: string | undefined): ExitC
   if (findings.some(({ severity }) => severity === "error")) return EXIT.failed;
   if (failOn === undefined) return EXIT.ok;
   for (const [harm, code] of HARM_EXITS) {
-    // A warning without a harm is about the set-up, or comes from an older server. Neither may pass for an all-clear.
+    // A warning without a harm is about the set-up. It must not pass for an all-clear.
     if (findings.some((one) => (one.harm ?? (one.kind ? "effects" : "housekeeping")) === harm))
       return code;
     if (harm === failOn) break;

@@ -100,7 +100,6 @@ async function runTorture(flags: Flags): Promise<void> {
       logs: site.logs,
       success: `Nothing was lost or duplicated, ${also}.`,
     });
-    if (address !== undefined) await deleteOrderedLimits(address);
   } finally {
     journals.close();
     await site.stop(!isGood);
@@ -129,17 +128,6 @@ function noteProgram({ programPids, journals }: TortureSite): void {
     .filter(({ kind, pid }) => kind === "started" && programPids.has(pid));
   reader.close();
   note(`The worker program has started ${countText(starts.length, "attempt")}.`);
-}
-
-/** They would keep servers of an earlier release from starting. */
-async function deleteOrderedLimits(address: string): Promise<void> {
-  const client = createClient({ address });
-  try {
-    for (const { name, task, ordered } of await client.limits.list())
-      if (ordered && task?.startsWith("torture-")) await client.limits.delete(name);
-  } finally {
-    client.close();
-  }
 }
 
 async function report(

@@ -199,9 +199,7 @@ async function invalidity(
   path: string,
   body: unknown,
 ): Promise<string | undefined> {
-  const answer = target.call("POST", `${path}/validate`, body);
-  // An older server has no such route.
-  return [404, 405].includes((await answer).status) ? undefined : refusal(answer);
+  return refusal(target.call("POST", `${path}/validate`, body));
 }
 
 function keyOf(body: Definition["body"]): string {

@@ -37,9 +37,7 @@ export async function readScheduleFile(path: string): Promise<ScheduleFile> {
     message,
     schedule,
   }: SpecProblem & { readonly schedule?: string | undefined }): SpecProblem => {
-    const index = schedules.findIndex(({ name }) =>
-      schedule === undefined ? isNamedInReleasedWords(name, message) : name === schedule,
-    );
+    const index = schedules.findIndex(({ name }) => name === schedule);
     return { field: `schedules[${index}].${field}`, message };
   };
   return {
@@ -72,9 +70,4 @@ export async function readCalendarFile(
     throw usageError("--name is for .ics files; other files name their calendars.");
   const { value } = await readShapedFile(path, CalendarsFile, "calendars");
   return value.calendars;
-}
-
-/** Servers from before the field `schedule` of a problem name the schedule only in its message. */
-function isNamedInReleasedWords(name: string, message: string): boolean {
-  return message.startsWith(`schedule ${JSON.stringify(name)}:`);
 }

@@ -2,7 +2,7 @@
 import { RESTART_MS_MAX } from "../../engine/deployments/domain/manifest.ts";
 import { advanceSchedule, type Advance, type AdvancingSchedule } from "./advance-schedule.ts";
 
-/** Servers of release 0.4 know this pause by its reason, and end it when the code returns. */
+/** A schedule that release 0.4 has made inactive is recognised by this reason, so never change it. */
 export const UNDECLARED_PAUSE = { by: "baton", reason: "The running code does not declare it." };
 
 /** The ledger's reason for the ticks that an inactive schedule has missed. */

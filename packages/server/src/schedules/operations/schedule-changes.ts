@@ -12,13 +12,11 @@ import type { Effects } from "../../engine/jobs/transactions/effects.ts";
 import type { ScheduleRequest } from "../domain/schedule-spec.ts";
 import { deleteCalendar, putCalendar } from "../transactions/change-calendars.ts";
 import * as change from "../transactions/change-schedules.ts";
-import { applySchedules, checkSchedules } from "../transactions/declare-schedules.ts";
+import { applySchedules } from "../transactions/declare-schedules.ts";
 import { settleMissedTicks, type MissedRange } from "../transactions/missed-ticks.ts";
 import type { ScheduleScope } from "../transactions/check-requests.ts";
 import { rowOf, SCHEDULE_PAYLOADS, scheduleOf, type ScheduleContext } from "./schedule-views.ts";
 import { requireValidInput } from "./schedule-inputs.ts";
-import { keyOf, targetOf } from "../../engine/deployments/domain/manifest.ts";
-import { scheduleTemplateSet } from "../store/declared-input.ts";
 
 export interface ApplyOptions {
   /** The program that keeps these schedules. */
@@ -103,35 +101,14 @@ export const SCHEDULE_CHANGES = {
       { source, version, schedules: requests, isPruning }: ApplyOptions,
     ) => {
       refuse(checkName("source", source));
-      const { db, manifests, namespaceId, schedules } = context;
+      const { manifests } = context;
       const program = { name: source, version };
-      // The manifest of a refused call could be elected, and replace the schedules in force.
-      await withRetry(db, () =>
-        checkSchedules({ ...schedules, db, namespaceId }, program, requests),
-      );
-      const governed = await manifests.noteCall(context, {
-        ...{ part: "schedule", source, version },
-        tasks: requests.flatMap(({ job }) => (workflowOf(job) === undefined ? job.task : [])),
-        declarations: requests.map((one) => ({
-          kind: "schedule",
-          name: one.name,
-          target: targetOf(one.job),
-          read: () => one,
-        })),
-      });
-      const inForce = new Set(governed?.values().flatMap(({ hashes }) => Object.keys(hashes)));
-      const isElected = (name: string): boolean => inForce.has(keyOf({ kind: "schedule", name }));
       const { applied } = await apply(context, withRetry, (scope) =>
-        applySchedules(scope, program, requests, isPruning, isElected),
+        applySchedules(scope, program, requests, isPruning),
       );
       for (const [index, { name, result }] of applied.entries())
         if (result === "updated" || result === "removed")
           await manifests.noteChange(context, { kind: "schedule", name }, requests[index]);
-      for (const [index, request] of governed ? requests.entries() : []) {
-        const isStored = ["created", "updated", "unchanged"].includes(applied[index]?.result ?? "");
-        if (isStored && !isElected(request.job.task))
-          await withRetry(db, () => scheduleTemplateSet(db, namespaceId, request));
-      }
       return applied;
     },
   }),

@@ -10,7 +10,7 @@ const LISTED_MAX = 1_000;
 
 const sinceOf: Statement = sql`to_timestamp((inactivity ->> 'sinceMs')::float8 / 1000)`;
 
-/** Marks a locked schedule that is paused. Without a version, a server of release 0.4 writes it when its code returns, which ends the mark. */
+/** Marks a locked schedule that is paused. Without a version, any code that returns can write it. */
 export async function scheduleDeactivate(
   tx: Db,
   id: string,

@@ -57,26 +57,11 @@ async function changedAmong(
   return sent.filter((one) => !isKnown(one));
 }
 
-/** @throws AppError invalid_argument, if {@link applySchedules} would */
-export async function checkSchedules(
-  scope: ScheduleScope,
-  program: ScheduleProgram,
-  requests: readonly ScheduleRequest[],
-): Promise<void> {
-  const changed = await changedAmong(scope, program, requests);
-  await checkAll(
-    scope.db,
-    scope,
-    changed.map(({ request }) => request),
-  );
-}
-
 /**
  * Brings the schedules of a program up to what it says. What it said before and a user has edited since stays edited,
  * until the program says something new. Pauses stay. May be repeated.
  *
  * @param isPruning whether schedules of this program that are not among the given ones are deleted
- * @param isElected whether a manifest in force has a schedule, so this call must leave it
  * @throws AppError invalid_argument: then nothing was changed
  */
 export async function applySchedules(
@@ -84,20 +69,15 @@ export async function applySchedules(
   program: ScheduleProgram,
   requests: readonly ScheduleRequest[],
   isPruning: boolean,
-  isElected: (name: string) => boolean = () => false,
 ): Promise<{ readonly applied: readonly AppliedSchedule[]; readonly effects: Effects }> {
-  const changed = await changedAmong(scope, program, requests);
-  const news = changed.filter((one) => !isElected(one.request.name));
+  const news = await changedAmong(scope, program, requests);
   const checked = await checkAll(
     scope.db,
     scope,
     news.map(({ request }) => request),
   );
 
-  const outvoted = changed.filter((one) => isElected(one.request.name));
-  const results = new Map<string, ApplyResult>(
-    outvoted.map(({ request }) => [request.name, "newer"]),
-  );
+  const results = new Map<string, ApplyResult>();
   const effects: Effects[] = [];
   // Each in a transaction of its own: none waits for a lock while it holds another one.
   for (const [index, { request, source }] of news.entries()) {
@@ -115,7 +95,7 @@ export async function applySchedules(
     name,
     result: results.get(name) ?? "unchanged",
   }));
-  if (isPruning) applied.push(...(await prune(scope, program, requests, isElected)));
+  if (isPruning) applied.push(...(await prune(scope, program, requests)));
   if (program.name !== UNNAMED) await noteUndeclared(scope, program, requests);
   return { applied, effects: mergeEffects(effects) };
 }
@@ -207,7 +187,6 @@ function prune(
   scope: ScheduleScope,
   program: ScheduleProgram,
   requests: readonly ScheduleRequest[],
-  isElected: (name: string) => boolean,
 ): Promise<readonly AppliedSchedule[]> {
   return scope.db.transaction(async (tx) => {
     const names = new Set(requests.map(({ name }) => name));
@@ -217,10 +196,7 @@ function prune(
     const locked = await lockSchedules(tx, scope, left);
     const older = locked
       .map(({ row }) => row)
-      .filter(
-        (row) =>
-          !isElected(row.name) && compareVersions(row.source_version ?? "", program.version) <= 0,
-      );
+      .filter((row) => compareVersions(row.source_version ?? "", program.version) <= 0);
     await store.scheduleDelete(
       tx,
       older.map((row) => row.id),

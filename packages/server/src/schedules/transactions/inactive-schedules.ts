@@ -37,7 +37,7 @@ export function deactivateSchedule(
   });
 }
 
-/** Also of a schedule that a server of release 0.4 has paused for the same reason. */
+/** Also of a schedule that release 0.4 has stored, which has only the pause. */
 export function isUndeclared({ inactivity, pause_reason: reason }: store.ScheduleRow): boolean {
   return inactivity !== null || reason === UNDECLARED_PAUSE.reason;
 }

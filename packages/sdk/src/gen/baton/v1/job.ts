@@ -6350,7 +6350,7 @@ export const JobServiceDefinition = {
     },
     /**
      * The receipt of a request id that starts with ffffffff does not expire. This lets such receipts, of jobs or runs, expire in 15
-     * minutes. Fails with outcome_unknown while a server is running that writes no receipts.
+     * minutes.
      */
     releaseReceipts: {
       name: "ReleaseReceipts",
@@ -6564,7 +6564,7 @@ export const JobServiceService = {
   },
   /**
    * The receipt of a request id that starts with ffffffff does not expire. This lets such receipts, of jobs or runs, expire in 15
-   * minutes. Fails with outcome_unknown while a server is running that writes no receipts.
+   * minutes.
    */
   releaseReceipts: {
     path: "/baton.v1.JobService/ReleaseReceipts" as const,
@@ -6749,7 +6749,7 @@ export interface JobServiceServer extends UntypedServiceImplementation {
   recover: handleUnaryCall<RecoverRequest, SubmitManyResponse>;
   /**
    * The receipt of a request id that starts with ffffffff does not expire. This lets such receipts, of jobs or runs, expire in 15
-   * minutes. Fails with outcome_unknown while a server is running that writes no receipts.
+   * minutes.
    */
   releaseReceipts: handleUnaryCall<ReleaseReceiptsRequest, ReleaseReceiptsResponse>;
   /** Tells a relay which entries of an outbox can affect each other. See docs/protocol.md#outbox. */
@@ -6879,7 +6879,7 @@ export interface JobServiceClient extends Client {
   ): ClientUnaryCall;
   /**
    * The receipt of a request id that starts with ffffffff does not expire. This lets such receipts, of jobs or runs, expire in 15
-   * minutes. Fails with outcome_unknown while a server is running that writes no receipts.
+   * minutes.
    */
   releaseReceipts(
     request: ReleaseReceiptsRequest,

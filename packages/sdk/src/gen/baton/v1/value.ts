@@ -27,7 +27,7 @@ export interface ValueLimits {
   payloadBytesMax: number;
   /** Largest payload with its stored values. 0: none are stored. */
   valueBytesMax: number;
-  /** False while servers of an earlier release run: no payload may have a stored or encoded value. */
+  /** Always true. */
   isSupported: boolean;
 }
 

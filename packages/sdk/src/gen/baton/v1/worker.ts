@@ -110,7 +110,7 @@ export interface Hello {
     | undefined;
   /** The code version of each function, by the name of its workflow. 1 to 128 printable characters. */
   codeVersions: { [key: string]: string };
-  /** The worker follows the `rules` of a function's history. */
+  /** Ignored. A worker must follow the `rules` of a function's history. */
   knowsRules?: boolean | undefined;
   sources?:
     | TaskSources
@@ -161,15 +161,12 @@ export interface Manifest {
     | undefined;
   /**
    * How long it stays in force beside older code after its last worker has stopped taking jobs, up to a day.
-   * Absent: 30 s, but only until that worker has left in order.
+   * Absent: 30 s.
    */
   restartGraceMs?:
     | number
     | undefined;
-  /**
-   * While this code is in force, a call may have an input that only another running version accepts. Its check has dangers instead of
-   * notices for unfinished work that a changed queue, input schema or ordered key would harm.
-   */
+  /** Ignored. */
   protectsOlderWork?: boolean | undefined;
 }
 
@@ -201,7 +198,7 @@ export interface DeclarationRefusal {
   field?:
     | string
     | undefined;
-  /** Of `unavailable`: it is no outage, but needs the end of a rolling upgrade. */
+  /** Never set. */
   isUpgrading?: boolean | undefined;
 }
 

@@ -14,6 +14,7 @@ import {
 
 import type { Operations } from "../../../app/operations.ts";
 import { MESSAGE_BYTES_MAX } from "../../../base/limits.ts";
+import { requireSupportedSdk } from "../../../base/sdk-release.ts";
 import {
   MemoryBudget,
   UNCOUNTED_BYTES,
@@ -123,6 +124,7 @@ class GatedCall extends ServerInterceptingCall {
     const startMs = performance.now();
     try {
       if (!PUBLIC_PATH.test(path)) {
+        requireSupportedSdk(metadata.get("user-agent")[0]?.toString());
         const calls = UNCOUNTED_PATHS.has(path) ? 0 : 1;
         const entered = this.#context.entrance.enter({ ...requestOf(call), calls });
         this.#operations = entered instanceof Promise ? await entered : entered;

@@ -21,7 +21,6 @@ import type { WorkerStreamSink } from "./worker-sink.ts";
 const RECORDS_PER_CHECKPOINT_MAX = 1_000;
 /** About what a record weighs beside its payload and its error. */
 const RECORD_BYTES = 256;
-const BARRIER = "[none: the run has begun with durable, which this worker's SDK lacks]";
 
 export interface CheckpointStreamParts {
   readonly operations: Pick<Operations, "checkpointWrite">;
@@ -112,8 +111,7 @@ export class CheckpointStream {
 
   /** Those of one batch share a message. */
   #answer(ack: CheckpointAck): void {
-    const known = this.#parts.sink.knowsRules ? ack.records : ack.records.flatMap(withBarrier);
-    const readable = known.map((record) => recordMessage(this.#readable(record)));
+    const readable = ack.records.map((record) => recordMessage(this.#readable(record)));
     const message = { ...ack, records: readable, plan: [...(ack.plan ?? [])] };
     if (this.#acks.push(message) > 1) return;
     queueMicrotask(() => {
@@ -126,13 +124,6 @@ export class CheckpointStream {
       this.#acks = [];
     });
   }
-}
-
-/** A worker that knows no `rules` would apply its own. An open step that its code lacks makes it pause the run instead. */
-function withBarrier(record: StepRecord): readonly StepRecord[] {
-  if (record.rules !== "durable") return [record];
-  const { number, atMs } = record;
-  return [{ name: BARRIER, kind: "step", state: "running", number, atMs }, record];
 }
 
 function payloadsOf({ record, request = null, returned = [] }: SentRecord): readonly string[] {

@@ -65,7 +65,6 @@ export function manifestFromMessage(message: Manifest, payloadBytesMax: number):
     prunes,
     databaseSchema,
     restartGraceMs,
-    protectsOlderWork: message.protectsOlderWork,
     declarations,
   };
 }

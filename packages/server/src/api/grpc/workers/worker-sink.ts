@@ -34,14 +34,10 @@ const ATTEMPT_BYTES = 192;
 export class WorkerStreamSink implements WorkerSink {
   /** The worker knows no opaque values. */
   readonly isPlain: boolean;
-  /** See `Hello`. */
-  readonly knowsRules: boolean;
   readonly sdk: string;
   readonly #call: Down;
   readonly #onRelief: () => void;
   readonly #mergesAcks: boolean;
-  /** Early SDKs pass the grace period to `setTimeout`, which fires at once beyond its range. */
-  readonly #graceMsMax: number;
   #ack: OutcomesAck | undefined;
   #unsentBytes = 0;
   #relief: PromiseWithResolvers<void> | undefined;
@@ -49,10 +45,8 @@ export class WorkerStreamSink implements WorkerSink {
   /** @param onRelief called when it was full and is not any more */
   constructor(call: Down, onRelief: () => void, hello: Hello, isPlain: boolean = false) {
     this.isPlain = isPlain;
-    this.knowsRules = hello.knowsRules === true;
     this.sdk = hello.sdk;
     this.#mergesAcks = hello.automaticPrefetch !== undefined;
-    this.#graceMsMax = hello.sdk === "baton-sdk-js/0.1.0" ? 2 ** 31 - 1 : Infinity;
     this.#call = call;
     this.#onRelief = onRelief;
     // Nothing goes down a stream that is over, and nobody shall wait for it.
@@ -107,7 +101,7 @@ export class WorkerStreamSink implements WorkerSink {
     if (value !== undefined) this.send({ $case: "outcomesAck", value }, value.stale.length);
   }
 
-  /** A payload with the name of type notes, as a worker of any release and language can read it. */
+  /** A payload with the name of type notes, as a worker of any language can read it. */
   readable(payload: string): string {
     return readableBy(this.sdk, payload);
   }
@@ -134,7 +128,7 @@ export class WorkerStreamSink implements WorkerSink {
       attempt,
       holdsPermits,
       reason,
-      graceMs: Math.min(graceMs, this.#graceMsMax),
+      graceMs,
       message,
     }));
     this.send({ $case: "stop", value: { attempts } }, attempts.length);

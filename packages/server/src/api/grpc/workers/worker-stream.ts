@@ -8,6 +8,7 @@ import { Metadata, type ServerDuplexStream } from "@grpc/grpc-js";
 import { Manifest, type ServerMessage, type WorkerMessage } from "@baton/sdk/contract";
 
 import { AppError } from "../../../base/errors.ts";
+import { requireSupportedSdk } from "../../../base/sdk-release.ts";
 import { ENTRIES_PER_MESSAGE_MAX, MESSAGE_BYTES_MAX } from "../../../base/limits.ts";
 import { PROCESS_BUDGET, TEXT_FACTOR, type Claim } from "../../../base/memory/memory-budget.ts";
 import type { WorkerConnection } from "../../../engine/connections/dispatch/worker-connection.ts";
@@ -73,6 +74,8 @@ async function serve(
   using claim = PROCESS_BUDGET.claim(operations.callerName, "unavailable");
   const hello = await firstMessage(messages, claim);
   if (hello === undefined) return;
+  // The SDK for TypeScript before 0.5 names itself only here.
+  requireSupportedSdk(hello.sdk);
   // A hello can wait for its turn. The headers tell the worker that this server is alive, so it waits instead of trying another.
   call.sendMetadata(new Metadata());
   let connection: WorkerConnection | undefined = undefined;
@@ -170,10 +173,7 @@ async function follow(following: Following): Promise<void> {
     await (room === undefined ? relief : connection.withoutReading(room));
     const next = await messages.next();
     if (next.done === true) break;
-    const { message, lentSlots } = messageOf(
-      fromPeer(following.call, next.value.take(), sink.sdk),
-      PATH,
-    );
+    const { message, lentSlots } = messageOf(fromPeer(following.call, next.value.take()), PATH);
     if (lentSlots !== undefined) connection.lend(lentSlots);
     switch (message?.$case) {
       case "outcomes": {

@@ -1,7 +1,7 @@
 /**
  * Answers a repeated request from its receipt (see receipt.ts).
  *
- * The id is a property of the body. A server of an older release refuses that; it would ignore a header, and do the work twice.
+ * The id is a property of the body, which no proxy drops. Without it, the work would be done twice.
  */
 import { createHash, hash } from "node:crypto";
 import { Type } from "@fastify/type-provider-typebox";

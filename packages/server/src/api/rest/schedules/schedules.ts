@@ -93,7 +93,6 @@ export function scheduleRoutes(app: HttpApp): void {
           policy,
           job: jobTargetOf(jobSpecOf(job, JSON.stringify(input))),
         },
-        // A header, because older servers refuse a body with a field that they do not know.
         {
           ...preconditionOf(request),
           requiresValidInput: request.headers["baton-require-valid-input"] === "true",

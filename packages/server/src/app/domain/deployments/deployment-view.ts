@@ -43,7 +43,7 @@ const DeployedManifest = resource({
   id: Type.String(),
   source: Type.String({
     description:
-      "The application. `worker` means unnamed. Empty if an earlier SDK does not say it.",
+      "The application. `worker` means unnamed. Empty if its worker has sent no manifest.",
   }),
   version: Type.String(),
   codeVersion: Type.String({ description: "Of the whole project." }),

@@ -84,8 +84,6 @@ export async function checkDeployment(
     ...(await unservedQueues(context, hello)),
     ...(await refusedInputs(context, hello, checked)),
   ];
-  // A correct rollout can have these, for example if it keeps an old worker. Its check has passed in release 0.4, and must still pass.
-  const isProtecting = hello.manifest?.protectsOlderWork === true;
   const dangers: readonly Danger[] = [
     ...refusals.map((one): Danger => ({
       kind: "refused",
@@ -100,13 +98,12 @@ export async function checkDeployment(
     ...renamed
       .filter(({ isProbable }) => isProbable)
       .map(({ message }): Danger => ({ kind: "probable_rename", message })),
-    ...(isProtecting ? harms : []),
+    ...harms,
     ...(await workLeft(context, elections, changes)),
     ...(await lackingTemplates(context, checked)),
     ...endingOverrides(elections, changes),
   ];
   const notices = [
-    ...(isProtecting ? [] : harms.map(({ message }) => message)),
     ...(changes.length > 0 ? olderNotices(rollout, own) : []),
     ...renamed.filter(({ isProbable }) => !isProbable).map(({ message }) => message),
   ];
@@ -211,9 +208,7 @@ async function lackingTemplates(
       isTick && own.every(({ name }) => name !== use.name)
         ? await declaredAround(reads, { ...use, namespaceId })
         : []
-    )
-      .filter(({ relation }) => relation === "whole")
-      .map((one) => storedTemplates(one.definitions));
+    ).map(storedTemplates);
     if (fitOf(use, own) !== "lacking" && !isScheduleReplaced(use, own, known)) continue;
     const work = counted(use.count, workflowOfTarget(use.target) === undefined ? "job" : "run");
     const remedy = isTick ? "an old worker" : 'its entry of `on` with filter "false"';

@@ -1,5 +1,5 @@
 /**
- * Compares what elections ask for with what is stored. The manifest in force would not do in its place: operators and released SDKs
+ * Compares what elections ask for with what is stored. The manifest in force would not do in its place: operators and clients
  * write declarations too.
  */
 import type { SubscriptionSpec } from "../../../app-events/domain/app-event.ts";

@@ -43,7 +43,7 @@ export async function listDeployments(context: ScheduleContext): Promise<Deploym
     ({ manifestId }) => manifestId,
   );
   const shown = rollout.manifests
-    // The worker of a released SDK has one for each of its calls.
+    // Stored manifests of the origin `call` are fragments of one worker, and matter only while they are in force.
     .filter(
       ({ id, origin, presence }) => inForce.has(id) || (origin !== "call" && presence !== "gone"),
     )

@@ -116,7 +116,7 @@ function manifestText(manifest: DeploymentList["manifests"][number]): string {
   const names = workers.map(({ name }) => name);
   if (workerCount > names.length) names.push(`${workerCount - names.length} more`);
   const sheet = sheetText([
-    ["application", source || "(earlier SDK)", "bold"],
+    ["application", source || "(no manifest)", "bold"],
     ["version", version || undefined],
     ["code version", codeVersion || undefined],
     ["first seen", agoText(manifest.createdAt)],

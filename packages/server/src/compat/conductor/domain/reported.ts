@@ -4,7 +4,7 @@ import type { JobProgress } from "../../../workflows/interpreters/domain/interpr
 import { asObject, parseJson } from "./system-output.ts";
 
 const NO_REASON = "The worker gave no reason.";
-/** This sentence is a stored format: the attempts of running executions hold it, and servers of earlier releases read it. Never reword it. */
+/** This sentence is a stored format: the attempts of running executions hold it. Never reword it. */
 const POSTPONED = /^Postponed for (\d+) s\.(?: (.*))?$/s;
 
 export interface Report {

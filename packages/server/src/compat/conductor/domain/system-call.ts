@@ -78,7 +78,7 @@ function hasTimedOut({ message, stack = "" }: JobError): boolean {
   return stack.endsWith("\n  code: script_timed_out") || isTimeoutInReleasedWords(message);
 }
 
-/** Servers of releases up to 0.4 give the cause no code. */
+/** In the errors that releases up to 0.4 have stored, the cause has no code. */
 function isTimeoutInReleasedWords(message: string): boolean {
   return message === "The script took too long.";
 }

@@ -178,7 +178,7 @@ export class BatchBuffer {
     const all = await itemsReady(this.#db, {
       laneId,
       from: LANE_HEAD,
-      // Ranges can miss a job for some seconds, such as one that a server of release 0.4 has requeued. So they are used only when needed.
+      // Ranges can miss a job for some seconds, such as one whose requeue was not announced. So they are used only when needed.
       ranges: isBehindSnapshot()
         ? await this.#lane.readyRanges.next(this.#db, this.#now)
         : undefined,

@@ -17,7 +17,7 @@ const WakeUp = z.object({
   server: z.number(),
   /** Lanes that have ready jobs. */
   lanes: z.array(z.number()).optional(),
-  /** Lanes whose jobs are ready again at unknown positions. Servers of 0.4 know neither this field nor the next, so `lanes` has them too. */
+  /** Lanes whose jobs are ready again at unknown positions. `lanes` has these and those of the next field too. */
   requeued: z.array(z.number()).optional(),
   /** Jobs that are ready again at known positions: lane, priority, first position, last position. */
   returned: z.array(z.tuple([z.number(), z.number(), z.number(), z.number()])).optional(),

@@ -40,7 +40,7 @@ export function admits(
   { id: jobId, attempt, input, options }: JobDelivery,
 ): boolean {
   // A `refusal` means that a limit could not read its key from the opaque input. Such a job fails even on a current SDK, because it would
-  // run outside that limit. Any other job is kept only from an older SDK, and only if its input has an opaque value.
+  // run outside that limit. Any other job is kept only from a worker without that support, and only if its input has an opaque value.
   const message = options?.refusal;
   if (message === undefined && (VALUES_LABEL in session.labels || !hasOpaque(input))) return true;
   queueMicrotask(() => {

@@ -156,7 +156,7 @@ async function makeLanes(
 
 /**
  * Writes the workers' rows, and adds their keys to `keys`. A worker whose stream has ended is left out: it is connecting elsewhere, and
- * this server must not take its row. `workerAttach` refuses an outdated connection number, but an older SDK sends no numbers. Its late
+ * this server must not take its row. `workerAttach` refuses an outdated connection number, but a worker need not send numbers. Its late
  * hello would displace its newer connection, and make it reconnect once more.
  */
 async function attach(

@@ -14,11 +14,7 @@ import type { Scope } from "../../../base/scope.ts";
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { fenceOf, type AttemptRef, type JobError, type NewLogLine } from "../../jobs/domain/job.ts";
-import {
-  BLOCKED_MS_MIN,
-  isAbandonedInReleasedWords,
-  type RiskKind,
-} from "../../risks/domain/risks.ts";
+import { BLOCKED_MS_MIN, type RiskKind } from "../../risks/domain/risks.ts";
 import { remainingLeaseMs, type LeaseTerms } from "../../workers/domain/worker-hello.ts";
 import { jobHear, logCount, type ProgressReport } from "../../outcomes/store/job-notes.ts";
 import { overdueAttemptPut } from "../../limits/store/overdue-attempt.ts";
@@ -99,10 +95,8 @@ export class WorkerConnection {
    */
   async outcomes(sent: readonly AttemptOutcome[]): Promise<readonly AttemptRef[]> {
     this.#heard();
-    for (const { jobId, attempt, error, isAbandoned } of sent) {
-      // An older SDK does not send `isAbandoned`, so its error is recognised by its wording.
-      const isGivenUp = isAbandoned ?? (error && isAbandonedInReleasedWords(error));
-      const leased = isGivenUp && this.#dependencies.session.find(jobId, attempt);
+    for (const { jobId, attempt, isAbandoned } of sent) {
+      const leased = isAbandoned === true && this.#dependencies.session.find(jobId, attempt);
       if (leased) this.#noteRisk("handler_abandoned", leased.lane.task);
     }
     let outcomes = sent;

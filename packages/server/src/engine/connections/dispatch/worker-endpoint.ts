@@ -201,7 +201,7 @@ export class WorkerEndpoint {
     const leaseMs = hello.leaseMs || this.#options.lease.workerLeaseMs;
     // Only the server sets this label. A worker that claimed it among its own labels would get values that its SDK cannot read.
     const { [VALUES_LABEL]: _claimed, ...own } = withCodeVersions(hello.labels, hello.codeVersions);
-    const templates = new WorkerTemplates(hello, now);
+    const templates = new WorkerTemplates(hello);
     const schemas = new WorkerSchemas({ db, now }, hello);
     const labels = {
       ...own,
@@ -272,7 +272,7 @@ export class WorkerEndpoint {
       if (sink.isOver) throw streamEnded();
       // The redactors of resumed attempts must exist before the worker can report anything about them.
       if (secretInputs.length > 0) await secrets.resume(secretInputs);
-      // An older SDK does not number its connections, and does not report how long its attempts have run. They are timed from their lease,
+      // A worker that does not number its connections does not report either how long its attempts have run. They are timed from their lease,
       // or each reconnection would restart their timeouts.
       const leased =
         hello.connection === 0

@@ -2,8 +2,7 @@
  * Validates a manifest that has arrived, and turns it into one that can be stored. Each declaration is checked alone. A bad one is marked
  * as refused and stays in the manifest, because an election would take a missing declaration for a removed one.
  *
- * The manifest comes from a worker's hello, from a separate call of a released SDK, or from the check of a deployment, which stores
- * nothing.
+ * The manifest comes from a worker's hello, or from the check of a deployment, which stores nothing.
  */
 import { cutText, storableText } from "../../../base/cut-text.ts";
 import { AppError } from "../../../base/errors.ts";
@@ -46,10 +45,6 @@ interface Checked {
 }
 
 export interface CheckOptions {
-  /** The sections that the manifest speaks for. @default all for a whole manifest, else tasks */
-  readonly parts?: readonly Section[];
-  /** Further targets that the manifest speaks for, although it declares nothing for them. */
-  readonly targets?: readonly string[];
   /**
    * Whether this manifest has passed the checks before, so that they can be skipped. A worker sends its manifest at each connection, and
    * its lease runs out while it waits.
@@ -60,18 +55,10 @@ export interface CheckOptions {
 export async function checkManifest(
   handlers: ManifestSections,
   scope: Scope,
-  {
-    declarations: sent,
-    restartGraceMs: _restartGraceMs,
-    protectsOlderWork: _protects,
-    ...head
-  }: SentManifest,
-  {
-    parts: sections = head.origin === "whole" ? SECTIONS : ["task"],
-    targets = [],
-    isKnown,
-  }: CheckOptions = {},
+  { declarations: sent, restartGraceMs: _restartGraceMs, ...head }: SentManifest,
+  { isKnown }: CheckOptions = {},
 ): Promise<CheckedManifest> {
+  const sections: readonly Section[] = head.origin === "whole" ? SECTIONS : ["task"];
   const mayChange = (section: Section): boolean => {
     const handler = handlers[section];
     return (
@@ -98,9 +85,7 @@ export async function checkManifest(
           items.some(({ declaration, error }) => error && declaration.kind === section)
         ),
     ),
-    targets: [
-      ...new Set([...targets, ...items.map(({ declaration }) => declaration.target)]),
-    ].sort(),
+    targets: [...new Set(items.map(({ declaration }) => declaration.target))].sort(),
     declarations: items.map(({ declaration, error }) =>
       error ? { ...declaration, isRefused: true } : declaration,
     ),

@@ -1,7 +1,6 @@
 /**
- * Keeps the declarations in force equal to those of the running code (ADR 26). This class is the entry point for arriving workers, for the
- * separate calls of released SDKs, for operations that change a declaration or must wait for an election, and for the loop
- * `apply_manifests`.
+ * Keeps the declarations in force equal to those of the running code (ADR 26). This class is the entry point for arriving workers, for
+ * operations that change a declaration or must wait for an election, and for the loop `apply_manifests`.
  *
  * It makes sure that one reconciliation at a time runs for a namespace: within this server by a chain of promises, and between servers by
  * the claim in `baton.manifest_state`. Two at once could write the declarations of different manifests over each other.
@@ -15,18 +14,14 @@ import { isDatabaseTrouble } from "../../../db/errors.ts";
 import { withRetry } from "../../../db/retry.ts";
 import {
   definitionHash,
-  type InForce,
   type Named,
   type Override,
-  type Section,
   type ElectionInput,
-  type SentManifest,
 } from "../domain/manifest.ts";
 import { datedNotes, notesOf, type Note } from "../domain/notes.ts";
-import { manifestArrive, manifestLink, releasedWorkers, type Arriving } from "../store/manifest.ts";
+import { manifestArrive, manifestLink, type Arriving } from "../store/manifest.ts";
 import { overridePut } from "../store/override.ts";
 import {
-  inForceList,
   stampOf,
   stateRelease,
   stateListDue,
@@ -34,7 +29,7 @@ import {
   stateClaim,
   type ReconcileClaim,
 } from "../store/state.ts";
-import { checkManifest, type CheckedManifest } from "./check-manifest.ts";
+import { type CheckedManifest } from "./check-manifest.ts";
 import type { AuditSection, ManifestSections } from "./section.ts";
 import { reconcile, type Reconciled } from "./reconcile.ts";
 
@@ -50,18 +45,6 @@ interface ManifestsOptions {
 
 export interface Settled extends Partial<Reconciled> {
   readonly notes: readonly Note[];
-}
-
-/** One of the separate calls in which the worker of a released SDK sends its declarations. */
-export interface ReleasedCall extends Pick<SentManifest, "declarations"> {
-  /** The section that the call declares. */
-  readonly part: Section;
-  readonly source?: string;
-  readonly version?: string;
-  /** The tasks that a worker must have in order to be the possible sender. */
-  readonly tasks: readonly string[];
-  /** Further targets that the call speaks for, although it declares nothing for them. */
-  readonly targets?: readonly string[];
 }
 
 export class Manifests {
@@ -137,55 +120,6 @@ export class Manifests {
     const { db } = this.#options;
     const hash = definition === undefined ? undefined : definitionHash(definition);
     return withRetry(db, () => overridePut(db, scope, { ...named, hash, by: scope.caller.name }));
-  }
-
-  /**
-   * Turns the call of a released SDK into a manifest. Without that, the restart of such a worker would overwrite the declarations of newer
-   * code.
-   *
-   * @param call its operation has validated it already
-   * @returns the targets that follow manifests, which the call must leave alone; undefined if no worker can have made the call
-   */
-  async noteCall(
-    scope: Scope,
-    call: ReleasedCall,
-  ): Promise<ReadonlyMap<string, InForce> | undefined> {
-    const { db } = this.#options;
-    const { namespaceId } = scope;
-    const { part: section, source = "", version, tasks, targets = [], declarations } = call;
-    const workerIds = await withRetry(db, () => releasedWorkers(db, namespaceId, tasks, version));
-    if (workerIds.length === 0) return undefined;
-    const sent = {
-      source,
-      version: version ?? "",
-      codeVersion: "",
-      origin: "call",
-      prunes: [],
-      declarations,
-    } as const;
-    const checked = await checkManifest(this.handlers, scope, sent, {
-      parts: [section],
-      targets,
-      isKnown: () => Promise.resolve(true),
-    });
-    const id = await this.arrive(namespaceId, checked);
-    try {
-      const read = async (): Promise<ReadonlyMap<string, InForce>> => {
-        const inForce = await withRetry(db, () => inForceList(db, namespaceId));
-        return new Map(
-          inForce.filter((one) => one.part === section).map((one) => [one.target, one]),
-        );
-      };
-      const governed = await read();
-      // No manifest is in force for these targets, so there is nothing to elect, and the operation writes them itself.
-      if (!checked.outline.targets.some((target) => governed.has(target))) return governed;
-      await this.settle(namespaceId);
-      return await read();
-    } finally {
-      // A call that names no tasks matches every worker of a released SDK. If it were linked to them, the workers of unrelated programs
-      // would keep its manifest live for ever.
-      await this.link(id, tasks.length === 0 ? [] : workerIds);
-    }
   }
 
   async #settleNow(namespaceId: number, pollsMax: number): Promise<Settled> {

@@ -28,7 +28,6 @@ import {
 } from "./task-section.ts";
 
 const WARNINGS_MAX = 50;
-const SDK_OF_04 = /^(?:baton-sdk-js|batonq)\/0\.4\./;
 
 /** What a worker learns about its manifest. */
 export interface Registration {
@@ -72,7 +71,7 @@ export async function registerWorker(
   // `keepsDefinitions` is set for the server's own worker and for those of compat/master, and any hello may ask for it.
   if (hello.isPolling === true || (hello.keepsDefinitions === true && hello.manifest === undefined))
     return standAside();
-  const sent = { ...manifestOf(hello, disputed), isAfter04: !SDK_OF_04.test(hello.sdk) };
+  const sent = manifestOf(hello, disputed);
   const checked = await checkManifest(manifests.handlers, scope, sent, {
     isKnown: (outline) => withRetry(db, () => manifestIsKnown(db, namespaceId, outline)),
   });
@@ -144,8 +143,7 @@ export async function registerWorker(
 }
 
 /**
- * The manifest of a hello, with the declarations of its tasks added. A released SDK sends no manifest, and gets one that has only its
- * tasks.
+ * The manifest of a hello, with the declarations of its tasks added. A hello without a manifest gets one that has only its tasks.
  */
 export function manifestOf(
   { manifest, tasks, labels }: Pick<WorkerHello, "manifest" | "tasks" | "labels">,

@@ -60,7 +60,7 @@ export function taskSection(
           change.kept.filter(({ kind }) => kind === "limit").map(({ name }) => name),
         ),
       );
-      // Only a whole manifest is complete. A released SDK does not end an ordered limit by omitting it.
+      // Only a whole manifest is complete. A hello without a manifest does not end an ordered limit by omitting it.
       await defineTasks(dependencies, scope, tasks, { kept, isComplete: origin === "whole" });
       const problems = await pausedLeftovers(dependencies, scope, tasks, kept);
       const unfinished = problems.map(({ target }) => target);

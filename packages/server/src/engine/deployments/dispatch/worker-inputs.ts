@@ -211,10 +211,10 @@ export class WorkerInputs implements WorkerSink {
     if (mapping === undefined) return this.#checkSchema(job);
     const fit =
       this.#templates.known(task, mapping) ??
-      (await withRetry(db, () => this.#templates.read(db, this.#session(), task, mapping)));
+      (await withRetry(db, () =>
+        this.#templates.read(db, this.#session().namespaceId, task, mapping),
+      ));
     if (fit === "fits") return this.#checkSchema(job);
-    // The worker's templates may still be on their way. The job is only snoozed, so `baton doctor` reports no mismatch for a starting worker.
-    if (fit === "unknown") return undefined;
     let reason = "This worker has no template for it.";
     try {
       if (fit !== "lacking")

@@ -58,8 +58,7 @@ export interface Election {
 export function newestFirst(one: Manifest, other: Manifest): number {
   return (
     compareVersions(other.version, one.version) ||
-    // At equal versions, a released SDK counts as older. Its ranks can mislead: the database first sees its manifest when the worker moves
-    // over from a server of an earlier release, which can be after the newer code has connected.
+    // At equal versions, a manifest that has only tasks counts as older, so that it does not displace one that declares everything.
     Number(other.origin === "whole") - Number(one.origin === "whole") ||
     other.codeRank - one.codeRank ||
     other.contentRank - one.contentRank ||
@@ -91,7 +90,7 @@ export function elect(rollout: ElectionInput, section: Section): readonly Electi
   const winners = new Map<string, Manifest>();
   for (const [target, rivals] of live) {
     const before = inForce.get(target);
-    // Only the separate calls of released SDKs have ever named this target. Their operations then write it by the rules of their release.
+    // Only stored manifests of the origin `call` name this target. The operations that were called have written it.
     if (before === undefined && rivals.every(({ origin }) => origin === "call")) continue;
     const winner = winnerAmong(
       rivals,
@@ -184,15 +183,15 @@ function winnerAmong(
   // The versions of two applications cannot be compared, so the one that has the target keeps it.
   const named = eligible.filter(isNamed).sort((one, other) => one.id - other.id);
   const owner = named.find(({ source }) => source === incumbent?.source) ?? named[0];
-  // A released SDK does not name its application (`source` is empty), so its manifest may be the owner's, and competes with it.
+  // A hello without a manifest does not name its application (`source` is empty), so its manifest may be the owner's, and competes with it.
   return eligible.find(
     ({ source }) => owner === undefined || source === owner.source || source === "",
   );
 }
 
 /**
- * Whether a manifest may come from a client instead of a worker. Clients apply schedules, under sources of their own, with the same call as
- * the workers of released SDKs.
+ * Whether a stored manifest of the origin `call` may come from a client instead of a worker. Clients applied schedules with the same call,
+ * under sources of their own.
  */
 export function mayBeOfClient({ origin, parts: sections }: Manifest): boolean {
   return origin === "call" && sections.includes("schedule");

@@ -43,17 +43,15 @@ export interface Declaration extends Named {
 }
 
 export interface ManifestHead {
-  /** The application. Empty where a released SDK does not say it. */
+  /** The application. Empty for a hello without a manifest. */
   readonly source: string;
   readonly version: string;
   readonly codeVersion: string;
   /**
-   * How the manifest arrived. A current SDK sends it `whole`. A released SDK (0.3 or earlier) sends its tasks in its `hello`, and each
-   * other section in a separate `call`.
+   * How the manifest arrived: `whole`, or as the tasks of a `hello` that has no manifest. `call` is only a stored form: releases 0.4 and
+   * 0.5 made such a manifest of one section from each registration call of an earlier SDK. It can still be in force.
    */
   readonly origin: "whole" | "hello" | "call";
-  /** Of a whole manifest: both the SDK that first sent it and the server that stored it were later than release 0.4. */
-  readonly isAfter04?: boolean | undefined;
   /** The sections in which this manifest has everything that its application declares, so that anything else can be removed. */
   readonly prunes: readonly Section[];
   /** The database schema of the application's own tables, if the application embeds a server. */
@@ -64,8 +62,6 @@ export interface ManifestHead {
 export interface SentManifest extends ManifestHead {
   /** How long it stays in force after its last worker has stopped taking jobs. It does not affect the manifest's identity. */
   readonly restartGraceMs?: number | undefined;
-  /** The code has the current defaults: see `protects_older_work` in worker.proto. It does not affect the identity either. */
-  readonly protectsOlderWork?: boolean | undefined;
   readonly declarations: readonly SentDeclaration[];
 }
 

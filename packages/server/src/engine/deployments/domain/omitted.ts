@@ -55,7 +55,7 @@ export function omittedBy(
       if (hasMoved(one, other, winner)) continue;
       // Other code has taken over from an outvoted manifest. Only its limits stay, because its running handlers may rely on them.
       if (other.presence === "outvoted" && one.kind !== "limit") continue;
-      // A released SDK never ends an order by omitting it. The limit stays with or without this test, because the write of the task section
+      // A hello without a manifest never ends an order by omitting it. The limit stays with or without this test, because the write of the task section
       // keeps it (`#keepingOrder` in job-limits.ts). But that write skips a lingering limit, so the incident `order_undeclared` would not
       // be recorded.
       if (one.ordered === true && winner.origin !== "whole") continue;

@@ -16,11 +16,9 @@ export type ManifestWorkerState = "taking_jobs" | "disconnected" | "paused" | "d
 
 export interface StoredManifest extends Omit<Manifest, "presence"> {
   readonly workers: ManifestWorkerState;
-  /** Its last worker was killed or cut off. */
-  readonly wasLost: boolean;
   /** How long none of its workers has taken jobs. */
   readonly idleMs: number;
-  /** The time since a new worker last started with this manifest. Null: none has since the upgrade from release 0.4. */
+  /** The time since a new worker last started with this manifest. Null: none has since release 0.4 stored the manifest. */
   readonly startedAgoMs: number | null;
   /** The grace period that its workers have declared. Null: they have declared none. */
   readonly restartGraceMs: number | null;
@@ -50,7 +48,7 @@ export function standingOf(
     const rivals = working.filter((other) => isRival(manifest, other));
     // An operator has paused the workers, as `baton workers drain` does. That is no restart, so a rival takes over without a grace period.
     if (workers === "paused") return rivals.length === 0 ? "open" : "outvoted";
-    const leftMs = graceMsOf(manifest) - manifest.idleMs;
+    const leftMs = (manifest.restartGraceMs ?? GRACE_MS_DEFAULT) - manifest.idleMs;
     if (leftMs > 0 && !rivals.some((other) => replaces(other, manifest))) {
       graceEnds.push(leftMs);
       return "leaving";
@@ -95,14 +93,6 @@ function chosenWithoutWorkers(
       revived.push(manifest);
   }
   return revived;
-}
-
-/**
- * The grace period of a manifest. Programs with the original defaults declare none, and expect a rollback to be complete when the drain of
- * the last new worker returns. So they get no grace period after an orderly stop.
- */
-function graceMsOf({ restartGraceMs, workers, wasLost }: StoredManifest): number {
-  return restartGraceMs ?? (workers === "none" && !wasLost ? 0 : GRACE_MS_DEFAULT);
 }
 
 /** Whether `other` is different code that could take over from `manifest`. */

@@ -30,7 +30,7 @@ export interface Mapping {
 }
 
 /**
- * The mapping of a run. A restart or `continueAsNew` replaces the run's input, also on servers of earlier releases, which leave the mapping
+ * The mapping of a run. A restart or `continueAsNew` replaces the run's input, and leaves the mapping
  * in place. So the mapping counts only while the input has `inputHash`. Otherwise the new input would be overwritten with one from the old
  * event.
  */
@@ -51,9 +51,8 @@ export type Templates = Partial<Record<Mapping["kind"], readonly Template[]>>;
  * - `fits`: it can take the input as it is.
  * - a template: the input must be made again with this template of the worker.
  * - `lacking`: it has no suitable template, so the job must wait for another worker.
- * - `unknown`: it has a released SDK, and has not sent its templates yet.
  */
-export type Fit = "fits" | Template | "lacking" | "unknown";
+export type Fit = "fits" | Template | "lacking";
 
 export function templateHash(text: string = WHOLE_PAYLOAD): string {
   return hashText(contentOf(text)).slice(0, HASH_CHARACTERS);
@@ -110,19 +109,6 @@ export function isScheduleReplaced(
   // Only a schedule that is new in the worker's code can be a replacement. If no stored manifest has the input's schedule, none is known to
   // be new. Without these tests, a schedule that was merely removed, or is declared elsewhere, would leave its jobs waiting for no reason.
   return beside.length > 0 && own.some((one) => !beside.some((other) => other.name === one.name));
-}
-
-/**
- * Like {@link fitOf}, for the worker of a released SDK. Its templates arrive in calls that do not say which worker has made them. If none
- * of the possible calls fits and they disagree, the result is `lacking`, because a guess could give the handler a wrong input.
- *
- * @param calls the templates of each call that the worker can have made
- */
-export function fitAmong(mapping: Mapping, calls: readonly (readonly Template[])[]): Fit {
-  const fits = calls.map((own) => fitOf(mapping, own));
-  if (fits.includes("fits")) return "fits";
-  const hashes = new Set(fits.map((fit) => (typeof fit === "string" ? fit : fit.hash)));
-  return hashes.size > 1 ? "lacking" : (fits[0] ?? fitOf(mapping, []));
 }
 
 export function runMapping(mapping: Mapping | undefined, input: string): RunMapping | undefined {

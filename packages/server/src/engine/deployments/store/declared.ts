@@ -43,34 +43,15 @@ export async function declaredByWorkers(
   return rows.map(({ definition }) => definition);
 }
 
-export interface Declared {
-  /**
-   * How the manifest relates to the worker of a released SDK.
-   *
-   * - `whole`: it is the manifest of a current SDK.
-   * - `linked`: it is linked to the worker.
-   * - `later`: it was sent after the worker connected, with the worker's version. A call that names no tasks is linked to no worker, so
-   *   such a manifest can be the worker's too. Without it, the worker would seem to have no templates, and the input of another version
-   *   could not be made again for it.
-   */
-  readonly relation: "whole" | "linked" | "later" | "other";
-  readonly definitions: readonly string[];
-}
-
-/** Returns what each stored manifest declares for a target, with the manifest's relation to one worker. */
-export function declaredAround(
+/** The definitions that each stored whole manifest has for a target. */
+export async function declaredAround(
   db: Db,
   subject: Subject,
-  workerId: number | null = null,
-): Promise<readonly Declared[]> {
-  return db.query(sql`
-    select distinct ${definitionsOf(subject)} as definitions,
-           case when origin = 'whole' then 'whole'
-                when id in (select manifest_id from baton.manifest_worker where worker_id = ${workerId}) then 'linked'
-                when (select manifest.seen_at >= connected_at and outline ->> 'version' = coalesce(labels ->> 'version', '')
-                        from baton.worker where worker.id = ${workerId}) then 'later'
-                else 'other' end as relation
+): Promise<readonly (readonly string[])[]> {
+  const rows = await db.query<{ definitions: string[] }>(sql`
+    select distinct ${definitionsOf(subject)} as definitions
       from baton.manifest
-     where namespace_id = ${subject.namespaceId}
+     where namespace_id = ${subject.namespaceId} and origin = 'whole'
        and (outline -> 'parts')::jsonb ? ${subject.kind} and (outline -> 'targets')::jsonb ? ${subject.target}`);
+  return rows.map(({ definitions }) => definitions);
 }

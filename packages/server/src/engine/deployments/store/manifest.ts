@@ -20,8 +20,7 @@ const arrivalEnd = sql`baton.clock() + interval '15 seconds'`;
 const KEPT_MAX = 500;
 
 /**
- * The manifests of a namespace that have workers: `manifest_id`, and the `ManifestWorkerState` of its `workers`. Servers of release 0.4 know only
- * whether one of them `is_open`.
+ * The manifests of a namespace that have workers: `manifest_id`, and the `ManifestWorkerState` of its `workers`.
  */
 export function liveManifests(namespaceId: Statement): Statement {
   return sql`(
@@ -47,8 +46,6 @@ export function liveManifests(namespaceId: Statement): Statement {
 function hashesOf({
   sender,
   parts: _parts,
-  // A server of 0.4 does not know this field. If it were hashed, a worker that moves to such a server would get another manifest.
-  isAfter04: _isAfter04,
   ...content
 }: Outline): Readonly<Record<"code" | "content" | "sender", string>> {
   const own = hashText(JSON.stringify(content));
@@ -128,7 +125,7 @@ export async function manifestArrive(
 /**
  * Ends an arrival, and links the manifest to its workers. A restarted process can have the id of its predecessor and other code, so the
  * manifest of a hello replaces the worker's link to an earlier one. Otherwise the predecessor's code would seem to run on, and after a
- * rollback its declarations would stay in force. The calls of a released SDK add links, and replace none.
+ * rollback its declarations would stay in force.
  */
 export async function manifestLink(
   db: Db,
@@ -137,12 +134,10 @@ export async function manifestLink(
 ): Promise<void> {
   const workers = sql`${bigintArray(workerIds)}::bigint[]`;
   await db.query(sql`
-    with arrived as (update baton.manifest set arriving_until = null where id = ${id} returning origin),
+    with arrived as (update baton.manifest set arriving_until = null where id = ${id}),
     replaced as (
       delete from baton.manifest_worker
-       using baton.manifest, arrived
-       where worker_id = any(${workers}) and manifest.id = manifest_id and manifest_id <> ${id}
-         and 'call' not in (manifest.origin, arrived.origin)
+       where worker_id = any(${workers}) and manifest_id <> ${id}
     )
     insert into baton.manifest_worker (worker_id, manifest_id)
     select unnest(${workers}), ${id}
@@ -189,14 +184,7 @@ export async function manifestList(
   >(sql`
     select id, outline, coalesce(code_rank, id) as "codeRank", coalesce(content_rank, id) as "contentRank", created_at as "createdAt",
            live.is_open as "isOpen", coalesce(live.workers, 'none') as workers, restart_grace_ms as "restartGraceMs",
-           coalesce(${msSince(sql`idle_since`)}, 0) as "idleMs", ${msSince(sql`started_at`)} as "startedAgoMs",
-           live.manifest_id is null and coalesce((
-             select detached_at is not null
-               from baton.worker
-               join baton.manifest_worker as link on link.worker_id = worker.id and link.manifest_id = manifest.id
-              where gone_at > baton.clock() - ${GRACE_MS_DEFAULT}::integer * interval '1 ms'
-              order by gone_at desc
-              limit 1), false) as "wasLost"
+           coalesce(${msSince(sql`idle_since`)}, 0) as "idleMs", ${msSince(sql`started_at`)} as "startedAgoMs"
       from baton.manifest
       left join ${liveManifests(sql`${namespaceId}`)} as live on live.manifest_id = id
      where namespace_id = ${namespaceId}
@@ -215,24 +203,6 @@ export async function manifestDefinitions(db: Db, id: number): Promise<readonly 
      where id = ${id}
      order by n`);
   return rows.map(({ definition }) => definition);
-}
-
-/** The connected workers of released SDKs that have these tasks. @param version absent: any */
-export async function releasedWorkers(
-  db: Db,
-  namespaceId: number,
-  tasks: readonly string[],
-  version: string | undefined,
-): Promise<readonly number[]> {
-  const rows = await db.query<{ readonly id: number }>(sql`
-    select worker.id
-      from baton.worker
-      join baton.manifest_worker on worker_id = worker.id
-      join baton.manifest on manifest.id = manifest_id
-     where worker.namespace_id = ${namespaceId} and gone_at is null and origin = 'hello' and tasks @> ${textArray(tasks)}::text[]
-       and (coalesce(labels ->> 'version', '') <> ${version ?? null}::text) is not true
-     order by worker.id`);
-  return rows.map(({ id }) => id);
 }
 
 /** Returns the ids of those manifests that have a connected worker on one of the queues. */

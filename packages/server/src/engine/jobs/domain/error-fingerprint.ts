@@ -1,8 +1,4 @@
-/**
- * A filter selects an error group by having its fingerprint in the field `errorCode`. A separate field would be dangerous during an
- * upgrade: an older server would ignore it, and redrive more jobs than were meant. As an error code, the fingerprint matches no job
- * there.
- */
+/** A filter selects an error group by having its fingerprint in the field `errorCode`. */
 
 export const FINGERPRINT_PREFIX = "err_";
 

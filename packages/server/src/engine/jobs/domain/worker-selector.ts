@@ -27,7 +27,7 @@ export const VALUES_LABEL = "baton.values";
 export const TEMPLATES_LABEL = "baton.templates";
 /** A hidden label: the hash of a worker's input schemas. A job whose input one version has refused requires a version that accepts it. */
 export const SCHEMAS_LABEL = "baton.schemas";
-/** A hidden label: while this worker's input schema is in force, a call may also have an input that another running version accepts. */
+/** A hidden label: the worker has a manifest. While its input schema is in force, a call may also have an input that another running version accepts. */
 export const OLDER_INPUTS_LABEL = "baton.older-inputs";
 export const HIDDEN_LABELS = [VALUES_LABEL, TEMPLATES_LABEL, SCHEMAS_LABEL, OLDER_INPUTS_LABEL];
 const LEAST = ">=";
@@ -35,8 +35,7 @@ const LEAST = ">=";
 /**
  * The canonical text of a selector, so that equal selectors share a lane. Each field of the job replaces that of its task.
  *
- * {@link SCHEMAS_LABEL} is stored as the member `schemas`, which a server of release 0.4 ignores. Such a server gives that label to no
- * worker, so after a rollback, a job that listed the label under `requires` would wait for ever.
+ * {@link SCHEMAS_LABEL} is stored as the member `schemas`, and not under `requires`. Stored lanes have that form.
  */
 export function selectorText(job: WorkerSelector, task: WorkerSelector | undefined): string {
   const requires = job.requires ?? task?.requires;

@@ -141,10 +141,8 @@ async function jobPage(
   { cursor, includePayloads = false, searchMs }: JobListOptions,
 ): Promise<Page<JobView>> {
   const { reads, namespaceId, holds: waitReasons } = context;
-  // A cursor is valid only for the filter that it was made for. The next page may come from an older server that does not know
-  // `hideEndedFunctions`, and would refuse a cursor that includes it with `invalid_cursor`.
-  const { hideEndedFunctions: _hide, ...released } = filter;
-  const list = ["jobs", withoutInstants(released)];
+  // A cursor is valid only for the filter that it was made for.
+  const list = ["jobs", withoutInstants(filter)];
   const { tag } = filter;
   // Only an optimisation: a rare tag is read by its index in one query. The scan in stretches finds the same jobs, over more pages.
   const isLookedUp =

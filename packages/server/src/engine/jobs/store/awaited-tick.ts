@@ -7,8 +7,8 @@ import { errorMember } from "./error-fingerprint.ts";
 export const TICK_POLL: Statement = sql`${TICK_AWAITED_POLL_MS}::integer * interval '1 ms'`;
 
 /**
- * The condition that a redriven job or run still waits for a running tick. It also checks that a tick runs, because a server of release
- * 0.4 ends the running tick without waking the waiting one.
+ * The condition that a redriven job or run still waits for a running tick. It also checks that a tick runs, because a database of
+ * release 0.4 can have a redrive that was not woken when that tick ended.
  */
 export function awaitsTick(id: Statement): Statement {
   return sql`exists (select from baton.schedule_redrive as redrive join baton.schedule_due as due using (schedule_id)

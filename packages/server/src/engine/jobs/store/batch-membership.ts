@@ -1,6 +1,6 @@
 /**
  * The column `batch` of a row called `job`: a JSON array of the attempt, the batch's id and size, and any other fields of its membership.
- * It is short so that a leased row still fits its page (ADR 8). An older server that leases the job alone leaves it as it is.
+ * It is short so that a leased row still fits its page (ADR 8).
  */
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { Membership } from "../domain/batch-membership.ts";

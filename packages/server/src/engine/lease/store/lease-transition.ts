@@ -48,7 +48,7 @@ export function leaseTransition({ workerId, rows, batch }: Selection): Statement
 /**
  * The queue timeout (`start_by`) that a row called `job` had before its lease, which saves it in `leased_start_by`.
  *
- * Some leases of older servers do not write that column, so it can be left over from an earlier attempt. The tests below matter only for
+ * Some leases that earlier releases have stored did not write that column, so it can be left over from an earlier attempt. The tests below matter only for
  * such leases, because `leaseTransition` overwrites the column each time. The queue timeout ends when a job first runs. If the old value
  * were restored, a job that has run and waits for its retry would die with `queue_timed_out`. So after the first attempt, the value counts
  * only if it is later than the lease and all earlier attempts were snoozes, which is how a job that was given back unstarted is recorded.
@@ -97,7 +97,7 @@ export function jobUnlease(
     moved as (
       update baton.job
          set state = 'queued', is_in_line = true, attempt = attempt - 1, worker_id = null, leased_at = null,
-             -- The next lease has the same attempt number. By an older server, it would seem to be in this batch.
+             -- The next lease has the same attempt number. It would otherwise seem to be in this batch.
              batch = null, start_by = ${startByBeforeLease}
        where id = any(array(select id from held))
       returning id, lane_id, attempt, permits,

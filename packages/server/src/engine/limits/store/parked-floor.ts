@@ -2,7 +2,7 @@
  * Finds the jobs that are parked for a key without reading the dead index entries before them, which stay while a backup holds a snapshot.
  *
  * The key's row has a **floor**: the lowest queue position among its parked jobs. The end of a job raises the floor, and parking a job lowers
- * it. A job can still get below the floor, as when a server of release 0.4 parks it. So a floor expires, and the next search begins at the
+ * it. In case a job gets below the floor all the same, a floor expires, and the next search begins at the
  * head of the index. Such a job is woken late, but no limit is exceeded.
  */
 import { isBehindSnapshot, NO_FLOOR, REST_MS_MAX } from "../../../db/dead-entries.ts";

@@ -1,7 +1,7 @@
 /**
  * Statements that find jobs and move them to another lane. Deployments use them to route a job to another version of the code, and
  * app/operations/pull-queue.ts to move jobs between the pull queue and the queue of their task. `jobLaneSet` also keeps the job of a pinned
- * run on its code version, and a job with opaque values away from older SDKs.
+ * run on its code version, and a job with opaque values away from workers that cannot read them.
  *
  * A moved job keeps its priority and queue position. Ready jobs are locked with `skip locked`, so a move never waits for a lease.
  */

@@ -556,11 +556,3 @@ export const KEPT_KINDS = RISK_KINDS.filter((kind) => RISKS[kind].isKept);
 export function severityOf(kind: RiskKind): "error" | "warning" | "notice" {
   return RISKS[kind].severity ?? "warning";
 }
-
-/**
- * Whether an error says that a worker gave up waiting for a handler that did not stop. SDKs from before `Outcome.is_abandoned` report
- * that only by this wording.
- */
-export function isAbandonedInReleasedWords({ message }: { readonly message: string }): boolean {
-  return /the handler did not end (within|in time)/i.test(message);
-}

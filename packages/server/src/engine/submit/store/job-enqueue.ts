@@ -70,7 +70,7 @@ export interface TakenKey {
 
 /**
  * Whether a key was taken by the same request, perhaps with its fields in another order. The unordered fingerprint ends with the job's
- * id, because an older server leaves that column unchanged when it reuses an expired key. A stale value then does not match. Without the
+ * id, because releases before schema 0115 left that column unchanged when they reused an expired key. A stale value then does not match. Without the
  * id, a request that equals the expired one would be answered as a duplicate of the different job that has the key, and would never run.
  */
 export function isTakenFor(holder: TakenKey, { fingerprint, unordered }: Fingerprints): boolean {

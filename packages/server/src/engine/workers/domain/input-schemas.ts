@@ -46,7 +46,7 @@ export function schemaLabels(
   const sorted = [...schemas].sort(([one], [other]) => (one < other ? -1 : 1));
   return {
     [SCHEMAS_LABEL]: hashText(JSON.stringify([sorted, manifest?.version, manifest?.codeVersion])),
-    ...(manifest?.protectsOlderWork === true && { [OLDER_INPUTS_LABEL]: "true" }),
+    ...(manifest !== undefined && { [OLDER_INPUTS_LABEL]: "true" }),
   };
 }
 

@@ -38,7 +38,7 @@ export interface PresentedAttempt extends AttemptRef {
 
 export interface WorkerHello {
   readonly instance: string;
-  /** Number of this connection, from 1, as the worker counts them. 0: an older worker, which does not count. */
+  /** Number of this connection, from 1, as the worker counts them. 0: it does not count them. */
   readonly connection: number;
   readonly name: string;
   readonly tasks: readonly TaskDefinition[];

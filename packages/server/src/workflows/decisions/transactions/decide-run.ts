@@ -88,7 +88,7 @@ async function noteFailedStep(
   if (end?.error === undefined || end.failedStep === undefined) return;
   const { name = null, child } = end.failedStep ?? {};
   const [inner] = child === undefined ? [] : await runChildFailure(tx, row.id, child);
-  // A server of an older release has ended the child and recorded no step, so the innermost step is unknown.
+  // A child that ended before release 0.5 has no recorded step, so the innermost step is unknown.
   if (inner?.failure === null) return;
   state.failure = { step: inner?.failure.step ?? name, executions: state.executions };
 }

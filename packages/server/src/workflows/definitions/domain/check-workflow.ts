@@ -3,6 +3,7 @@ import { compileWorkflow } from "./compile-workflow.ts";
 import type { WorkflowDefinition } from "./definition.ts";
 import { readDefinition } from "./read-definition.ts";
 import { ruleProblems } from "./event-rules.ts";
+import { translatedFieldProblems } from "./translated-fields.ts";
 
 export type CheckedWorkflow =
   | {
@@ -26,7 +27,9 @@ export function checkWorkflow(value: unknown): CheckedWorkflow {
   const problems = [
     ...(badName === undefined ? [] : [badName]),
     ...ofShape,
-    ...(ofShape.length === 0 ? ruleProblems(definition) : []),
+    ...(ofShape.length === 0
+      ? [...ruleProblems(definition), ...translatedFieldProblems(definition)]
+      : []),
     ...ofMeaning.filter(({ field }) => ofShape.length === 0 || field !== "steps"),
   ];
   if (problems.length === 0 && compiled.kind === "program")

@@ -108,7 +108,7 @@ class Compiler {
   compile(definition: WorkflowDefinition, isInSaga = false): Program {
     if (definition.function !== undefined) {
       // A durable function compiles to one step, which describes the job that runs its code. That job has no attempt timeout, because the
-      // function's steps have their own. The condition makes a server of 0.1.0 fail the run instead of running it as a graph.
+      // function's steps have their own. The condition marks the step as one that no graph runs.
       const run = { ...definition.function, attemptTimeoutMs: 0, if: OUTLINE_CONDITION };
       const program = this.compile({
         ...definition,
@@ -239,8 +239,7 @@ class Compiler {
         ? this.#stepsOf(namesIn(action.onDemand ?? {}))
         : [];
     // The stored `needs` has only steps of the same block: those that the definition names, and those that are read or contain a step
-    // that is read. Servers of 0.1.0 order a run by that list alone. Newer servers derive the order from `named` and `reads`
-    // (step-order.ts).
+    // that is read. The order of a run is derived from `named` and `reads` (step-order.ts).
     const named = this.#needs(definition, field, number, finallyFrom);
     const needs = new Set(named.filter((need) => this.#located[need]?.block === block));
     for (const read of reads) {
@@ -310,7 +309,7 @@ class Compiler {
       const reads =
         compensate === undefined ? [] : this.#readsOf(compensate, action, at, each !== undefined);
       const others = reads.filter((read) => !isInside(steps, read, number));
-      // The condition keeps servers of 0.1.0 from running it as a step of `finally`.
+      // The condition is part of the stored form, and so of the program's hash.
       const name = `${step.name}.compensate`;
       added.push({ name, action, if: "false", compensates: number, reads });
       return others.length === 0

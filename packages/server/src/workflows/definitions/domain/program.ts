@@ -94,7 +94,7 @@ export interface WorkflowLimit {
 export interface Step {
   readonly name: string;
   readonly action: StepAction;
-  /** The steps of its block that it names, reads, or reads a step of. Servers of 0.1.0 wait for these; see `step-order.ts`. */
+  /** The steps of its block that it names, reads, or reads a step of. Programs of schema 0075 have only these; see `step-order.ts`. */
   readonly needs?: readonly number[] | undefined;
   /** The steps that the definition lists in `needs`, in any block. Absent: the member `needs` gives the same order. */
   readonly named?: readonly number[] | undefined;
@@ -346,8 +346,8 @@ export interface TakenRules {
 export const FUNCTION_NAME = "(function)";
 
 /**
- * The condition of every step of an outline: a program whose steps exist only for display, while an interpreter or a function decides. It
- * is no boolean, so a server of 0.1.0 fails the run instead of running those steps.
+ * The condition of every step of an outline: a program whose steps exist only for display, while an interpreter or a function decides. Stored
+ * outlines are recognised by this text, so never change it.
  */
 export const OUTLINE_CONDITION = '"This workflow needs a newer server."';
 

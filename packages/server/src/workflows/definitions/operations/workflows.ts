@@ -30,7 +30,6 @@ import type { WorkflowContext } from "../../context.ts";
 import { refuseWorkflow } from "../../starts/dispatch/keyed-run.ts";
 import { readDefinition } from "../../starts/operations/run-starts.ts";
 import type { Permission } from "../../../base/scope.ts";
-import { targetOf } from "../../../engine/deployments/domain/manifest.ts";
 
 export interface PutOptions extends Precondition {
   /**
@@ -74,10 +73,9 @@ export const WORKFLOWS = {
       const { db, namespaceId } = context;
       const { definition, stored } = await readUsable(context, given);
       if (definition === undefined) return { ...workflowView(stored), isNew: false };
-      const elected = await followManifests(context, definition, given, options);
-      const { workflow, isNew } = elected
-        ? { workflow: elected, isNew: false }
-        : await withRetry(db, () => putWorkflow(db, context, definition, options));
+      const { workflow, isNew } = await withRetry(db, () =>
+        putWorkflow(db, context, definition, options),
+      );
       if (isNew)
         await context.manifests.noteChange(
           context,
@@ -227,33 +225,6 @@ export async function readUsable(
     if (stored === undefined) throw error;
     return { stored };
   }
-}
-
-/**
- * Workers of earlier SDK releases register a workflow with `workflowPut` instead of a manifest. Only they send `removedSteps`. This
- * passes such a call on to the manifests, so that it does not overwrite the version that they have put in force.
- *
- * @returns the latest version if manifests decide about this workflow; undefined if the caller must save the definition itself
- */
-async function followManifests(
-  context: WorkflowContext,
-  { name, function: code }: WorkflowDefinition,
-  definition: unknown,
-  { isNewOnly, removedSteps }: PutOptions,
-): Promise<WorkflowRow | undefined> {
-  if (isNewOnly !== true || removedSteps === undefined) return undefined;
-  const { db, namespaceId, manifests } = context;
-  const target = targetOf({ workflow: name });
-  const governed = await manifests.noteCall(context, {
-    part: "workflow",
-    tasks: code === undefined ? [] : [target],
-    declarations: [
-      { kind: "workflow", name, target, read: (): DeclaredWorkflow => ({ definition }) },
-    ],
-  });
-  return governed?.has(target)
-    ? withRetry(db, () => workflowFind(db, namespaceId, name))
-    : undefined;
 }
 
 function workflowView(row: WorkflowRow): WorkflowView {

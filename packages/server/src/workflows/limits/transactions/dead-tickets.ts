@@ -76,7 +76,7 @@ function declaredAt(
 
 /**
  * Whether a run event can make its run the holder of dead tickets: a job has died, or a child has not succeeded. A repair can too. It takes
- * tickets back from the parent, and finds those of jobs that a server of an older release has ended.
+ * tickets back from the parent, and finds those of jobs that died before tickets had holders (schema 0159).
  */
 function mayBringTickets(event: RunEvent): boolean {
   if (event.kind !== "ended") return isRepair(event) || event.kind === "restarted";

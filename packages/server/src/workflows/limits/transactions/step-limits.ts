@@ -25,7 +25,7 @@ import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
 const QUEUE_READ_MAX = 100;
 /** How long permits are reserved for a step that is due. If its worker has not asked by then, later steps pass it until it does. */
 const RESERVED_MS = 10_000;
-/** A due step whose run has not reacted after this time is woken again: a server of an older release may have taken its timer. */
+/** A due step whose run has not reacted after this time is woken again, so that a lost timer does not strand it. */
 const WAKE_AGAIN_MS = 1_000;
 
 export interface LimitedCheckpoint extends ScopedCheckpoint {

@@ -47,7 +47,7 @@ export function runFingerprints(
       ...(uniqueKey === undefined ? [] : [{ uniqueKey }]),
     ];
   // A deployment between a call and its repeat changes the latest version. So a request without a version is identified by the workflow's
-  // name alone. The ordered fingerprint, which servers before 0.4 compare, still includes the version.
+  // name alone. The ordered fingerprint, which releases before 0.4 have stored, still includes the version.
   const isLatest = "workflow" in request && request.version === undefined;
   const asked = isLatest ? { workflow: started.workflow } : started;
   return {

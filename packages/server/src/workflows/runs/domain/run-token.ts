@@ -40,7 +40,7 @@ export const TOKEN_MS_DEFAULT = 15 * 60_000;
 const TOKEN_MS_MAX = 24 * 3_600_000;
 /** Keeps a token within the 8 KiB that proxies allow for a header or a URL. */
 const NAMES_BYTES_MAX = 4_096;
-/** A token for a unique key has its own prefix and signature, so servers of earlier releases, which do not know such keys, refuse it. */
+/** A token for a unique key has its own prefix and signature, so that it cannot pass for the token of a run. */
 const [RUN_PREFIX, KEY_PREFIX] = ["run_", "key_"];
 
 export function checkTokenRequest(request: TokenRequest): SpecProblem | undefined {
