@@ -155,6 +155,10 @@ func (r JobRequest) outboxEntry() outboxEntry {
 	entry := outboxEntry{Kind: "job", Name: r.spec.Task, Options: options}
 	if values.IsJSON(r.spec.InputContentType) {
 		entry.Input = string(values.Respell(r.spec.Input))
+		if strings.Contains(entry.Input, "${secret.") {
+			// The input has the stored form. Without this, the SQL function would escape it again.
+			options["fillSecrets"] = true
+		}
 	} else {
 		entry.Input = `"` + base64.StdEncoding.EncodeToString(r.spec.Input) + `"`
 	}

@@ -1,6 +1,6 @@
 /** The agent: one run for each conversation. It needs no worker while it waits for a message or an approval. */
 import { createOpenAICompatible } from "@ai-sdk/openai-compatible";
-import { durableChat, toolStep } from "@baton/sdk/v2/ai";
+import { durableChat, toolStep } from "@baton/sdk/ai";
 import { tool, type LanguageModel } from "ai";
 import { z } from "zod";
 

@@ -1,5 +1,5 @@
 /** Push notifications through an ntfy server. See https://docs.ntfy.sh/publish/#publish-as-json */
-import { channelKind, definePlugin, Fatal, task } from "@baton/sdk/v2";
+import { channelKind, definePlugin, Fatal, task } from "@baton/sdk";
 import { z } from "zod";
 
 /** ntfy takes 4,096 bytes, and a character has at most four. */

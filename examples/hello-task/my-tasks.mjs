@@ -4,7 +4,7 @@
  *     npx baton worker --tasks ./examples/hello-task/my-tasks.mjs
  *     npx baton submit hello_js '{"name":"Ada"}' --wait
  */
-import { Fatal, task } from "@baton/sdk/v2";
+import { Fatal, task } from "@baton/sdk";
 
 export default [
   task({

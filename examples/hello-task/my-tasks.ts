@@ -8,7 +8,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { Fatal, task } from "@baton/sdk/v2";
+import { Fatal, task } from "@baton/sdk";
 import { z } from "zod";
 
 /** Greets a person by name. The schema checks the input, and gives `input` its type. */

@@ -1,7 +1,7 @@
 /** The shop's tables, a day of its events, and the books at its end. */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { OUTBOX_SQL, type Client } from "@baton/sdk/v2";
+import { OUTBOX_SQL, type Client } from "@baton/sdk";
 import type { Pool } from "pg";
 
 import type { Order } from "./shop.ts";

@@ -1,5 +1,5 @@
 /** What a shop does about its orders. Handlers can run twice after a crash, so each write has a key. */
-import { durable, task, type BatchItem } from "@baton/sdk/v2";
+import { durable, task, type BatchItem } from "@baton/sdk";
 import { Pool } from "pg";
 
 export interface Order {

@@ -3,8 +3,8 @@ import { chmod, mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { createWorker } from "@baton/sdk/v2";
-import { embedBaton } from "@baton/server/v2";
+import { createWorker } from "@baton/sdk";
+import { embedBaton } from "@baton/server";
 
 import { closeBooks, eventsOfDay, TABLES } from "./books.ts";
 

@@ -2,7 +2,7 @@
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import { text } from "node:stream/consumers";
 
-import { BatonError, type Job } from "@baton/sdk/v2";
+import { BatonError, type Job } from "@baton/sdk";
 
 import { client, scan } from "./library.ts";
 

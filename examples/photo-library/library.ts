@@ -2,7 +2,7 @@
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 
-import { createClient, Fatal, task, type Client } from "@baton/sdk/v2";
+import { createClient, Fatal, task, type Client } from "@baton/sdk";
 import { Pool } from "pg";
 import sharp from "sharp";
 import { z } from "zod";

@@ -1,4 +1,4 @@
-import { OUTBOX_SQL } from "@baton/sdk/v2";
+import { OUTBOX_SQL } from "@baton/sdk";
 
 /** The library's tables. The outbox has the jobs that a transaction submits, and the results of `ctx.transaction`. */
 export const TABLES: string = `${OUTBOX_SQL}

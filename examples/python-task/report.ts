@@ -1,5 +1,5 @@
 /** A durable function that calls the Python task of analysis.py by its name. */
-import { durable } from "@baton/sdk/v2";
+import { durable } from "@baton/sdk";
 import { z } from "zod";
 
 const Summary = z.object({ median: z.number(), outliers: z.array(z.number()) });

@@ -5,7 +5,7 @@
  *     npx baton schedules
  *     npx baton schedules ticks heartbeat
  */
-import { task } from "@baton/sdk/v2";
+import { task } from "@baton/sdk";
 import { z } from "zod";
 
 /** Sums up what happened between two of its ticks. */

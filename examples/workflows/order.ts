@@ -10,7 +10,7 @@
  *
  *     npx baton runs approve RUN
  */
-import { task, text, workflow } from "@baton/sdk/v2";
+import { task, text, workflow } from "@baton/sdk";
 import { z } from "zod";
 
 const Item = z.object({ sku: z.string(), cents: z.int().positive() });

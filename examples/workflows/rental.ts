@@ -7,7 +7,7 @@
  *
  * Restart the worker while the run waits, or cancel the run. `baton runs logs RUN` shows each effect.
  */
-import { durable } from "@baton/sdk/v2";
+import { durable } from "@baton/sdk";
 import { z } from "zod";
 
 const REMINDERS_MAX = 3;

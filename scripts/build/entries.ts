@@ -1,8 +1,8 @@
 /** Entry points that the compiler does not write: those for CommonJS and for bundlers. */
-import { readFile, writeFile } from "node:fs/promises";
+import { copyFile, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 
-import { build, type Plugin } from "esbuild";
+import { build } from "esbuild";
 
 import sdk from "../../packages/sdk/package.json" with { type: "json" };
 import { licensesOf } from "./notices.ts";
@@ -14,16 +14,10 @@ if (import.meta.url) globalThis.require ??= createRequire(import.meta.url);
 `;
 
 /** They also run without Node. Each becomes one ES module, which a page can load without a bundler too. */
-const WEB_ENTRIES: ReadonlySet<string> = new Set([
-  "./browser",
-  "./chat",
-  "./fetch",
-  "./react",
-  "./v2/fetch",
-]);
+const WEB_ENTRIES: ReadonlySet<string> = new Set(["./browser", "./chat", "./fetch", "./react"]);
 
 /** The files of `@baton/server` that applications import. */
-export const SERVER_ENTRIES = ["index", "testing", "v2", "v2-testing"];
+export const SERVER_ENTRIES = ["index", "testing"];
 
 /** The SDK is compiled to CommonJS alone, so `import` and `require` share one copy. Bundlers take the condition "module". */
 export async function writeSdkEntries(dist: string): Promise<void> {
@@ -31,13 +25,14 @@ export async function writeSdkEntries(dist: string): Promise<void> {
   await writeFile(join(dist, "provide-require.mjs"), PROVIDE_REQUIRE);
   const bundled: string[] = [];
   for (const [path, entry] of Object.entries(sdk.exports)) {
+    // These paths name the files of other entries.
+    if (path.startsWith("./v2")) continue;
     if (WEB_ENTRIES.has(path)) {
       const { metafile } = await build({
         entryPoints: [join(dist, "..", entry.source)],
         outfile: join(dist, basename(entry.module)),
         bundle: true,
         external: ["react"],
-        plugins: [sharingEntries(".bundler.mjs")],
         platform: "neutral",
         target: "es2022",
         metafile: true,
@@ -54,20 +49,6 @@ export async function writeSdkEntries(dist: string): Promise<void> {
   if (notices !== "") await writeFile(join(dist, "LICENSES.txt"), notices);
 }
 
-/** Makes a versioned entry import its original entry. A second copy would count for the size of the light install. */
-export function sharingEntries(extension: string): Plugin {
-  return {
-    name: "shared entries",
-    setup(bundler) {
-      bundler.onResolve({ filter: /^\.\/(index|testing|fetch)\.[jt]s$/ }, ({ path, importer }) =>
-        /^v2(-\w+)?\.[jt]s$/.test(basename(importer))
-          ? { path: path.replace(/\.[jt]s$/, extension), external: true }
-          : undefined,
-      );
-    },
-  };
-}
-
 /** An entry of `@baton/server` for programs that load only CommonJS, such as Jest. */
 export async function writeServerEntry(dist: string, name: string): Promise<void> {
   await build({
@@ -75,16 +56,10 @@ export async function writeServerEntry(dist: string, name: string): Promise<void
     outfile: join(dist, `${name}.cjs`),
     bundle: true,
     packages: "external",
-    plugins: [sharingEntries(".cjs")],
     platform: "node",
     // It derives the extension of the server's program from its own name.
     banner: { js: '"use strict";\nconst moduleFile = __filename.replace(/cjs$/, "js");' },
     define: { "import.meta.dirname": "__dirname", "import.meta.filename": "moduleFile" },
   });
-  // A versioned entry re-exports another entry, and CommonJS cannot import the declarations of an ES module.
-  const declarations = await readFile(join(dist, `${name}.d.ts`), "utf8");
-  await writeFile(
-    join(dist, `${name}.d.cts`),
-    declarations.replaceAll(/(from "\.\/\w+)\.[jt]s"/g, '$1.cjs"'),
-  );
+  await copyFile(join(dist, `${name}.d.ts`), join(dist, `${name}.d.cts`));
 }

@@ -11,7 +11,7 @@ import { build, transformSync, type Plugin } from "esbuild";
 
 import { LEFT_OUT_FILE } from "../../packages/sdk/src/plugins/left-out-libraries.ts";
 import { asModuleAt, urlCode } from "./embedded-bundle.ts";
-import { SERVER_ENTRIES, sharingEntries, writeServerEntry } from "./entries.ts";
+import { SERVER_ENTRIES, writeServerEntry } from "./entries.ts";
 import { jsonText, librariesOf, publishedManifestOf } from "./manifests.ts";
 import { licensesOf } from "./notices.ts";
 import { BANNER, withNamedExports } from "./vendor.ts";
@@ -134,7 +134,6 @@ async function bundleEntries(root: string, light: string): Promise<readonly stri
     format: "esm",
     platform: "node",
     external: [...EXTERNAL, "./run.js", "./run/run-embedded.js"],
-    plugins: [sharingEntries(".js")],
     metafile: true,
     logLevel: "error",
   });

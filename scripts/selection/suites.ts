@@ -39,7 +39,7 @@ export const SUITES: readonly Suite[] = [
       `${SERVER}/embed/application/{find-program,hold-server}.ts`,
       "packages/sdk/src/worker/isolate/resolver-options.ts",
       "docs/{embedding,testing}.md",
-      `${SERVER}/{index.ts,testing.ts,v2*.ts,cli/baton.ts,db/embedded/binaries.ts}`,
+      `${SERVER}/{index.ts,testing.ts,cli/baton.ts,db/embedded/binaries.ts}`,
       `${SERVER}/{cli/run/{compile-cache,relaunch},base/node/*}.ts`,
       "packages/tasks/src/{import-file,find-tsconfig,is-native-module}.ts",
     ],

@@ -217,20 +217,8 @@ describe("containers on Kubernetes", { skip: lacksKubernetes(), concurrency: 6 }
     assert.match(await job.failure(), /^result_too_large: .* 3071 bytes/);
   });
 
-  it("warns of a result in which Kubernetes may have replaced bytes, also under BATON_STRICT", async (t) => {
-    process.env["BATON_STRICT"] = "true";
-    t.after(() => delete process.env["BATON_STRICT"]);
+  it("fails for a result in which Kubernetes may have replaced bytes", async () => {
     const job = startJob(aTask(), { image, resultFrom: "file" });
-
-    await (await node.schedule(job.id)).exit({ exitCode: 0, message: '"M\uFFFDller"' });
-
-    assert.partialDeepStrictEqual(await job.done, { result: "M\uFFFDller" });
-    assert.match(job.log.join(), /not UTF-8/);
-  });
-
-  it("fails for such a result with strictResults", async () => {
-    const strict = aTask({ kubernetes: { kubeconfig, strictResults: true } });
-    const job = startJob(strict, { image, resultFrom: "file" });
 
     await (await node.schedule(job.id)).exit({ exitCode: 0, message: '"M\uFFFDller"' });
 

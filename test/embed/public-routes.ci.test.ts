@@ -27,7 +27,6 @@ it("serves pages, webhooks and approval links of an embedded server without a lo
     tasks: [echo],
     workflows: [parrot],
     settings: { BATON_PUBLIC_URL: "http://localhost/baton", BATON_SECRETS_KEY: "5a".repeat(32) },
-    secretsInText: undefined,
   });
   await baton.secrets.set("signing", "a key for this test");
   await baton.webhooks.put({ name: "push", scheme: "github", secrets: ["signing"], task: "echo" });

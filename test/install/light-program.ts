@@ -7,7 +7,7 @@ import { createServer } from "node:http";
 import { promisify } from "node:util";
 
 import { task } from "@baton/sdk";
-import { embedBaton } from "@baton/server/v2";
+import { embedBaton } from "@baton/server";
 
 const part = process.argv[2];
 const wait = { timeoutMs: 120_000 };

@@ -13,7 +13,7 @@ import {
   type JobState,
   type PlainTaskOptions,
   type WorkerOptions,
-} from "@baton/sdk/v2";
+} from "@baton/sdk";
 import type pg from "pg";
 
 import { aTcpProxy } from "../../packages/server/src/torture/tcp-proxy.ts";

@@ -1,7 +1,7 @@
 /** Equivalents for flows and functions. */
 import assert from "node:assert/strict";
 
-import { durable, task } from "@baton/sdk/v2";
+import { durable, task } from "@baton/sdk";
 
 import { fail, type Case, type Scene } from "./a-scene.ts";
 

@@ -1,4 +1,4 @@
-import { task } from "@baton/sdk/v2";
+import { task } from "@baton/sdk";
 
 /** Crashes in its first attempt, and then returns the id of its process. */
 export const isolated = task({

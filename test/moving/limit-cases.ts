@@ -1,7 +1,7 @@
 /** Equivalents for concurrency, rates, groups and order. */
 import assert from "node:assert/strict";
 
-import { RateLimited } from "@baton/sdk/v2";
+import { RateLimited } from "@baton/sdk";
 
 import { fail, type Case } from "./a-scene.ts";
 

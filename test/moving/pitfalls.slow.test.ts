@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 
-import { Fatal } from "@baton/sdk/v2";
+import { Fatal } from "@baton/sdk";
 
 import { lacksPython } from "../python-environment.ts";
 import { aStage } from "../stage.ts";

@@ -1,7 +1,7 @@
 /** Equivalents for submitting jobs, and for their keys. */
 import assert from "node:assert/strict";
 
-import { task } from "@baton/sdk/v2";
+import { task } from "@baton/sdk";
 import { z } from "zod";
 
 import { fail, type Case } from "./a-scene.ts";

@@ -10,7 +10,7 @@ import {
   Snooze,
   task,
   type BatchItem,
-} from "@baton/sdk/v2";
+} from "@baton/sdk";
 
 import { fail, type Case, type Scene } from "./a-scene.ts";
 import { isolated } from "./isolated-task.ts";

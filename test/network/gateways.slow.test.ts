@@ -8,7 +8,7 @@ import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { promisify } from "node:util";
 
-import { createClient, createWorker, task } from "@baton/sdk/v2";
+import { createClient, createWorker, task } from "@baton/sdk";
 import { createFetchClient } from "@baton/sdk/fetch";
 import { embedBaton } from "@baton/server";
 

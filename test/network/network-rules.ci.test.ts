@@ -10,7 +10,7 @@ import { inspect } from "node:util";
 
 import { createClient, type ConnectionOptions } from "@baton/sdk";
 import { createFetchClient } from "@baton/sdk/fetch";
-import { createClient as createV2Client } from "@baton/sdk/v2";
+import { createClient as createV2Client } from "@baton/sdk";
 
 import { resolveConnection } from "../../packages/sdk/src/transport/connection.ts";
 import { routesTo } from "../../packages/sdk/src/transport/proxy-rules.ts";

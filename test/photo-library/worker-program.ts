@@ -1,4 +1,4 @@
-import { createWorker } from "@baton/sdk/v2";
+import { createWorker } from "@baton/sdk";
 
 import { scan, thumbnail } from "../../examples/photo-library/library.ts";
 import { onParentExit } from "../../packages/server/src/cli/run/parent.ts";

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import type { TestContext } from "node:test";
 
-import { createClient, Fatal, task, type RetryDecision } from "@baton/sdk/v2";
+import { createClient, Fatal, task, type RetryDecision } from "@baton/sdk";
 
 import type { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 

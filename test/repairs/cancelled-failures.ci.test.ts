@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { task } from "@baton/sdk/v2";
+import { task } from "@baton/sdk";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { until } from "../../packages/server/test/until.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 
-import { durable } from "@baton/sdk/v2";
+import { durable } from "@baton/sdk";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { until } from "../../packages/server/test/until.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import path from "node:path";
 import { before, describe, it, type TestContext } from "node:test";
 
-import { createClient, durable, Fatal, task } from "@baton/sdk/v2";
+import { createClient, durable, Fatal, task } from "@baton/sdk";
 import fc from "fast-check";
 
 import { aTcpProxy, type TcpProxy } from "../../packages/server/src/torture/tcp-proxy.ts";

@@ -1,5 +1,5 @@
 /** An operator who repairs a generated tree, and answers each question from the books of its services. */
-import { BatonError, type Client, type RetryDecision } from "@baton/sdk/v2";
+import { BatonError, type Client, type RetryDecision } from "@baton/sdk";
 
 import type { TreeBooks } from "./tree-books.ts";
 import { isRepeated, lineTo, type Branch, type Request } from "./tree-plan.ts";

@@ -2,7 +2,7 @@
  * Generates trees of runs: graphs, functions, loops and items inside each other, with jobs as their leaves. A correct tree takes every
  * resource once, and only after the resources that precede it. tree-story.ts fails and repairs such a tree.
  */
-import { durable, type Task } from "@baton/sdk/v2";
+import { durable, type Task } from "@baton/sdk";
 import fc from "fast-check";
 
 /** Takes one resource. A `once` job has `idempotent: false`, and its service ignores keys. An `undone` job has a compensation. */

@@ -1,7 +1,7 @@
 /** Runs a generated tree into its outages, lets an operator repair it, and reports the laws that were broken. */
 import { before } from "node:test";
 
-import { createClient, Fatal, task, type Client, type Run } from "@baton/sdk/v2";
+import { createClient, Fatal, task, type Client, type Run } from "@baton/sdk";
 import fc from "fast-check";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";

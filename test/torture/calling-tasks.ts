@@ -1,7 +1,7 @@
 /** An isolated task that submits a child when its gate file exists. */
 import { access, appendFile } from "node:fs/promises";
 
-import { task } from "@baton/sdk/v2";
+import { task } from "@baton/sdk";
 
 import { until } from "../until.ts";
 

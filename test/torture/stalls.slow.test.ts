@@ -8,7 +8,7 @@ import { describe, it, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import * as original from "@baton/sdk";
-import * as current from "@baton/sdk/v2";
+import * as current from "@baton/sdk";
 import pg from "pg";
 
 import { aTcpProxy } from "../../packages/server/src/torture/tcp-proxy.ts";

@@ -1,4 +1,4 @@
-import { embedBaton, type EmbeddedBaton, type EmbedOptions } from "@baton/server/v2";
+import { embedBaton, type EmbeddedBaton, type EmbedOptions } from "@baton/server";
 import { ConfigurableModuleBuilder, Inject, Logger, Module } from "@nestjs/common";
 
 /** The injection token of the client. */

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 
-import type { EmbeddedBaton } from "@baton/server/v2";
+import type { EmbeddedBaton } from "@baton/server";
 import { Module } from "@nestjs/common";
 import { NestFactory } from "@nestjs/core";
 

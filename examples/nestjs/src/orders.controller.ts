@@ -1,4 +1,4 @@
-import type { EmbeddedBaton } from "@baton/server/v2";
+import type { EmbeddedBaton } from "@baton/server";
 import { Body, Controller, HttpException, Inject, Post } from "@nestjs/common";
 import { Pool } from "pg";
 

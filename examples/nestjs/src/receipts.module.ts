@@ -1,4 +1,4 @@
-import { task } from "@baton/sdk/v2";
+import { task } from "@baton/sdk";
 import { Inject, Injectable, Module } from "@nestjs/common";
 import { Pool } from "pg";
 

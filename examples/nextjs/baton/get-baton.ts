@@ -1,4 +1,4 @@
-import { embedBaton, type EmbeddedBaton } from "@baton/server/v2";
+import { embedBaton, type EmbeddedBaton } from "@baton/server";
 
 import { createTables } from "./database";
 import { sendReceipt } from "./tasks";

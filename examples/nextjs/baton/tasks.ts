@@ -1,4 +1,4 @@
-import { task } from "@baton/sdk/v2";
+import { task } from "@baton/sdk";
 
 import { pool } from "./database";
 

@@ -61,8 +61,6 @@ type JobSpec struct {
 	// 1 to 255 characters. At most one unfinished job holds a unique key.
 	UniqueKey string `protobuf:"bytes,17,opt,name=unique_key,json=uniqueKey,proto3" json:"unique_key,omitempty"`
 	// What to do when another unfinished job holds the key: "return_existing" (default) or "reject".
-	// Append "_in_task", also to the empty value, for the unique_scope "task". A server that lacks unique_scope then refuses the job.
-	// Likewise, append "_with_retention" last if the job has retention_ms or dead_retention_ms.
 	OnConflict string `protobuf:"bytes,18,opt,name=on_conflict,json=onConflict,proto3" json:"on_conflict,omitempty"`
 	// W3C Trace Context: the span that the job belongs to. Anything else is ignored.
 	TraceParent string `protobuf:"bytes,19,opt,name=trace_parent,json=traceParent,proto3" json:"trace_parent,omitempty"`
@@ -76,14 +74,17 @@ type JobSpec struct {
 	IsInOrder *bool `protobuf:"varint,23,opt,name=is_in_order,json=isInOrder,proto3,oneof" json:"is_in_order,omitempty"`
 	// If false, here or in the task, an attempt that may have had its effect is the last.
 	Idempotent *bool `protobuf:"varint,24,opt,name=idempotent,proto3,oneof" json:"idempotent,omitempty"`
-	// Where unique_key counts: "namespace" (default) or "task". Servers of 0.4 and before ignore it; see on_conflict.
+	// Where unique_key counts: "task" (default) or "namespace".
 	UniqueScope *string `protobuf:"bytes,25,opt,name=unique_scope,json=uniqueScope,proto3,oneof" json:"unique_scope,omitempty"`
-	// Deletes the job this long after its end; at least a minute. Servers of 0.4 and before ignore it; see on_conflict.
+	// Deletes the job this long after its end; at least a minute.
 	RetentionMs *int64 `protobuf:"varint,26,opt,name=retention_ms,json=retentionMs,proto3,oneof" json:"retention_ms,omitempty"`
 	// Takes the place of retention_ms if the job ends as dead.
 	DeadRetentionMs *int64 `protobuf:"varint,27,opt,name=dead_retention_ms,json=deadRetentionMs,proto3,oneof" json:"dead_retention_ms,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The text ${secret.name} in the input refers to that secret, and $${secret.name} is its escape. Without this, all text is plain text.
+	// A call with the header baton-values counts as having set it.
+	FillSecrets   *bool `protobuf:"varint,28,opt,name=fill_secrets,json=fillSecrets,proto3,oneof" json:"fill_secrets,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobSpec) Reset() {
@@ -303,6 +304,13 @@ func (x *JobSpec) GetDeadRetentionMs() int64 {
 		return *x.DeadRetentionMs
 	}
 	return 0
+}
+
+func (x *JobSpec) GetFillSecrets() bool {
+	if x != nil && x.FillSecrets != nil {
+		return *x.FillSecrets
+	}
+	return false
 }
 
 // Replaces the input and options of the job that still waits with this key, and postpones it. Without one, creates a job.
@@ -4089,7 +4097,7 @@ var File_baton_v1_job_proto protoreflect.FileDescriptor
 
 const file_baton_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x12baton/v1/job.proto\x12\bbaton.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x89\n" +
+	"\x12baton/v1/job.proto\x12\bbaton.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc2\n" +
 	"\n" +
 	"\aJobSpec\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\tR\x04task\x12\x14\n" +
@@ -4125,7 +4133,8 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"idempotent\x88\x01\x01\x12&\n" +
 	"\funique_scope\x18\x19 \x01(\tH\vR\vuniqueScope\x88\x01\x01\x12&\n" +
 	"\fretention_ms\x18\x1a \x01(\x03H\fR\vretentionMs\x88\x01\x01\x12/\n" +
-	"\x11dead_retention_ms\x18\x1b \x01(\x03H\rR\x0fdeadRetentionMs\x88\x01\x01B\v\n" +
+	"\x11dead_retention_ms\x18\x1b \x01(\x03H\rR\x0fdeadRetentionMs\x88\x01\x01\x12&\n" +
+	"\ffill_secrets\x18\x1c \x01(\bH\x0eR\vfillSecrets\x88\x01\x01B\v\n" +
 	"\t_priorityB\v\n" +
 	"\t_delay_msB\x0f\n" +
 	"\r_max_attemptsB\x15\n" +
@@ -4140,7 +4149,8 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"\v_idempotentB\x0f\n" +
 	"\r_unique_scopeB\x0f\n" +
 	"\r_retention_msB\x14\n" +
-	"\x12_dead_retention_ms\"o\n" +
+	"\x12_dead_retention_msB\x0f\n" +
+	"\r_fill_secrets\"o\n" +
 	"\bDebounce\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x19\n" +
 	"\bdelay_ms\x18\x02 \x01(\x03R\adelayMs\x12%\n" +

@@ -72,11 +72,8 @@ export interface ClientOptions extends ConnectionOptions, Durations<"timeout" | 
   readonly parseJson?: ((text: string) => unknown) | undefined;
   /** `enqueue` wraps each call that submits jobs. */
   readonly middleware?: readonly Middleware[] | undefined;
-  /**
-   * False: the text of an input is only text, and only `secret(name)` names a secret. True: `${secret.name}` does too, also in the
-   * text of your users. @default the environment's BATON_SECRETS_IN_TEXT, or else true with a warning
-   */
-  readonly secretsInText?: boolean | undefined;
+  /** Shows the inputs of jobs in their stored form, in which an operator can tell text from a reference to a secret. @internal */
+  readonly showsStoredInputs?: boolean | undefined;
 }
 
 /** Options of all jobs of a bulk, or of each. */

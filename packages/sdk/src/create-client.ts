@@ -3,8 +3,7 @@ import assert from "node:assert/strict";
 import { makeKeys, makeRoles, toIdentity, type IdentityView } from "./access/access.ts";
 import { makeAudit } from "./access/audit.ts";
 import { makeAppEvents, makeEmit } from "./app-events/app-events.ts";
-import { checkedUnder, checkingUnder, defaultsOf, withDefaults } from "./base/defaults.ts";
-import { BatonError, lacksDefinition } from "./base/errors.ts";
+import { lacksDefinition } from "./base/errors.ts";
 import {
   CALL_TIMEOUT_MS_DEFAULT,
   CONNECT_TIMEOUT_MS_DEFAULT,
@@ -14,7 +13,7 @@ import {
 import { stderrLogger } from "./base/logger.ts";
 import { checkOptionNames, optionNames } from "./base/option-names.ts";
 import { redactJson, Redactor, type RedactedValue } from "./base/redactor.ts";
-import { secret, secretsInTextOf, type SecretsInText } from "./base/secret.ts";
+import { secret } from "./base/secret.ts";
 import { checkedTimeoutMs } from "./base/timeout.ts";
 import { toView } from "./base/view.ts";
 import { Warnings } from "./base/warnings.ts";
@@ -31,7 +30,6 @@ import type {
 import type { JobSpec, SubmitResponse } from "./gen/baton/v1/job.ts";
 import type { TaskDefinition as WireTaskDefinition } from "./gen/baton/v1/worker.ts";
 import { makeBulkChanges } from "./jobs/bulk-changes.ts";
-import { requireRetentionStored } from "./jobs/option-guards.ts";
 import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
 import { waitExplainer } from "./jobs/explain-wait.ts";
 import { toChangeFilter, toWireFilter } from "./jobs/filter.ts";
@@ -107,7 +105,7 @@ import {
   type OutboxHandle,
 } from "./outbox/transaction.ts";
 import { makeCalendars, makeSchedules } from "./schedules/schedules.ts";
-import { readKnownOptions } from "./time/time-options.ts";
+import { readOptions } from "./time/time-options.ts";
 import { beginOutageWait } from "./transport/outage-wait.ts";
 import { CallGroups } from "./transport/call-groups.ts";
 import { checkMessage } from "./transport/check-message.ts";
@@ -136,7 +134,7 @@ const OPTION_NAMES = optionNames<ClientOptions>({
   logger: true,
   parseJson: true,
   middleware: true,
-  secretsInText: true,
+  showsStoredInputs: true,
 });
 
 /** A misspelt quota would remove the real one. */
@@ -176,7 +174,7 @@ const PASSING_HOLDS: ReadonlySet<string> = new Set([
  * @throws BatonError invalid_argument: a misspelt option, a malformed address
  */
 export function createClient(options: ClientOptions = {}): Client {
-  return new BatonClient(readKnownOptions(options, OPTION_NAMES));
+  return new BatonClient(readOptions(options, OPTION_NAMES));
 }
 
 /** The client, with methods that take any task: for callers that have checked their types already. */
@@ -216,16 +214,14 @@ export class BatonClient implements Client {
   readonly tokens: Client["tokens"];
   readonly audit: Client["audit"];
 
-  /** @param secretsInText for the jobs that have the original defaults */
-  constructor(options: ClientOptions, secretsInText: SecretsInText = secretsInTextOf(options)) {
-    withDefaults(defaultsOf(options), this);
+  constructor(options: ClientOptions) {
     const timeoutMs = checkedTimeoutMs(options.timeoutMs ?? CALL_TIMEOUT_MS_DEFAULT);
-    const connection = withDefaults(defaultsOf(options), resolveConnection(options));
+    const connection = resolveConnection(options);
     const { middleware = [], logger = stderrLogger } = options;
     const through = clientMiddleware(middleware, connection.namespace, logger);
     // After the middleware, which can add text.
     this.#throughMiddleware = (jobs, submit) =>
-      through(jobs, (specs) => submit(specs.map((spec) => withSecrets(spec, secretsInText))));
+      through(jobs, (specs) => submit(specs.map(withSecrets)));
     const connectTimeoutMs = options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS_DEFAULT;
     this.#warnings = new Warnings(logger);
     const hasOwnTimeouts = (options.timeoutMs ?? options.connectTimeoutMs) !== undefined;
@@ -237,7 +233,7 @@ export class BatonClient implements Client {
     this.#safe = { ...limits, repeat: "safe" };
     this.#once = { ...limits, repeat: "once" };
     this.#services = openServices(connection, options.parseJson, this.#safe);
-    this.#services.values.isTextLiteral = defaultsOf(options).isTextLiteral;
+    this.#services.values.unescapesInputs = options.showsStoredInputs !== true;
     this.#submits = new CallGroups(this.#services, SUBMIT, this.#once);
     const explainWait = waitExplainer(
       async (kind, id) => (await this.explain(kind, id)).holds,
@@ -277,12 +273,7 @@ export class BatonClient implements Client {
       list: async () => (await this.#ask(tasks.list, {})).tasks.map(toTask),
       get: async (name) => toTask(await this.#ask(tasks.get, { name })),
       delete: (name) => this.#ask(tasks.delete, { name }),
-      put: async (task) => {
-        const definition = toWireTaskDefinition(task);
-        const stored = await this.#ask(tasks.put, definition);
-        requireRetentionStored(definition, stored);
-        return toTask(stored);
-      },
+      put: async (task) => toTask(await this.#ask(tasks.put, toWireTaskDefinition(task))),
     };
     const calls: Calls = {
       services: this.#services,
@@ -292,16 +283,14 @@ export class BatonClient implements Client {
       explainWait,
     };
     this.bulkChanges = makeBulkChanges(calls);
-    this.schedules = makeSchedules(calls, secretsInText);
+    this.schedules = makeSchedules(calls);
     this.calendars = makeCalendars(calls);
     this.channels = makeChannels(calls);
     this.undelivered = makeUndelivered(calls);
     this.homes = makeHomes(calls);
     this.streams = makeStreams(calls);
     this.webhooks = makeWebhooks(calls);
-    this.emit = refusingTransactions(
-      checkingUnder(this, { emit: makeEmit(calls, this.#safe) }),
-    ).emit;
+    this.emit = refusingTransactions({ emit: makeEmit(calls, this.#safe) }).emit;
     this.appEvents = makeAppEvents(calls);
     this.holds = makeHolds(calls);
     this.secrets = makeSecrets(calls);
@@ -315,7 +304,7 @@ export class BatonClient implements Client {
       this.#ask(this.#services.runs.createToken, { runId, ...request }),
     );
     this.audit = makeAudit(calls);
-    for (const part of Object.values(this)) refusingTransactions(checkingUnder(this, Object(part)));
+    for (const part of Object.values(this)) refusingTransactions(Object(part));
   }
 
   async explain(kind: ExplainedKind, name: string): Promise<Explanation> {
@@ -347,9 +336,7 @@ export class BatonClient implements Client {
     input: unknown,
     { tx, ...options }: InTransaction,
   ): Promise<OutboxHandle> {
-    const [written] = await this.#writeJobs(tx, [
-      await toJobSpec({ task, input, options }, {}, this),
-    ]);
+    const [written] = await this.#writeJobs(tx, [await toJobSpec({ task, input, options })]);
     assert(written !== undefined);
     return written;
   }
@@ -375,10 +362,9 @@ export class BatonClient implements Client {
   async enqueueChild<Output>(
     request: JobRequest,
     secrets: readonly RedactedValue[] = [],
-    parent?: Task,
   ): Promise<JobHandle<Output>> {
     const { task, options } = request;
-    const spec = await toJobSpec(request, {}, defaultsOf(this, parent));
+    const spec = await toJobSpec(request);
     if (secrets.length > 0 && isJson(options?.inputContentType)) {
       const tagged = secrets.map((one) => ({
         ...one,
@@ -411,7 +397,7 @@ export class BatonClient implements Client {
     options?: BulkOptions<unknown> | InTransaction,
   ): Promise<JobBatch<Output> | readonly OutboxHandle[]> {
     const { requests, within } = readBulk(first, inputs, options);
-    const jobs = await toJobSpecs(requests, this);
+    const jobs = await toJobSpecs(requests);
     if (within !== undefined) return this.#writeJobs(within.tx, jobs);
     if (jobs.length === 0) return new SubmittedBatch(this.#batchCalls, []);
     const tasks = new Set(requests.map((request) => request.task));
@@ -437,7 +423,7 @@ export class BatonClient implements Client {
         if (isDuplicate && warning !== undefined) this.#warnings.tell(warning);
       return submitted;
     };
-    return submitStream((jobs) => this.#throughMiddleware(jobs, submit), requests, options, this);
+    return submitStream((jobs) => this.#throughMiddleware(jobs, submit), requests, options);
   }
 
   job<Output>(id: string): JobHandle<Output> {
@@ -526,7 +512,7 @@ export class BatonClient implements Client {
     const { limit, reason = "" } = options;
     const request = {
       jobId: "",
-      filter: checkedUnder(this, () => toChangeFilter(filter)),
+      filter: toChangeFilter(filter),
       limit,
       reason,
     };
@@ -534,30 +520,20 @@ export class BatonClient implements Client {
   }
 
   async redrive(id: string, options?: RedriveOptions): Promise<void> {
-    const { jobs } = this.#services;
-    const checks = toRedriveChecks(this.#services, options);
+    const checks = toRedriveChecks(options);
     const request = { jobId: id, filter: undefined, limit: undefined, ...checks };
-    if ((checks.requireDecisions ?? checks.repairCount) !== undefined) {
-      try {
-        return void (await this.#call(jobs.redriveChecked, request, this.#once));
-      } catch (error) {
-        // A server of 0.4 cannot make the checks. A job without a run needs none, so that server may still redrive it.
-        const isOldServer = error instanceof BatonError && error.code === "route_not_found";
-        if (!isOldServer || (await this.getJob(id)).runId !== undefined) throw error;
-      }
-    }
-    await this.#call(jobs.redrive, request, this.#once);
+    await this.#call(this.#services.jobs.redrive, request, this.#once);
   }
 
   async planRedrive(id: string, options?: RedriveOptions): Promise<RetryPlan> {
-    const request = { jobId: id, ...toRedriveChecks(this.#services, options) };
+    const request = { jobId: id, ...toRedriveChecks(options) };
     return toView(await this.#ask(this.#services.runs.planRedrive, request));
   }
 
   async redriveMany(filter: JobFilter, options: LimitOption = {}): Promise<RedriveManyResult> {
     const request = {
       jobId: "",
-      filter: checkedUnder(this, () => toChangeFilter(filter)),
+      filter: toChangeFilter(filter),
       limit: options.limit,
     };
     const { inDoubtCount, ...result } = await this.#call(

@@ -5,11 +5,9 @@ import {
   type EmitOptions,
   type EmittedAppEvent,
 } from "./app-events/emit.ts";
-import { checkedUnder, checkingUnder, defaultsOf, withDefaults } from "./base/defaults.ts";
 import { refuse } from "./base/errors.ts";
 import { checkedGatewayHeaders, withCredential } from "./base/gateway.ts";
 import type { JsonOf } from "./base/json-type.ts";
-import { secretsInTextOf } from "./base/secret.ts";
 import { SDK } from "./base/version.ts";
 import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
 import type { JobKey } from "./jobs/job-change.ts";
@@ -47,8 +45,6 @@ export interface FetchClientOptions extends HttpOptions {
   readonly namespace?: string | undefined;
   /** Encrypts payloads, as for the gRPC client. @default the environment's BATON_CODEC_KEYS */
   readonly codec?: Codec | string | undefined;
-  /** False: only `secret(name)` names a secret, as for the gRPC client. */
-  readonly secretsInText?: boolean | undefined;
 }
 
 /** Each method does what that of the gRPC client does. A call is repeated until `timeoutMs`, and takes effect at most once. */
@@ -86,13 +82,11 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
     "gatewayHeaders",
     "timeoutMs",
     "codec",
-    "secretsInText",
   ]);
   const { apiKey = "", namespace = "default" } = options;
   // The error of `fetch` would quote the key.
   if (/[^ -~]/.test(apiKey.trim() + namespace))
     refuse("apiKey and namespace must be printable ASCII");
-  const secretsInText = secretsInTextOf(options);
   const codec = readCodec(options.codec);
   const headers = {
     ...(codec && { [VALUES_HEADER]: "references" }),
@@ -106,7 +100,7 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
     const own = checkedGatewayHeaders(typeof gateway === "function" ? await gateway() : gateway);
     return { ...headers, ...withCredential(own, apiKey === "" ? undefined : apiKey.trim()) };
   };
-  const http = withDefaults(defaultsOf(options), new Http(options, { headers: headersNow }));
+  const http = new Http(options, { headers: headersNow });
   http.codec = codec && httpCodec(http, codec);
   const job = <Output>(id: string) =>
     jobHandle<Output>(http, { id, isDuplicate: false, state: undefined });
@@ -115,12 +109,9 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
       task: Task | Named<unknown> | string,
       input?: unknown,
       own?: EnqueueOptions,
-    ) =>
-      checkedUnder(defaultsOf(http, task), () =>
-        enqueue<Output>(http, { task, input, secretsInText }, own),
-      ),
+    ) => enqueue<Output>(http, { task, input }, own),
     emit: async (name, value, own = {}) => {
-      const { id, payload, tags } = checkedUnder(http, () => encodeEvent(name, value, own));
+      const { id, payload, tags } = encodeEvent(name, value, own);
       const call = {
         body: bodyOf({ name, id, tags }, { payload }),
         isCompared: own.id !== undefined,
@@ -131,7 +122,7 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
     findJob: <Output>(task: Task | Named<unknown> | string, key: JobKey) =>
       findJob<Output>(http, task, key),
     getJob: async <Output>(id: string) => job<Output>(id).get(),
-    runs: checkingUnder(http, makeFetchRuns(http)),
+    runs: makeFetchRuns(http),
     streams: {
       read: (owner, name, own) => streamsAt(http, ownerPath(owner))(name, own),
       list: async (owner) => listStreams(http, ownerPath(owner)),

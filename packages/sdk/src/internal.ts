@@ -50,8 +50,6 @@ export {
 export { COUNTED_REPAIRS, RUN_REPAIRS, STEP_REPAIRS } from "./portable/repair-kinds.ts";
 export { issueText } from "./base/issue-text.ts";
 export { BatonError } from "./base/errors.ts";
-export { DEFAULTS, defaultsOf, versioned, withDefaults } from "./base/defaults.ts";
-export { isStrict } from "./base/untidy.ts";
 export { Semaphore } from "./base/memory/semaphore.ts";
 export { HEAP_BYTES } from "./base/memory/heap.ts";
 export {
@@ -163,7 +161,6 @@ export {
   socketFile,
 } from "./platform/private-socket.ts";
 export { AS_TREE, signalTree } from "./platform/process-tree.ts";
-export { withoutGuards } from "./jobs/option-guards.ts";
 export { withCredential } from "./base/gateway.ts";
 export { SDK } from "./base/version.ts";
 export { readGatewayHeaders } from "./transport/gateway-headers.ts";

@@ -18,6 +18,9 @@ import {
   SecretServiceService,
   ServerServiceService,
   TaskServiceService,
+  ValueLimits,
+  ValueServiceService,
+  type ValueServiceServer,
   WorkerServiceService,
 } from "../src/contract.ts";
 import type {
@@ -86,6 +89,10 @@ export class FakeServer {
     server.addService(TaskServiceService, { ...scripts.tasks });
     server.addService(SecretServiceService, { ...scripts.secrets });
     server.addService(ServerServiceService, { ...scripts.servers });
+    // No input is too large to be sent as it is.
+    const limits = ValueLimits.fromPartial({ payloadBytesMax: 2 ** 30, isSupported: true });
+    const getLimits: ValueServiceServer["getLimits"] = (_call, answer) => answer(null, limits);
+    server.addService(ValueServiceService, { getLimits });
     server.addService(WorkerServiceService, { connect, ...scripts.workers });
     const boundPort = await new Promise<number>((resolve, reject) => {
       server.bindAsync(`127.0.0.1:${port}`, ServerCredentials.createInsecure(), (error, bound) => {

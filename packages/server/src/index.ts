@@ -9,14 +9,7 @@ import {
   type Worker,
   type WorkerOptions,
 } from "@baton/sdk";
-import {
-  createGuestWorker,
-  defaultsOf,
-  optionNames,
-  readOptions,
-  stderrLogger,
-  withDefaults,
-} from "@baton/sdk/internal";
+import { createGuestWorker, optionNames, readOptions, stderrLogger } from "@baton/sdk/internal";
 
 import { fetchHandler, nodeHandler } from "./embed/application/mount-handlers.ts";
 import { dashboardMount, publicMount } from "./embed/application/mounts.ts";
@@ -29,7 +22,8 @@ import { upstreamOf } from "./embed/application/upstream.ts";
 import { asConfigError, schemaOf } from "./embed/application/database-schema.ts";
 
 /** Besides these, all options of `createWorker` and `createClient`. */
-export interface EmbedOptions extends Omit<WorkerOptions, "tasks">, ClientOptions {
+export interface EmbedOptions
+  extends Omit<WorkerOptions, "tasks">, Omit<ClientOptions, "showsStoredInputs"> {
   /** Without tasks and workflows, no worker is started. */
   readonly tasks?: readonly Task[] | undefined;
   /** Your PostgreSQL, usually the application's own. DATABASE_URL is not read. @default the embedded PostgreSQL */
@@ -111,7 +105,7 @@ const READERS = {
   ...{ prune: WORKER, restartGraceMs: WORKER, databaseSchema: WORKER, databasePassword: SERVER },
   ...{ address: BOTH, namespace: BOTH, apiKey: BOTH, token: BOTH, tls: BOTH, credentials: BOTH },
   ...{ proxy: BOTH, gatewayHeaders: BOTH },
-  ...{ codec: BOTH, logger: BOTH, middleware: BOTH, secretsInText: BOTH },
+  ...{ codec: BOTH, logger: BOTH, middleware: BOTH },
 };
 const OPTION_NAMES = optionNames<EmbedOptions>(READERS);
 
@@ -139,17 +133,10 @@ export async function embedBaton(given: EmbedOptions = {}): Promise<EmbeddedBato
 }
 
 async function connect(
-  given: EmbedOptions & { readonly address: string },
+  options: EmbedOptions & { readonly address: string },
   calledAtMs: number,
   hold?: Hold,
 ): Promise<EmbeddedBaton> {
-  // The text of an application's users must not name secrets, unless it says so.
-  const options = {
-    ...given,
-    ...(!process.env["BATON_SECRETS_IN_TEXT"]?.trim() && {
-      secretsInText: given.secretsInText ?? false,
-    }),
-  };
   const { address, databaseUrl, tasks = [], workflows = [], logger = stderrLogger } = options;
   const stops: (() => unknown)[] = [() => hold?.release()];
   let stopped: Promise<void> | undefined;
@@ -208,5 +195,5 @@ async function connect(
 function partOf(options: EmbedOptions, part: "server" | "client" | "worker"): EmbedOptions {
   const readers: Readonly<Record<string, readonly string[]>> = READERS;
   const entries = Object.entries(options).filter(([name]) => readers[name]?.includes(part));
-  return withDefaults(defaultsOf(options), Object.fromEntries(entries));
+  return Object.fromEntries(entries);
 }

@@ -17,7 +17,6 @@ import {
   type Worker,
   type WorkerOptions,
 } from "@baton/sdk";
-import { defaultsOf, withDefaults } from "@baton/sdk/internal";
 import { DURATION_EXAMPLES, readDuration } from "@baton/sdk/time";
 
 import { outputTo, relayOutput } from "./base/host/detached-output.ts";
@@ -76,10 +75,8 @@ export async function startBaton(options: StartBatonOptions = {}): Promise<TestB
   try {
     const { httpPort, grpcPort } = await portsOf(server);
     const address = `127.0.0.1:${grpcPort}`;
-    const { namespace, codec, secretsInText } = options;
-    const client = createClient(
-      withDefaults(defaultsOf(options), { address, namespace, codec, secretsInText }),
-    );
+    const { namespace, codec } = options;
+    const client = createClient({ address, namespace, codec });
     stops.push(async () => client.close());
     const worker = workerOf(options, address);
     if (worker !== undefined) {
@@ -113,8 +110,7 @@ function workerOf(options: StartBatonOptions, address: string): Worker | undefin
   const isNeeded = options.tasks !== undefined || hasFunctions(options);
   if (isNeeded) return createWorker({ ...options, tasks: options.tasks ?? [], address });
   // This worker never starts, and only checks the options. With `task` in place of `tasks`, a test would wait for its job forever.
-  if (defaultsOf(options).refusesUntidy)
-    createWorker({ ...options, tasks: standIns({ unused: () => null }), address });
+  createWorker({ ...options, tasks: standIns({ unused: () => null }), address });
   return undefined;
 }
 

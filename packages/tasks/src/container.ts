@@ -1,5 +1,4 @@
 import { task, type TaskContext } from "@baton/sdk";
-import { isStrict } from "@baton/sdk/internal";
 
 import { exactInput, resultReader, type ReadJson } from "./all-digits.ts";
 import { containerInput, START_TIMEOUT_MS_MAX, TIMEOUT_MS_MAX } from "./container/input.ts";
@@ -28,15 +27,13 @@ export function containerTask(options: ContainerOptions) {
   const permitted = permissionCheck(options);
   const client = options.kubernetes === undefined ? "dockerode" : "@kubernetes/client-node";
   refuseLeftOut("The container task", client);
-  if (options.kubernetes && options.kubernetes.strictResults === undefined && isStrict())
-    process.emitWarning(
-      "BATON_STRICT does not fail a pod's result that contains U+FFFD, as it did in 0.4. Set kubernetes.strictResults (BATON_TASKS_CONTAINER_STRICT_RESULTS) to true to fail such jobs, or to false to accept them.",
-    );
   let loaded: Runner | undefined;
   const runner = async (): Promise<Runner> => (loaded ??= await loadRunner(options));
   void sweepOrphans(runner, { installation, leaseMs, signal: options.signal });
   return task({
     name: "container",
+    // The program may have effects, and its exit code does not say whether another attempt can help.
+    maxAttempts: 3,
     description: "Runs a container of an image that the worker allows.",
     attemptTimeoutMs: START_TIMEOUT_MS_MAX + TIMEOUT_MS_MAX + OVERHEAD_MS,
     cancelGraceMs: CANCEL_GRACE_MS,

@@ -113,6 +113,8 @@ export function dataAnalysisTask(options: DataAnalysisOptions) {
   const places = new Places(ANALYSES_MAX);
   return task({
     name: "data_analysis",
+    // An analysis that has run out of time or memory is likely to do so again, at the same cost.
+    maxAttempts: 3,
     description: "Runs SQL over CSV, xlsx, JSON or Parquet data, or summarises its columns.",
     attemptTimeoutMs: TIMEOUT_MS_MAX + OVERHEAD_MS,
     input: orTestData(input),

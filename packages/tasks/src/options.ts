@@ -124,9 +124,6 @@ function readContainerOptions(
     annotations: json("BATON_TASKS_CONTAINER_ANNOTATIONS", STRINGS),
     nodeSelector: json("BATON_TASKS_CONTAINER_NODE_SELECTOR", STRINGS),
     tolerations: json("BATON_TASKS_CONTAINER_TOLERATIONS", TOLERATIONS),
-    ...(text("BATON_TASKS_CONTAINER_STRICT_RESULTS") !== undefined && {
-      strictResults: readBoolean(environment, "BATON_TASKS_CONTAINER_STRICT_RESULTS"),
-    }),
   };
   if (runner === "docker" && Object.values(kubernetes).some(Boolean)) {
     throw new Error(

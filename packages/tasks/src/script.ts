@@ -74,9 +74,12 @@ export function scriptTasks() {
       throw fatal(error.fault ?? "script_failed", error.message, { cause: error });
     }
   };
+  // The errors of a script are fatal. Only a fault of its thread is retried, and that needs no long wait.
+  const maxAttempts = 3;
   return [
     task({
       name: "script",
+      maxAttempts,
       description: "Runs a script in JavaScript that computes a value from its input.",
       input: scriptInput,
       run: async ({ code, input, keepIntegers, timeoutMs }, ctx): Promise<unknown> => {
@@ -88,6 +91,7 @@ export function scriptTasks() {
     }),
     task({
       name: "jq",
+      maxAttempts,
       description: "Applies a jq filter to its input.",
       input: jqInput,
       run: async ({ filter, input, timeoutMs, all }, ctx) => {

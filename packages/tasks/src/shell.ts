@@ -97,6 +97,8 @@ export interface ShellTaskOptions {
 export function shellTask(options: ShellTaskOptions) {
   return task({
     name: "shell",
+    // The program may have effects, and its exit code does not say whether another attempt can help.
+    maxAttempts: 3,
     description: "Runs a command that the worker allows.",
     attemptTimeoutMs: TIMEOUT_MS_MAX + OVERHEAD_MS,
     input,

@@ -42,6 +42,8 @@ const input = z.preprocess((value) => (Buffer.isBuffer(value) ? {} : value), set
 export function testSleepTask() {
   return task({
     name: "test_sleep",
+    // Demonstrations wait for its jobs to die.
+    maxAttempts: 3,
     description: "Sleeps, and fails when told to.",
     attemptTimeoutMs: DURATION_MS_MAX + OVERHEAD_MS,
     input,

@@ -1,3 +1,3 @@
-import { task } from "@baton/sdk/v2";
+import { task } from "@baton/sdk";
 
 export const shout = task({ name: "shout", run: (text) => String(text).toUpperCase() });

@@ -1,6 +1,6 @@
 // The entry points that need neither Node nor an optional peer.
 import { connectRun } from "@baton/sdk/browser";
-import { createFetchClient } from "@baton/sdk/v2/fetch";
+import { createFetchClient } from "@baton/sdk/fetch";
 
 const server = {
   url: "http://127.0.0.1",

@@ -6,7 +6,7 @@ import { inspect } from "node:util";
 
 import { createClient } from "@baton/sdk";
 
-const client = createClient({ secretsInText: false });
+const client = createClient({});
 const note = (line: string) => fetch(`http://ledger.internal/note/${encodeURIComponent(line)}`);
 const stopped = new AbortController();
 process.on("SIGTERM", () => stopped.abort());

@@ -25,7 +25,7 @@ export function bodyWithDecisions(body: object, decisions: Decisions = new Map()
     }
     return withMember({ step, answer }, "result", result);
   });
-  return withMember({ ...body, requireDecisions: true }, "decisions", `[${items.join()}]`);
+  return withMember(body, "decisions", `[${items.join()}]`);
 }
 
 /** @param body a JSON object that has members @param input JSON text, which stays text */

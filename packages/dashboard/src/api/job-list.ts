@@ -16,7 +16,7 @@ import type { JobFilter } from "../job-filter.ts";
 import { refreshMs } from "../live/follow.ts";
 import { measured, restMs } from "../live/rest.ts";
 import { useDebouncedText } from "../parts/debounced.ts";
-import { get, Refusal, type CallOptions } from "./client.ts";
+import { get, type CallOptions } from "./client.ts";
 
 const PAGE_ROWS = 50;
 const PAGE_ROWS_MAX = 1_000;
@@ -180,16 +180,9 @@ function useRested(values: readonly string[]): readonly string[] {
 }
 
 /** Reads a list or count. A function leaves a job each time that it resumes, so those show only when their task or id is asked for. */
-export async function getJobs<Answer>(
+export function getJobs<Answer>(
   path: "jobs" | "jobs/count",
   options: CallOptions,
 ): Promise<Answer> {
-  const { query = {} } = options;
-  try {
-    return await get(path, { ...options, query: { ...query, hideEndedFunctions: "true" } });
-  } catch (error) {
-    // In a rolling upgrade, an older server refuses the parameter.
-    if (!(error instanceof Refusal) || error.status !== 400) throw error;
-    return get(path, options);
-  }
+  return get(path, { ...options, query: { ...options.query, hideEndedFunctions: "true" } });
 }

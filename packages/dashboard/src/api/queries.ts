@@ -320,7 +320,7 @@ export const deleteJob = (id: string) => call("DELETE", `jobs/${encodeURICompone
 export async function redriveJob(id: string): Promise<string> {
   const path = `jobs/${encodeURIComponent(id)}/redrive`;
   const { repairCount } = await get<RetryPlan>(`${path}-plan`, {});
-  return post(path, { requireDecisions: true, repairCount });
+  return post(path, { repairCount });
 }
 export const skipJob = (id: string) => post(`jobs/${encodeURIComponent(id)}/skip`);
 

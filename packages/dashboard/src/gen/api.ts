@@ -647,7 +647,7 @@ export type JobBody = {
   readonly delayMs?: number | null;
   /** Earliest start. Not together with delayMs. Takes a time with an offset, such as 2026-11-22T14:00:00Z. */
   readonly runAt?: string | null;
-  /** Failed attempts until the job is dead. Takes 1 to 1000. Default: 3. */
+  /** Failed attempts until the job is dead. Takes 1 to 1000. Default: 10. */
   readonly maxAttempts?: number | null;
   /** How long to wait before the next attempt. */
   readonly retry?: {
@@ -678,7 +678,7 @@ export type JobBody = {
   readonly uniqueKey?: string | null;
   /** What happens when another unfinished job holds the unique key. Takes return_existing or reject. Default: return_existing. */
   readonly onConflict?: "return_existing" | "reject" | null;
-  /** Whether other tasks share the unique key. With the v2 imports, the default is task. Takes task or namespace. Default: namespace. */
+  /** With namespace, jobs of other tasks that also say so share the unique key. Takes task or namespace. Default: task. */
   readonly uniqueScope?: "task" | "namespace" | null;
   /** Calls with one key become one job or run, with the input and options of the last call. Not together with delayMs, runAt or uniqueKey. */
   readonly debounce?: {
@@ -703,6 +703,8 @@ export type JobBody = {
   readonly retentionMs?: number | null;
   /** The retention of a dead job, if it differs from that of other finished jobs. Takes 60000 ms to 365 d. */
   readonly deadRetentionMs?: number | null;
+  /** Replaces the text ${secret.name} in the input by that secret, even if a user has typed it. In an SDK, secret(name) needs no option. Takes true or false. */
+  readonly fillSecrets?: boolean | null;
 };
 
 export type JobCounts = {
@@ -1528,7 +1530,7 @@ export type Schedule = {
     readonly queue?: string | null;
     /** Jobs with a higher priority start first. Takes -100 to 100. Default: 0. */
     readonly priority?: number | null;
-    /** Failed attempts until the job is dead. Takes 1 to 1000. Default: 3. */
+    /** Failed attempts until the job is dead. Takes 1 to 1000. Default: 10. */
     readonly maxAttempts?: number | null;
     /** How long to wait before the next attempt. */
     readonly retry?: {
@@ -1634,7 +1636,7 @@ export type ScheduleBody = {
     readonly queue?: string | null;
     /** Jobs with a higher priority start first. Takes -100 to 100. Default: 0. */
     readonly priority?: number | null;
-    /** Failed attempts until the job is dead. Takes 1 to 1000. Default: 3. */
+    /** Failed attempts until the job is dead. Takes 1 to 1000. Default: 10. */
     readonly maxAttempts?: number | null;
     /** How long to wait before the next attempt. */
     readonly retry?: {
@@ -1838,7 +1840,7 @@ export type Submitted = {
   readonly state: "waiting" | "scheduled" | "queued" | "running" | "succeeded" | "dead" | "cancelled";
   /** True if an idempotency key or a unique key matched an existing job. */
   readonly isDuplicate: boolean;
-  /** Why the job will wait, when no connected worker serves it. Of several jobs with one queue and task only the first has it. Or: the unique key has led to the job of another task. */
+  /** Why the job will wait, when no connected worker serves it. Of several jobs with one queue and task only the first has it. */
   readonly warning: string | null;
 };
 
@@ -1855,7 +1857,7 @@ export type Task = {
   readonly description: string | null;
   /** Queue of the job. Takes 1 to 128 letters, digits or _ - . : /. Default: default. */
   readonly queue: string | null;
-  /** Failed attempts until the job is dead. Takes 1 to 1000. Default: 3. */
+  /** Failed attempts until the job is dead. Takes 1 to 1000. Default: 10. */
   readonly maxAttempts: number | null;
   readonly retry: {
     /** After n failures, fixed waits base, linear base · n, and exponential base · 2^(n−1). Takes fixed, linear or exponential. Default: exponential. */

@@ -26,8 +26,7 @@ export function Relations({ kind, id }: { readonly kind: "jobs" | "runs"; readon
   const { data, error } = useQuery(explanation(kind, id));
   if (data === undefined)
     return error && <Fault error={error} title="Cannot read its app events, batches and risks" />;
-  // An older server sends neither.
-  const [events, risks] = [data.events ?? [], data.risks ?? []];
+  const { events, risks } = data;
   return (
     <div className={styles.relations}>
       <Risks risks={risks.filter((risk) => !SHOWN_ELSEWHERE.has(risk.kind))} />

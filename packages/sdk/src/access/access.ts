@@ -1,6 +1,6 @@
 /** The part of the client that is about identities, API keys and roles. */
 import { BatonError } from "../base/errors.ts";
-import { checkOptionNames, optionNames, withoutUnknown } from "../base/option-names.ts";
+import { checkOptionNames, optionNames } from "../base/option-names.ts";
 import { toView, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/access.ts";
 import type { Calls } from "../transport/services.ts";
@@ -98,7 +98,7 @@ export function makeRoles({ services: { access }, ask }: Calls): Roles {
   return {
     list: async () => (await ask(access.listRoles, {})).roles.map(toRole),
     put: async (role) => {
-      withoutUnknown(role, ["name", "permissions", "description"], ["isBuiltIn"]);
+      checkOptionNames(role, ["name", "permissions", "description"], ["isBuiltIn"]);
       const { name, permissions, description = "" } = role;
       return toRole(
         await ask(access.putRole, { name, permissions: [...permissions], description }),

@@ -26,7 +26,7 @@ async function runWithKills(agent: Workflow, server: MemoryHistory): Promise<Act
   const execution = await newExecution(
     code,
     {
-      ...{ runId: "run", worker: {}, registered: undefined, resultBytesMax: 1_000_000 },
+      ...{ runId: "run", worker: {}, resultBytesMax: 1_000_000 },
       ...{ log, logger: log, lingerMs: 0, signal: new AbortController().signal },
       isDraining: () => false,
       checkpoint: async (revision, records) => {

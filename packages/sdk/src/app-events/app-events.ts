@@ -21,8 +21,6 @@ import { encoded } from "../values/client-values.ts";
 import { escapeFields } from "../values/message-payloads.ts";
 import type { StartOn } from "./declarations.ts";
 import { EMIT } from "./emit-group.ts";
-import { defaultsOf } from "../base/defaults.ts";
-import { withUniqueScope } from "../jobs/unique-scope.ts";
 import { readStartOptions, START_OPTIONS } from "./start-options.ts";
 import { asEmitted, encodeEvent, type EmitOptions, type EmittedAppEvent } from "./emit.ts";
 
@@ -114,10 +112,7 @@ export function makeEmit({ services }: Calls, limits: CallLimits) {
   return emit;
 }
 
-export function makeAppEvents({
-  services: { appEvents, parseJson, connection },
-  ask,
-}: Calls): AppEvents {
+export function makeAppEvents({ services: { appEvents, parseJson }, ask }: Calls): AppEvents {
   const toEvent = (event: wire.AppEvent): AppEvent => ({
     ...toView(event),
     payload: event.payload && parseTrusted(event.payload, "payload", parseJson),
@@ -141,18 +136,11 @@ export function makeAppEvents({
     subscriptions: async () =>
       (await ask(appEvents.listSubscriptions, {})).subscriptions.map(toSubscription),
     subscribe: async (spec) =>
-      toSubscription(
-        await ask(appEvents.putSubscription, toWireSubscription(withKeyScope(spec, connection))),
-      ),
+      toSubscription(await ask(appEvents.putSubscription, toWireSubscription(spec))),
     unsubscribe: async (id) => void (await ask(appEvents.deleteSubscription, { id })),
     replayMissed: (id) => ask(appEvents.replayMissed, { id }),
     dismissMissed: (id) => ask(appEvents.dismissMissed, { id }),
   };
-}
-
-/** Gives the unique key of a task's subscription the scope that the defaults of `owner` say. */
-export function withKeyScope(spec: AppSubscriptionSpec, owner: object): AppSubscriptionSpec {
-  return spec.task === undefined ? spec : withUniqueScope(spec, defaultsOf(owner));
 }
 
 export function toWireSubscription(spec: AppSubscriptionSpec): wire.AppSubscriptionSpec {

@@ -1,7 +1,6 @@
 /** `on`, `cancelOn` and `signalOn`. Their shape is checked here, and their expressions by the server. */
 import { BatonError } from "../base/errors.ts";
 import { shown } from "../base/shown.ts";
-import { tolerate } from "../base/untidy.ts";
 import { isEventName } from "./emit.ts";
 import { isStartOption, type StartOptions } from "./start-options.ts";
 
@@ -10,7 +9,7 @@ export interface StartOn extends StartOptions {
   /**
    * Only for a task. If true, a full limit treats the event's job as its `whenFull` says, and so may drop it. If false, the job waits.
    *
-   * @default false, except for a subscription that release 0.4 has created
+   * @default false
    */
   readonly applyWhenFull?: boolean | undefined;
   readonly event: string;
@@ -75,12 +74,10 @@ export function readDeclared(
   kind: "task" | "workflow",
   settings: EventSettings & { readonly name: string },
 ): Declared | undefined {
-  const { name, cancelOn, signalOn } = settings;
-  // Releases ignore `on`, so a value that cannot be a declaration only warns.
-  const on = ["string", "object"].includes(typeof settings.on) ? settings.on : undefined;
-  if (on !== settings.on) {
+  const { name, on, cancelOn, signalOn } = settings;
+  if (!["undefined", "string", "object"].includes(typeof on)) {
     const problem = `on of ${kind} ${shown(name)} must name an event; write it like on: "order.placed"`;
-    tolerate(problem, "It is ignored.", { option: "on" });
+    throw new BatonError("invalid_argument", problem, { option: "on" });
   }
   if ((on ?? cancelOn ?? signalOn) === undefined) return undefined;
   const subject = `${kind} ${shown(name)}${callSite()}`;

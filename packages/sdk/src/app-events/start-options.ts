@@ -4,7 +4,7 @@ import { JOB_OPTIONS, RUN_OPTIONS } from "../jobs/option-table.ts";
 import type { OptionTable } from "../jobs/option.ts";
 import { readOptions } from "../time/time-options.ts";
 
-const { inputContentType: _payloadsAreJson, ...OF_JOBS } = JOB_OPTIONS;
+const { inputContentType: _payloadsAreJson, fillSecrets: _fill, ...OF_JOBS } = JOB_OPTIONS;
 
 const APPLY_WHEN_FULL = {
   kind: "boolean",
@@ -14,14 +14,14 @@ const APPLY_WHEN_FULL = {
 
 /** By the kind of subscriber. */
 export const START_OPTIONS: {
-  readonly task: Omit<typeof JOB_OPTIONS, "inputContentType"> & {
+  readonly task: Omit<typeof JOB_OPTIONS, "inputContentType" | "fillSecrets"> & {
     readonly applyWhenFull: typeof APPLY_WHEN_FULL;
   };
   readonly workflow: typeof RUN_OPTIONS;
 } = { task: { ...OF_JOBS, applyWhenFull: APPLY_WHEN_FULL }, workflow: RUN_OPTIONS };
 
 /** Those of jobs for a task, and those of runs for a workflow. Keys, tags and `runAt` can be templates. */
-export type StartOptions = Omit<JobOptions, "inputContentType"> & RunOptions;
+export type StartOptions = Omit<JobOptions, "inputContentType" | "fillSecrets"> & RunOptions;
 
 export function isStartOption(kind: keyof typeof START_OPTIONS, name: string): boolean {
   return [name, `${name}Ms`].some((one) => Object.hasOwn(START_OPTIONS[kind], one));

@@ -1,6 +1,6 @@
 import { stepsOf, type Task } from "../jobs/task.ts";
 import { WORKFLOW, type Workflow } from "../workflows/typed-workflow.ts";
-import { withKeyScope, type AppSubscriptionSpec } from "./app-events.ts";
+import type { AppSubscriptionSpec } from "./app-events.ts";
 import type { Declared } from "./declarations.ts";
 
 /** The entries of `on`. */
@@ -8,13 +8,13 @@ export function subscriptionsOf(
   tasks: Iterable<Task>,
   workflows: readonly Workflow[],
 ): readonly { readonly subject: string; readonly spec: AppSubscriptionSpec }[] {
-  const of = (declared: Declared | undefined, target: object, owner: object) =>
+  const of = (declared: Declared | undefined, target: object) =>
     declared?.starts.map((start) => ({
       subject: declared.subject,
-      spec: withKeyScope({ ...start, ...target }, owner),
+      spec: { ...start, ...target },
     })) ?? [];
   return [
-    ...[...tasks].flatMap((one) => of(stepsOf(one).declared, { task: one.name }, one)),
-    ...workflows.flatMap((one) => of(one[WORKFLOW].declared, { workflow: one.name }, one)),
+    ...[...tasks].flatMap((one) => of(stepsOf(one).declared, { task: one.name })),
+    ...workflows.flatMap((one) => of(one[WORKFLOW].declared, { workflow: one.name })),
   ];
 }

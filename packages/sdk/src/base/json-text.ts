@@ -5,21 +5,18 @@ import { BatonError } from "./errors.ts";
 import { types } from "./runtime.ts";
 import { withReferences } from "./secret.ts";
 import { shown } from "./shown.ts";
-import { tolerate } from "./untidy.ts";
 
 /** What to say of a value that JSON does not keep. */
 type Loss = (value: unknown) => string | undefined;
 
 export interface WrittenJson {
   readonly text: string;
-  /** Names the first value that became `{}`, such as a `Set`. */
-  readonly emptied?: string | undefined;
-  /** Names the first value that became `null`, such as `NaN`. */
-  readonly nulled?: string | undefined;
+  /** Names the first value that became `{}` or `null`, such as a `Set` or `NaN`. */
+  readonly loss: string | undefined;
 }
 
 /**
- * The JSON of something that a caller sends. `NaN` and the like become null, with a warning.
+ * The JSON of something that a caller sends.
  *
  * @param name of the value, for instance `input`
  * @throws BatonError invalid_argument: the value has no JSON, or would lose its content
@@ -39,9 +36,8 @@ export function taggedJson(
   details: Readonly<Record<string, unknown>> = { field: name },
 ): string {
   refuseTransactionIn(name, value);
-  const { text, emptied, nulled } = withLosses(name, value, stringify(name, value, details));
-  if (emptied !== undefined) throw new BatonError("invalid_argument", emptied, details);
-  if (nulled !== undefined) tolerate(nulled, "It is sent as null.", details);
+  const { text, loss } = withLosses(name, value, stringify(name, value, details));
+  if (loss !== undefined) throw new BatonError("invalid_argument", loss, details);
   return text;
 }
 
@@ -85,11 +81,8 @@ function withLosses(name: string, value: unknown, text: string): WrittenJson {
   const find = (lossOf: Loss): string | undefined =>
     hasLoss(value, lossOf) ? findFault({ place: name, key: "", value }, [], lossOf) : undefined;
   // Most values have neither text, and need no second look.
-  return {
-    text,
-    emptied: text.includes("{}") ? find(emptiedBy) : undefined,
-    nulled: text.includes("null") ? find(nulledBy) : undefined,
-  };
+  const emptied = text.includes("{}") ? find(emptiedBy) : undefined;
+  return { text, loss: emptied ?? (text.includes("null") ? find(nulledBy) : undefined) };
 }
 
 /** For a value that `JSON.stringify` has accepted, so it has no cycle. */

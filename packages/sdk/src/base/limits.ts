@@ -83,13 +83,14 @@ export const WORKER_PREFETCH_MAX = 10_000;
 export const WORKER_LEASE_MS_DEFAULT = 7_000;
 export const WORKER_LEASE_MS_MIN = 2_000;
 export const WORKER_LEASE_MS_MAX = 600_000;
-/** How long to wait for a server's first sign of life on a new stream. Servers before 0.5 give none until their Welcome. */
+/** How long to wait for a server's first sign of life on a new stream. */
 export const WELCOME_TIMEOUT_MS = 10_000;
-/** The same for the first try after a server that gives such a sign. Behind a load balancer, the next try may reach a healthy server. */
+/** The same for every other try after a failure. Behind a load balancer, the next try may reach a healthy server. */
 export const QUICK_WELCOME_TIMEOUT_MS = 3_000;
 /** How long to wait for Welcome from a server that has queued the hello. A new hello would only queue again. */
 export const QUEUED_WELCOME_TIMEOUT_MS = 60_000;
 /** For the option `restartGrace`. */
+export const RESTART_GRACE_MS_DEFAULT = 30_000;
 export const RESTART_GRACE_MS_MAX = 86_400_000;
 /** A worker that no server has answered for this long aborts all its handlers. No timeout or cancel could reach them. */
 export const ORPHANED_MS = 5 * 60_000;

@@ -1,6 +1,5 @@
 import { BatonError } from "./errors.ts";
 import { shown } from "./shown.ts";
-import { tolerate } from "./untidy.ts";
 
 /**
  * Refuses options that do not exist, so that a misspelt one is not silently ignored. An option that is `undefined`
@@ -17,41 +16,6 @@ export function checkOptionNames(
 ): void {
   const [name] = unknownNames(options, known, readOnly);
   if (name !== undefined) throw refusal(name, known);
-}
-
-/**
- * Warns about options that do not exist. For calls that a release accepted with such options.
- *
- * @returns the options without them
- * @throws BatonError invalid_argument under `BATON_STRICT`
- */
-export function withoutUnknown<Options extends object>(
-  options: Options,
-  known: readonly string[],
-  readOnly: readonly string[] = [],
-): Options {
-  const names = unknownNames(options, known, readOnly);
-  if (names.length === 0) return options;
-  const rest = { ...options };
-  for (const name of names) {
-    tolerate(unknownText(name, known), "It is ignored.", { option: name });
-    Reflect.deleteProperty(rest, name);
-  }
-  return rest;
-}
-
-/** Releases lack these options, and ignore names that resemble them, such as `watch` and `fn`. */
-const NEWER_NAMES = ["batch", "on", "onFailure"];
-
-/** Refuses an unknown option that is one typing mistake away from an absent one: ignoring it would change the result. */
-export function refuseMisspelt(options: object, known: readonly string[]): void {
-  const isMeant = (name: string, other: string): boolean =>
-    !(other in options) &&
-    !NEWER_NAMES.includes(other) &&
-    isOneEditApart(name.toLowerCase(), other.toLowerCase());
-  for (const name of unknownNames(options, known, [])) {
-    if (known.some((other) => isMeant(name, other))) throw refusal(name, known);
-  }
 }
 
 function unknownNames(

@@ -51,10 +51,10 @@ describe("a batch task", () => {
   }
 });
 
-it("keeps a task whose stray options resemble batch or on", async () => {
+it("refuses a task whose stray options resemble batch or on", () => {
   const strays: object[] = [{ batch: 50 }, { on: true }, { watch: true }, { fn: 1 }];
-  for (const stray of strays) {
-    const double = task({ name: "double", run: (n: number) => 2 * n, ...stray });
-    assert.equal(await double.run(2, testContext()), 4);
-  }
+  for (const stray of strays)
+    assert.throws(() => task({ name: "double", run: (n: number) => 2 * n, ...stray }), {
+      code: "invalid_argument",
+    });
 });

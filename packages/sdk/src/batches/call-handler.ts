@@ -1,5 +1,5 @@
 /** One call of a batch handler, in a worker or in a test. */
-import { warnOnce } from "../base/untidy.ts";
+import { warnOnce } from "../base/warn-once.ts";
 import { Fatal } from "../jobs/control-errors.ts";
 import type { TaskContext, TaskLog } from "../jobs/context.ts";
 import type { BatchContext, BatchHandler } from "./batch.ts";

@@ -2,7 +2,7 @@
 import type { ChatTransport, UIMessage, UIMessageChunk } from "ai";
 
 import { BatonError, refuse } from "../base/errors.ts";
-import { warnOnce } from "../base/untidy.ts";
+import { warnOnce } from "../base/warn-once.ts";
 import type { Http } from "../web/http.ts";
 import { awaitReply, encodeMessage } from "../web/messages.ts";
 import { changesOf, requireStoredInputs } from "./page-changes.ts";

@@ -24,7 +24,7 @@ function executionOf(
   } as const;
   const { log, signal } = testContext();
   const host = {
-    ...{ runId: "", worker: {}, registered: undefined, resultBytesMax: 100, lingerMs: 0 },
+    ...{ runId: "", worker: {}, resultBytesMax: 100, lingerMs: 0 },
     ...{ log, logger: log, signal, isDraining: () => false },
     checkpoint: (known: number, sent: NewStepRecord[]) => server.checkpoint(known, sent),
     ...hostOptions,

@@ -76,7 +76,6 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
     const host = { log, lingerMs: given.lingerMs ?? 0, ...activation, signal, checkpoint };
     const cache = kept.get(worker) ?? new KeptExecutions();
     kept.set(worker, cache);
-    await activation.registered;
     // Behind a new connection the database may have been restored, and lack records that a kept function has.
     const key = `${runId} ${given.epoch} ${activation.connection}`;
     const revision = job.attempt === 1 ? given.revision : undefined;

@@ -7,7 +7,7 @@ import { optionNames } from "../base/option-names.ts";
 import { sharedGetter } from "../base/shared-getter.ts";
 import { shown } from "../base/shown.ts";
 import { trusted } from "../base/trusted.ts";
-import { warnOnce } from "../base/untidy.ts";
+import { warnOnce } from "../base/warn-once.ts";
 import type { TaskLog } from "../jobs/context.ts";
 import { durationHint, DURATION_EXAMPLES, readDuration } from "../time/duration.ts";
 import { readOptions } from "../time/time-options.ts";

@@ -43,7 +43,7 @@ export interface JobOptions {
   readonly delay?: Duration | undefined;
   /** Earliest start. Not together with delayMs. Takes a time with an offset, such as 2026-11-22T14:00:00Z. */
   readonly runAt?: Date | string | undefined;
-  /** Failed attempts until the job is dead. Takes 1 to 1000. Default: 3. */
+  /** Failed attempts until the job is dead. Takes 1 to 1000. Default: 10. */
   readonly maxAttempts?: number | undefined;
   /** How long to wait before the next attempt. */
   readonly retry?: RetryPolicy | undefined;
@@ -75,7 +75,7 @@ export interface JobOptions {
   readonly uniqueKey?: string | undefined;
   /** What happens when another unfinished job holds the unique key. Takes return_existing or reject. Default: return_existing. */
   readonly onConflict?: "return_existing" | "reject" | undefined;
-  /** Whether other tasks share the unique key. With the v2 imports, the default is task. Takes task or namespace. Default: namespace. */
+  /** With namespace, jobs of other tasks that also say so share the unique key. Takes task or namespace. Default: task. */
   readonly uniqueScope?: "task" | "namespace" | undefined;
   /** Calls with one key become one job or run, with the input and options of the last call. Not together with delayMs, runAt or uniqueKey. */
   readonly debounce?: Debounce | undefined;
@@ -97,6 +97,8 @@ export interface JobOptions {
   readonly deadRetentionMs?: number | undefined;
   /** The retention of a dead job, if it differs from that of other finished jobs. Takes 60000 ms to 365 d. */
   readonly deadRetention?: Duration | undefined;
+  /** Replaces the text ${secret.name} in the input by that secret, even if a user has typed it. In an SDK, secret(name) needs no option. Takes true or false. */
+  readonly fillSecrets?: boolean | undefined;
 }
 
 export interface RunOptions {

@@ -30,13 +30,10 @@ export function readBulk(
 }
 
 /** @throws as {@link toJobSpec} */
-export async function toJobSpecs(
-  requests: readonly JobRequest[],
-  sender: object,
-): Promise<JobSpec[]> {
+export async function toJobSpecs(requests: readonly JobRequest[]): Promise<JobSpec[]> {
   const jobs: JobSpec[] = [];
   for (const [index, request] of requests.entries()) {
-    const spec = toJobSpec(request, { index }, sender);
+    const spec = toJobSpec(request, { index });
     jobs.push(spec instanceof Promise ? await spec : spec);
   }
   return jobs;

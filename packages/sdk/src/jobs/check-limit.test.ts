@@ -6,8 +6,7 @@ import { z } from "zod";
 import { testContext } from "../testing.ts";
 import { task } from "./task.ts";
 
-it("warns when a validator changes the key of an ordered limit", async (t) => {
-  const { mock } = t.mock.method(process, "emitWarning", () => undefined);
+it("refuses an input whose validator changes the key of an ordered limit", async () => {
   const book = task({
     name: "book",
     input: z.object({ account: z.string().toLowerCase() }),
@@ -15,8 +14,9 @@ it("warns when a validator changes the key of an ordered limit", async (t) => {
     run: ({ account }) => account,
   });
 
-  await book.run({ account: "a" }, testContext());
-  assert.equal(mock.callCount(), 0);
-  assert.equal(await book.run({ account: "A" }, testContext()), "a");
-  assert.match(String(mock.calls[0]?.arguments[0]), /input.account, which its validator changes/);
+  assert.equal(await book.run({ account: "a" }, testContext()), "a");
+  await assert.rejects(
+    async () => book.run({ account: "A" }, testContext()),
+    /input.account, which its validator changes/,
+  );
 });

@@ -1,9 +1,7 @@
-import { checkedUnder, defaultsInForce } from "../base/defaults.ts";
 import { BatonError } from "../base/errors.ts";
-import { checkOptionNames, isOneEditApart, withoutUnknown } from "../base/option-names.ts";
+import { checkOptionNames, isOneEditApart } from "../base/option-names.ts";
 import type { Validation } from "../base/schema.ts";
 import { shown } from "../base/shown.ts";
-import { tolerate } from "../base/untidy.ts";
 import type { TaskLimit } from "./task-limit.ts";
 
 const LIMIT_NAMES = [
@@ -23,7 +21,7 @@ const LIMIT_NAMES = [
 ];
 const RATE_NAMES = ["count", "perMs", "burst", "isWindowed"];
 
-/** Warns about an `ordered` that is misspelt, or on the task itself. Releases have accepted both. */
+/** Refuses an `ordered` that is misspelt, or on the task itself, with a message that shows the right form. */
 export function checkOrderDeclared(task: {
   readonly name: string;
   readonly limits?: readonly TaskLimit[] | undefined;
@@ -35,27 +33,27 @@ export function checkOrderDeclared(task: {
       .flatMap((options) => Object.entries<unknown>({ ...options }))
       .find(([name, value]) => Boolean(value) && isOneEditApart(name, "ordered")) ?? [];
   if (option === undefined) return;
-  tolerate(
+  throw new BatonError(
+    "invalid_argument",
     `"${option}" does not order the jobs of task "${task.name}"; write limits: [{ key: "\${input.account}", ordered: true }]`,
-    "They run in any order.",
     { option },
   );
 }
 
-/** Warns about unknown options: a misspelt one would leave jobs unlimited. */
+/** Refuses unknown options: a misspelt one would leave jobs unlimited. */
 export function checkLimit(limit: TaskLimit): void {
   const { ordered = false } = limit;
-  (ordered ? checkOptionNames : withoutUnknown)(limit, LIMIT_NAMES, ["keys", "updatedAt"]);
+  checkOptionNames(limit, LIMIT_NAMES, ["keys", "updatedAt"]);
   if (typeof ordered !== "boolean") {
     const message = `ordered must be true or false, got ${shown(ordered)}. Write: { key: "\${input.account}", ordered: true }`;
     throw new BatonError("invalid_argument", message);
   }
-  if (limit.rate) withoutUnknown(limit.rate, RATE_NAMES);
+  if (limit.rate) checkOptionNames(limit.rate, RATE_NAMES);
 }
 
 type Validate = (input: unknown) => Validation | Promise<Validation>;
 
-/** The server orders jobs by their inputs as they are sent. Warns if the handler gets another key, as from a validator that lowercases it. */
+/** The server orders jobs by their inputs as they are sent. Throws if the handler would get another key, as from a validator that lowercases it. */
 export function watchingKeys(
   task: string,
   validate: Validate,
@@ -65,18 +63,15 @@ export function watchingKeys(
     ({ ordered, key = "" }) => (ordered && key.match(/\binput(\.\w+)*/g)) || [],
   );
   if (paths.length === 0) return validate;
-  const defaults = defaultsInForce();
   return (input) => {
     const compare = (validation: Validation): Validation => {
       if (validation.kind === "invalid") return validation;
       for (const path of paths) {
         const [sent, read] = [keyAt(input, path), keyAt(validation.value, path)];
         if (sent === undefined || read === undefined || sent === read) continue;
-        checkedUnder(defaults, () =>
-          tolerate(
-            `task "${task}" is ordered by ${path}, which its validator changes; enqueue the changed value`,
-            "Jobs that spell a key differently run in any order.",
-          ),
+        throw new BatonError(
+          "invalid_argument",
+          `task "${task}" is ordered by ${path}, which its validator changes; enqueue the changed value`,
         );
       }
       return validation;

@@ -14,7 +14,7 @@ export interface TaskContext extends Omittable<{
    * Saves any JSON of up to 64 KiB for the later attempts of the job, in place of the last checkpoint. Resolves when it is committed.
    * Counts as a heartbeat.
    *
-   * @throws LeaseLost: the attempt is over. BatonError payload_too_large, invalid_argument (no JSON, a secret, or an old server)
+   * @throws LeaseLost: the attempt is over. BatonError payload_too_large, invalid_argument (no JSON, or a secret)
    */
   readonly saveCheckpoint?: (value: unknown) => Promise<void>;
   /** The latest checkpoint of any attempt of the job, or undefined. Its type is not checked. @throws as `saveCheckpoint` */

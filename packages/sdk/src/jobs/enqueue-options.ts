@@ -10,7 +10,7 @@ import type {
   RetryPolicy as WireRetryPolicy,
 } from "../gen/baton/v1/job.ts";
 import { refuseTransaction } from "../outbox/misplaced.ts";
-import { readLooseOptions, readOptions, toDate } from "../time/time-options.ts";
+import { readOptions, toDate } from "../time/time-options.ts";
 import { checkText, OPTION_KINDS } from "../transport/check-message.ts";
 
 /** The job options that a place allows. */
@@ -52,7 +52,10 @@ export function readEnqueueOptions(given: EnqueueOptions): ReadEnqueueOptions {
       );
     }
   }
-  return options;
+  // The scope is always written out, because an outbox entry without one means `namespace`: see `jobOfEntry`.
+  return options.uniqueKey && options.uniqueScope === undefined
+    ? { ...options, uniqueScope: JOB_OPTIONS.uniqueScope.default }
+    : options;
 }
 
 function lacksRunAt(options: EnqueueOptions): options is ReadEnqueueOptions {
@@ -63,7 +66,7 @@ const RETRY_NAMES = Object.keys(JOB_OPTIONS.retry.fields);
 
 /** With durations as milliseconds. @throws BatonError invalid_argument: a text that is no duration */
 export function readRetryPolicy(retry: RetryPolicy | undefined): RetryPolicy | undefined {
-  return typeof retry === "object" && retry !== null ? readLooseOptions(retry, RETRY_NAMES) : retry;
+  return typeof retry === "object" && retry !== null ? readOptions(retry, RETRY_NAMES) : retry;
 }
 
 /** A retry policy as a message. @throws BatonError invalid_argument: a delay that is no integer */

@@ -27,7 +27,7 @@ export function waitExplainer(
     };
     const plan = (delayMs: number): void => {
       timer = setTimeout(() => {
-        // An older server, or a key without the permission, gives no reasons. The wait goes on without them.
+        // A key without the permission gets no reasons. The wait goes on without them.
         ask().catch(() => undefined);
         plan(Math.min(2 * delayMs, INTERVAL_MS_MAX));
       }, delayMs).unref();

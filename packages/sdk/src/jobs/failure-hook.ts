@@ -3,7 +3,6 @@ import { BatonError, refuse } from "../base/errors.ts";
 import type { Validation } from "../base/schema.ts";
 import { shown } from "../base/shown.ts";
 import { trusted } from "../base/trusted.ts";
-import { tolerate } from "../base/untidy.ts";
 import type { JobFailure as WireJobFailure } from "../gen/baton/v1/worker.ts";
 import { readOptions } from "../time/time-options.ts";
 import { messageOf } from "../worker/job-error.ts";
@@ -52,8 +51,6 @@ type Validate = (input: unknown) => Validation | Promise<Validation>;
 
 const OPTION_NAMES = ["run", "queue", "maxAttempts", "retry", "attemptTimeoutMs"];
 const NAME_CHARACTERS_MAX = 128 - FAILURE_HOOK_PREFIX.length;
-/** The cause of a job's death often hits its hook too, such as an outage of the application's database. */
-const MAX_ATTEMPTS_DEFAULT = 10;
 
 /**
  * The options of the task that runs a hook, or undefined without one.
@@ -63,11 +60,8 @@ const MAX_ATTEMPTS_DEFAULT = 10;
 export function hookTaskOptions(task: string, given: unknown, validate: Validate) {
   if (given === undefined) return undefined;
   const problem = `onFailure of task "${task}" must be a function, or an object with a function run, got ${shown(given)}`;
-  if (typeof given !== "function" && (typeof given !== "object" || given === null)) {
-    // Releases ignore the option, so a value that cannot be a hook only warns.
-    tolerate(problem, "The task has no failure hook.", { option: "onFailure" });
-    return undefined;
-  }
+  if (typeof given !== "function" && (typeof given !== "object" || given === null))
+    throw new BatonError("invalid_argument", problem, { option: "onFailure" });
   const all: FailureHookOptions = trusted(typeof given === "function" ? { run: given } : given);
   const { run: hook, ...options } = readOptions(all, OPTION_NAMES);
   if (typeof hook !== "function") refuse(problem);
@@ -79,7 +73,6 @@ export function hookTaskOptions(task: string, given: unknown, validate: Validate
     ...options,
     name: FAILURE_HOOK_PREFIX + task,
     description: `The failure hook of ${task}.`,
-    maxAttempts: options.maxAttempts ?? MAX_ATTEMPTS_DEFAULT,
     // The hook's return value is dropped. A value that is not JSON would otherwise fail the hook's job after the hook has done its work.
     run: async (rawInput: unknown, context: object): Promise<void> => {
       const ctx: HookContext = trusted(context);

@@ -1,13 +1,11 @@
 import { BatonError } from "../base/errors.ts";
 import { shown } from "../base/shown.ts";
-import { tolerate } from "../base/untidy.ts";
 import type { JobFilter as WireJobFilter } from "../gen/baton/v1/job.ts";
 import { readBound } from "../time/instant.ts";
 import { toDate } from "../time/time-options.ts";
 import { checkMessage } from "../transport/check-message.ts";
 import type { JobFilter } from "./views.ts";
 
-/** Without `idPrefix`: an older server would ignore it, and cancel or redrive more jobs than were meant. */
 const FIELDS = [
   "states",
   "queue",
@@ -65,21 +63,14 @@ export function toWireFilter(filter: JobFilter): WireJobFilter {
   };
 }
 
-/** Conditions that say which jobs are meant. */
-const SELECTING = ["queue", "task", "tag", "jobIds", "errorCode"] as const;
-
 /**
  * The filter of a cancel or a redrive. On the wire an empty condition is no condition, so an unset variable would match every job.
- * It is refused, unless another condition selects the jobs.
  *
  * @throws BatonError invalid_argument
  */
 export function toChangeFilter(filter: JobFilter): WireJobFilter {
   const message = toWireFilter(filter);
-  if (SELECTING.every((field) => isEmpty(message[field]))) refuseEmpty(filter);
-  for (const [field, value] of Object.entries(filter)) {
-    if (isEmpty(value)) tolerate(emptyText(field), "It is ignored.", { field });
-  }
+  refuseEmpty(filter);
   return message;
 }
 

@@ -179,8 +179,7 @@ export function toWorker(worker: wire.Worker): WorkerView {
   return {
     ...worker,
     state: oneOf(WORKER_STATES, worker.state, "worker state"),
-    // Older servers do not tell it.
-    health: worker.health === "" ? "active" : oneOf(WORKER_HEALTH, worker.health, "worker health"),
+    health: oneOf(WORKER_HEALTH, worker.health, "worker health"),
   };
 }
 

@@ -1,5 +1,5 @@
 /** The part of the client that is about holds: what is paused, and why something does not go on. */
-import { withoutUnknown } from "../base/option-names.ts";
+import { checkOptionNames } from "../base/option-names.ts";
 import { toView, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/hold.ts";
 import type { Calls } from "../transport/services.ts";
@@ -55,7 +55,7 @@ export function makeHolds({ services: { holds }, ask }: Calls): Holds {
   return {
     list: async () => (await ask(holds.list, {})).pauses.map(toPause),
     pause: async (kind, name, options = {}) => {
-      withoutUnknown(options, ["reason", "until", "thenStops"], ["kind", "name", "by", "at"]);
+      checkOptionNames(options, ["reason", "until", "thenStops"], ["kind", "name", "by", "at"]);
       const { reason = "", until, thenStops = false } = options;
       return toPause(await ask(holds.pause, { kind, name, reason, until, thenStops }));
     },

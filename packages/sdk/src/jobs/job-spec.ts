@@ -1,9 +1,8 @@
 /** From what a producer says to the message that is sent. */
-import { checkedUnder, defaultsOf, withDefaults, type Defaults } from "../base/defaults.ts";
 import { BatonError } from "../base/errors.ts";
 import { taggedJson } from "../base/json-text.ts";
 import { invalidInput, type Validation } from "../base/schema.ts";
-import { SECRET_BEGIN, withReferences, type SecretsInText } from "../base/secret.ts";
+import { SECRET_BEGIN, withReferences } from "../base/secret.ts";
 import { shown } from "../base/shown.ts";
 import { activeTraceParent } from "../base/tracing.ts";
 import { JobSpec } from "../gen/baton/v1/job.ts";
@@ -22,7 +21,6 @@ import { optionsAt } from "./option-table.ts";
 import { pickOptions } from "./option.ts";
 import { toWireLimit } from "./task-limit.ts";
 import { isTask, stepsOf, type Task } from "./task.ts";
-import { withUniqueScope } from "./unique-scope.ts";
 import type { TaskDefinition } from "./views.ts";
 import { toWireWants } from "./wants.ts";
 import { refuseWorkflow } from "./wrong-target.ts";
@@ -41,36 +39,23 @@ export interface JobRequest {
  * turn for each job.
  *
  * @param details added to the error's details, for instance the index in a bulk
- * @param sender the spec gets the defaults of the sender or those of the task, whichever are newer
  * @throws BatonError invalid_input (its schema refuses it), invalid_argument (options, or no JSON); or rejects with it
  */
 export function toJobSpec(
   request: JobRequest,
   details: Readonly<Record<string, unknown>> = {},
-  sender?: object,
-): JobSpec | Promise<JobSpec> {
-  const defaults = defaultsOf(sender, request.task);
-  return checkedUnder(defaults, () => encodeRequest(request, details, defaults));
-}
-
-function encodeRequest(
-  request: JobRequest,
-  details: Readonly<Record<string, unknown>>,
-  defaults: Defaults,
 ): JobSpec | Promise<JobSpec> {
   for (const name in request) {
     if (name === "task" || name === "input" || name === "options") continue;
     const value: unknown = Reflect.get(request, name);
     refuseTransactionIn("the request", { [name]: value });
   }
-  const options = request.options
-    ? withUniqueScope(readEnqueueOptions(request.options), defaults)
-    : NO_OPTIONS;
+  const options = request.options ? readEnqueueOptions(request.options) : NO_OPTIONS;
   const task = taskName(request.task);
   checkText("task", task, details);
   checkMessage(options, "", details);
   // Generated code copies the plain options faster than a loop over the table.
-  const spec = withDefaults(defaults, JobSpec.fromPartial<object>(options));
+  const spec = JobSpec.fromPartial<object>(options);
   spec.task = task;
   spec.input = encodeInput(task, request.input, options.inputContentType, details);
   spec.queue = options.queue ?? (isTask(request.task) ? request.task.queue : undefined) ?? "";
@@ -89,12 +74,12 @@ function encodeRequest(
     : validated(spec, answer, details);
 }
 
-/** The last step before a job is sent. @see withReferences */
-export function withSecrets(spec: JobSpec, ofClient: SecretsInText): JobSpec {
+/** The last step before a job is sent: gives its input the stored form, and says so by `fillSecrets`. @see withReferences */
+export function withSecrets(spec: JobSpec): JobSpec {
   if (!isJson(spec.inputContentType || undefined) || !spec.input.includes(SECRET_BEGIN))
     return spec;
-  const secretsInText = defaultsOf(spec).isTextLiteral ? false : ofClient;
-  return { ...spec, input: Buffer.from(withReferences(String(spec.input), secretsInText)) };
+  const input = Buffer.from(withReferences(String(spec.input), spec.fillSecrets === true));
+  return { ...spec, input, fillSecrets: true };
 }
 
 const NO_OPTIONS: ReadEnqueueOptions = {};

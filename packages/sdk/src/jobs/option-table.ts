@@ -73,7 +73,8 @@ export const JOB_OPTIONS = {
     kind: "integer",
     min: 1,
     max: 1_000,
-    default: 3,
+    // The nine delays add up to at most 511 s, and to half of that on average, which outlasts a restart or a failover.
+    default: 10,
     places: TASKS_AND_TARGETS,
     about: "Failed attempts until the job is dead.",
   },
@@ -133,9 +134,9 @@ export const JOB_OPTIONS = {
   uniqueScope: {
     kind: "choice",
     choices: ["task", "namespace"],
-    default: "namespace",
+    default: "task",
     isStored: true,
-    about: "Whether other tasks share the unique key. With the v2 imports, the default is task.",
+    about: "With namespace, jobs of other tasks that also say so share the unique key.",
   },
   debounce: {
     kind: "group",
@@ -178,10 +179,14 @@ export const JOB_OPTIONS = {
     ...RETENTION,
     about: "The retention of a dead job, if it differs from that of other finished jobs.",
   },
+  fillSecrets: {
+    kind: "boolean",
+    flag: "--fill-secrets",
+    about:
+      "Replaces the text ${secret.name} in the input by that secret, even if a user has typed it. " +
+      "In an SDK, secret(name) needs no option.",
+  },
 } as const satisfies OptionTable;
-
-/** Of the tags of a run together, and of its correlation id: every list and event of the run has them. */
-const RUN_LABELS_CHARACTERS_MAX = 65_536;
 
 const RUN_LIMIT = {
   key: { ...KEY, kind: "text", isRequired: true, about: "Concurrency key." },
@@ -204,13 +209,11 @@ export const RUN_OPTIONS = {
   },
   correlationId: {
     ...KEY,
-    toleratedMax: RUN_LABELS_CHARACTERS_MAX,
     about: "An id of yours, such as that of an order, to find the run by.",
   },
   tags: {
     kind: "tags",
     max: JOB_OPTIONS.tags.max,
-    toleratedMax: RUN_LABELS_CHARACTERS_MAX,
     flag: "--tag <tags...>",
     about: "Tags to find the run by.",
   },

@@ -28,8 +28,6 @@ export type Option = OptionType & {
   readonly isRequired?: true;
   /** A field of the same group whose value is its lower bound. */
   readonly atLeast?: string;
-  /** Up to this many characters, a value outside the bounds is accepted with a warning. */
-  readonly toleratedMax?: number;
   /** Stored in the column `options` of the job, where the engine reads it. */
   readonly isStored?: true;
   /** Its CLI flag, where that does not follow from its name. */

@@ -1,5 +1,4 @@
 /** The part of the client that is about secrets. */
-import { BatonError } from "../base/errors.ts";
 import { checkOptionNames } from "../base/option-names.ts";
 import type { View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/secret.ts";
@@ -35,24 +34,9 @@ export function makeSecrets({ services: { secrets }, ask }: Calls): Secrets {
       checkOptionNames(options, ["tasks"]);
       checkMessage(options);
       const { tasks } = options;
-      const stored = await ask(secrets.put, {
-        name,
-        value,
-        onlyTasks: tasks && { names: [...tasks] },
-      });
-      if (tasks === undefined || setText(tasks) === setText(stored.tasks)) return stored;
-      throw new BatonError(
-        "invalid_argument",
-        `The server ignored the option tasks, and stored the secret "${name}" for ${setText(stored.tasks) || "all tasks"}. ` +
-          "Delete the secret, or upgrade all servers and set it again.",
-        { field: "tasks" },
-      );
+      return ask(secrets.put, { name, value, onlyTasks: tasks && { names: [...tasks] } });
     },
     delete: async (name) => void (await ask(secrets.delete, { name })),
     rotateKey: async () => void (await ask(secrets.rotateKey, {})),
   };
-}
-
-function setText(names: readonly string[]): string {
-  return [...new Set(names)].sort().join(", ");
 }

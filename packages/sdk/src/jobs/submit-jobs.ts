@@ -6,7 +6,6 @@ import { checkBulkBytes, checkJobBytes, jobBytesMost } from "../transport/messag
 import type { Services } from "../transport/services.ts";
 import type { CallLimits } from "../transport/unary.ts";
 import { submitOnce, type Submission } from "./submit-once.ts";
-import { explainGuardRefusal, withGuards } from "./option-guards.ts";
 
 /** Submits one job whose input is sealed. @see submitOnce */
 export const SUBMIT: GroupedMethod<JobSpec, SubmitResponse> = {
@@ -20,16 +19,14 @@ export const SUBMIT: GroupedMethod<JobSpec, SubmitResponse> = {
 
 function submitJob(services: Services, job: JobSpec, limits: CallLimits): Promise<SubmitResponse> {
   checkJobBytes(job);
-  const request = withGuards(job);
   const submission = {
     method: services.jobs.submit,
-    request,
+    request: job,
     items: [job],
     recover: services.jobs.recover,
     responseOf: (receipt: SubmitManyResponse) => receipt.jobs[0],
   };
-  const submitted = submitOnce(services, submission, limits);
-  return request === job ? submitted : submitted.catch(explainGuardRefusal);
+  return submitOnce(services, submission, limits);
 }
 
 async function submitGroup(
@@ -39,7 +36,7 @@ async function submitGroup(
 ): Promise<readonly SubmitResponse[]> {
   const call = {
     method: services.jobs.submitGroup,
-    request: { jobs: jobs.map(withGuards) },
+    request: { jobs },
     declined: { jobs: [] },
     ...recovery(services, jobs),
   };
@@ -67,21 +64,17 @@ async function submitSealed(
   checkBulkBytes(jobs);
   const submission = {
     method: services.jobs.submitMany,
-    request: { jobs: jobs.map(withGuards), reportRefused: true },
+    request: { jobs, reportRefused: true },
     ...recovery(services, jobs),
   };
-  const { jobs: submitted, refused } = await submitOnce(services, submission, limits).catch(
-    explainGuardRefusal,
-  );
+  const { jobs: submitted, refused } = await submitOnce(services, submission, limits);
   if (refused === undefined) return submitted;
   const items = refused.jobs.map(({ index, code, message }) => ({ index, code, message }));
-  return explainGuardRefusal(
-    new BatonError("bulk_rejected", refused.message, {
-      items,
-      itemCount: items.length,
-      ...(refused.isOrdered === true && { isOrdered: true }),
-    }),
-  );
+  throw new BatonError("bulk_rejected", refused.message, {
+    items,
+    itemCount: items.length,
+    ...(refused.isOrdered === true && { isOrdered: true }),
+  });
 }
 
 function recovery(

@@ -62,7 +62,6 @@ export async function submitStream(
   submit: (jobs: JobSpec[]) => Promise<readonly SubmitResponse[]>,
   requests: AsyncIterable<JobRequest> | Iterable<JobRequest>,
   { batchJobs, onProgress, signal }: SubmitStreamOptions,
-  sender?: object,
 ): Promise<SubmitStreamResult> {
   checkBatchJobs(batchJobs);
   signal?.throwIfAborted();
@@ -91,7 +90,7 @@ export async function submitStream(
   let sending = Promise.resolve();
   let sentBatchCount = 0;
   try {
-    for await (const jobs of batchesOf(requests, batchJobs ?? STREAM_BATCH_JOBS_MAX, sender)) {
+    for await (const jobs of batchesOf(requests, batchJobs ?? STREAM_BATCH_JOBS_MAX)) {
       await sending;
       sending = send(jobs);
       // Awaited when the next batch is full; until then its failure must not count as unhandled.
@@ -146,13 +145,12 @@ function checkBatchJobs(batchJobs: number | undefined): void {
 async function* batchesOf(
   requests: AsyncIterable<JobRequest> | Iterable<JobRequest>,
   batchJobsMax: number,
-  sender: object | undefined,
 ): AsyncGenerator<JobSpec[], void, undefined> {
   let batch: JobSpec[] = [];
   let batchBytes = 0;
   let index = 0;
   for await (const request of requests) {
-    const spec = await toJobSpec(request, { index }, sender);
+    const spec = await toJobSpec(request, { index });
     const bytes = jobBytesMost(spec);
     const isFull = batch.length >= batchJobsMax || batchBytes + bytes > STREAM_BATCH_BYTES_MAX;
     if (batch.length > 0 && isFull) {

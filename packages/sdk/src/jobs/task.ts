@@ -1,7 +1,6 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import { readDeclared, type Declared, type EventSettings } from "../app-events/declarations.ts";
-import { checkedUnder, defaultsOf, withDefaults } from "../base/defaults.ts";
 import { BatonError } from "../base/errors.ts";
 import { optionNames } from "../base/option-names.ts";
 import {
@@ -12,7 +11,6 @@ import {
   type Validation,
 } from "../base/schema.ts";
 import { shown } from "../base/shown.ts";
-import { tolerate } from "../base/untidy.ts";
 import { readBatch, type BatchContext, type BatchHandler } from "../batches/batch.ts";
 import { alone } from "../batches/call-handler.ts";
 import type { BatchSettings } from "../batches/settings.ts";
@@ -21,13 +19,13 @@ import {
   readScheduleOptions,
   type TaskSchedule,
 } from "../schedules/schedule-options.ts";
-import { readKnownOptions } from "../time/time-options.ts";
+import { readOptions } from "../time/time-options.ts";
 import { checkLimit, checkOrderDeclared, watchingKeys } from "./check-limit.ts";
 import type { HandlerContext, TaskContext } from "./context.ts";
 import { readRetryPolicy, type OptionsAt } from "./enqueue-options.ts";
 import { hookTaskOptions, type OnFailure } from "./failure-hook.ts";
 import { checkFatal, type FatalErrors } from "./fatal-errors.ts";
-import { optionsAt } from "./option-table.ts";
+import { JOB_OPTIONS, optionsAt } from "./option-table.ts";
 import type { TaskLimit } from "./task-limit.ts";
 
 /** Everything of a task but its input and its code. Workers with the task take jobs from its `queue`. */
@@ -55,7 +53,7 @@ export interface TaskSettings extends OptionsAt<"task">, Pick<EventSettings, "on
    * Aborts `ctx.signal` as soon as no server confirms the worker's lease, which is before another worker can start the job. Set it if two
    * attempts must never overlap. The price is that an outage of the database repeats the job.
    *
-   * @default false with `@baton/sdk/v2`, and true with the original import
+   * @default false with `@baton/sdk`, and true with the original import
    */
   readonly abortOnLeaseExpiry?: boolean | undefined;
 }
@@ -167,12 +165,13 @@ export function task<Input = unknown, Output = unknown>(
   options: PlainTaskOptions<Input, Output>,
 ): Task<Input, Output>;
 export function task(given: LooseTaskOptions): Task {
-  return checkedUnder(given, () => defineTask(given));
+  return defineTask(given);
 }
 
 function defineTask(given: LooseTaskOptions): Task<unknown> {
   const declared = readDeclared("task", { ...given });
-  const options = readKnownOptions(withoutStrayBatch(given), OPTION_NAMES);
+  const options = readOptions(given, OPTION_NAMES);
+  checkBatchIsObject(options);
   checkOrderDeclared(given);
   checkOptions(options);
   checkAbortOnLeaseExpiry(options.abortOnLeaseExpiry);
@@ -201,11 +200,10 @@ function defineTask(given: LooseTaskOptions): Task<unknown> {
           schedules,
         };
   const hook = hookTaskOptions(settings.name, onFailure, steps.validate);
-  const failureHook = hook && defineTask(withDefaults(defaultsOf(given), hook));
-  const maxAttempts = settings.maxAttempts ?? defaultsOf(given).taskMaxAttempts;
+  const failureHook = hook && defineTask(hook);
   const made: Task<unknown> = Object.freeze({
     ...settings,
-    ...(maxAttempts !== undefined && { maxAttempts }),
+    maxAttempts: settings.maxAttempts ?? JOB_OPTIONS.maxAttempts.default,
     ...(batch !== undefined && { batch: readBatch(settings.name, batch) }),
     ...(settings.retry && { retry: readRetryPolicy(settings.retry) }),
     run: async (input: unknown, ctx: TaskContext) => {
@@ -215,8 +213,7 @@ function defineTask(given: LooseTaskOptions): Task<unknown> {
     },
     schedule: (schedule: TaskSchedule) => {
       readScheduleOptions(schedule);
-      if (defaultsOf(given).refusesUntidy)
-        checkedUnder(given, () => readRetryPolicy(schedule.retry));
+      readRetryPolicy(schedule.retry);
       addSchedule(schedules, schedule, { kind: "task", name: settings.name });
       return made;
     },
@@ -287,13 +284,10 @@ const OPTION_NAMES = optionNames<LooseTaskOptions>({
   onFailure: true,
 });
 
-/** Releases ignore `batch`, so a value that cannot be a declaration only warns. */
-function withoutStrayBatch(options: LooseTaskOptions): LooseTaskOptions {
-  const { name, batch } = { ...options };
-  if (batch === undefined || (typeof batch === "object" && batch !== null)) return options;
+function checkBatchIsObject({ name, batch }: LooseTaskOptions): void {
+  if (batch === undefined || (typeof batch === "object" && batch !== null)) return;
   const problem = `batch of task "${name}" must be an object, got ${shown(batch)}; write it like batch: { size: 100 }`;
-  tolerate(problem, "The handler gets single jobs.", { option: "batch" });
-  return { ...options, batch: undefined };
+  throw new BatonError("invalid_argument", problem, { option: "batch" });
 }
 
 function checkOptions(options: LooseTaskOptions): void {

@@ -50,7 +50,7 @@ export async function* watchJob<Output>(
 
 /**
  * Changes of state of matching jobs, from now on or after a sequence. After a reconnect it goes on behind the last
- * event or position that it got. Servers before 0.2 send no positions.
+ * event or position that it got.
  */
 export async function* watchEvents(
   to: WatchTarget,

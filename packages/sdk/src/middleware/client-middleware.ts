@@ -1,5 +1,4 @@
 /** Enqueue middleware of a client. It gets jobs that have passed their validators, with copies of their inputs. */
-import { defaultsOf } from "../base/defaults.ts";
 import { BatonError } from "../base/errors.ts";
 import type { WorkerLogger } from "../base/logger.ts";
 import type { JobSpec, SubmitResponse } from "../gen/baton/v1/job.ts";
@@ -29,11 +28,7 @@ export function clientMiddleware(
   if (layers.length === 0) return (jobs, submit) => submit(jobs);
   return (jobs, submit) =>
     aroundEnqueue(layers, jobs.map(toPendingJob), namespace, async (changed) => {
-      // Middleware can rename and reorder jobs, so all jobs get the newest defaults among them.
-      const defaults = defaultsOf(...new Set(jobs.map((job) => defaultsOf(job))));
-      const specs = await Promise.all(
-        changed.map(async (job, index) => toJobSpec(job, { index }, defaults)),
-      );
+      const specs = await Promise.all(changed.map(async (job, index) => toJobSpec(job, { index })));
       checkBulkBytes(specs);
       return submit(specs);
     });

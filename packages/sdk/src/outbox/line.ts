@@ -209,7 +209,7 @@ function remember(name: string, text: string): void {
   cache.texts.set(name, text);
 }
 
-/** A plugin can move a job into an order, and an older server gives no keys. Such a job follows all earlier jobs that may be ordered. */
+/** A plugin can move a job into an order. Such a job follows all earlier jobs that may be ordered. */
 function keyed<Entry extends Omit<Head, "isParked">>(
   entry: Entry,
   keys: OrderKeys,

@@ -68,9 +68,7 @@ export function entryOfMessage(
   };
 }
 
-/**
- * The row that `baton_outbox.emit` writes, which older outboxes lack. The reason for its form is there.
- */
+/** The row that `baton_outbox.emit` writes. */
 export function entryOfEvent(
   { event, id, payload, traceParent, tagList }: EmitRequest,
   namespace: string,

@@ -1,6 +1,6 @@
 /** Checks that an embedded server can take what a transaction writes: `outboxProof` in docs/protocol.md. */
 import { BatonError } from "../base/errors.ts";
-import { tolerate } from "../base/untidy.ts";
+import { warnOnce } from "../base/warn-once.ts";
 
 /** Privileges can change while the application runs. */
 const VALID_MS = 5_000;
@@ -51,7 +51,7 @@ export class OutboxProof {
     const verdict = databases.has(database) ? undefined : await ask(this.#statement);
     const [, severity, message = ""] = /^(\w+) (.*)/s.exec(verdict ?? "") ?? [];
     if (severity === "error") throw new BatonError("invalid_config", message, { option: "tx" });
-    if (severity !== undefined) tolerate(message.replace(/\.$/, ""), "The entry is written.");
+    if (severity !== undefined) warnOnce(message.replace(/\.$/, ""), "The entry is written.");
     databases.add(database);
     if (client instanceof Object) clients.add(client);
   }

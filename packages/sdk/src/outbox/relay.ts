@@ -1,15 +1,12 @@
 /** A relay: polls an outbox, and delivers its entries over gRPC. */
-import { BatonError } from "../base/errors.ts";
 import type { WorkerLogger } from "../base/logger.ts";
 import { pause } from "../base/timeout.ts";
 import { JobSpec } from "../gen/baton/v1/job.ts";
 import { StartRunRequest } from "../gen/baton/v1/workflow.ts";
 import type { Services } from "../transport/services.ts";
-import { explainGuardRefusal, withGuards } from "../jobs/option-guards.ts";
 import { callUnary, type UnaryOptions } from "../transport/unary.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { deliverDue, type Route } from "./delivery.ts";
-import { NO_KEYS } from "./held-keys.ts";
 import type { EntryOutline } from "./line-store.ts";
 import { Line, type VersionedKeys } from "./line.ts";
 import { entryClaim, entryDelete, isGivenUp, type OutboxPool } from "./store.ts";
@@ -63,17 +60,7 @@ async function keysOf(services: Services, given: readonly EntryOutline[]): Promi
   // The server must not see what this relay is going to encrypt.
   const isHidden = services.connection.codec?.keyId !== undefined;
   const entries = given.map((entry) => (isHidden ? { ...entry, content: "" } : entry));
-  try {
-    return await callUnary(services, services.jobs.getOrderKeys, { entries }, CALL);
-  } catch (error) {
-    if (!(error instanceof BatonError && error.code === "route_not_found")) throw error;
-    // An older server tells of ordered jobs by refusing them, and relies on events coming in order.
-    const ofEvents = { ...NO_KEYS, holds: ["events"], awaits: ["events"] };
-    return {
-      entries: given.map(({ kind }) => (kind === "event" ? ofEvents : NO_KEYS)),
-      version: "",
-    };
-  }
+  return callUnary(services, services.jobs.getOrderKeys, { entries }, CALL);
 }
 
 function routeOf({ pool, services, logger }: Relay): Route {
@@ -93,18 +80,13 @@ function routeOf({ pool, services, logger }: Relay): Route {
       if ("task" in request) JobSpec.encode(request);
       const start = "to" in request ? request.to?.start : request;
       if (start !== undefined && "workflow" in start) StartRunRequest.encode(start);
-      if ("task" in request)
-        await callUnary(services, services.jobs.submit, withGuards(request), options).catch(
-          explainGuardRefusal,
-        );
+      if ("task" in request) await callUnary(services, services.jobs.submit, request, options);
       else if ("event" in request)
         await callUnary(services, services.appEvents.emit, request, options);
       else if ("runId" in request)
         await callUnary(services, services.runs.signal, request, options);
       else if ("payload" in request)
         await callUnary(services, services.runs.send, request, options);
-      else if (request.uniqueKey)
-        await callUnary(services, services.runs.startUnique, { runs: [request] }, options);
       else await callUnary(services, services.runs.start, request, options);
     },
     // Both calls read the same receipts. An entry may be given up because this relay has no permission for runs.

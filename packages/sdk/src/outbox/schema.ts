@@ -87,9 +87,12 @@ create table if not exists baton_outbox.step_result (
 );
 
 create or replace function baton_outbox.enqueue(
-  kind text, name text, input anycompatible default null::text, options jsonb default '{}', namespace text default 'default'
+  kind text, name text, input anycompatible default null::text, options jsonb default '{}', namespace text default null
 ) returns uuid language plpgsql as $$
 declare
+  stored text := coalesce(input::text, 'null')::json::text;
+  -- With a second dollar before it, this is plain text in the stored form of an input.
+  reference constant text := '[$][{]secret[.][^{}"\\\\[:space:]]+[}]';
   micros bigint := extract(epoch from clock_timestamp()) * 1000000;
   -- A UUIDv8: the time, 16 bits of the transaction's id, and 32 random bits.
   entry_id uuid := lpad(to_hex(micros / 1000), 12, '0') || '8000' || to_hex(32768 + mod(micros, 1000))
@@ -98,14 +101,30 @@ begin
   -- Entries with one debounce_id are relayed in order.
   if kind = 'signal' then
     options := coalesce(options, '{}') || '{"debounce": {"key": ""}}';
+  elsif kind = 'job' then
+    if options ->> 'uniqueKey' is not null then
+      options := '{"uniqueScope": "task"}' || jsonb_strip_nulls(options);
+    end if;
+    -- The SDKs of 0.5 send the stored form without fillSecrets, as text and with a namespace. Other callers may do the same with users' text.
+    if options ->> 'fillSecrets' is null and namespace is not null and pg_typeof(input) = 'text'::regtype then
+      if stored ~ ('[^$]' || reference) then
+        raise 'Cannot tell whether the input refers to a secret or only has such text. Set the option fillSecrets to true or false, or upgrade the SDK that wrote this job.';
+      end if;
+    elsif options -> 'fillSecrets' is distinct from 'true' then
+      -- Any JSON library would turn an escaped spelling, such as that of the dollar sign, into a reference.
+      if stored ~ '\\\\u00[2-7]' then
+        stored := case when stored::jsonb::text ~ reference then stored::jsonb::text else stored end;
+      end if;
+      stored := regexp_replace(stored, reference, '$\\&', 'g');
+    end if;
+    options := options - 'fillSecrets';
   end if;
   insert into baton_outbox.entry (id, namespace, kind, name, input, options)
-  values (entry_id, namespace, kind, name, coalesce(input::text, 'null')::json::text, jsonb_strip_nulls(coalesce(options, '{}')));
+  values (entry_id, coalesce(namespace, 'default'), kind, name, stored, jsonb_strip_nulls(coalesce(options, '{}')));
   return entry_id;
 end $$;
 
--- Older relays would quarantine a row of an unknown kind, or start a workflow of the event's name. This row they deliver in order, or
--- retry. Newer ones read it as the kind "event".
+-- An event is stored as a run of this name. Relays and servers read it as the kind "event".
 create or replace function baton_outbox.emit(
   name text, payload anycompatible default null::text, id text default null, namespace text default 'default', tags text[] default null
 ) returns uuid language plpgsql as $$

@@ -30,6 +30,10 @@ export async function jobOfEntry(entry: StoredEntry): Promise<JobSpec> {
   if (isText) spec.input = Buffer.from(entry.input);
   return {
     ...spec,
+    // An entry has its input in the stored form, whoever has written it.
+    fillSecrets: true,
+    // Reads entries that were written up to release 0.5, in which a unique key without a scope is shared by all tasks.
+    uniqueScope: spec.uniqueKey ? (options.uniqueScope ?? "namespace") : spec.uniqueScope,
     traceParent: traceOf(traceParent),
     waitedMs: entry.waitedMs,
     isInOrder: entry.isOrdered || undefined,
@@ -58,7 +62,7 @@ export async function runOfEntry(entry: StoredEntry): Promise<StartRunRequest> {
   };
 }
 
-/** Without an id of its own it has the entry's, for servers that keep no receipts of signals. @throws as {@link jobOfEntry} */
+/** Without an id of its own it has the entry's. @throws as {@link jobOfEntry} */
 export async function signalOfEntry(
   entry: StoredEntry,
 ): Promise<SignalRunRequest | SendMessageRequest> {

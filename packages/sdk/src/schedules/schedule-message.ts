@@ -1,6 +1,4 @@
 /** Schedules and calendars as messages. */
-import { defaultsInForce } from "../base/defaults.ts";
-import type { SecretsInText } from "../base/secret.ts";
 import { BatonError } from "../base/errors.ts";
 import { shown } from "../base/shown.ts";
 import { toView, withoutAbsent } from "../base/view.ts";
@@ -36,24 +34,24 @@ const JOB_ROWS = optionsAt("schedule");
 export interface ScheduleRequest extends TaskSchedule {
   readonly name: string;
   readonly task: Task | string;
+  /** The schedule is a definition from code or a file, in whose input the text `${secret.name}` refers to a secret. @internal */
+  readonly fillSecrets?: boolean | undefined;
 }
 
 /** @throws BatonError invalid_argument, invalid_input; what a rule means is the server's to check */
-export async function toWireSchedule(
-  { task, ...given }: ScheduleRequest,
-  secretsInText: SecretsInText,
-): Promise<WireSpec> {
+export async function toWireSchedule({
+  task,
+  fillSecrets,
+  ...given
+}: ScheduleRequest): Promise<WireSpec> {
   const schedule = readScheduleOptions(given);
   const options = pickOptions(JOB_ROWS, schedule);
   const { input } = schedule;
   // What references become is known at each tick only, so that a validator would judge their text.
   const hasReferences = (JSON.stringify(input ?? null) ?? "").includes("${");
-  const spec = await toJobSpec(
-    { task: hasReferences ? nameOf(task) : task, input, options },
-    {},
-    defaultsInForce(),
-  );
-  const job = withSecrets(spec, secretsInText);
+  const spec = await toJobSpec({ task: hasReferences ? nameOf(task) : task, input, options });
+  // The server reads the input of every schedule in the stored form, so the option is not sent.
+  const job = { ...withSecrets({ ...spec, fillSecrets }), fillSecrets: undefined };
   escapeFields(job);
   return {
     name: schedule.name,

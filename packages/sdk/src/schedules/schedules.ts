@@ -1,11 +1,5 @@
 /** The part of the client that is about schedules and calendars. */
-import { defaultsInForce, defaultsOf } from "../base/defaults.ts";
-import type { SecretsInText } from "../base/secret.ts";
-import type {
-  ApplySchedulesRequest,
-  ApplySchedulesResponse,
-  Schedule as WireSchedule,
-} from "../gen/baton/v1/schedule.ts";
+import type { Schedule as WireSchedule } from "../gen/baton/v1/schedule.ts";
 import type { JobHandle } from "../jobs/job-handle.ts";
 import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
@@ -114,19 +108,23 @@ export interface Calendars {
   delete(name: string): Promise<void>;
 }
 
-export function makeSchedules(
-  { services: { schedules, parseJson }, ask, once, job }: Calls,
-  secretsInText: SecretsInText,
-): Schedules {
+export function makeSchedules({
+  services: { schedules, parseJson },
+  ask,
+  once,
+  job,
+}: Calls): Schedules {
   const toView = (schedule: WireSchedule) => toSchedule(schedule, parseJson);
   return {
     put: async (schedule) => {
-      const requiresValidInput = defaultsInForce().refusesUntidy || undefined;
-      const spec = await toWire(schedule, secretsInText);
-      return toView(await ask(schedules.put, { ...spec, requiresValidInput }));
+      const spec = await toWireSchedule(schedule);
+      return toView(await ask(schedules.put, { ...spec, requiresValidInput: true }));
     },
-    apply: (requests, source) =>
-      applySchedules((request) => ask(schedules.apply, request), requests, source, secretsInText),
+    apply: async (requests, { source, version = "", isPruning = false }) => {
+      const specs = await Promise.all(requests.map(toWireSchedule));
+      return (await ask(schedules.apply, { source, version, schedules: specs, isPruning }))
+        .schedules;
+    },
     get: async (name) => toView(await ask(schedules.get, { name })),
     list: async function* ({ namePrefix = "", source = "", isPaused } = {}) {
       const filter = { namePrefix, source, isPaused };
@@ -183,22 +181,4 @@ export function makeCalendars({ services: { calendars }, ask, once }: Calls): Ca
       await once(calendars.delete, { name });
     },
   };
-}
-
-function toWire(
-  schedule: ScheduleRequest,
-  ofClient: SecretsInText,
-): ReturnType<typeof toWireSchedule> {
-  return toWireSchedule(schedule, defaultsOf(schedule.task).isTextLiteral ? false : ofClient);
-}
-
-/** Sends the schedules of a program; also a worker does this when it connects. */
-async function applySchedules(
-  call: (request: ApplySchedulesRequest) => Promise<ApplySchedulesResponse>,
-  requests: readonly ScheduleRequest[],
-  { source, version = "", isPruning = false }: ScheduleSource,
-  secretsInText: SecretsInText,
-): Promise<readonly AppliedSchedule[]> {
-  const schedules = await Promise.all(requests.map((one) => toWire(one, secretsInText)));
-  return (await call({ source, version, schedules, isPruning })).schedules;
 }

@@ -26,28 +26,19 @@ export class AppendOutbox {
   /** Not yet sent on this connection. */
   readonly #waiting = new Set<Pending>();
   #writerCount = 0;
-  /** The latest server has no streams. Appends wait for another: to fail their attempts would repeat effects. */
-  isServerOld = false;
 
   constructor(onWaiting: () => void, values?: AttemptValues) {
     this.#values = values;
     this.#onWaiting = onWaiting;
   }
 
-  get needsNewerServer(): boolean {
-    return this.isServerOld && this.#waiting.size > 0;
-  }
-
   /** For the handler of an attempt, or for one attempt of a step in it. */
   open(attempt: Attempt, step = ""): ChunkSource {
     const { jobId, attempt: number, secrets } = attempt.job;
     const writer = (this.#writerCount += 1);
-    const mustVoid = attempt.hasStreams;
     let sequence = 0;
     // A writer has one call at a time.
     const send = async (batch: ChunkBatch): Promise<void> => {
-      // Progress alone is not worth a wait.
-      if (this.isServerOld && batch.chunks.length === 0 && (sequence > 0 || !mustVoid)) return;
       attempt.hasStreams = true;
       const sealed = this.#values?.sealChunks(attempt, batch.chunks);
       const chunks = sealed === undefined ? batch.chunks : await sealed;
@@ -65,13 +56,13 @@ export class AppendOutbox {
       secrets?.secrets,
       (sent) => this.#values?.transfer(attempt, () => sent) ?? sent,
     );
-    attempt.hasStreams ||= !this.isServerOld;
+    attempt.hasStreams = true;
     return source;
   }
 
   /** The next message; undefined when all are sent. */
   take(): StreamAppends | undefined {
-    if (this.#waiting.size === 0 || this.isServerOld) return undefined;
+    if (this.#waiting.size === 0) return undefined;
     const appends: StreamAppend[] = [];
     let bytes = 0;
     for (const pending of this.#waiting) {

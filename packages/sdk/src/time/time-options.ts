@@ -1,7 +1,6 @@
 /** Options whose durations and instants may be text. */
-import { checkedUnder, defaultsOf } from "../base/defaults.ts";
 import { BatonError } from "../base/errors.ts";
-import { checkOptionNames, refuseMisspelt, withoutUnknown } from "../base/option-names.ts";
+import { checkOptionNames } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
 import { withMilliseconds, type DurationProblem } from "./duration.ts";
 import { INSTANT_EXAMPLES, readInstant, type ReadInstant } from "./instant.ts";
@@ -18,35 +17,6 @@ export function readOptions<Options extends object>(
   const read = readDurations(options, names);
   checkOptionNames(read, names);
   return read;
-}
-
-/** The same for calls whose unknown options a release ignored. They get a warning, unless they are misspelt. */
-export function readKnownOptions<Options extends object>(
-  options: Options,
-  names: readonly string[],
-  defaults = defaultsOf(options),
-): Options {
-  refuseMisspelt(options, names.flatMap(withAlias));
-  return checkedUnder(defaults, () => readLooseOptions(options, names));
-}
-
-/** Ignores every unknown option with a warning, also one that has the name of a duration but is none, such as `max: 5`. */
-export function readLooseOptions<Options extends object>(
-  options: Options,
-  names: readonly string[],
-): Options {
-  const aliases = Object.entries(options ?? {})
-    .filter(([name, value]) => isDuration(value) && names.includes(`${name}Ms`))
-    .map(([name]) => name);
-  return readDurations(withoutUnknown(options, names, aliases), names);
-}
-
-function withAlias(name: string): readonly string[] {
-  return name.endsWith("Ms") ? [name, name.slice(0, -"Ms".length)] : [name];
-}
-
-function isDuration(value: unknown): boolean {
-  return typeof value === "string" || value === 0 || value === null;
 }
 
 /** Gives each duration as whole milliseconds under its `…Ms` name, and leaves other names unchecked. @throws BatonError invalid_argument */

@@ -12,7 +12,7 @@ import { isServiceError } from "./rpc-error.ts";
 import type { Services } from "./services.ts";
 import { UNCERTAIN_CODES, type CallLimits } from "./unary.ts";
 
-/** No groups for this time after one was declined: its cause, such as a bad input or an older server, tends to last. */
+/** No groups for this time after one was declined: its cause, such as a bad input, tends to last. */
 const COOLDOWN_MS = 1_000;
 /** Calls wait for the response to an earlier group, which they would overtake if it is declined. A slower one may wait for a lock. */
 const WAIT_MS_MAX = 250;

@@ -4,7 +4,6 @@ import { isPromise } from "node:util/types";
 import { credentials as grpcCredentials, Metadata } from "@grpc/grpc-js";
 import type { ChannelCredentials, ClientOptions } from "@grpc/grpc-js";
 
-import { defaultsOf } from "../base/defaults.ts";
 import { BatonError } from "../base/errors.ts";
 import { withCredential } from "../base/gateway.ts";
 import { KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS, MESSAGE_BYTES_MAX } from "../base/limits.ts";
@@ -41,7 +40,7 @@ export interface ConnectionOptions {
   readonly credentials?: ChannelCredentials | undefined;
   /**
    * The URL of an HTTP proxy, or `false` for none. With "auto", a proxy of the environment, such as HTTPS_PROXY, is used if the server
-   * cannot be reached directly. See docs/network.md. @default the environment's BATON_PROXY, or "auto" in v2
+   * cannot be reached directly. See docs/network.md. @default the environment's BATON_PROXY, or "auto"
    */
   readonly proxy?: string | false | undefined;
   /**
@@ -121,7 +120,7 @@ export function resolveConnection(options: ConnectionOptions): Connection {
   return {
     address,
     namespace,
-    ...withProxy(channel, servers, proxyOptionOf(options)),
+    ...withProxy(channel, servers, options.proxy),
     codec: readCodec(options.codec),
     hasTokenFunction: typeof token === "function",
     metadata: () => {
@@ -134,11 +133,6 @@ export function resolveConnection(options: ConnectionOptions): Connection {
       return metadata;
     },
   };
-}
-
-/** The option `proxy` with the default of the import that these options belong to. */
-export function proxyOptionOf(options: ConnectionOptions): ConnectionOptions["proxy"] {
-  return options.proxy ?? (defaultsOf(options).triesDirectRouteFirst ? "auto" : undefined);
 }
 
 /** The options for another thread or process, which cannot be sent a function. @throws what the user's functions throw */

@@ -19,7 +19,7 @@ export function httpRouteTo(
   files: SecureContextOptions = {},
 ): Pick<RequestOptions, "createConnection" | "defaultPort"> {
   // The original import has a rule of its own only for gRPC.
-  const routes = routesTo(url.hostname, proxy ?? "auto");
+  const routes = routesTo(url.hostname, proxy);
   if (routes.every((route) => route === DIRECT)) return {};
   const isSecure = url.protocol === "https:";
   const [host, defaultPort] = [url.hostname.replaceAll(/[[\]]/g, ""), isSecure ? 443 : 80];

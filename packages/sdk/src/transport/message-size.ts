@@ -58,9 +58,9 @@ export function checkBulkBytes(jobs: readonly JobSpec[]): void {
 
 /** UTF-8 of one character of UTF-16. */
 const CHARACTER_BYTES_MAX = 3;
-/** `unique_scope`, and its guard in `on_conflict`. */
+/** `unique_scope`. */
 const SCOPE_BYTES = 48;
-/** Both retentions, and their guard in `on_conflict`. */
+/** Both retentions. */
 const RETENTION_BYTES = 48;
 /** Tag and length of a field. */
 const FIELD_BYTES = 6;

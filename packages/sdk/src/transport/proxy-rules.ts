@@ -22,7 +22,7 @@ const LOOPBACK = "localhost,127.0.0.0/8,::1";
 /**
  * The routes to a host, in the order in which they are tried.
  *
- * @param option the option `proxy`. Undefined selects the rule of the original import
+ * @param option the option `proxy`
  * @throws BatonError invalid_argument
  */
 export function routesTo(
@@ -31,19 +31,17 @@ export function routesTo(
   env: Environment = process.env,
 ): readonly Route[] {
   const own = option === "auto" ? undefined : option;
-  const named = own ?? (env["BATON_PROXY"] || option);
+  const named = own ?? (env["BATON_PROXY"] || "auto");
   if (named === false || named === "false") return [DIRECT];
   const name = host.toLowerCase().replaceAll(/^\[|[\].]$/g, "");
   const isLoopback = isListed(name, LOOPBACK);
   const isExempt = isListed(name, env["no_grpc_proxy"] || env["no_proxy"] || env["NO_PROXY"] || "");
-  if (named !== undefined && named !== "auto") {
+  if (named !== "auto") {
     const proxy = proxyUrl(named) ?? refuseProxy();
     if (isExempt) return [DIRECT];
     // The variable also reaches Baton's own workers and test servers, which a remote proxy cannot connect to.
     return own === undefined && isLoopback ? [DIRECT, proxy] : [proxy];
   }
-  const ofGrpc = named === undefined ? proxyOfGrpc(host, env) : undefined;
-  if (ofGrpc !== undefined) return isLoopback ? [ofGrpc, DIRECT] : [ofGrpc];
   const proxy = PROXY_VARIABLES.map((variable) => proxyUrl(env[variable])).find(Boolean);
   return proxy === undefined || isExempt || isLoopback ? [DIRECT] : [DIRECT, proxy];
 }
@@ -87,18 +85,4 @@ function isInNetwork(host: string, network: string): boolean {
   const list = new BlockList();
   list.addSubnet(address, Number(bits), family);
   return list.check(host, family);
-}
-
-/**
- * The proxy that grpc-js would choose. Programs with the original import rely on it, for example because a server admits only the
- * proxy's address, so they must not try the direct route first.
- */
-function proxyOfGrpc(host: string, env: Environment): string | undefined {
-  const named = env["grpc_proxy"] || env["https_proxy"] || env["http_proxy"] || "";
-  const listed = (env["no_grpc_proxy"] || env["no_proxy"])?.split(",") ?? [];
-  const name = host.replaceAll(/[[\]]/g, "");
-  const isExempt = listed.some(
-    (entry) => name.endsWith(entry) || (isIP(name) === 4 && isInNetwork(name, entry.trim())),
-  );
-  return isExempt || !named.includes("://") ? undefined : proxyUrl(named);
 }

@@ -128,9 +128,7 @@ function refusalOf({ statusCode: status = 0, headers }: IncomingMessage): Error 
   if (status >= 500 || status === 429 || status === 408)
     return new Error(`HTTP ${status}: no server is ready behind this URL`);
   // Not lasting: proxies also answer 404 while a deployment replaces their servers.
-  const cause =
-    gatewayCause(status, headers.location) ??
-    "check its scheme and path, and that Baton is 0.4 or newer";
+  const cause = gatewayCause(status, headers.location) ?? "check its scheme and path";
   return new Error(`HTTP ${status} in place of a WebSocket; ${cause}`);
 }
 

@@ -1,5 +1,4 @@
 /** The calls of ValueService, which are all safe to repeat. */
-import { BatonError } from "../base/errors.ts";
 import type * as wire from "../gen/baton/v1/value.ts";
 import type { ValueCalls } from "../values/client-values.ts";
 import { callUnary, type CallLimits, type CallTarget, type UnaryMethod } from "./unary.ts";
@@ -11,11 +10,6 @@ interface ValueStubs {
   readonly getChildInput: UnaryMethod<wire.GetChildInputRequest, wire.ChildInput>;
 }
 
-function ignoreOldServer(error: unknown): undefined {
-  if (error instanceof BatonError && error.code === "route_not_found") return undefined;
-  throw error;
-}
-
 /** @param limits of each part */
 export function valueCalls(
   target: CallTarget,
@@ -24,16 +18,9 @@ export function valueCalls(
 ): ValueCalls {
   const options = { ...limits, repeat: "safe", waitsForRateLimit: true } as const;
   return {
-    limits: () =>
-      callUnary(target, valueParts.getLimits, {}, options).then(
-        (told) => (told.isSupported ? told : undefined),
-        ignoreOldServer,
-      ),
+    limits: () => callUnary(target, valueParts.getLimits, {}, options),
     childInput: (call) =>
-      callUnary(target, valueParts.getChildInput, call, options).then(
-        ({ input }) => input,
-        ignoreOldServer,
-      ),
+      callUnary(target, valueParts.getChildInput, call, options).then(({ input }) => input),
     store: ({ signal, jobId, isImpatient = false }) => ({
       put: ({ data: { buffer, byteOffset, length }, ...part }) => {
         const request = { ...part, jobId, data: Buffer.from(buffer, byteOffset, length) };

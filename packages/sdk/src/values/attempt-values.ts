@@ -7,6 +7,7 @@ import { HEAP_BYTES, RETAINED_BYTES_MAX } from "../base/memory/heap.ts";
 import type { WorkerLogger } from "../base/logger.ts";
 import { parsedBytesOf } from "../base/memory/parsed-bytes.ts";
 import { retainedBytesOf } from "../base/memory/retained-bytes.ts";
+import { RESULT_BYTES_MAX_DEFAULT } from "../base/limits.ts";
 import { redactJson, Redactor } from "../base/redactor.ts";
 import { pause } from "../base/timeout.ts";
 import { INPUT, isFinal, isMarker } from "../functions/core/fold-record.ts";
@@ -43,8 +44,8 @@ export class Unreadable extends Error {
 }
 
 export class AttemptValues {
-  /** Of the latest server. Absent: it is of an earlier release. */
-  limits: ValueLimits | undefined;
+  /** Of the latest server. */
+  limits: ValueLimits = { payloadBytesMax: RESULT_BYTES_MAX_DEFAULT, valueBytesMax: 0 };
   /** Replaced by the holder of the attempts, which keeps their time. */
   transfer = <Result>(_attempt: Attempt, work: () => Promise<Result>): Promise<Result> => work();
   readonly #options: AttemptValuesOptions;
@@ -55,8 +56,8 @@ export class AttemptValues {
     this.#encodes = options.codec?.keyId !== undefined;
   }
 
-  welcome({ payloadBytesMax, valueBytesMax }: Welcome): void {
-    this.limits = valueBytesMax === undefined ? undefined : { payloadBytesMax, valueBytesMax };
+  welcome({ payloadBytesMax, valueBytesMax = 0 }: Welcome): void {
+    this.limits = { payloadBytesMax, valueBytesMax };
   }
 
   needsOpening(job: LeasedJob): boolean {
@@ -67,16 +68,12 @@ export class AttemptValues {
   resultBytesMax(job: LeasedJob, payloadBytesMax: number): number {
     const inline = job.resultBytesMax ?? payloadBytesMax;
     if (isOfInterpreter(job)) return inline;
-    return inline + Math.max(0, (this.limits?.valueBytesMax ?? 0) - payloadBytesMax);
+    return inline + Math.max(0, this.limits.valueBytesMax - payloadBytesMax);
   }
 
   needsSealing(json: Buffer | undefined): json is Buffer {
     if (json === undefined) return false;
-    const { limits } = this;
-    return (
-      this.#encodes ||
-      (limits !== undefined && (json.length > limits.payloadBytesMax || hasMarker(json)))
-    );
+    return this.#encodes || json.length > this.limits.payloadBytesMax || hasMarker(json);
   }
 
   /** Runs the job with its input opened. */
@@ -101,8 +98,6 @@ export class AttemptValues {
   async #open(attempt: Attempt, message: object, options: OpenOptions): Promise<void> {
     const client = this.#options.client();
     try {
-      // No work starts whose result could not be sent.
-      if (this.#encodes) await client.limits();
       await client.open(message, options);
     } catch (error) {
       options.signal?.throwIfAborted();
@@ -143,7 +138,7 @@ export class AttemptValues {
   ): Promise<CheckpointAck> {
     const isOrdinary = ({ record, request, returned }: NewStepRecord): boolean =>
       !this.needsSealing(request) &&
-      (this.limits === undefined || !mayContinueChild(attempt.job, record)) &&
+      !mayContinueChild(attempt.job, record) &&
       !this.needsSealing(record?.output) &&
       returned.every(({ payload }) => !this.needsSealing(payload));
     const known = given.every(isOrdinary) ? undefined : new Map<string, Uint8Array>();
@@ -187,7 +182,6 @@ export class AttemptValues {
     const store = client().calls.store({ jobId });
     for (;;) {
       try {
-        if (this.limits === undefined) throw new Error("the server is of an earlier release");
         return Buffer.from(await work({ ...this.limits, store, codec }));
       } catch (error) {
         if (isOfPayload(error) || error instanceof Unreadable || attempt.phase !== "running")

@@ -20,7 +20,7 @@ import {
 } from "./message-payloads.ts";
 import { hasOpaqueForm, opaqueValuesIn } from "./opaque.ts";
 import { openerFor, storedBytesOf, type Opening } from "./open.ts";
-import { needsUpgrade, placeEncoded, seal, type Sealing, type ValueLimits } from "./seal.ts";
+import { placeEncoded, seal, type Sealing, type ValueLimits } from "./seal.ts";
 import type { PartStore } from "./stored-parts.ts";
 import { mayHaveName } from "./type-notes.ts";
 
@@ -35,8 +35,7 @@ export interface PartOptions {
 export type OpenOptions = Pick<Opening, "known"> & PartOptions;
 
 export interface ValueCalls {
-  /** @returns undefined while a server of an earlier release runs */
-  limits(): Promise<ValueLimits | undefined>;
+  limits(): Promise<ValueLimits>;
   childInput(call: GetChildInputRequest): Promise<string | undefined>;
   store(options: PartOptions): PartStore;
 }
@@ -58,12 +57,12 @@ export class ClientValues {
   readonly calls: ValueCalls;
   /** For the relay of an outbox, whose writers have encoded their entries, and respelled their data. */
   keepsEncoded = false;
-  /** Under the v2 defaults, the inputs of jobs are shown as they were submitted, without the escapes of their stored form. */
-  isTextLiteral = false;
+  /** The inputs of jobs are shown as they were submitted, without the escapes of their stored form. */
+  unescapesInputs = false;
   readonly #unescaped = new WeakSet<object>();
   readonly #codec: Codec | undefined;
   #payloadBytesMax = RESULT_BYTES_MAX_DEFAULT;
-  #limits: Promise<ValueLimits | undefined> | undefined;
+  #limits: Promise<ValueLimits> | undefined;
   #askedAtMs = 0;
   #encoding: Promise<void> = Promise.resolve();
   #downloading: Promise<void> = Promise.resolve();
@@ -121,7 +120,7 @@ export class ClientValues {
     const opening = { store: this.calls.store(options), codec: this.#codec, known };
     const open = openerFor(response);
     // Large and encrypted values are stored without escapes, so their text must not lose a dollar after they are opened.
-    for (const { holder } of this.isTextLiteral ? payloadFields(response) : [])
+    for (const { holder } of this.unescapesInputs ? payloadFields(response) : [])
       if (isJob(holder)) this.asSubmitted(holder);
     return openFields(markedFields(response), (payload) =>
       storedBytesOf(payload) > CONCURRENT_BYTES_MAX
@@ -130,9 +129,9 @@ export class ClientValues {
     );
   }
 
-  /** Changes the input of a received job as {@link isTextLiteral} says, unless {@link open} has done so. */
+  /** Changes the input of a received job as {@link unescapesInputs} says, unless {@link open} has done so. */
   asSubmitted(job: Job): Job {
-    if (!this.isTextLiteral || this.#unescaped.has(job)) return job;
+    if (!this.unescapesInputs || this.#unescaped.has(job)) return job;
     this.#unescaped.add(job);
     const isJson = !job.inputContentType || job.inputContentType === "application/json";
     if (isJson && job.input.includes(`$${SECRET_BEGIN}`))
@@ -152,16 +151,14 @@ export class ClientValues {
     return opened;
   }
 
-  /** @throws BatonError unavailable: with a codec, while a server of an earlier release runs */
-  async limits(): Promise<ValueLimits | undefined> {
+  async limits(): Promise<ValueLimits> {
     if (this.#limits === undefined || performance.now() - this.#askedAtMs > LIMITS_MS) {
       this.#askedAtMs = performance.now();
       this.#limits = this.calls.limits();
       this.#limits.catch(() => (this.#limits = undefined));
     }
     const limits = await this.#limits;
-    if (limits !== undefined) this.#payloadBytesMax = limits.payloadBytesMax;
-    else if (this.#codec?.keyId !== undefined) throw needsUpgrade();
+    this.#payloadBytesMax = limits.payloadBytesMax;
     return limits;
   }
 
@@ -170,7 +167,7 @@ export class ClientValues {
     const limits = await this.limits();
     const store = this.calls.store({ signal });
     for (const [index, item] of items.entries()) {
-      const sealing = limits && {
+      const sealing = {
         ...limits,
         store,
         codec: this.#codec,
@@ -183,14 +180,13 @@ export class ClientValues {
     return items;
   }
 
-  async #seal(item: Sent, sealing: Sealing | undefined): Promise<void> {
+  async #seal(item: Sent, sealing: Sealing): Promise<void> {
     for (const field of payloadFields(item)) {
       const text = this.keepsEncoded && hasMarker(field.content) ? String(field.content) : "";
       const [own] = hasOpaqueForm(text) ? opaqueValuesIn(text) : [];
       if (own !== undefined && own.stored === undefined) {
-        if (sealing === undefined) throw needsUpgrade();
         setField(field, await placeEncoded(fromBase64(own.base64), own, sealing));
-      } else if (sealing !== undefined) await sealField(field, sealing);
+      } else await sealField(field, sealing);
     }
   }
 }

@@ -135,8 +135,3 @@ function withoutSecretEscapes(json: Uint8Array): Uint8Array {
   });
   return bytesOf(text);
 }
-
-export function needsUpgrade(): BatonError {
-  const message = "encrypted payloads cannot be sent while a server of an earlier release runs";
-  return new BatonError("unavailable", message);
-}

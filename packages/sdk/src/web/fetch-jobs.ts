@@ -1,9 +1,8 @@
 /** The part of the fetch client that is about jobs. */
-import { defaultsOf } from "../base/defaults.ts";
 import { JobFailedError, BatonError, lacksDefinition, refuse } from "../base/errors.ts";
 import { taggedJson } from "../base/json-text.ts";
 import { invalidInput } from "../base/schema.ts";
-import { withReferences } from "../base/secret.ts";
+import { SECRET_BEGIN, withReferences } from "../base/secret.ts";
 import { shown } from "../base/shown.ts";
 import {
   readEnqueueOptions,
@@ -15,7 +14,6 @@ import type { JobHandle } from "../jobs/job-handle.ts";
 import { optionsAt } from "../jobs/option-table.ts";
 import { pickOptions } from "../jobs/option.ts";
 import { isTask, stepsOf, type Task } from "../jobs/task.ts";
-import { withUniqueScope } from "../jobs/unique-scope.ts";
 import type { Job, JobState } from "../jobs/views.ts";
 import { checkText } from "../transport/check-message.ts";
 import { bytesOf, toBase64 } from "../values/bytes.ts";
@@ -33,17 +31,16 @@ type Submitted = Pick<JobHandle, "id" | "isDuplicate" | "state">;
 interface NewJob {
   readonly task: Task | Named<unknown> | string;
   readonly input: unknown;
-  readonly secretsInText: boolean | undefined;
 }
 
 const FINAL: readonly JobState[] = ["succeeded", "dead", "cancelled"];
 
 export async function enqueue<Output>(
   http: Http,
-  { task, input, secretsInText }: NewJob,
+  { task, input }: NewJob,
   given: EnqueueOptions = {},
 ): Promise<FetchJobHandle<Output>> {
-  const options = withUniqueScope(readEnqueueOptions(given), defaultsOf(http, task));
+  const options = readEnqueueOptions(given);
   const own = isTask(task) ? task : undefined;
   const name = nameOf(task);
   const isJson = /^(?:application\/json)?$/i.test(options.inputContentType ?? "");
@@ -59,11 +56,11 @@ export async function enqueue<Output>(
     task: name,
     queue: options.queue ?? own?.queue,
     debounce: toWireDebounce(options.debounce),
+    // The input is sent in the stored form. A browser cannot name this SDK in a header, so the server would escape the input again.
+    fillSecrets: json.includes(SECRET_BEGIN) || undefined,
     requestId: newId(),
   };
-  const body = bodyOf(fields, {
-    input: withReferences(json, defaultsOf(task).isTextLiteral ? false : secretsInText),
-  });
+  const body = bodyOf(fields, { input: withReferences(json, options.fillSecrets === true) });
   const submit = () => http.call<Submitted>("POST", "/jobs", { body });
   const submitted = await submit().catch(async (error: unknown) => {
     if (own === undefined || !lacksDefinition(error, "task")) throw error;

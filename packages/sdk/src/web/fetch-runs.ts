@@ -1,5 +1,4 @@
 /** The part of the fetch client that is about runs. */
-import { checkedUnder, defaultsInForce, defaultsOf } from "../base/defaults.ts";
 import { BatonError, lacksDefinition, refuse } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { shown } from "../base/shown.ts";
@@ -175,9 +174,7 @@ function startOptions(given: StartRunOptions): object {
 }
 
 async function inputText(target: Target, input: unknown): Promise<string> {
-  const json = checkedUnder(defaultsOf(defaultsInForce(), target), () =>
-    jsonText("input", input ?? null),
-  );
+  const json = jsonText("input", input ?? null);
   if (!isWorkflow(target)) return json;
   const { schema, function: code } = target[WORKFLOW];
   return schema ? validatedInput(target.name, schema, json, code !== undefined) : json;

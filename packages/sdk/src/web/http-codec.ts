@@ -2,7 +2,7 @@
 import { bytesOf, unshared } from "../values/bytes.ts";
 import type { Codec } from "../values/codec.ts";
 import { open } from "../values/open.ts";
-import { needsUpgrade, sealMembers, type ValueLimits } from "../values/seal.ts";
+import { sealMembers, type ValueLimits } from "../values/seal.ts";
 import type { PartStore } from "../values/stored-parts.ts";
 import type { Http, HttpCodec } from "./http.ts";
 
@@ -16,14 +16,13 @@ export function httpCodec(http: Http, codec: Codec): HttpCodec {
         await http.exchange("GET", `/values/${id}/parts/${index}`, {}, (one) => one.arrayBuffer()),
       ),
   };
-  let limits: (ValueLimits & { readonly isSupported: boolean }) | undefined;
+  let limits: ValueLimits | undefined;
   return {
     open: (text) => open(text, { store, codec }),
     seal: async (path, body, isCompared = body.includes('"idempotencyKey":')) => {
       // The server reads decisions.
       if (path.includes("/signals/approval%3A")) return body;
-      if (limits?.isSupported !== true) limits = await http.call("GET", "/values/limits");
-      if (limits?.isSupported !== true) throw needsUpgrade();
+      limits ??= await http.call<ValueLimits>("GET", "/values/limits");
       return sealMembers(bytesOf(body), {
         ...limits,
         store,

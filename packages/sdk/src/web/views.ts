@@ -21,8 +21,6 @@ export function toJob<Output>(job: Job<Output>): Job<Output> {
 /** @param run as it was parsed; it is changed */
 export function toRun<Output>(run: Run<Output>): Run<Output> {
   revive(run);
-  // An older server sends none.
-  Reflect.set(run, "codeVersions", run.codeVersions ?? []);
   for (const step of run.steps) Reflect.deleteProperty(step, "output");
   return run.state === "succeeded" ? run : { ...run, output: run.output ?? undefined };
 }

@@ -92,16 +92,7 @@ export function makeWebhooks({ services: { webhooks, parseJson }, ask }: Calls):
         startInput,
       };
       escapeFields(message);
-      const saved = await ask(webhooks.put, message);
-      if (
-        (message.uniqueKey && !saved.uniqueKey) ||
-        (message.replyTimeoutMs && !saved.replyTimeoutMs)
-      )
-        throw new BatonError(
-          "invalid_argument",
-          "the server has saved the webhook without uniqueKey and replyTimeoutMs; upgrade it, and save the webhook again",
-        );
-      return toWebhook(saved, parseJson);
+      return toWebhook(await ask(webhooks.put, message), parseJson);
     },
     delete: async (name) => void (await ask(webhooks.delete, { name })),
     deliveries: async function* (name, { outcome = "" } = {}) {

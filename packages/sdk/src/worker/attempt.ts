@@ -18,8 +18,6 @@ export type Ending =
   | {
       readonly kind: "succeeded";
       readonly result: Buffer | undefined;
-      /** Names a value of the result that JSON did not keep. */
-      readonly loss?: string;
     }
   | {
       readonly kind: "retry";

@@ -23,8 +23,6 @@ export interface Activation {
   /** The same for all jobs of one worker. */
   readonly worker: object;
   readonly logger: WorkerLogger;
-  /** Resolves when the server has the worker's workflows, which the function may call. */
-  readonly registered: Promise<void> | undefined;
   readonly resultBytesMax: number;
   /**
    * One at a time.
@@ -41,12 +39,9 @@ export interface Activation {
     planRequest?: PlanRequest,
   ) => Promise<CheckpointAck>;
   readonly isDraining: () => boolean;
-  /** The following are absent in a worker of an older copy of this package. */
-  readonly supports?: (feature: string) => boolean;
   readonly connection?: number;
   readonly fatal?: FatalErrors | undefined;
   readonly stepLayers?: readonly StepMiddleware[];
-  /** @returns undefined if the server keeps no versions */
   readonly codeVersionOf?: (run: object) => string | undefined;
   /** Begins what one attempt of a step writes to streams. */
   readonly openChunks?: (step: string) => ChunkSource;

@@ -1,7 +1,6 @@
 /** Decides what a settlement means for the job. */
 import { writeJson, type WrittenJson } from "../base/json-text.ts";
 import { invalidInput } from "../base/schema.ts";
-import { isStrict } from "../base/untidy.ts";
 import { controlOf } from "../jobs/control-errors.ts";
 import { isFatal, type FatalErrors } from "../jobs/fatal-errors.ts";
 import type { Ending, StopReason } from "./attempt.ts";
@@ -19,8 +18,6 @@ export interface EndingFacts {
   readonly resultBytesMax: number;
   /** Of a durable function, whose result has its output as `value`: the limit that errors name. */
   readonly outputBytesMax?: number | undefined;
-  /** Refuses a result that JSON would change, because code goes on with it. */
-  readonly isExact?: boolean;
   /** As the task, the step or the worker declares them. */
   readonly fatal?: readonly (FatalErrors | undefined)[];
 }
@@ -107,12 +104,10 @@ function encodeResult(value: unknown, facts: EndingFacts): Ending {
     // The next attempt would return the same: there is no use in trying again.
     return { kind: "failed", error: wireError("invalid_result", messageOf(error)) };
   }
-  const loss = written.emptied ?? written.nulled;
-  if (loss !== undefined && (facts.isExact === true || isStrict()))
-    return { kind: "failed", error: wireError("invalid_result", loss) };
+  if (written.loss !== undefined)
+    return { kind: "failed", error: wireError("invalid_result", written.loss) };
   const result = Buffer.from(written.text);
-  if (result.length <= facts.resultBytesMax)
-    return { kind: "succeeded", result, ...(loss !== undefined && { loss }) };
+  if (result.length <= facts.resultBytesMax) return { kind: "succeeded", result };
   const { outputBytesMax } = facts;
   const isWrapped = outputBytesMax !== undefined && value instanceof Object && "value" in value;
   const bytes = isWrapped

@@ -1,21 +1,14 @@
 import { BatonError } from "../base/errors.ts";
 import { shown } from "../base/shown.ts";
 import type { BatonClient } from "../create-client.ts";
-import { isTask, type Task } from "../jobs/task.ts";
+import { isTask } from "../jobs/task.ts";
 import type { ReportSink } from "./attempt-context.ts";
 
 /** `ctx.enqueue` through a client. @param client asked for each job, so that it is made for the first */
-export function enqueueNext(
-  client: () => BatonClient,
-  tasks: ReadonlyMap<string, Task>,
-): ReportSink["enqueue"] {
+export function enqueueNext(client: () => BatonClient): ReportSink["enqueue"] {
   return async ({ job }, next, input, options) => {
     if (typeof next === "string" || isTask(next)) {
-      return client().enqueueChild<never>(
-        { task: next, input, options },
-        job.secrets?.secrets,
-        tasks.get(job.task),
-      );
+      return client().enqueueChild<never>({ task: next, input, options }, job.secrets?.secrets);
     }
     throw new BatonError(
       "invalid_argument",

@@ -19,7 +19,6 @@ export class FailureLog {
   #lineCount = 0;
   /** Failures of this window without a line of their own, by task. */
   readonly #untold = new Map<string, number>();
-  readonly #tasksWithLoss = new Set<string>();
   #cancelTimer: (() => void) | undefined;
 
   constructor(logger: WorkerLogger, clock: Clock, namespace: string) {
@@ -29,9 +28,8 @@ export class FailureLog {
     this.#clock = clock;
   }
 
-  /** Takes note of how an attempt ended. Only failures and converted results are told. */
+  /** Takes note of how an attempt ended. Only failures are told. */
   add(job: LeasedJob, ending: Ending, batchSize = 1): void {
-    if ("loss" in ending) this.#tellLoss(job, ending.loss);
     if (ending.kind !== "retry" && ending.kind !== "failed" && ending.kind !== "timed_out") return;
     const now = this.#clock.now();
     if (now - this.#windowStartedAt >= WINDOW_MS) {
@@ -62,15 +60,6 @@ export class FailureLog {
     this.#logger.warn(`${count} more attempts failed`, {
       tasks: named.join(", ") + (counts.length > TASKS_NAMED_MAX ? ", …" : ""),
       show: `baton dlq errors${this.#namespaceFlag}`,
-    });
-  }
-
-  #tellLoss({ task, jobId }: LeasedJob, loss: string): void {
-    if (this.#tasksWithLoss.has(task)) return;
-    this.#tasksWithLoss.add(task);
-    this.#logger.warn(`${loss}. The job succeeded, with null or {} in its place.`, {
-      task,
-      job: jobId,
     });
   }
 

@@ -7,7 +7,6 @@ import { SDK } from "../base/version.ts";
 import { codeOf } from "../functions/function-task.ts";
 import type { Hello } from "../gen/baton/v1/worker.ts";
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
-import { stepsOf } from "../jobs/task.ts";
 import { isServiceError } from "../transport/rpc-error.ts";
 import type { Attempts } from "./attempts/attempts.ts";
 import type { WorkerSettings } from "./options.ts";
@@ -43,27 +42,6 @@ export function helloOf(
     manifest,
     hasDeadline,
   };
-}
-
-/** Names a guarantee that a server with these features would silently break. */
-export function unenforced(
-  { tasks }: WorkerSettings,
-  features: readonly string[],
-): string | undefined {
-  for (const task of tasks.values()) {
-    const { name, limits, idempotent } = task;
-    if (stepsOf(task).failureHook && !features.includes("failure-hooks"))
-      return `task "${name}" has onFailure, but the server is too old to run failure hooks; upgrade it`;
-    if (limits?.some((limit) => limit.ordered) && !features.includes("ordered"))
-      return `task "${name}" has an ordered limit, but the server is too old to keep the order; upgrade it`;
-    if (limits?.some((limit) => limit.sharedAs) && !features.includes("shared-orders"))
-      return `task "${name}" has a limit with sharedAs, but the server is too old to share an order; upgrade it`;
-    if ((task.retentionMs ?? task.deadRetentionMs) !== undefined && !features.includes("retention"))
-      return `task "${name}" has a retention, but the server is too old to delete its jobs early; upgrade it`;
-    if (idempotent === false && !features.includes("at-most-once"))
-      return `task "${name}" has idempotent: false, but the server is too old to run it at most once; upgrade it`;
-  }
-  return undefined;
 }
 
 /** Answers that another try would get again. */

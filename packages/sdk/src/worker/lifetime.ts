@@ -1,12 +1,11 @@
 /** When a worker stops by itself: at its deadline, or when it is idle. */
-import { defaultsOf } from "../base/defaults.ts";
 import { refuse } from "../base/errors.ts";
 import { optionNames } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
 import type { LeasedJob } from "../gen/baton/v1/worker.ts";
 import { readDuration } from "../time/duration.ts";
 import { readInstant } from "../time/instant.ts";
-import { readKnownOptions } from "../time/time-options.ts";
+import { readOptions } from "../time/time-options.ts";
 import type { Clock } from "./clock.ts";
 import type { WorkerRunOptions } from "./worker.ts";
 
@@ -41,12 +40,10 @@ export class Lifetime {
   #cancelTimer: (() => void) | undefined;
 
   /** @throws BatonError invalid_argument */
-  constructor(clock: Clock, given?: WorkerRunOptions, owner?: object) {
+  constructor(clock: Clock, given?: WorkerRunOptions) {
     // As a callback, `start` can get any argument.
     const options: WorkerRunOptions =
-      given && typeof given === "object"
-        ? readKnownOptions(given, OPTION_NAMES, defaultsOf(owner))
-        : {};
+      given && typeof given === "object" ? readOptions(given, OPTION_NAMES) : {};
     const { until, idleMs = Infinity } = options;
     if (typeof idleMs !== "number" || !(idleMs >= IDLE_MS_MIN))
       refuse(`idle must be at least ${IDLE_MS_MIN} ms, got ${shown(idleMs)}`);

@@ -1,9 +1,8 @@
 import { hostname } from "node:os";
 
-import { codeOf } from "../functions/function-task.ts";
-import { defaultsOf, withDefaults } from "../base/defaults.ts";
 import { BatonError, refuse } from "../base/errors.ts";
 import {
+  RESTART_GRACE_MS_DEFAULT,
   RESTART_GRACE_MS_MAX,
   WORKER_LEASE_MS_MAX,
   WORKER_LEASE_MS_MIN,
@@ -13,7 +12,6 @@ import {
 } from "../base/limits.ts";
 import { stderrLogger, type WorkerLogger } from "../base/logger.ts";
 import { optionNames } from "../base/option-names.ts";
-import { checkSecretsInText, type SecretsInText } from "../base/secret.ts";
 import { shown } from "../base/shown.ts";
 import type { HandlerJobInfo } from "../jobs/context.ts";
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
@@ -26,10 +24,9 @@ import {
   type StepMiddleware,
 } from "../middleware/middleware.ts";
 import type { Durations } from "../time/duration.ts";
-import { readKnownOptions } from "../time/time-options.ts";
+import { readOptions } from "../time/time-options.ts";
 import { checkMessage, checkText } from "../transport/check-message.ts";
 import {
-  proxyOptionOf,
   resolveConnection,
   type Connection,
   type ConnectionOptions,
@@ -89,7 +86,7 @@ export interface WorkerOptions extends ConnectionOptions, Durations<"lease" | "r
   readonly prune?: boolean | undefined;
   /**
    * How long a restart of this worker may take, up to a day. If it is the last worker of its code, its declarations stay in force for that
-   * long, although older workers run. @default 30,000 with `@baton/sdk/v2`; otherwise the same, but only until the worker has drained
+   * long, although older workers run. @default 30,000
    */
   readonly restartGraceMs?: number | undefined;
   /** See `Manifest.databaseSchema`. @internal */
@@ -114,12 +111,6 @@ export interface WorkerOptions extends ConnectionOptions, Durations<"lease" | "r
   readonly fatal?: FatalErrors | undefined;
   /** `run` wraps each attempt of a job, `step` each attempt of a step, and `enqueue` each `ctx.enqueue`. */
   readonly middleware?: readonly Middleware[] | undefined;
-  /**
-   * For `ctx.enqueue` in tasks that are not from `@baton/sdk/v2`. False: only `secret(name)` names a secret.
-   *
-   * @default BATON_SECRETS_IN_TEXT, or else true with a warning
-   */
-  readonly secretsInText?: boolean | undefined;
   /** @default warnings and errors to stderr */
   readonly logger?: WorkerLogger | undefined;
 }
@@ -135,8 +126,6 @@ export interface WorkerSettings {
   readonly connection: Connection;
   /** For clients that reach the same place. */
   readonly connectionOptions: ConnectionOptions;
-  /** For `ctx.enqueue` in the tasks that have the original defaults. */
-  readonly secretsInText: SecretsInText;
   readonly tasks: ReadonlyMap<string, Task>;
   /** Modules of isolated tasks, by task. */
   readonly isolatedFiles: ReadonlyMap<string, string>;
@@ -162,8 +151,7 @@ export interface WorkerSettings {
   readonly version: string;
   readonly codeVersion: string;
   readonly prune: boolean;
-  readonly restartGraceMs: number | undefined;
-  readonly protectsOlderWork: boolean;
+  readonly restartGraceMs: number;
   readonly databaseSchema: string | undefined;
   readonly onError: (error: unknown, job: HandlerJobInfo | undefined) => void;
   readonly logger: WorkerLogger;
@@ -189,7 +177,6 @@ const OPTION_NAMES = optionNames<WorkerOptions>({
   loader: true,
   middleware: true,
   fatal: true,
-  secretsInText: true,
   address: true,
   namespace: true,
   apiKey: true,
@@ -203,7 +190,7 @@ const OPTION_NAMES = optionNames<WorkerOptions>({
 
 /** @throws BatonError invalid_argument that names the option and what it was */
 export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOptions): WorkerSettings {
-  const options = readKnownOptions(given, OPTION_NAMES);
+  const options = readOptions(given, OPTION_NAMES);
   if (isCollectingTasks()) {
     const message = "the module of an isolated task must not make a worker; move the task out";
     throw new BatonError("invalid_argument", message);
@@ -216,7 +203,6 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
   if (leaseMs !== undefined)
     checkInteger("leaseMs", leaseMs, WORKER_LEASE_MS_MIN, WORKER_LEASE_MS_MAX);
   const tasks = withFailureHooks(tasksByName(withFunctions(options)));
-  const defaults = defaultsOf(options, ...tasks.values(), ...[...tasks.values()].map(codeOf));
   const {
     tasks: _tasks,
     workflows = [],
@@ -228,7 +214,7 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     source = "worker",
     version = "",
     prune = false,
-    restartGraceMs = defaults.restartGraceMs,
+    restartGraceMs = RESTART_GRACE_MS_DEFAULT,
     databaseSchema,
     codeVersion,
     leaseMs: _leaseMs,
@@ -237,7 +223,6 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     loader,
     middleware = [],
     fatal,
-    secretsInText,
     ...connectionOptions
   } = options;
   const other = workflows.findIndex((one) => !isWorkflow(one));
@@ -253,22 +238,14 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
   if (typeof prune !== "boolean") refuse(`prune must be true or false, got ${shown(prune)}`);
   if (prune && source === "worker")
     refuse("prune needs a source, or it would remove what other programs declare");
-  checkInteger("restartGraceMs", restartGraceMs ?? 0, 0, RESTART_GRACE_MS_MAX);
+  checkInteger("restartGraceMs", restartGraceMs, 0, RESTART_GRACE_MS_MAX);
   const hasFunctions = workflows.some((one) => extrasOf(one).function !== undefined);
   checkLabels(labels);
   checkFatal(fatal);
   if (fatal !== undefined) tasks.forEach(requireOwnFatal);
   return {
-    connection: withDefaults(defaultsOf(options), resolveConnection(options)),
-    // This copy lacks the worker's defaults: `ctx.enqueue` follows the running task, which may be a library's.
-    connectionOptions: {
-      ...Object.fromEntries(Object.entries(connectionOptions)),
-      // The worker's other connections must take the same route as its stream.
-      proxy: proxyOptionOf(options),
-    },
-    secretsInText:
-      checkSecretsInText(secretsInText) ??
-      (defaultsOf(options).isTextLiteral ? "undeclared" : undefined),
+    connection: resolveConnection(options),
+    connectionOptions,
     tasks,
     isolatedFiles: new Map(
       [...tasks.values()].flatMap((task) =>
@@ -297,7 +274,6 @@ export function resolveWorkerOptions(given: WorkerOptions | FunctionWorkerOption
     codeVersion: projectVersion(codeVersion, hasFunctions),
     prune,
     restartGraceMs,
-    protectsOlderWork: defaults.protectsOlderWork,
     databaseSchema,
     onError: onError ?? (() => undefined),
     logger: logger ?? stderrLogger,

@@ -194,12 +194,6 @@ export class Session {
     this.#end(undefined);
   }
 
-  /** The same, and this server is tried last. */
-  leaveForAnother(): void {
-    this.#leftServer = this.#call.getPeer();
-    this.leave();
-  }
-
   /** Gives the stream up at once. */
   abort(reason: string): void {
     this.#end(new BatonError("connection_failed", reason));

@@ -160,7 +160,6 @@ export class Slots {
   }
 }
 
-/** Servers of older versions say nothing of slots. */
 function slotsOf({ job }: Attempt): number {
   return Math.max(1, job.slots);
 }

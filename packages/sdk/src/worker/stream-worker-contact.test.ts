@@ -50,7 +50,7 @@ describe("a worker that loses its connection", () => {
   });
 
   it("keeps a result whose upload or chunks outlast its lease, until it is stopped", async (t) => {
-    const manual = new ManualTask();
+    const manual = new ManualTask("manual", { abortOnLeaseExpiry: true });
     const { server, clock, worker, reconnect } = await aWorker(t, {
       tasks: [manual.task],
       slots: 3,
@@ -274,7 +274,7 @@ describe("a worker that loses its connection", () => {
 
 describe("a worker's lease", () => {
   it("counts the lease from when the answered heartbeat was sent", async (t) => {
-    const manual = new ManualTask();
+    const manual = new ManualTask("manual", { abortOnLeaseExpiry: true });
     const { server, worker, clock } = await aWorker(t, { tasks: [manual.task] });
     void worker.start();
     const connection = await server.connection();

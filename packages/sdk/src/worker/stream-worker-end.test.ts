@@ -142,42 +142,6 @@ describe("a worker that is told to stop an attempt", () => {
     assert.equal((await connection.next("outcomes")).outcomes[0]?.kind, "lost");
   });
 
-  it("refuses a server that cannot run a task at most once", async (t) => {
-    const pay = task({ name: "pay", idempotent: false, run: () => undefined });
-    const { server, worker } = await aWorker(t, { tasks: [pay] });
-    const refused = assert.rejects(worker.start(), /"pay" has idempotent: false.* too old/);
-
-    const connection = await server.connection();
-    connection.answerHeartbeats();
-    await connection.welcome();
-
-    await refused;
-  });
-
-  it("delivers its running job to such a server after a rollback, and then fails", async (t) => {
-    const manual = new ManualTask();
-    const pay = task({ name: "pay", idempotent: false, run: () => undefined });
-    const { server, worker, reconnect } = await aWorker(t, { tasks: [pay, manual.task] });
-    const failed = assert.rejects(worker.run(), /too old/);
-    const first = await server.connection();
-    await first.welcome({ features: "at-most-once" });
-    first.jobs(aLeasedJob({ task: "manual" }));
-    const run = await manual.runs.take();
-    first.close();
-
-    await reconnect();
-    const second = await server.connection();
-    second.answerHeartbeats();
-    await second.welcome();
-    await Promise.race([second.next("drain"), failed]);
-    run.resolve("finished");
-
-    const { sequence, outcomes } = await second.next("outcomes");
-    assert.equal(outcomes[0]?.kind, "succeeded");
-    second.ack(sequence);
-    await failed;
-  });
-
   it("abandons without an outcome when the lease is stale", async (t) => {
     const manual = new ManualTask();
     const { server, worker } = await aWorker(t, { tasks: [manual.task], slots: 1, prefetch: 1 });
@@ -386,7 +350,7 @@ describe("a worker that drains", () => {
   });
 
   it("gives up when its lease is over and no server has come back", async (t) => {
-    const manual = new ManualTask();
+    const manual = new ManualTask("manual", { abortOnLeaseExpiry: true });
     const { server, worker, clock, reconnect } = await aWorker(t, { tasks: [manual.task] });
     void worker.start();
     const connection = await server.connection();

@@ -14,7 +14,7 @@ const RHYTHM = {
 
 /** Connected, with a lease from now on, and nothing to do. */
 async function anIdleWorker(t: TestContext, different: Partial<typeof RHYTHM> = {}) {
-  const manual = new ManualTask();
+  const manual = new ManualTask("manual", { abortOnLeaseExpiry: true });
   const fixture = await aWorker(t, { tasks: [manual.task] });
   const started = fixture.worker.start();
   const connection = await fixture.server.connection();

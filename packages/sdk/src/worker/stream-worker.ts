@@ -38,7 +38,7 @@ import type { Activation } from "./checkpoints.ts";
 import type { Clock } from "./clock.ts";
 import { enqueueNext } from "./enqueue-next.ts";
 import { FailureLog } from "./failure-log.ts";
-import { helloOf, isRefusal, unenforced } from "./hello.ts";
+import { helloOf, isRefusal } from "./hello.ts";
 import { ServerCheckpoints } from "./server-checkpoints.ts";
 import { LeaseKeeper } from "./lease/lease-keeper.ts";
 import { Lifetime } from "./lifetime.ts";
@@ -52,12 +52,10 @@ import {
 import { Outgoing } from "./outgoing.ts";
 import { reconnectDelayMs } from "./reconnect-delay.ts";
 import { runUntilSignal } from "./run-until-signal.ts";
-import { sendSchedules } from "./declare/send-schedules.ts";
-import { sendWorkflows } from "./declare/send-workflows.ts";
+import { isTransient } from "./declare/refusals.ts";
 import { Session, type SessionEnd, type SessionEvents } from "./session.ts";
 import { WorkerFigures, workerMetricsText } from "./worker-figures.ts";
 import type { GuestWorker, WorkerRunOptions, WorkerState } from "./worker.ts";
-import { isTransient, sendSubscriptions } from "../app-events/register.ts";
 import { pause } from "../base/timeout.ts";
 import { manifestOf, readRegistration } from "./declare/manifest.ts";
 
@@ -97,7 +95,6 @@ class StreamWorker implements GuestWorker {
   #phase: Phase = "idle";
   #lifetime: Lifetime;
   /** Why it drains, if that is a failure. */
-  #refusal: BatonError | undefined;
   /** Why its latest connection has failed. */
   #outage: string | undefined;
   #session: Session | undefined;
@@ -107,13 +104,11 @@ class StreamWorker implements GuestWorker {
   /** For stored values and the checkpoints of jobs. */
   #services: Services | undefined;
   /** Of the latest server. */
-  #features: readonly string[] = [];
   #isWelcomed = false;
   #wasEverWelcomed = false;
   #hasStarted = false;
   #isPaused = false;
   #manifest: Manifest | undefined;
-  #registered: Promise<void> | undefined;
   #failures = 0;
   #connectionCount = 0;
   #isFlushPlanned = false;
@@ -166,7 +161,7 @@ class StreamWorker implements GuestWorker {
           this.#planFlush();
         },
         chunks: (attempt) => (attempt.chunks ??= this.#outgoing.appends.open(attempt)),
-        enqueue: enqueueNext(() => this.#ownClient(), this.#settings.tasks),
+        enqueue: enqueueNext(() => this.#ownClient()),
         checkpoints: new ServerCheckpoints(services, settings.logger),
         activation: (attempt) => this.#activation(attempt),
       },
@@ -190,10 +185,6 @@ class StreamWorker implements GuestWorker {
 
   get closed(): Promise<void> {
     return this.#closed.promise;
-  }
-
-  get refusal(): BatonError | undefined {
-    return this.#refusal;
   }
 
   get isWorking(): boolean {
@@ -296,11 +287,10 @@ class StreamWorker implements GuestWorker {
 
   async run(options?: WorkerRunOptions): Promise<void> {
     await runUntilSignal(this, options);
-    if (this.#refusal !== undefined) throw this.#refusal;
   }
 
   #beginLifetime(options: WorkerRunOptions | undefined): void {
-    this.#lifetime = new Lifetime(this.#environment.clock, options, this.#settings.connection);
+    this.#lifetime = new Lifetime(this.#environment.clock, options);
     this.#lifetime.watch({
       isConnected: () => this.#isWelcomed,
       isBusy: () => (this.#isWelcomed ? !this.#attempts.isIdle : this.#attempts.runningCount > 0),
@@ -322,19 +312,7 @@ class StreamWorker implements GuestWorker {
   }
 
   #tellDeadline(): void {
-    if (this.#features.includes("deadlines"))
-      return this.#session?.write({
-        $case: "deadline",
-        value: { remainingMs: this.#lifetime.leftMs },
-      });
-    this.#leaveOldServer("the server is too old for a worker with a deadline; upgrade it");
-  }
-
-  #leaveOldServer(message: string): void {
-    this.#settings.logger.error(message);
-    this.#refusal = new BatonError("invalid_argument", message);
-    // Jobs are on their way already, and would count as lost if the stream just ended.
-    void this.drain();
+    this.#session?.write({ $case: "deadline", value: { remainingMs: this.#lifetime.leftMs } });
   }
 
   #activation(attempt: Attempt): Activation | undefined {
@@ -346,12 +324,9 @@ class StreamWorker implements GuestWorker {
       connection: this.#connectionCount,
       resultBytesMax: this.#attempts.resultBytesMax,
       logger: this.#settings.logger,
-      registered: this.#registered,
       fatal: this.#settings.fatal,
       stepLayers: this.#settings.stepLayers,
-      supports: (feature) => this.#features.includes(feature),
-      codeVersionOf: (run) =>
-        this.#features.includes("code-versions") ? this.#settings.codeVersionOf?.(run) : undefined,
+      codeVersionOf: (run) => this.#settings.codeVersionOf?.(run),
       openChunks: (step) => this.#outgoing.appends.open(attempt, step),
       hasStreams: () => attempt.hasStreams,
       isDraining: () => this.#phase !== "running" || this.#isPaused,
@@ -423,8 +398,8 @@ class StreamWorker implements GuestWorker {
       manifest: this.#manifest,
       hasDeadline: this.#lifetime.hasDeadline || undefined,
     });
-    // Every other try waits longer, in case the servers were rolled back to a release that is silent until its welcome.
-    const isQuick = this.#features.includes("renewals") && this.#failures % 2 === 1;
+    // Every other try waits longer, so that the worker also gets through to a server that is slow.
+    const isQuick = this.#wasEverWelcomed && this.#failures % 2 === 1;
     this.#session = new Session(connection, hello, clock, events, {
       avoidedServer: this.#leftServer,
       welcomeTimeoutMs: isQuick ? QUICK_WELCOME_TIMEOUT_MS : undefined,
@@ -432,12 +407,10 @@ class StreamWorker implements GuestWorker {
   }
 
   #onWelcome(welcome: Welcome, sentAt: number): void {
-    this.#features = welcome.features?.split(" ") ?? [];
     this.#isWelcomed = true;
     this.#wasEverWelcomed = true;
     this.#leftServer = undefined;
-    this.#lease.welcome(welcome, this.#features.includes("renewals"));
-    this.#outgoing.appends.isServerOld = !this.#features.includes("streams");
+    this.#lease.welcome(welcome);
     this.#attempts.setResultBytesMax(welcome.payloadBytesMax || RESULT_BYTES_MAX_DEFAULT);
     this.#values.welcome(welcome);
     this.#outgoing.outcomes.discard(welcome.stale);
@@ -450,52 +423,25 @@ class StreamWorker implements GuestWorker {
       this.#settings.logger.error(error.message, { jobId, attempt });
     }
     this.#settings.logger.info("connected", { server: welcome.server });
-    if (
-      !this.#features.includes("batches") &&
-      [...this.#settings.tasks.values()].some(({ batch }) => batch)
-    )
-      this.#settings.logger.warn(
-        "each batch has one item: the server is too old for batches; upgrade it",
-      );
     this.#lifetime.touch();
-    const problem = unenforced(this.#settings, this.#features);
-    if (problem !== undefined) this.#leaveOldServer(problem);
-    else if (this.#lifetime.hasDeadline) this.#tellDeadline();
-    if (this.#refusal === undefined) void this.#register(welcome.registration);
+    if (this.#lifetime.hasDeadline) this.#tellDeadline();
+    void this.#register(welcome.registration);
     if (this.#phase !== "running" || this.#isPaused) this.#session?.drain();
     this.#attempts.pump();
     this.#planFlush();
   }
 
-  /** For a server that knows no manifests. */
-  async #sendParts(): Promise<Error | undefined> {
-    const settings = this.#settings;
-    const { subscriptions = [], schedules = [] } = this.#manifest ?? {};
-    if (subscriptions.length === 0 && settings.workflows.length === 0) this.#started.resolve();
-    // Workflows first: a schedule or an event may start one at once.
-    const sent = sendWorkflows(settings);
-    this.#registered ??= sent.then(() => undefined);
-    const refusal = await sent;
-    void sendSchedules(settings, schedules);
-    if (subscriptions.length > 0) return refusal ?? sendSubscriptions(settings);
-    if (this.#features.includes("app-events")) void sendSubscriptions(settings);
-    return refusal;
-  }
-
   /** The start waits for workflows and subscriptions: its caller may start a run by name, or emit, next. */
-  async #register(registration?: Registration): Promise<void> {
+  async #register(registration: Registration | undefined): Promise<void> {
     const connection = this.#connectionCount;
-    const refusal = registration
-      ? readRegistration(this.#settings, registration)
-      : await this.#sendParts();
+    const refusal = registration && readRegistration(this.#settings, registration);
     if (refusal === undefined) {
       this.#hasStarted = true;
       this.#started.resolve();
     } else if (isTransient(refusal)) {
       await pause(REGISTER_RETRY_MS, undefined);
       if (this.#phase !== "running" || connection !== this.#connectionCount) return;
-      if (registration) this.#session?.leave();
-      else void this.#register();
+      this.#session?.leave();
     } else if (!this.#hasStarted) {
       this.#started.reject(refusal);
       void this.drain();
@@ -505,10 +451,6 @@ class StreamWorker implements GuestWorker {
   #onContact(sentAt: number, leaseMs: number): void {
     this.#confirmLease(sentAt, leaseMs);
     this.#attempts.pump();
-    if (!this.#outgoing.appends.needsNewerServer) return;
-    // Now, while the lease is fresh.
-    this.#settings.logger.error("chunks wait: the server is too old for streams; upgrade it");
-    this.#session?.leaveForAnother();
   }
 
   #confirmLease(sentAt: number, leaseMs: number): void {
@@ -662,8 +604,7 @@ class StreamWorker implements GuestWorker {
       this.#settings.logger.warn(message, { outcomeCount: this.#outgoing.outcomes.count });
     }
     const message = `the worker was stopped before it was connected: ${this.#outage ?? `no answer from ${this.#settings.connection.address}`}`;
-    if (this.#refusal) void this.closed.then(() => this.#started.reject(this.#refusal));
-    else if (this.#wasEverWelcomed) this.#started.resolve();
+    if (this.#wasEverWelcomed) this.#started.resolve();
     else this.#started.reject(new BatonError("connection_failed", message));
     this.#cancelReconnect?.();
     this.#lease.close();
@@ -677,11 +618,8 @@ class StreamWorker implements GuestWorker {
 
   /** Its own connection: the worker's carries one stream. Made for the first handler that submits. */
   #ownClient(): BatonClient {
-    const { connectionOptions, logger, middleware, secretsInText } = this.#settings;
-    return (this.#client ??= new BatonClient(
-      { ...connectionOptions, logger, middleware },
-      secretsInText,
-    ));
+    const { connectionOptions, logger, middleware } = this.#settings;
+    return (this.#client ??= new BatonClient({ ...connectionOptions, logger, middleware }));
   }
 
   #close(): void {

@@ -1,4 +1,3 @@
-import type { BatonError } from "../base/errors.ts";
 import type { Durations } from "../time/duration.ts";
 
 /**
@@ -57,8 +56,6 @@ export interface Worker {
 export interface GuestWorker extends Worker {
   /** Whether a handler runs under a valid lease. */
   readonly isWorking: boolean;
-  /** Why it has stopped, if that is a failure. */
-  readonly refusal: BatonError | undefined;
   /** Drains, but does not stop. */
   pause(): void;
   /** @returns false while jobs or outcomes are on their way: a returned job can come again with the same fence */

@@ -63,7 +63,9 @@ async function templatesOf(workflow: Workflow): Promise<InputTemplate[]> {
   const subscriptions = subscriptionsOf([], [workflow]).map(({ spec }) => toWireSubscription(spec));
   // A worker too goes on without a schedule that it cannot encode.
   const schedules = await Promise.all(
-    schedulesOf(workflow).map((one) => toWireSchedule(one, true).catch(() => [])),
+    schedulesOf(workflow).map((one) =>
+      toWireSchedule({ ...one, fillSecrets: true }).catch(() => []),
+    ),
   );
   return [
     ...subscriptions.map(({ event, input }) => ({

@@ -1,6 +1,5 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
-import { checkedUnder, defaultsOf } from "../base/defaults.ts";
 import { jsonText } from "../base/json-text.ts";
 import type { JsonOf } from "../base/json-type.ts";
 import {
@@ -35,8 +34,6 @@ export function durable<Input = unknown, Output = unknown>(
   options: DurableOptions<Input, Output>,
 ): Workflow<Input, JsonOf<Output>>;
 export function durable(options: LooseFunctionOptions): Workflow {
-  return checkedUnder(options, () => {
-    const { definition, extras } = defineFunction(options, "durable");
-    return workflowOf(jsonText("workflow", definition), extras, defaultsOf(options));
-  });
+  const { definition, extras } = defineFunction(options, "durable");
+  return workflowOf(jsonText("workflow", definition), extras);
 }

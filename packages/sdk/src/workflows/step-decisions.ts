@@ -1,5 +1,4 @@
 /** What an operator decides about steps in a retry. */
-import { defaultsOf } from "../base/defaults.ts";
 import { refuse } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { checkOptionNames } from "../base/option-names.ts";
@@ -23,9 +22,12 @@ export interface RedriveOptions {
 }
 
 export interface RetryOptions extends RedriveOptions {
-  /** About the steps whose effects the retry could repeat or lose. Without them, it is refused, or in some cases warns: see docs/troubleshooting.md#retry. */
+  /** About the steps whose effects the retry could repeat or lose. Without them, it is refused: see docs/troubleshooting.md#retry. */
   readonly decisions?: readonly RetryDecision[] | undefined;
 }
+
+/** If this SDK reaches a server that is not upgraded yet, a repair without this field could ship a refunded order. */
+const ASKING = { requireDecisions: true };
 
 /** The largest number of the wire's `int32`. */
 const REPAIR_COUNT_MAX = 2 ** 31 - 1;
@@ -40,25 +42,20 @@ export function repairCountOf(options: RedriveOptions | undefined): number | und
 
 /** What a redrive asks the job's run to check. @throws BatonError invalid_argument */
 export function toRedriveChecks(
-  { connection }: Pick<Services, "connection">,
   options: RedriveOptions | undefined,
 ): Omit<wire.PlanRedriveRequest, "jobId"> {
   // `ids.map(client.redrive)` passes an index.
   if (typeof options === "object" && options !== null) checkOptionNames(options, ["repairCount"]);
-  const requireDecisions = defaultsOf(connection).asksBeforeRetry || undefined;
-  return { requireDecisions, repairCount: repairCountOf(options) };
+  return { ...ASKING, repairCount: repairCountOf(options) };
 }
 
 /** Their results are sealed as other payloads are. @throws BatonError invalid_argument */
 export async function toWireDecisions(
-  { values, connection }: Pick<Services, "values" | "connection">,
+  { values }: Pick<Services, "values">,
   options: RetryOptions = {},
-): Promise<wire.RetryDecisions | undefined> {
-  // An empty list tells the server that this caller can answer its questions.
-  const requireDecisions = defaultsOf(connection).asksBeforeRetry || undefined;
-  const none = requireDecisions && { items: [], requireDecisions };
+): Promise<wire.RetryDecisions> {
   // `ids.map(runs.retry)` passes an index.
-  if (typeof options !== "object") return none;
+  if (typeof options !== "object") return { ...ASKING, items: [] };
   checkOptionNames(options, ["decisions", "repairCount"]);
   const { decisions = [] } = options;
   if (!Array.isArray(decisions)) refuse(`decisions must be a list, got ${shown(decisions)}`);
@@ -77,5 +74,5 @@ export async function toWireDecisions(
       return { step, answer, result: sealed?.payload ?? "" };
     }),
   );
-  return items.length === 0 ? none : { items, requireDecisions };
+  return { ...ASKING, items };
 }

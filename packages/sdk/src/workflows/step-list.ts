@@ -4,7 +4,6 @@ import { inspect, types } from "node:util";
 import { BatonError } from "../base/errors.ts";
 import { shown } from "../base/shown.ts";
 import { TemplateCheck } from "../base/template-check.ts";
-import { tolerate } from "../base/untidy.ts";
 import { isTask, type Task } from "../jobs/task.ts";
 import type { Flow, LoopOptions, Step, StepOptions } from "./flow.ts";
 import { isReference, referenceTo, type Reference } from "./reference.ts";
@@ -26,8 +25,7 @@ export class Draft {
   /** How many `each` surround the code that runs now. */
   #eachDepth = 0;
   /** The blocks whose functions run now, the innermost last. */
-  readonly #open: { readonly list: StepList; readonly what: string; readonly isPlain: boolean }[] =
-    [];
+  readonly #open: { readonly list: StepList; readonly what: string }[] = [];
 
   constructor(workflow: string) {
     this.templates = new TemplateCheck(workflow);
@@ -40,9 +38,6 @@ export class Draft {
     const message = this.#open.some((block) => block.list === list)
       ? `cannot add ${added} to an outer flow inside ${innermost?.what}; use the flow that their function receives, or move it out of that function`
       : `cannot add ${added}: the function that received its flow has returned`;
-    const inner = this.#open.slice(this.#open.findIndex((block) => block.list === list) + 1);
-    if (inner.length < this.#open.length && inner.every(({ isPlain }) => isPlain))
-      return tolerate(message, "It stays outside the group.");
     throw new BatonError("invalid_argument", message);
   }
 
@@ -50,11 +45,10 @@ export class Draft {
    * The steps that a function adds.
    *
    * @param what they are, for messages
-   * @param isPlain they start at once, as they would outside the block
    */
-  block(what: string, add: (flow: Flow) => unknown, isPlain = false): StepDefinitions {
+  block(what: string, add: (flow: Flow) => unknown): StepDefinitions {
     const list = new StepList(this);
-    this.#open.push({ list, what, isPlain });
+    this.#open.push({ list, what });
     try {
       const result = add(list);
       // An async function that awaits nothing has added all its steps. Only `inspect` tells that at once.
@@ -170,8 +164,7 @@ class StepList implements Flow {
   }
 
   group(name: string, steps: (flow: Flow) => void, options?: StepOptions): UntypedStep {
-    const isPlain = Object.keys(options ?? {}).length === 0;
-    return this.#add(name, {}, options, { steps: this.#block(name, steps, isPlain) });
+    return this.#add(name, {}, options, { steps: this.#block(name, steps) });
   }
 
   switch(
@@ -227,8 +220,8 @@ class StepList implements Flow {
     return this.#add(name, { pass: output ?? null }, options);
   }
 
-  #block(name: string, add: (flow: Flow) => void, isPlain?: boolean): StepDefinitions {
-    return this.#draft.block(`the steps of "${name}"`, add, isPlain);
+  #block(name: string, add: (flow: Flow) => void): StepDefinitions {
+    return this.#draft.block(`the steps of "${name}"`, add);
   }
 
   /** @param checked more fields, whose templates were checked in their own scope */

@@ -2,7 +2,6 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import { readDeclared, type EventSettings } from "../app-events/declarations.ts";
-import { checkedUnder, defaultsOf, withDefaults, type Defaults } from "../base/defaults.ts";
 import { BatonError } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import type { JsonOf } from "../base/json-type.ts";
@@ -106,13 +105,9 @@ export function workflow<Input = unknown, Output = unknown>(
   options: PlainFunctionOptions<Input, Output>,
 ): Workflow<Input, JsonOf<Output>>;
 export function workflow(options: LooseOptions | LooseFunctionOptions): Workflow {
-  if ("steps" in options) return checkedUnder(options, () => graphOf(options));
-  if (!defaultsOf(options).hasOlderFunctions) {
-    const message = `workflow "${options.name}" needs steps; to define a function with run, use durable({ name, run })`;
-    throw new BatonError("invalid_argument", message);
-  }
+  if ("steps" in options) return graphOf(options);
   const { definition, extras } = defineFunction(options, "workflow");
-  return workflowOf(jsonText("workflow", definition), extras, defaultsOf(options));
+  return workflowOf(jsonText("workflow", definition), extras);
 }
 
 function graphOf(options: LooseOptions): Workflow {
@@ -159,19 +154,11 @@ function graphOf(options: LooseOptions): Workflow {
     ...declared?.rules,
   };
   // References become texts.
-  return workflowOf(
-    withoutMarks(jsonText("workflow", definition)),
-    { schema, declared },
-    defaultsOf(options),
-  );
+  return workflowOf(withoutMarks(jsonText("workflow", definition)), { schema, declared });
 }
 
 /** @param definition JSON */
-export function workflowOf(
-  definition: string,
-  extras: Workflow[typeof WORKFLOW],
-  defaults: Defaults,
-): Workflow {
+export function workflowOf(definition: string, extras: Workflow[typeof WORKFLOW]): Workflow {
   const plain = parseTrusted<WorkflowDefinition>(definition, "workflow");
   const schedules: WorkflowSchedule[] = [];
   const made: Workflow<unknown> = {
@@ -188,7 +175,6 @@ export function workflowOf(
       schedules,
     },
   };
-  withDefaults(defaults, made);
   // Its enumerable fields are a definition.
   return Object.freeze(Object.defineProperty(made, "schedule", { enumerable: false }));
 }

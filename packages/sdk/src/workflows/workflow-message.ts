@@ -76,8 +76,7 @@ export function toRun<Output>(run: wire.Run, parse?: ParseJson): Run<Output> {
     output: run.output === "" ? undefined : parseTrusted<Output>(run.output, "output", parse),
     variables: parseTrusted(run.variables, "variables", parse),
     steps: run.steps.map((step) => toRunStep(step, parse)),
-    // Older servers send all steps, and no count.
-    stepCount: run.stepCount || run.steps.length,
+    stepCount: run.stepCount,
     unresolved: run.unresolved.map((step) => toView(step)),
     warnings: run.warnings,
     uniqueKey: run.uniqueKey,

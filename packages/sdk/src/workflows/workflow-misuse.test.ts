@@ -131,10 +131,10 @@ describe("misuse of a reference", () => {
     });
   }
 
-  it("leaves a step of the outer flow outside a group that has no options", () => {
-    assert.deepEqual(
-      build("(flow) => { flow.group('g', (g) => { g.pass('a', 1); flow.pass('b', 2); }); }"),
-      build("(flow) => { flow.pass('b', 2); flow.group('g', (g) => { g.pass('a', 1); }); }"),
+  it("refuses a step of the outer flow inside a group that has no options", () => {
+    assert.throws(
+      () => build("(flow) => { flow.group('g', (g) => { g.pass('a', 1); flow.pass('b', 2); }); }"),
+      /cannot add step "b" to an outer flow/,
     );
   });
 

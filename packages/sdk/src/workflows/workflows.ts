@@ -1,9 +1,8 @@
 /** The part of the client that is about workflows and their runs. */
-import { checkedUnder, defaultsOf } from "../base/defaults.ts";
 import { BatonError, lacksDefinition, refuse } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { PAGE_RUNS } from "../base/limits.ts";
-import { checkOptionNames, withoutUnknown } from "../base/option-names.ts";
+import { checkOptionNames } from "../base/option-names.ts";
 import { withTimeout } from "../base/timeout.ts";
 import { activeTraceParent } from "../base/tracing.ts";
 import {
@@ -94,6 +93,7 @@ export async function startRequest(
 ): Promise<StartRunRequest> {
   refuseTransaction("this call", given);
   const options = readOptions(given, START_OPTION_NAMES);
+  if (options.limit instanceof Object) checkOptionNames(options.limit, ["key", "count"]);
   const { tags = [] } = options;
   const { uniqueKey } = options;
   if (uniqueKey !== undefined && (typeof uniqueKey !== "string" || uniqueKey === ""))
@@ -105,10 +105,7 @@ export async function startRequest(
     ...targetOf(workflow),
     input: jsonText("input", input ?? null),
     tags: [...tags],
-    limit:
-      options.limit instanceof Object
-        ? withoutUnknown(options.limit, ["key", "count"])
-        : options.limit,
+    limit: options.limit,
     whenFull: options.whenFull ?? "",
     delayMs,
     runAt,
@@ -152,8 +149,6 @@ export function makeWorkflows(calls: Calls): Workflows {
 
 export function makeRuns({ services, ask, once, explainWait }: Calls, limits: CallLimits): Runs {
   const { runs, workflows, parseJson, values } = services;
-  const requestOf: typeof startRequest = (workflow, ...rest) =>
-    checkedUnder(defaultsOf(services.connection, workflow), () => startRequest(workflow, ...rest));
   const { namespace, codec } = services.connection;
   const watch = async function* <Output>(
     runId: string,
@@ -239,7 +234,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
   ): Promise<RunHandle | OutboxHandle> {
     if (hasTransaction(options)) {
       const { tx, ...others } = options;
-      const request = await requestOf(workflow, input, others);
+      const request = await startRequest(workflow, input, others);
       checkMessage(request);
       const entry = entryOfRun(await encoded(request, codec), namespace);
       return withResult(await writeEntry(services.connection, tx, entry), result);
@@ -247,7 +242,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     const [unique] =
       options.uniqueKey === undefined ? [] : await startMany(workflow, [input], options);
     if (unique !== undefined) return unique;
-    const request = await requestOf(workflow, input, options);
+    const request = await startRequest(workflow, input, options);
     checkMessage(request);
     return handle(
       await values.sendOne(request, (sealed) => withWorkflow(workflow, () => starts.send(sealed))),
@@ -273,7 +268,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     const requests: StartRunRequest[] = [];
     for (const [index, input] of [...inputs].entries()) {
       const own = typeof options === "function" ? options(input, index) : options;
-      requests.push(await requestOf(workflow, input, own));
+      requests.push(await startRequest(workflow, input, own));
     }
     checkMessage({ runs: requests });
     if (within !== undefined) {
@@ -287,15 +282,14 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       return written.map((one) => withResult(one, result));
     }
     if (requests.length === 0) return [];
-    const method = requests.some(({ uniqueKey }) => uniqueKey) ? runs.startUnique : runs.startMany;
     const started = await values.send(requests, (sealed) =>
-      withWorkflow(workflow, () => startSealed(services, method, sealed, limits)),
+      withWorkflow(workflow, () => startSealed(services, runs.startMany, sealed, limits)),
     );
     return started.map((run) => handle(run));
   }
   const all: Runs = {
     ...makeRunTriage({ services, ask, once }),
-    ...makeRunMessages(services, limits, { startRequest: requestOf, withWorkflow }),
+    ...makeRunMessages(services, limits, { startRequest, withWorkflow }),
     handle: (runId) => handle({ runId, isDuplicate: false }),
     start,
     startMany,
@@ -349,25 +343,20 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     retry: async (runId: string, options?: RetryOptions) => {
       const decisions = await toWireDecisions(services, options);
       const repairCount = repairCountOf(options);
-      // An older server lacks the method for the fields that it would ignore.
-      const unchecked = decisions === undefined ? runs.retry : runs.retryDecided;
-      const method = repairCount === undefined ? unchecked : runs.retryChecked;
-      await once(method, { runId, decisions, repairCount });
+      await once(runs.retry, { runId, decisions, repairCount });
     },
     rerun: async (runId, step, input, options) => {
       const text = input === undefined ? "" : jsonText("input", input);
       const decisions = await toWireDecisions(services, options);
       const repairCount = repairCountOf(options);
-      const method = (decisions ?? repairCount) === undefined ? runs.rerun : runs.rerunDecided;
       await values.sendOne({ runId, step, input: text, decisions, repairCount }, (sealed) =>
-        once(method, sealed),
+        once(runs.rerun, sealed),
       );
     },
     skip: async (runId, step, options) => {
       const decisions = await toWireDecisions(services, options);
       const repairCount = repairCountOf(options);
-      const method = (decisions ?? repairCount) === undefined ? runs.skip : runs.skipDecided;
-      await once(method, { runId, step, decisions, repairCount });
+      await once(runs.skip, { runId, step, decisions, repairCount });
     },
     approvalLink: async (runId, step) => (await ask(runs.getApprovalLink, { runId, step })).url,
   };

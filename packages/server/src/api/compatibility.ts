@@ -8,7 +8,7 @@ import type { HttpApp } from "./http/app.ts";
 import type { LongRequests } from "./http/long-requests.ts";
 
 export type CompatibilitySettings = Pick<Config, "compatibility" | "access" | "audit"> &
-  Partial<Pick<Config, "conductorPayloadBytesMax" | "isConductorStrict">>;
+  Partial<Pick<Config, "conductorPayloadBytesMax">>;
 
 /** A part of the OpenAPI document. */
 export interface ApiReference {

@@ -25,7 +25,12 @@ const REFERENCE = /\$?\$\{secret\.([^{}"\\\s]+)\}/g;
 /** A JSON value from elsewhere as part of an input, in which it must not name secrets. @param text the value as JSON */
 export function withoutReferences(value: unknown, text: string): unknown {
   if (!text.includes(SECRET_BEGIN)) return value;
-  return readJson(text.replaceAll(REFERENCE, (whole) => `$${whole}`));
+  return readJson(escapeReferences(text));
+}
+
+/** The stored form of a JSON text that names no secret, whatever its strings look like. */
+export function escapeReferences(json: string): string {
+  return json.replaceAll(REFERENCE, (whole) => `$${whole}`);
 }
 
 /** A stored input whose references reach the handler as text, instead of being filled in. */

@@ -6,7 +6,6 @@ import {
   type ConnectionOptions,
   type TlsOptions,
 } from "@baton/sdk";
-import { DEFAULTS, withDefaults } from "@baton/sdk/internal";
 import { Command, Option } from "commander";
 
 import { readJson } from "../base/json/exact-json.ts";
@@ -31,8 +30,6 @@ export interface ClientFlags extends ConnectionFlags {
   readonly json?: true;
   /** The command computes with payloads, so no placeholder may stand for an encrypted one. */
   readonly needsValues?: true;
-  /** The client gets the v2 defaults, under which a retry is refused until each of its questions has a decision. */
-  readonly requireDecisions?: true;
 }
 
 const ADDRESS_DEFAULT = "localhost:9000";
@@ -129,14 +126,12 @@ export async function useClient<Result>(
   timeoutMs?: number,
 ): Promise<Result> {
   const { address, namespace } = flags;
-  const defaults = flags.requireDecisions ? DEFAULTS.v2 : DEFAULTS.v1;
   const options = {
     address,
     namespace,
     apiKey: await apiKeyFor(address),
     ...networkOf(flags),
-    // Arguments and files have no other way to name a secret.
-    secretsInText: !defaults.isTextLiteral,
+    showsStoredInputs: true,
     connectTimeoutMs,
     timeoutMs,
     logger: warningLogger,
@@ -145,7 +140,7 @@ export async function useClient<Result>(
       process.env["BATON_CODEC_KEYS"] ||
       (flags.needsValues || ("wait" in flags && flags.wait) ? undefined : WITHOUT_KEYS),
   };
-  const client = createClient(withDefaults(defaults, options));
+  const client = createClient(options);
   try {
     return await work(client);
   } finally {

@@ -23,7 +23,6 @@ describe("a server that is told to join a cluster", () => {
     "by a variable": JOINING,
     "by its file": { ...PRODUCTION, FIRST: "master-1:7000" },
     "with an empty DATABASE_URL": { ...JOINING, DATABASE_URL: "" },
-    "with a BOOTSTRAP that is no boolean": { ...JOINING, BOOTSTRAP: "ture" },
     "with a temporary database": { ...JOINING, STORAGE_BACKEND: "memory" },
   };
   for (const [how, environment] of Object.entries(refused)) {

@@ -129,7 +129,6 @@ export interface Config extends SharedConfig {
   readonly stopDelayMs: number;
   readonly clockDifferenceMsMax: number;
   readonly databaseConnections: number;
-  readonly isConductorStrict: boolean;
   /** Whether the server starts a worker for the queue `system`. */
   readonly hasSystemWorker: boolean;
   readonly plugins: readonly PluginEntry[];
@@ -142,8 +141,6 @@ export interface Config extends SharedConfig {
   /** `database`, `stdout` or the path of a file. Absent: there is no audit log. */
   readonly audit: string | undefined;
   readonly logLevel: string;
-  /** Whether untidy input is refused. */
-  readonly isStrict: boolean;
   readonly outbox: { readonly isOn: boolean | undefined };
 }
 
@@ -250,7 +247,6 @@ export function readConfig(
       isOn: settings.BATON_OUTBOX && settings.BATON_OUTBOX === "on",
     },
     databaseConnections: settings.BATON_DATABASE_CONNECTIONS,
-    isConductorStrict: settings.BATON_CONDUCTOR_STRICT === "true",
     hasSystemWorker: settings.BATON_SYSTEM_WORKER === "on",
     plugins: settings.BATON_PLUGINS ?? [],
     heartbeatUrl: settings.BATON_HEARTBEAT_URL,
@@ -280,7 +276,6 @@ export function readConfig(
     },
     audit: audit === "off" ? undefined : audit,
     logLevel: settings.BATON_LOG_LEVEL,
-    isStrict: settings.BATON_STRICT === "true",
   };
 }
 

@@ -72,8 +72,6 @@ export function loadConfig({ options = {}, environment, directory }: LoadOptions
   }
   const config = configOf(given, environment, others.peek("scheduler.host"), settings);
   if (config.access !== undefined && unreadable.size > 0) throw [...unreadable.values()][0];
-  if (config.isStrict && others.ignored.length > 0)
-    throw new AppError("invalid_config", `Invalid settings. ${others.ignored.join(". ")}`);
   const ofAccess = [...given.keys(), ...unreadable.keys()]
     .filter((name) => OF_ACCESS.test(name))
     .map((name) => settings.keyOf(name));
@@ -81,7 +79,6 @@ export function loadConfig({ options = {}, environment, directory }: LoadOptions
   const warnings = [
     ...sources.warnings,
     ...settings.warnings,
-    ...others.ignored.map((problem) => `${problem}. It is ignored.`),
     ...unusedWarnings(others),
     ...listed(
       "These settings have no effect, because access control is off (BATON_ACCESS)",

@@ -101,7 +101,7 @@ function isProduction(sink: SettingSink): boolean {
 
 /** @returns the groups of keys that are switched off */
 function translateTls(values: OtherValues, sink: SettingSink): readonly string[] {
-  const isOn = values.guardFlag("security.tls.enabled");
+  const isOn = values.flag("security.tls.enabled");
   const { key, from } = values.peek("security.tls.enabled") ?? {};
   const hasOwnCertificate = sink.textOf("BATON_TLS_CERT_FILE") !== undefined;
   if (isOn === false) {
@@ -137,7 +137,7 @@ function translateRateLimit(values: OtherValues, sink: SettingSink): readonly st
 
 function translateAccess(values: OtherValues, sink: SettingSink): void {
   const key = "security.rbac.enabled";
-  const isOn = values.guardFlag(key);
+  const isOn = values.flag(key);
   if (isOn !== undefined) derive(sink, "BATON_ACCESS", values.peek(key), isOn ? "on" : "off");
 }
 

@@ -11,8 +11,6 @@ const FALSE = /^(0|f|false|n|no|off)$/i;
 export class OtherValues {
   readonly #entries: ReadonlyMap<string, Entry>;
   readonly #taken = new Set<string>();
-  /** What is wrong with the values that were ignored. */
-  readonly ignored: string[] = [];
 
   constructor(entries: ReadonlyMap<string, Entry>) {
     this.#entries = entries;
@@ -33,22 +31,21 @@ export class OtherValues {
     return this.take(key)?.read() || undefined;
   }
 
-  /** Ignores a value that is neither true nor false. */
+  /** @throws AppError invalid_config */
   flag(key: string): boolean | undefined {
-    return this.#flag(key, (rule) => this.#ignore(key, rule));
+    const text = this.text(key)?.trim();
+    if (text === undefined) return undefined;
+    return (
+      TRUE.test(text) || (FALSE.test(text) ? false : this.refuse(key, "must be true or false"))
+    );
   }
 
-  /** A flag that turns a protection on, so that ignoring it would leave the server open. @throws AppError invalid_config */
-  guardFlag(key: string): boolean | undefined {
-    return this.#flag(key, (rule) => this.refuse(key, rule));
-  }
-
-  /** Ignores an invalid value. */
+  /** @throws AppError invalid_config */
   parsed<Value>(key: string, schema: z.ZodType<Value>): Value | undefined {
     const text = this.text(key);
     if (text === undefined) return undefined;
     const { success, data, error } = schema.safeParse(text);
-    return success ? data : this.#ignore(key, error.issues[0]?.message ?? "is invalid");
+    return success ? data : this.refuse(key, error.issues[0]?.message ?? "is invalid");
   }
 
   /** Not for secrets: the message shows the value. */
@@ -63,17 +60,6 @@ export class OtherValues {
   /** By key. */
   get untaken(): readonly (readonly [string, Entry])[] {
     return [...this.#entries].filter(([key]) => !this.#taken.has(key));
-  }
-
-  #flag(key: string, onInvalid: (rule: string) => undefined): boolean | undefined {
-    const text = this.text(key)?.trim();
-    if (text === undefined) return undefined;
-    return TRUE.test(text) || (FALSE.test(text) ? false : onInvalid("must be true or false"));
-  }
-
-  #ignore(key: string, rule: string): undefined {
-    this.ignored.push(this.#problem(key, rule));
-    return undefined;
   }
 
   #problem(key: string, rule: string): string {

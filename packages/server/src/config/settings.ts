@@ -547,17 +547,11 @@ const SETTINGS = {
   )
     .optional()
     .describe("Statuses for that listener, separated by commas. Default: SCHEDULED."),
-  BATON_CONDUCTOR_STRICT: offByDefault.describe(
-    "true: refuses as Conductor does a batch with an invalid definition, and the skip of a task that is already scheduled.",
-  ),
   BATON_CONDUCTOR_LISTENER_HEADER: z
     .string()
     .regex(/^[\w-]+: *[ -~]+$/, "must be a header such as Authorization: Bearer abc")
     .optional()
     .meta({ description: "Header of the requests to these URLs, as name: value.", isSecret: true }),
-  BATON_STRICT: offByDefault.describe(
-    "true refuses the untidy input that otherwise gets a warning, see docs/upgrading.md. The SDK reads it too.",
-  ),
   BATON_LOG_LEVEL: z
     .enum(["trace", "debug", "info", "warn", "error", "silent"])
     .default("info")

@@ -5,7 +5,6 @@ import type { LoopReports } from "./cluster/dispatch/loop-reports.ts";
 import type { Page } from "../base/page.ts";
 import type { Scope } from "../base/scope.ts";
 import type { RiskReader } from "./risks/dispatch/risk-reader.ts";
-import type { Untidy } from "./jobs/domain/untidy.ts";
 import type { Database } from "../db/db.ts";
 import type { WaitReasonReader } from "./diagnosis/dispatch/wait-reason-reader.ts";
 import type { JobSpans } from "./workers/dispatch/job-spans.ts";
@@ -65,7 +64,8 @@ export interface EngineDependencies {
   readonly spans: JobSpans | undefined;
   readonly announce: (effects: Effects) => void;
   readonly isStopping: () => boolean;
-  readonly untidy: Untidy;
+  /** Writes to the server's log. */
+  readonly warn: (message: string) => void;
 }
 
 export type EngineContext = EngineDependencies & Scope;

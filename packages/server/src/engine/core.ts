@@ -90,8 +90,6 @@ export interface EngineOptions {
   readonly secretKeys?: SecretKeys | undefined;
   /** The enqueue middleware of plugins. */
   readonly aroundSubmit?: AroundSubmit | undefined;
-  /** Whether untidy input is refused. @default it gets a warning */
-  readonly isStrict?: boolean | undefined;
 }
 
 /** How long a start waits for a database that is unavailable for a moment, or for a machine that is busy. */

@@ -5,7 +5,6 @@
 import { ChangeTurns } from "./changes/dispatch/change-turns.ts";
 import { engineRisks } from "./diagnosis/dispatch/engine-risks.ts";
 import { RiskReader } from "./risks/dispatch/risk-reader.ts";
-import { Untidy } from "./jobs/domain/untidy.ts";
 import { LOOP_REPORT_MS, LoopReports } from "./cluster/dispatch/loop-reports.ts";
 import { ERROR_GROUPS } from "./diagnosis/operations/errors.ts";
 import { HEALTH } from "./diagnosis/operations/health.ts";
@@ -142,7 +141,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     sharedWorkHealth: new SharedReads(),
     sharedQueueHealth: new SharedReads(),
     isStopping: () => isRetired || lease.isDraining,
-    untidy: new Untidy(options.isStrict === true, (message) => core.logger.warn(message)),
+    warn: (message) => core.logger.warn(message),
   };
   return {
     core,

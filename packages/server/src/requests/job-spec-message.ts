@@ -1,9 +1,10 @@
 /** From JobSpec messages to the domain's job specs. */
 import type { JobSpec as JobSpecMessage, Wants as WantsMessage } from "@baton/sdk/contract";
-import { JOB_OPTIONS, withoutGuards } from "@baton/sdk/internal";
+import { JOB_OPTIONS } from "@baton/sdk/internal";
 import { AppError } from "../base/errors.ts";
 import { parseJsonText } from "../base/json/json-text.ts";
 import { BULK_JOBS_MAX } from "../base/limits.ts";
+import { mayNameSecrets } from "../base/secret-text.ts";
 import type { JobSpec } from "../engine/jobs/domain/job-spec.ts";
 import { readEach, type ReadSpecs } from "./read-each.ts";
 import { readOptions } from "./read-options.ts";
@@ -24,7 +25,7 @@ export function jobSpecFromMessage(message: JobSpecMessage, payloadBytesMax: num
   const spec: { -readonly [Name in keyof JobSpec]: JobSpec[Name] } = {
     task: message.task,
     input: inputFromBytes(input, isJson, payloadBytesMax),
-    ...readOptions(JOB_OPTIONS, withoutGuards(message), "message"),
+    ...readOptions(JOB_OPTIONS, withoutSuffixes(message), "message"),
   };
   // Only what is set: the checks visit every field.
   if (isJson && inputContentType !== "") spec.inputContentType = undefined;
@@ -51,6 +52,20 @@ export function jobSpecsFromMessages(
     );
   }
   return readEach(messages, (message) => jobSpecFromMessage(message, payloadBytesMax));
+}
+
+/** For the job of an SDK, which has escaped the text of the input already. */
+export function inStoredForm(spec: JobSpec): JobSpec {
+  return mayNameSecrets(spec.input) ? { ...spec, fillSecrets: spec.fillSecrets ?? true } : spec;
+}
+
+/** The SDKs of 0.5 append `_in_task` and `_with_retention` to `on_conflict`. Both only repeat what other fields of the message say. */
+function withoutSuffixes(message: JobSpecMessage): JobSpecMessage {
+  if (message.onConflict === "") return message;
+  return {
+    ...message,
+    onConflict: message.onConflict.replace(/(_in_task)?(_with_retention)?$/, ""),
+  };
 }
 
 /** Text as in {@link JobSpec}. */

@@ -59,7 +59,6 @@ export function scheduleModule(
     payloadBytesMax,
     kinds,
     gate,
-    untidy: engine.untidy,
     ...work,
   };
   const tickGate = new TickGate({ ...core, announce }, schedules, tickHook);

@@ -1,7 +1,7 @@
 /** The task of the load: writes down what its handler does, outside of Baton. */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { task, type TaskSettings } from "@baton/sdk/v2";
+import { task, type TaskSettings } from "@baton/sdk";
 
 import type { JournalWriter } from "./journal.ts";
 import { LOAD_TASK, type LoadInput } from "./load-job.ts";

@@ -4,7 +4,7 @@ import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { crc32 } from "node:zlib";
 
-import { Fatal, task } from "@baton/sdk/v2";
+import { Fatal, task } from "@baton/sdk";
 
 import type { JournalWriter } from "./journal.ts";
 import { MODEL_TASK } from "./model/generate-workflow.ts";

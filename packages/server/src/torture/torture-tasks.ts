@@ -1,7 +1,7 @@
 /** What the workers of `baton torture` load with `--tasks`. */
 import { tmpdir } from "node:os";
 
-import { task } from "@baton/sdk/v2";
+import { task } from "@baton/sdk";
 
 import { orderFunction, transferTask } from "./effects/bank-files.ts";
 import { JournalWriter } from "./journal.ts";

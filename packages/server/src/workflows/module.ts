@@ -128,7 +128,6 @@ export async function workflowModule(
     mapInput: async (on, { kind, from }, template) =>
       engine.manifests.handlers[kind]?.fill?.(on, template, from, false),
     readEnvironment,
-    untidy: engine.untidy,
     checkInputs: runInputs.checkRuns.bind(runInputs),
     links: new ApprovalLinks(key, () => publicUrl ?? `${lease.httpAddress ?? ""}/`),
   };

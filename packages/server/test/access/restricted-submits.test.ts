@@ -15,7 +15,8 @@ async function submit(
   task: string,
   options: Partial<JobSpec>,
 ): Promise<SubmitResult> {
-  return present((await caller.submit([{ task, input: "null", ...options }]))[0]);
+  const spec = { task, input: "null", uniqueScope: "namespace", ...options } as const;
+  return present((await caller.submit([spec]))[0]);
 }
 
 function refusalWithout({ jobId }: SubmitResult, code: string): (error: unknown) => boolean {

@@ -93,9 +93,10 @@ const OPTIONS: Record<keyof typeof JOB_OPTIONS, Feature> = {
   heartbeatTimeoutMs: { value: () => TIMEOUT_MS, trouble: "hangs" },
   queueTimeoutMs: { value: () => HOUR_MS, expires: true },
   deadlineMs: { value: () => HOUR_MS, expires: true },
-  // These two promise nothing that a handler here could see, and must only not get in the way.
+  // These three promise nothing that a handler here could see, and must only not get in the way.
   cancelGraceMs: { value: () => 20_000 },
   prefers: { value: () => ({ size: "large" }) },
+  fillSecrets: { value: () => true },
   // The rounds end before these do. test/manage/retention.ci.test.ts covers the deletion.
   retentionMs: { value: () => HOUR_MS },
   deadRetentionMs: { value: () => HOUR_MS },

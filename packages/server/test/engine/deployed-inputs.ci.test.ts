@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 
-import { durable, Fatal, task, type WorkerOptions } from "@baton/sdk/v2";
+import { durable, Fatal, task, type WorkerOptions } from "@baton/sdk";
 import { z } from "zod";
 
 import { aNamespace } from "../deployments/a-namespace.ts";

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { describe, it } from "node:test";
 
 import { durable, Fatal, task, type WorkflowContext } from "@baton/sdk";
-import * as v2 from "@baton/sdk/v2";
+import * as v2 from "@baton/sdk";
 
 import { TestedBaton } from "../functions/a-baton.ts";
 import { until } from "../until.ts";

@@ -5,7 +5,6 @@ import { before, describe, it, type TestContext } from "node:test";
 import { createClient, createWorker, Fatal, secret, task, workflow } from "@baton/sdk";
 import type { Client, ClientOptions } from "@baton/sdk";
 import { createFetchClient } from "@baton/sdk/fetch";
-import * as v2 from "@baton/sdk/v2";
 import { z } from "zod";
 
 import { anOutbox, logger } from "../outbox/an-outbox.ts";
@@ -22,7 +21,7 @@ const TEXTS = [
   `\${secret.key#${"0".repeat(32)}}`,
 ];
 
-describe("a client with secretsInText: false", () => {
+describe("a client", () => {
   const cleanup = suiteCleanup();
   const received: unknown[] = [];
   const take = task({
@@ -67,7 +66,7 @@ describe("a client with secretsInText: false", () => {
   before(async () => {
     const settings = { BATON_SECRETS_KEY: "0a".repeat(32), BATON_VALUE_BYTES_MAX: "9000000" };
     site = await anOutbox(cleanup, settings);
-    client = connect({ secretsInText: false }, cleanup);
+    client = connect({}, cleanup);
     await client.secrets.set("key", VALUE);
     const { address } = site.server;
     const worker = createWorker({ address, tasks: [take, forward], workflows: [calling], logger });
@@ -85,7 +84,7 @@ describe("a client with secretsInText: false", () => {
     },
     fetch: () => {
       const url = `http://127.0.0.1:${site.server.httpPort}`;
-      return createFetchClient({ url, secretsInText: false }).enqueue(take, input);
+      return createFetchClient({ url }).enqueue(take, input);
     },
   };
   for (const [way, send] of Object.entries(ways)) {
@@ -116,7 +115,6 @@ describe("a client with secretsInText: false", () => {
   it("does so with what middleware adds", async (t) => {
     const adding = connect(
       {
-        secretsInText: false,
         middleware: [
           {
             enqueue: (jobs, _context, next) =>
@@ -132,19 +130,16 @@ describe("a client with secretsInText: false", () => {
     assert.deepEqual(await nextInput(), [expected, expected]);
   });
 
-  it("is what ctx.enqueue uses under BATON_SECRETS_IN_TEXT=false", async (t) => {
-    process.env["BATON_SECRETS_IN_TEXT"] = "False";
-    t.after(() => delete process.env["BATON_SECRETS_IN_TEXT"]);
-
+  it("does so in ctx.enqueue, and stores no secret's value", async () => {
     const childId = await (await client.enqueue(forward, input)).result();
 
     assert.deepEqual(await nextInput(), expected);
     assert.doesNotMatch(JSON.stringify(await client.getJob(childId)), /tangerine/);
   });
 
-  it("is what ctx.enqueue uses in a worker with that option, also in isolated tasks", async (t) => {
+  it("does so in the ctx.enqueue of isolated tasks", async (t) => {
     const tasks = [task({ ...forwarding, name: "own" }), forwardIsolated];
-    const worker = createWorker({ address: site.server.address, tasks, secretsInText: false });
+    const worker = createWorker({ address: site.server.address, tasks });
     t.after(() => worker.stop());
     await worker.start();
 
@@ -193,20 +188,12 @@ describe("a client with secretsInText: false", () => {
 
     await assert.rejects(client.enqueue(take, `$${secret("key")}`), refused);
     assert.throws(() => secret("a b"), refused);
-    assert.throws(() => createClient(Object({ secretsInText: "false" })), refused);
-    assert.throws(() => createWorker(Object({ tasks: [take], secretsInText: "false" })), refused);
   });
 
-  it("is not the default, which fills text too", async (t) => {
-    await connect({}, t).enqueue(take, ["${secret.key}", "$${secret.key}", secret("key")]);
-
-    assert.deepEqual(await nextInput(), [VALUE, "${secret.key}", VALUE]);
-  });
-
-  it("shows a v2 client the text that was submitted, also in large and encrypted inputs", async (t) => {
+  it("shows the text that was submitted, also in large and encrypted inputs", async (t) => {
     const options = { address: site.server.address, logger };
-    const plain = v2.createClient(options);
-    const encrypting = v2.createClient({
+    const plain = createClient(options);
+    const encrypting = createClient({
       ...options,
       codec: `one:${Buffer.alloc(32, 7).toString("base64")}`,
     });
@@ -231,10 +218,13 @@ describe("a client with secretsInText: false", () => {
     }
   });
 
-  it("shows an original client the stored form, which it can submit again", async () => {
+  it("shows the CLI the stored form, in which text differs from a reference", async (t) => {
     await client.tasks.put({ name: "unserved" });
 
-    const job = await client.enqueue("unserved", [TEXTS[0], secret("key")]);
+    const job = await connect({ showsStoredInputs: true }, t).enqueue("unserved", [
+      TEXTS[0],
+      secret("key"),
+    ]);
 
     assert.deepEqual((await job.get()).input, ["hello $${secret.key}", "${secret.key}"]);
   });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 
-import { durable, Fatal } from "@baton/sdk/v2";
+import { durable, Fatal } from "@baton/sdk";
 
 import { aNamespace } from "../deployments/a-namespace.ts";
 import { TestedBaton } from "./a-baton.ts";

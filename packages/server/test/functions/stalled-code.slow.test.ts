@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { durable } from "@baton/sdk/v2";
+import { durable } from "@baton/sdk";
 
 import { until } from "../until.ts";
 import { TestedBaton } from "./a-baton.ts";

@@ -6,8 +6,8 @@ import { describe, it } from "node:test";
 
 import { durable, Fatal, task, type WorkflowContext } from "@baton/sdk";
 import { formatKey } from "@baton/sdk/internal";
-import * as v2 from "@baton/sdk/v2";
-import { testFunction } from "@baton/sdk/v2/testing";
+import * as v2 from "@baton/sdk";
+import { testFunction } from "@baton/sdk/testing";
 
 import { until } from "../until.ts";
 import { TestedBaton } from "./a-baton.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { describe, it } from "node:test";
 
-import { createClient, durable, task } from "@baton/sdk/v2";
+import { createClient, durable, task } from "@baton/sdk";
 import { z } from "zod";
 
 import { until } from "../until.ts";

@@ -1,7 +1,7 @@
 /** A server for the tests of keys, changes and deletions, with clients of both defaults. */
 import { createClient, task, type Task } from "@baton/sdk";
-import * as v2 from "@baton/sdk/v2";
-import { createFetchClient } from "@baton/sdk/v2/fetch";
+import * as v2 from "@baton/sdk";
+import { createFetchClient } from "@baton/sdk/fetch";
 
 import { aTappedServer } from "../combinations/a-tapped-server.ts";
 import type { suiteCleanup } from "../suite.ts";
@@ -22,7 +22,7 @@ export async function aManagedServer(cleanup: ReturnType<typeof suiteCleanup>) {
     warn: (text: string) => void warnings.push(text),
   };
   const client = v2.createClient({ address, logger });
-  const oldClient = createClient({ address, logger, secretsInText: false });
+  const oldClient = createClient({ address, logger });
   cleanup.after(() => [client, oldClient].forEach((one) => one.close()));
   let count = 0;
   return {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
 import { Fatal, type EnqueueOptions, type Task } from "@baton/sdk";
-import * as v2 from "@baton/sdk/v2";
+import * as v2 from "@baton/sdk";
 
 import { runInProcess } from "../cli-in-process.ts";
 import { suiteCleanup } from "../suite.ts";

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 
 import { InputCheck } from "../../src/engine/submit/dispatch/input-check.ts";
-import { Untidy } from "../../src/engine/jobs/domain/untidy.ts";
 import { LoopTally } from "../../src/base/loop-tally.ts";
 import { createEntrance } from "../../src/app/entrance.ts";
 import type { Bound } from "../../src/base/operation.ts";
@@ -58,7 +57,6 @@ export async function aScheduler(
   const { announce } = announcer;
   const { insert: insertJobs } = new OwnedJobs(lanes, placement);
   const dependencies: ScheduleParts = {
-    untidy: new Untidy(false, () => undefined),
     kinds: new Map(),
     gate: undefined,
     owners,

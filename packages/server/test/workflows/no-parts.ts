@@ -1,5 +1,4 @@
 import { CONDUCTOR_TRANSLATIONS } from "../../src/compat/conductor/translations.ts";
-import { Untidy } from "../../src/engine/jobs/domain/untidy.ts";
 import { NO_EFFECTS } from "../../src/engine/jobs/transactions/effects.ts";
 import { ApprovalLinks } from "../../src/workflows/approvals/transactions/approval-links.ts";
 import { deciderOf } from "../../src/workflows/decisions/transactions/deciders/choose-decider.ts";
@@ -11,7 +10,6 @@ import type { RunDependencies } from "../../src/workflows/runs/transactions/run-
 
 /** For transactions that start and end nothing. */
 export const NO_PARTS: RunDependencies = {
-  untidy: new Untidy(false, () => undefined),
   owners: {},
   programs: new Programs(),
   values: new ValueCache(),

@@ -16,7 +16,7 @@ describe("the start of a run", () => {
   const cleanup = suiteCleanup();
   let operations: StartedEngine["operations"];
   before(async () => {
-    ({ operations } = await anEngine(await aDatabase(cleanup), cleanup, { isStrict: true }));
+    ({ operations } = await anEngine(await aDatabase(cleanup), cleanup));
     await operations.workflowPut({ name: "pay", inputSchema: WITH_DEFAULT, steps });
   });
 

@@ -42,8 +42,6 @@ export interface KubernetesOptions {
   readonly annotations?: Readonly<Record<string, string>> | undefined;
   readonly nodeSelector?: Readonly<Record<string, string>> | undefined;
   readonly tolerations?: readonly Toleration[] | undefined;
-  /** Fails a job whose result contains U+FFFD, which Kubernetes puts in place of bytes that are not UTF-8. @default false */
-  readonly strictResults?: boolean | undefined;
 }
 
 /** As in the spec of a pod. */

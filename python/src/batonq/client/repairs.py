@@ -49,7 +49,7 @@ async def retry(
     run: Remote, decisions: Sequence[Decision] | None, repair_count: int | None
 ) -> None:
     await run.locate()
-    body = body_of(_count_fields(repair_count), decisions=await _json_of(run.api, decisions))
+    body = body_of(_check_fields(repair_count), decisions=await _json_of(run.api, decisions))
     # If the run had failed again by then, a repeated request would retry it a second time.
     await run.api.call(Request("POST", f"{run.path}/retry", body, is_repeatable=False))
 
@@ -62,7 +62,7 @@ async def plan_retry(run: Remote, decisions: Sequence[Decision] | None) -> Retry
 
 async def redrive(job: Remote, repair_count: int | None) -> None:
     await job.locate()
-    body = body_of(_count_fields(repair_count))
+    body = body_of(_check_fields(repair_count))
     # If the job had died again by then, a repeated request would run it a second time.
     await job.api.call(Request("POST", f"{job.path}/redrive", body, is_repeatable=False))
 
@@ -72,12 +72,14 @@ async def plan_redrive(job: Remote) -> RetryPlan:
     return view_of(RetryPlan, await job.api.get(f"{job.path}/redrive-plan"))
 
 
-def _count_fields(repair_count: object) -> dict[str, Any]:
+def _check_fields(repair_count: object) -> dict[str, Any]:
+    # Without this, a server that is not upgraded yet could ship a refunded order.
+    asking = {"requireDecisions": True}
     if repair_count is None:
-        return {}
+        return asking
     if type(repair_count) is not int or repair_count < 0:
         refuse(f"repair_count must be the repair_count of a plan, got {shown(repair_count)}")
-    return {"repairCount": repair_count}
+    return {**asking, "repairCount": repair_count}
 
 
 async def _json_of(api: Api, decisions: Sequence[Decision] | None) -> bytes:

@@ -100,7 +100,10 @@ def job_of(
         text = tagged_json("input", value)
         if isinstance(task, Task):
             task.signature.arguments_of(with_references(text))
-        text = with_escapes(text)
+        text = with_references(text) if options.get("fillSecrets") else with_escapes(text)
+        if b"${secret." in text:
+            # The input has the stored form. Without this, an outbox would escape it again.
+            options["fillSecrets"] = True
     payload = Payload("input", text, "idempotencyKey" in options, names_secrets=True)
     return Submission(name, payload, options)
 

@@ -67,7 +67,7 @@ class JobOptions(TypedDict, total=False):
     on_conflict: Literal["return_existing", "reject"]
     """What happens when another unfinished job holds the unique key."""
     unique_scope: Literal["task", "namespace"]
-    """Whether other tasks share the unique key. With the v2 imports, the default is task."""
+    """With namespace, jobs of other tasks that also say so share the unique key."""
     debounce: Debounce
     """Calls with one key become one job or run, with the input and options of the last call."""
     input_content_type: Annotated[str, 1, 255]
@@ -84,6 +84,8 @@ class JobOptions(TypedDict, total=False):
     """Deletes the job this long after its end, if the server's retention is not over earlier."""
     dead_retention: Annotated[Duration, 60000, 31536000000]
     """The retention of a dead job, if it differs from that of other finished jobs."""
+    fill_secrets: bool
+    """Replaces the text ${secret.name} in the input by that secret, even if a user has typed it. In an SDK, secret(name) needs no option."""
 
 
 class RunOptions(TypedDict, total=False):

@@ -71,6 +71,9 @@ def _job(entry: Entry, options: dict[str, Any], seal: Seal) -> wire.JobSpec:
     if wants := options.pop("wants", None):
         _fill(job.wants, wants)
     _fill(job, options)
+    # Reads entries of up to release 0.5, in which all tasks share a unique key without a scope.
+    if job.unique_key and not job.unique_scope:
+        job.unique_scope = "namespace"
     text, is_compared = entry.input.encode(), bool(job.idempotency_key)
     if job.input_content_type.lower() in ("", "application/json"):
         job.input = seal(Payload("input", text, is_compared, names_secrets=True))

@@ -1,6 +1,6 @@
-const { Fatal, JobFailedError, task } = require("@baton/sdk/v2");
+const { Fatal, JobFailedError, task } = require("@baton/sdk");
 const { testContext } = require("@baton/sdk/testing");
-const { startBaton } = require("@baton/server/v2/testing");
+const { startBaton } = require("@baton/server/testing");
 
 const half = task({
   name: "half",

@@ -9,7 +9,6 @@ import { Session } from "./session.ts";
 export async function aBaton(stage: Stage): Promise<string> {
   const server = await anEmbeddedServer(stage, {
     BATON_TASKS_ALLOWED_ADDRESSES: "127.0.0.1",
-    BATON_CONDUCTOR_STRICT: "true",
   });
   const url = `${server.origin}/api`;
   await runScript(new Session({ url, mockOrigin: MOCK_ORIGIN }));

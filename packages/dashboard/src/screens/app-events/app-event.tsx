@@ -40,8 +40,7 @@ export function AppEventScreen() {
   }
   if (data === undefined) return <Unread title="App event" error={error} />;
   const { event, payload = "null" } = data;
-  // An older server sends none.
-  const blocked = (event.blockedKeys ?? []).map(({ limit, key }) =>
+  const blocked = event.blockedKeys.map(({ limit, key }) =>
     key ? `key ${key} of ${limit}` : limit,
   );
   const facts = {

@@ -1,6 +1,6 @@
 import styles from "./first-task.module.css";
 
-const EXAMPLE = `import { createWorker, task } from "@baton/sdk/v2";
+const EXAMPLE = `import { createWorker, task } from "@baton/sdk";
 
 const greet = task({ name: "greet", run: (name) => \`Hello, \${name}!\` });
 await createWorker({ tasks: [greet] }).start();`;

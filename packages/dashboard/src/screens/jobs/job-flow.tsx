@@ -101,12 +101,15 @@ function Charts({ history, spanMs, of }: ChartsProps) {
         unit="count"
         times={times}
         bars={bars((step) => ({
-          values: [step.attempts ?? 0, unsuccessfulCount(step)],
-          title: `${numberText(unsuccessfulCount(step))} of ${numberText(step.attempts ?? 0)} failed or snoozed`,
+          values: [step.attempts ?? 0, step.unsuccessful ?? 0],
+          title: `${numberText(step.unsuccessful ?? 0)} of ${numberText(step.attempts ?? 0)} failed or snoozed`,
         }))}
         series={[
           { name: `${sum(({ attempts }) => attempts ?? 0)} in all`, look: "plain" },
-          { name: `${sum(unsuccessfulCount)} failed or snoozed`, look: "warning" },
+          {
+            name: `${sum(({ unsuccessful }) => unsuccessful ?? 0)} failed or snoozed`,
+            look: "warning",
+          },
         ]}
       />
       <BarChart
@@ -142,11 +145,6 @@ function Charts({ history, spanMs, of }: ChartsProps) {
 
 function doneCount({ succeeded, cancelled }: Step): number {
   return succeeded + cancelled;
-}
-
-/** An older server does not count them. */
-function unsuccessfulCount({ unsuccessful }: Step): number {
-  return unsuccessful ?? 0;
 }
 
 const NOTHING = {

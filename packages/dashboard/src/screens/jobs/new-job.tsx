@@ -91,7 +91,14 @@ interface FormProps {
 }
 
 /** The form's own fields, and the conflict rule, which the copy sets. */
-const UNLISTED: ReadonlySet<string> = new Set(["task", "input", "queue", "priority", "onConflict"]);
+const UNLISTED: ReadonlySet<string> = new Set([
+  "task",
+  "input",
+  "queue",
+  "priority",
+  "fillSecrets",
+  "onConflict",
+]);
 
 /** What a copy has of its original besides the fields of the form. */
 function Kept({
@@ -153,6 +160,7 @@ function Form({
   const [typed, setTyped] = useState<string>();
   const [queue, setQueue] = useState(original?.body.queue ?? "");
   const [priority, setPriority] = useState(String(original?.body.priority ?? 0));
+  const [fillSecrets, setFillSecrets] = useState(original?.body.fillSecrets === true);
   const input = typed ?? begun ?? exampleOf(task?.inputSchemaText);
   const fault = jsonFault(input)?.message;
   const submit = useMutation({
@@ -166,6 +174,7 @@ function Form({
           task: name,
           queue: queue.trim() || null,
           priority: Number(priority),
+          fillSecrets,
         },
         input,
       }),
@@ -226,6 +235,16 @@ function Form({
             />
           </label>
         </div>
+        {input.includes("${secret.") && (
+          <label className={styles.choice}>
+            <input
+              type="checkbox"
+              checked={fillSecrets}
+              onChange={({ target }) => setFillSecrets(target.checked)}
+            />
+            Replace each {"${secret.name}"} by that secret
+          </label>
+        )}
         {original !== undefined && <Kept body={original.body} hasLostKey={hasLostKey} />}
         {submit.error !== null && <Fault error={submit.error} title="The job was not accepted" />}
         <div>

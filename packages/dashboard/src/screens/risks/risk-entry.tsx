@@ -66,7 +66,6 @@ interface SubjectRowProps extends RiskEntryProps {
   readonly isExpanded: boolean;
 }
 
-/** An older server does not say whether it has counted to the end. */
 function amountText(count: number, isExact: boolean | null): string {
   return (isExact === true ? "" : "at least ") + numberText(count);
 }

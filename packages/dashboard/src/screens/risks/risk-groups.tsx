@@ -13,7 +13,7 @@ const GROUPS = [
   ["housekeeping", Info, "Housekeeping", "Pauses, approvals and things to tidy up."],
 ] as const;
 
-/** An older server sends no harm, and a newer one may send an unknown one. Such a risk must still be shown. */
+/** During an upgrade, a newer server may send an unknown harm. Such a risk must still be shown. */
 function harmOf({ harm }: Risk): string {
   return GROUPS.find(([known]) => known === harm)?.[0] ?? "failures";
 }

@@ -137,8 +137,7 @@ function viewOf({ view, step, only, find, skip }: RunView, isChat: boolean): Vie
 function Facts({ run }: { readonly run: Run }) {
   const { workflow, workflowVersion: version, parentId, correlationId, uniqueKey } = run;
   const unreadCount = run.unreadCount ?? 0;
-  // An older server sends neither.
-  const [pinnedVersion, codeVersions] = [run.pinnedVersion ?? null, run.codeVersions ?? []];
+  const { pinnedVersion, codeVersions } = run;
   const isOnlyPin = codeVersions.every((one) => one === pinnedVersion);
   return (
     <p className={facts.id}>

@@ -4,7 +4,7 @@
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 
-import { warnOnce } from "../../base/untidy.ts";
+import { warnOnce } from "../../base/warn-once.ts";
 import { Fatal } from "../../jobs/control-errors.ts";
 import { messageOf } from "../../worker/job-error.ts";
 import { failureOf } from "../core/failure.ts";

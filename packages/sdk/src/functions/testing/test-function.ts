@@ -305,7 +305,7 @@ class MemoryRun implements TestRun<never> {
     const revision = this.#server.revision === 0 ? 0 : undefined;
     let [hasResult, execution]: [boolean, Execution?] = [false];
     const host: ExecutionHost = {
-      ...{ runId: id, worker: this, registered: undefined, resultBytesMax: RESULT_BYTES_MAX },
+      ...{ runId: id, worker: this, resultBytesMax: RESULT_BYTES_MAX },
       ...{ log, logger: log, lingerMs: 0, signal: new AbortController().signal },
       fatal: this.#options.fatal,
       openChunks: (step) => this.#streams.open(`${generation} ${step}`),
@@ -395,7 +395,6 @@ class MemoryRun implements TestRun<never> {
     const task = kind === "task" ? this.#tasks.get(called) : undefined;
     const ending = classifyOutcome(settlement, {
       ...{ task: called, knownTasks: [], stopReason: undefined, resultBytesMax: RESULT_BYTES_MAX },
-      isExact: task !== undefined,
       fatal: [task?.fatal, this.#options.fatal],
     });
     if (ending.kind === "succeeded") return { state: "succeeded", output: ending.result };

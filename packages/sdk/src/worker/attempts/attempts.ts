@@ -1,5 +1,4 @@
 /** The attempts that this worker holds: which wait, which run, which are told to stop, and how each ended. */
-import { defaultsOf } from "../../base/defaults.ts";
 import { OUTCOME_BYTES_WAITING_MAX, OUTCOMES_WAITING_MAX } from "../../base/limits.ts";
 import type { HeldBatch } from "../../batches/held-batch.ts";
 import { HeldBatches } from "../../batches/held-batches.ts";
@@ -10,7 +9,6 @@ import type {
   Outcome,
   StopAttempt,
 } from "../../gen/baton/v1/worker.ts";
-import { codeOf } from "../../functions/function-task.ts";
 import { controlOf } from "../../jobs/control-errors.ts";
 import { Transfers } from "../../values/transfers.ts";
 import { toJobInfo } from "../attempt-context.ts";
@@ -257,7 +255,7 @@ export class Attempts {
 
   #outlastsLease(job: LeasedJob): boolean {
     const task = this.#options.settings.tasks.get(job.task);
-    return !(task?.abortOnLeaseExpiry ?? defaultsOf(task, codeOf(task)).abortsOnLeaseExpiry);
+    return task?.abortOnLeaseExpiry !== true;
   }
 
   #running(): readonly Attempt[] {

@@ -1,5 +1,4 @@
 /** Calls the handler of a started attempt, and turns what the handler did into the attempt's ending. */
-import { defaultsOf } from "../../base/defaults.ts";
 import { RESULT_BYTES_MAX_DEFAULT } from "../../base/limits.ts";
 import { Redactor } from "../../base/redactor.ts";
 import { startHandlerSpan } from "../../base/tracing.ts";
@@ -107,7 +106,6 @@ export class HandlerRunner {
       stopReason: attempt.stopReason,
       resultBytesMax: values.resultBytesMax(attempt.job, this.inlineResultBytesMax),
       outputBytesMax: isFunction ? this.resultBytesMax : undefined,
-      isExact: isFunction || defaultsOf(settings.tasks.get(attempt.job.task)).refusesUntidy,
       fatal:
         thrown && !isFunction ? [settings.tasks.get(attempt.job.task)?.fatal, settings.fatal] : [],
     });
@@ -135,6 +133,5 @@ function thrownBy(settlement: Settlement): Thrown | undefined {
 
 /** Redacts the error, which the worker logs itself. The server redacts results. */
 function withoutSecrets(ending: Ending, redactor: Redactor): Ending {
-  if ("loss" in ending) return { ...ending, loss: redactor.message(ending.loss) };
   return "error" in ending ? { ...ending, error: redactor.error(ending.error) } : ending;
 }

@@ -1,6 +1,5 @@
 /** All that a worker's code declares besides its tasks, and what the server answers to it. */
 import { toWireSubscription } from "../../app-events/app-events.ts";
-import { subscriptionsRefused } from "../../app-events/register.ts";
 import { subscriptionsOf } from "../../app-events/subscriptions-of.ts";
 import { BatonError } from "../../base/errors.ts";
 import { jsonText } from "../../base/json-text.ts";
@@ -9,8 +8,7 @@ import type { Manifest, Registration } from "../../gen/baton/v1/worker.ts";
 import { schedulesOf, toWireSchedule } from "../../schedules/schedule-message.ts";
 import { WORKFLOW } from "../../workflows/typed-workflow.ts";
 import type { WorkerSettings } from "../options.ts";
-import { schedulesRefused } from "./send-schedules.ts";
-import { workflowRefused } from "./send-workflows.ts";
+import { schedulesRefused, subscriptionsRefused, workflowRefused } from "./refusals.ts";
 
 /**
  * A promise only with schedules, whose inputs may have asynchronous validators. What cannot be encoded is reported, and left out.
@@ -45,7 +43,7 @@ export function manifestOf(settings: WorkerSettings): Manifest | Promise<Manifes
       codeVersion,
       databaseSchema,
       restartGraceMs,
-      protectsOlderWork: settings.protectsOlderWork || undefined,
+      protectsOlderWork: true,
       workflows,
       subscriptions,
       schedules,
@@ -55,7 +53,9 @@ export function manifestOf(settings: WorkerSettings): Manifest | Promise<Manifes
   if (declared.length === 0) return whole([]);
   // Their text can name secrets: it is part of the code, like the steps of a workflow.
   const encoded = declared.map((one) =>
-    toWireSchedule(one, true).catch((error: unknown) => schedulesRefused(settings, error)),
+    toWireSchedule({ ...one, fillSecrets: true }).catch((error: unknown) =>
+      schedulesRefused(settings, error),
+    ),
   );
   return Promise.all(encoded).then((schedules) => whole(schedules.flatMap((one) => one ?? [])));
 }

@@ -1,5 +1,4 @@
 /** What a worker and the process of an isolated attempt send each other. */
-import type { SecretsInText } from "../../base/secret.ts";
 import type { LeasedJob } from "../../gen/baton/v1/worker.ts";
 import type { LogLevel } from "../../jobs/views.ts";
 import type { ConnectionOptions } from "../../transport/connection.ts";
@@ -17,7 +16,6 @@ export interface RunMessage {
   readonly resultBytesMax: number;
   /** For `ctx.enqueue`. Absent: the worker has gRPC credentials or enqueue middleware, which cannot be copied. */
   readonly connection: ConnectionOptions | undefined;
-  readonly secretsInText: SecretsInText;
 }
 
 export type ToProcess =

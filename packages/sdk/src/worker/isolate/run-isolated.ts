@@ -9,7 +9,6 @@ import { fileURLToPath } from "node:url";
 
 import { BatonError } from "../../base/errors.ts";
 import { shown } from "../../base/shown.ts";
-import type { SecretsInText } from "../../base/secret.ts";
 import type { LeasedJob } from "../../gen/baton/v1/worker.ts";
 import type { Task } from "../../jobs/task.ts";
 import type { Middleware } from "../../middleware/middleware.ts";
@@ -62,7 +61,6 @@ export function runIsolated(
     readonly settings: {
       readonly middleware: readonly Middleware[];
       readonly connectionOptions: ConnectionOptions;
-      readonly secretsInText: SecretsInText;
       readonly loader: string | undefined;
     };
     readonly sink: ReportSink;
@@ -119,7 +117,6 @@ export function runIsolated(
       loader: settings.loader,
       resultBytesMax,
       connection: canCopy ? connection : undefined,
-      secretsInText: settings.secretsInText,
     });
     signal.addEventListener("abort", () => {
       const reason = attempt.stopReason ?? "lease_lost";

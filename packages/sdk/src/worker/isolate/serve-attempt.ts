@@ -2,7 +2,6 @@
 import { pathToFileURL } from "node:url";
 import { Worker } from "node:worker_threads";
 
-import { defaultsOf } from "../../base/defaults.ts";
 import { BatonError } from "../../base/errors.ts";
 import { BatonClient } from "../../create-client.ts";
 import { collectTasks, type Task } from "../../jobs/task.ts";
@@ -60,8 +59,7 @@ async function run(attempt: Attempt, told: RunMessage): Promise<void> {
   const last = attempt.chunks ? await afterChunks(attempt.chunks, settlement) : settlement;
   const { stopReason } = attempt;
   const facts = { task: job.task, knownTasks: [], stopReason, resultBytesMax, fatal: [fatal] };
-  const isExact = defaultsOf(collectTasks().get(job.task)).refusesUntidy;
-  send({ kind: "ended", ending: classifyOutcome(last, { ...facts, isExact }) });
+  send({ kind: "ended", ending: classifyOutcome(last, facts) });
 }
 
 interface Loader {
@@ -80,7 +78,7 @@ async function load({ job, file, loader }: RunMessage): Promise<ReadonlyMap<stri
   throw new BatonError("invalid_argument", message);
 }
 
-function sinkOf({ connection, secretsInText }: RunMessage): ReportSink {
+function sinkOf({ connection }: RunMessage): ReportSink {
   let client: BatonClient | undefined;
   return {
     chunks: (attempt) => (attempt.chunks ??= new ChunkSource(sendChunks)),
@@ -94,11 +92,11 @@ function sinkOf({ connection, secretsInText }: RunMessage): ReportSink {
         fields: plainFields(fields),
       }),
     enqueue: enqueueNext(() => {
-      if (connection !== undefined) return (client ??= new BatonClient(connection, secretsInText));
+      if (connection !== undefined) return (client ??= new BatonClient(connection));
       const message =
         "ctx.enqueue of an isolated task needs the option tls instead of credentials, keys instead of a codec object, and a worker without enqueue middleware";
       throw new BatonError("invalid_argument", message);
-    }, collectTasks()),
+    }),
   };
 }
 

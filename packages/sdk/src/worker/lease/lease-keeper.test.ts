@@ -5,8 +5,7 @@ import { aLeasedJob, jobId, type FakeConnection } from "../../../test/fake-serve
 import { aWorker, ManualTask } from "../../../test/worker-fixture.ts";
 import { ORPHANED_MS } from "../../base/limits.ts";
 import { LeaseLost } from "../../jobs/control-errors.ts";
-import type { TaskSettings } from "../../jobs/task.ts";
-import { task as currentTask } from "../../v2.ts";
+import { task, type TaskSettings } from "../../jobs/task.ts";
 import type { WorkerOptions } from "../options.ts";
 
 /** The length of the lease that the fake server grants in its welcome message. */
@@ -16,17 +15,16 @@ const LEASE_MS = 8_000;
 async function aBusyWorker(
   t: TestContext,
   {
-    settings,
-    features = "",
+    settings = { abortOnLeaseExpiry: true },
     ...options
-  }: Partial<WorkerOptions> & { settings?: Omit<TaskSettings, "name">; features?: string } = {},
+  }: Partial<WorkerOptions> & { settings?: Omit<TaskSettings, "name"> } = {},
 ) {
   const manual = new ManualTask("manual", settings);
   const fixture = await aWorker(t, { tasks: [manual.task], leaseMs: LEASE_MS, ...options });
   void fixture.worker.start();
   const first = await fixture.server.connection();
   // The stream stays open for as long as the tests need it.
-  await first.welcome({ features, heartbeatIntervalMs: 10 * ORPHANED_MS });
+  await first.welcome({ heartbeatIntervalMs: 10 * ORPHANED_MS });
   first.jobs(aLeasedJob({ jobId: jobId(1), task: "manual" }));
   const run = await manual.runs.take();
   const reconnect = async () => {
@@ -34,7 +32,14 @@ async function aBusyWorker(
     await fixture.reconnect();
     return fixture.server.connection();
   };
-  return { ...fixture, manual, first, run, reconnect };
+  /** The first try after a failure waits only briefly for its welcome. The second one waits for longer than the lease lasts. */
+  const reconnectTwice = async () => {
+    (await reconnect()).close();
+    while (!(await fixture.log.take()).endsWith("; reconnecting"));
+    fixture.clock.advance(1_000);
+    return fixture.server.connection();
+  };
+  return { ...fixture, manual, first, run, reconnect, reconnectTwice };
 }
 
 async function nextEnding(connection: FakeConnection) {
@@ -67,7 +72,7 @@ describe("a worker whose lease has expired", () => {
     assert.equal(run.ctx.signal.aborted, false);
   });
 
-  it("aborts a handler with the original defaults that uses its signal, and drops what it returns", async (t) => {
+  it("aborts a handler with abortOnLeaseExpiry that uses its signal, and drops what it returns", async (t) => {
     const { clock, run, first } = await aBusyWorker(t);
     const { signal } = run.ctx;
 
@@ -104,23 +109,13 @@ describe("a worker whose lease has expired", () => {
     assert.equal(signal.aborted, true);
   });
 
-  it("leaves the signal alone with abortOnLeaseExpiry: false", async (t) => {
-    const { clock, run, first } = await aBusyWorker(t, { settings: { abortOnLeaseExpiry: false } });
-    const { signal } = run.ctx;
-
-    clock.advance(120_000);
-    run.resolve("done");
-
-    assert.deepEqual([signal.aborted, await nextEnding(first)], [false, ["succeeded", undefined]]);
-  });
-
   for (const [abortOnLeaseExpiry, isAborted] of [
     [undefined, false],
     [true, true],
   ] as const) {
-    it(`${isAborted ? "aborts" : "keeps"} a v2 handler whose abortOnLeaseExpiry is ${abortOnLeaseExpiry}`, async (t) => {
+    it(`${isAborted ? "aborts" : "keeps"} a handler whose abortOnLeaseExpiry is ${abortOnLeaseExpiry}`, async (t) => {
       const manual = new ManualTask();
-      const current = currentTask({ name: "manual", abortOnLeaseExpiry, run: manual.task.run });
+      const current = task({ name: "manual", abortOnLeaseExpiry, run: manual.task.run });
       const { server, worker, clock } = await aWorker(t, { tasks: [current] });
       void worker.start();
       const connection = await server.connection();
@@ -146,9 +141,12 @@ describe("a worker whose lease has expired", () => {
   });
 
   it("returns the jobs that wait for a slot, so that they cannot time out unstarted", async (t) => {
-    const { clock, first, manual, reconnect } = await aBusyWorker(t, { slots: 1, prefetch: 1 });
+    const { clock, first, manual, reconnectTwice } = await aBusyWorker(t, {
+      slots: 1,
+      prefetch: 1,
+    });
     first.jobs(aLeasedJob({ jobId: jobId(2), task: "manual" }));
-    const second = await reconnect();
+    const second = await reconnectTwice();
 
     clock.advance(LEASE_MS);
     await second.welcome();
@@ -185,11 +183,9 @@ describe("a worker whose lease has expired", () => {
 
 describe("a draining worker that no server answers", () => {
   it("waits for a server, and then delivers its result", async (t) => {
-    const { clock, worker, run, reconnect } = await aBusyWorker(t, {
-      settings: { abortOnLeaseExpiry: false },
-    });
+    const { clock, worker, run, reconnectTwice } = await aBusyWorker(t, { settings: {} });
     const drained = worker.drain();
-    const second = await reconnect();
+    const second = await reconnectTwice();
 
     clock.advance(LEASE_MS);
     run.resolve("done");
@@ -247,7 +243,7 @@ describe("a worker whose stream does not renew its lease", () => {
   const RENEWED = { leaseMs: LEASE_MS, hasOtherServers: true };
 
   it("renews it through another call when half of it is left", async (t) => {
-    const { clock, run, renewals } = await aBusyWorker(t, { features: "renewals" });
+    const { clock, run, renewals } = await aBusyWorker(t, {});
     const { signal } = run.ctx;
 
     clock.advance(LEASE_MS / 2);
@@ -266,7 +262,7 @@ describe("a worker whose stream does not renew its lease", () => {
   });
 
   it("keeps the connection that has renewed the lease", async (t) => {
-    const { clock, renewals } = await aBusyWorker(t, { features: "renewals" });
+    const { clock, renewals } = await aBusyWorker(t, {});
     clock.advance(LEASE_MS / 2);
     const first = await renewals.take();
     first.answer(RENEWED);
@@ -278,7 +274,7 @@ describe("a worker whose stream does not renew its lease", () => {
   });
 
   it("asks again on a new connection while a call gets no answer", async (t) => {
-    const { clock, renewals } = await aBusyWorker(t, { features: "renewals" });
+    const { clock, renewals } = await aBusyWorker(t, {});
     clock.advance(LEASE_MS / 2);
     const first = await renewals.take();
 
@@ -288,7 +284,7 @@ describe("a worker whose stream does not renew its lease", () => {
   });
 
   it("starts nothing on a renewal that follows an expiry, because its jobs may have been reclaimed", async (t) => {
-    const { clock, first, manual, renewals } = await aBusyWorker(t, { features: "renewals" });
+    const { clock, first, manual, renewals } = await aBusyWorker(t, {});
     clock.jump(LEASE_MS);
     clock.advance(0);
     clock.advance(1);

@@ -37,7 +37,7 @@ export class LeaseKeeper {
   readonly #streamLease = new Lease();
   readonly #renewer: Renewer;
   readonly #thread: ThreadLink | undefined;
-  /** Some server has offered `RenewLease`. During a rollback, older servers just refuse the call. */
+  /** Only a worker that a server has welcomed has a lease to renew. */
   #canRenew = false;
   #answeredAt: number;
   /** An idle worker lets its lease run down. When a job arrives, the heartbeat that follows gets time to renew it. */
@@ -89,10 +89,10 @@ export class LeaseKeeper {
     return this.#thread?.open();
   }
 
-  welcome({ defaultLeaseMs = WORKER_LEASE_MS_DEFAULT }: Welcome, canRenew: boolean): void {
+  welcome({ defaultLeaseMs = WORKER_LEASE_MS_DEFAULT }: Welcome): void {
     this.leaseMs ||= defaultLeaseMs;
-    this.#canRenew ||= canRenew;
-    if (canRenew) this.#thread?.enable(this.leaseMs);
+    this.#canRenew = true;
+    this.#thread?.enable(this.leaseMs);
   }
 
   /** The stream has answered something that was sent at `sentAt`: the lease lasts `leaseMs` from there. */

@@ -2,7 +2,7 @@
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import type { Decoded } from "./decode.ts";
-import { requestIdOf, requestOf } from "./entrance-request.ts";
+import { requestIdOf, requestOf, type IncomingCall } from "./entrance-request.ts";
 import { unary, type Method, type MethodContext } from "./methods.ts";
 
 export interface GroupDefinition<Request, Result> {
@@ -16,7 +16,8 @@ export interface GroupDefinition<Request, Result> {
   readonly accept: (
     request: Request,
     operations: Operations,
-    requestId?: string,
+    requestId: string | undefined,
+    call: IncomingCall,
   ) => Promise<readonly Result[]>;
   readonly recover: (operations: Operations, requestId: string) => Promise<readonly Result[]>;
 }
@@ -31,7 +32,7 @@ export function groupMethod<Request, Result>(
     const requestId = requestIdOf(call);
     const calls = callsOf(request);
     try {
-      const results = await accept(request, operations, requestId);
+      const results = await accept(request, operations, requestId, call);
       if (results.length > 0) {
         context.calls.count(singlePath, "OK", performance.now() - startMs, calls);
         return results;

@@ -189,6 +189,15 @@ const NOT_IN_SDK: Exceptions = {
   "submitStream() sends batches by SubmitMany, whose answers can be recovered": [
     "jobs.submitStream",
   ],
+  "only the SDKs of 0.5 call these": [
+    "appEvents.applySubscriptions",
+    "jobs.redriveChecked",
+    "runs.rerunDecided",
+    "runs.retryChecked",
+    "runs.retryDecided",
+    "runs.skipDecided",
+    "runs.startUnique",
+  ],
 };
 
 const NOT_IN_CLI: Exceptions = {

@@ -90,7 +90,7 @@ export function workflowRoutes(app: HttpApp): void {
       const definition = all.length === 0 ? JSON.stringify(first?.value) : undefined;
       return {
         problems: all.toSorted((a, b) => a.line - b.line),
-        warnings: [...warnings, ...placed(checked.warnings)],
+        warnings,
         steps: checked.steps,
         definition,
       };

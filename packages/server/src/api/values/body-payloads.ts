@@ -28,7 +28,7 @@ import { parseJsonText } from "../../base/json/json-text.ts";
 import { PAYLOAD_BYTES_MAX_DEFAULT } from "../../base/limits.ts";
 import { TEXT_FACTOR } from "../../base/memory/memory-budget.ts";
 import { isLivePath } from "../rest/live/cors.ts";
-import { wantsReferences } from "./inline-values.ts";
+import { isFromSdk, wantsReferences } from "./inline-values.ts";
 import { partsOf } from "./value-calls.ts";
 
 declare module "fastify" {
@@ -144,12 +144,16 @@ export async function setPayloadsAside(
   };
   const outer = parse(rest);
   if (outer.kind === "invalid") return invalid(outer.message);
+  // The server cannot fill a secret into a stored value. So a reference in one is refused, and an escape is removed.
+  const namesSecrets =
+    request.routeOptions.url?.includes("/jobs") === true &&
+    (isFromSdk(request) || /"fillSecrets"\s*:\s*true/.test(outer.text));
   const payloads = new Map<string, string>();
   const pause = pauses();
   for (const [index, { name, json, isStored }] of pieces.entries()) {
     await pause(json.length);
     const text = isStored
-      ? await stored(request, name, json, limits)
+      ? await stored(request, name, json, { ...limits, namesSecrets })
       : compact(request, parse(json));
     if (typeof text !== "string") return invalid(text.message);
     payloads.set(placeholder(index), text);
@@ -192,7 +196,7 @@ async function stored(
   request: FastifyRequest,
   name: string,
   json: Buffer,
-  limits: ValueLimits,
+  limits: ValueLimits & { readonly namesSecrets: boolean },
 ): Promise<string> {
   if (grantedBytes.has(request))
     requireParsable(name, json, storableBytes(request, limits), limits);
@@ -202,7 +206,6 @@ async function stored(
     scanner.write(json);
     scanner.end();
   }
-  const namesSecrets = request.routeOptions.url?.includes("/jobs");
   const keepsNotes = wantsReferences(request);
   const data = keepsNotes && hasEscapedName(json) ? Buffer.from(unescapeNames(String(json))) : json;
   const sealed = await seal(name, data, {
@@ -210,7 +213,6 @@ async function stored(
     ...limits,
     valueBytesMax: storableBytes(request, limits),
     store: partsOf(request.operations),
-    namesSecrets,
   });
   // Escapes and repeated names can hide the form of a reference until the text is compact. Only those just made are references.
   const made = new Set(opaqueValuesIn(sealed).map(({ text }) => text));

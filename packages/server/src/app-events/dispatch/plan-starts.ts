@@ -17,7 +17,7 @@ import {
 } from "../../workflows/starts/dispatch/keyed-run.ts";
 import type { SubscriptionSpec } from "../domain/app-event.ts";
 import { quarantined, startTags, valuesOf, type NamedEvent } from "../domain/delivery.ts";
-import { fillStartOptions } from "../domain/start-options.ts";
+import { fillStartOptions, jobOptionsOf } from "../domain/start-options.ts";
 import type { Subscribers } from "../store/subscription.ts";
 import { INLINE_RUNS_MAX } from "../transactions/deliver.ts";
 import type { Start } from "../transactions/deliver-starts.ts";
@@ -135,11 +135,7 @@ async function planStarts(
         ),
       };
     }
-    const { applyWhenFull = appliesWhenFull, ...own } = fillStartOptions(
-      START_OPTIONS.task,
-      options,
-      values,
-    );
+    const { applyWhenFull = appliesWhenFull, ...own } = jobOptionsOf(options, values);
     const [job] = await parts.check.admit(
       namespaceId,
       [{ task, input, mapping, traceParent, ...own, ...late, tags: startTags(event, own) }],

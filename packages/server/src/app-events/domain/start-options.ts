@@ -1,5 +1,6 @@
 /** The options that a subscription gives to its jobs or runs. Keys, tags and `runAt` can be templates. */
 import {
+  JOB_OPTIONS,
   START_OPTIONS,
   type Option,
   type OptionTable,
@@ -64,6 +65,25 @@ export function fillStartOptions(
 ): object {
   if (options === undefined) return {};
   return filled(table, readJson(options), (field, template) => fillKey(field, template, values));
+}
+
+/** Writes the default scope of a job's unique key into a new subscription, because {@link jobOptionsOf} reads an absent one otherwise. */
+export function withUniqueScope(spec: SubscriptionSpec): SubscriptionSpec {
+  if (spec.task === undefined || !spec.options?.includes("uniqueKey")) return spec;
+  const given = checkStartOptions(spec) === undefined ? readJson(spec.options) : undefined;
+  if (!isJsonObject(given) || !given["uniqueKey"] || given["uniqueScope"]) return spec;
+  const uniqueScope = JOB_OPTIONS.uniqueScope.default;
+  return { ...spec, options: JSON.stringify({ ...given, uniqueScope }) };
+}
+
+/** The options of the job that a stored subscription starts. @throws AppError invalid_argument */
+export function jobOptionsOf(
+  options: string | undefined,
+  values: ExpressionContext,
+): OptionValues<typeof START_OPTIONS.task> {
+  const own = fillStartOptions(START_OPTIONS.task, options, values);
+  // Reads subscriptions that were stored up to release 0.5, in which a unique key without a scope is shared by all tasks.
+  return own.uniqueKey === undefined ? own : { uniqueScope: "namespace", ...own };
 }
 
 export function isDebounced({ options = "{}" }: SubscriptionSpec): boolean {

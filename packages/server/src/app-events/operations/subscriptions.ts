@@ -89,10 +89,8 @@ export const APP_SUBSCRIPTIONS = {
         })),
       );
       assert(saved !== undefined);
-      const message = fullLimitWarning(context.lanes, namespaceId, saved);
-      // Only for the server's log: strict servers have always accepted such a subscription.
-      if (message !== undefined)
-        context.untidy.accepts(subscriptionText(definition), { field: "applyWhenFull", message });
+      const warning = fullLimitWarning(context.lanes, namespaceId, saved);
+      if (warning !== undefined) context.warn(warning);
       await context.manifests.noteChange(
         context,
         { kind: "subscription", name: id, fields: saved },

@@ -34,7 +34,7 @@ export function expectedZone(name: string): string | undefined {
   return `an IANA time zone ${nearest === undefined ? "like Europe/Lisbon" : `(did you mean ${nearest}?)`}`;
 }
 
-/** Says how an abbreviation is read. Undefined for everything else. */
+/** The problem of a time zone that is an abbreviation. New definitions are refused for it, and stored ones get it as a warning. */
 export function zoneWarning(name: unknown): SpecProblem | undefined {
   const upper = typeof name === "string" ? name.toUpperCase() : "";
   const zone = /^[A-Z]{3}$/.test(upper) && !SHORT_NAMES.has(upper) ? zoneOf(upper) : undefined;
@@ -42,7 +42,10 @@ export function zoneWarning(name: unknown): SpecProblem | undefined {
   const meaning = Object.hasOwn(FIXED, upper)
     ? `a fixed offset without daylight saving time; for local time, use ${FIXED[upper]}`
     : `${zone}; use that name`;
-  return { field: "timeZone", message: `The time zone ${upper} is read as ${meaning}.` };
+  return {
+    field: "timeZone",
+    message: `The time zone ${upper} is an abbreviation for ${meaning}.`,
+  };
 }
 
 function zoneOf(name: string): string | undefined {

@@ -115,6 +115,7 @@ function putCommand(): Command {
         description: flags.description,
         task,
         input: text === undefined ? null : parseJsonText(text, "the input"),
+        fillSecrets: true,
         ...ruleOf(flags),
         ...policyOf(flags),
         ...optionsOfFlags(optionsAt("schedule"), flags),
@@ -147,7 +148,8 @@ function applyCommand(): Command {
       const { calendars, schedules, explained } = await readScheduleFile(file);
       const applied = await useClient(flags, async (client) => {
         for (const calendar of calendars) await client.calendars.put(calendar);
-        return client.schedules.apply(schedules, {
+        const definitions = schedules.map((one) => ({ ...one, fillSecrets: true }));
+        return client.schedules.apply(definitions, {
           source: flags.source,
           version: flags.sourceVersion,
           isPruning: flags.prune,

@@ -31,7 +31,7 @@ export function starterFor(project: Project): Starter {
 
 function tasksText(project: Project): string {
   const { hasZod } = project;
-  const imports = [importLine(project, "{ durable, task }", "@baton/sdk/v2")];
+  const imports = [importLine(project, "{ durable, task }", "@baton/sdk")];
   if (hasZod) imports.push(importLine(project, "{ z }", "zod"));
   const declare = usesRequire(project) ? "const" : "export const";
   const schema = hasZod ? "\n  input: z.object({ name: z.string().min(1) })," : "";
@@ -61,7 +61,7 @@ function testText(project: Project): string {
   return `${importLine(project, "{ strictEqual }", "node:assert")}
 ${importLine(project, "{ test }", "node:test")}
 
-${importLine(project, "{ testContext, testFunction }", "@baton/sdk/v2/testing")}
+${importLine(project, "{ testContext, testFunction }", "@baton/sdk/testing")}
 
 ${importLine(project, "{ greet, welcome }", `./${NAME}.${project.extension.replace("ts", "js")}`)}
 

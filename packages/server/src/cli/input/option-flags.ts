@@ -74,7 +74,7 @@ function flagOf(prefix: string, name: string, option: Option): Flag | readonly F
     case "labels":
       return flag("label=value", `${text} Repeatable.`).argParser(parseWantedLabel);
     case "boolean":
-      return flag("boolean").argParser(parseBoolean);
+      return option.flag === undefined ? flag("boolean").argParser(parseBoolean) : flag("");
     case "choice":
       return flag("name", `${option.about} Default: ${option.default}.`).choices(option.choices);
     case "group":

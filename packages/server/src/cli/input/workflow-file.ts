@@ -1,9 +1,8 @@
 /** Workflows from YAML and JSON files and from modules, with the places of what is wrong with them. */
 import type { SpecProblem } from "../../base/names.ts";
-import { NO_PLACE, problemText, type FileProblem } from "../../config/definition-file.ts";
+import { NO_PLACE, type FileProblem } from "../../config/definition-file.ts";
 import { checkWorkflow } from "../../workflows/definitions/domain/check-workflow.ts";
 import type { WorkflowDefinition } from "../../workflows/definitions/domain/definition.ts";
-import { warn } from "../output/warnings.ts";
 import { readDefinitionFile } from "./definitions.ts";
 import { isModuleFile } from "./input.ts";
 
@@ -30,10 +29,7 @@ export async function readWorkflowFile(file: string): Promise<WorkflowFile> {
     const placed = (found: readonly SpecProblem[]): readonly FileProblem[] =>
       found.map(({ field, message }) => ({ file, ...definition.placeOf(field), message }));
     if (checked.kind === "problems") problems.push(...placed(checked.problems));
-    else {
-      workflows.push(checked.definition);
-      for (const warning of placed(checked.warnings)) warn(problemText(warning));
-    }
+    else workflows.push(checked.definition);
   }
   if (workflows.length + problems.length === 0)
     problems.push({ file, ...NO_PLACE, message: "has no workflow" });
@@ -50,10 +46,8 @@ async function readModule(file: string): Promise<WorkflowFile> {
   const loaded = await loadWorkflows(file);
   for (const workflow of loaded) {
     const checked = checkWorkflow(workflow);
-    if (checked.kind === "definition") {
-      workflows.push(checked.definition);
-      for (const { message } of checked.warnings) warn(`${file}: ${workflow.name}: ${message}`);
-    } else for (const { message } of checked.problems) note(`${workflow.name}: ${message}`);
+    if (checked.kind === "definition") workflows.push(checked.definition);
+    else for (const { message } of checked.problems) note(`${workflow.name}: ${message}`);
   }
   if (loaded.length === 0)
     note("exports no workflow: export what workflow({ name, steps }) returns");

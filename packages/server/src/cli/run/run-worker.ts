@@ -131,7 +131,6 @@ export async function runWorker(options: RunWorkerOptions): Promise<ExitCode> {
   lifetime.release();
   ignoreStrayErrors();
   logger.info("stopped");
-  if (worker.refusal !== undefined) throw worker.refusal;
   return isBroken ? EXIT.failed : EXIT.ok;
 }
 

@@ -23,7 +23,8 @@ describe("POST /job", () => {
 
       assert.equal(response.statusCode, 201);
       assert.deepEqual(response.json(), { job_id: JOB_ID });
-      assert.deepEqual(specs, [{ task: "echo", input, tags: ["orchestrator"] }]);
+      const fallback = { maxAttempts: 3, retry: undefined };
+      assert.deepEqual(specs, [{ task: "echo", input, fallback, tags: ["orchestrator"] }]);
     });
   }
 

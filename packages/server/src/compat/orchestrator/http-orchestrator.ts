@@ -61,7 +61,7 @@ export function orchestratorDoor(app: HttpApp, fallback: JobSpec["fallback"]): v
       const args = memberOf(exactJson(request.body, request.bodyText), "args");
       const { task } = request.body;
       const input = JSON.stringify(args ?? []);
-      const spec = { task, input, ...(fallback && { fallback }), ...traceOf(request) };
+      const spec = { task, input, fallback, ...traceOf(request) };
       const jobId = await submitOrchestratorJob(request.operations, spec);
       return reply.code(201).header("location", `/job/${jobId}`).send({ job_id: jobId });
     },
@@ -90,11 +90,14 @@ export function orchestratorDoor(app: HttpApp, fallback: JobSpec["fallback"]): v
   );
 }
 
+/** The orchestrator's default of `retry.max_attempts`. */
+const MAX_ATTEMPTS_DEFAULT = 3;
+
 /** What the keys `retry.*` say. */
 export function fallbackOf(settings: CompatibilitySettings | undefined): JobSpec["fallback"] {
   const { maxAttempts, retryBaseMs: baseMs, retryMaxMs: maxMs } = settings?.compatibility ?? {};
   const retry = (baseMs ?? maxMs) === undefined ? undefined : { baseMs, maxMs };
-  return (maxAttempts ?? retry) === undefined ? undefined : { maxAttempts, retry };
+  return { maxAttempts: maxAttempts ?? MAX_ATTEMPTS_DEFAULT, retry };
 }
 
 /** @returns the id of the job. One whose task is new or has no worker goes to a worker that pulls, see pull-queue.ts. */

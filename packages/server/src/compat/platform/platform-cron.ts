@@ -21,6 +21,13 @@ export interface CronRequest {
 
 const DESCRIPTION = "A cron job of POST /api/jobs.";
 
+/** This API has no templates, so a payload with `${secret.name}` or `${tick.at}` must reach the handler as it is. */
+function asTemplateText(payload: unknown): string {
+  return JSON.stringify(payload, (_name, value: unknown) =>
+    typeof value === "string" ? value.replaceAll("${", () => "$${") : value,
+  );
+}
+
 /**
  * Replaces the cron job of this name. A schedule that is not this cron job stays, and the job is added beside it.
  *
@@ -44,7 +51,7 @@ export async function putCron(
     name: jobId ?? first,
     description: DESCRIPTION,
     rule: { cron },
-    job: { task, input: JSON.stringify(payload), priority },
+    job: { task, input: asTemplateText(payload), priority },
   };
   const put = await operations
     .schedulePut(request, replaces ? undefined : { otherName })

@@ -12,6 +12,7 @@ import { contentTag, requirePrecondition, type Precondition } from "../../base/p
 import { isPermitted } from "../../base/scope.ts";
 import { isJsonObject } from "../../base/json/exact-json.ts";
 import { show } from "../../base/names.ts";
+import { refuse } from "../../base/pages.ts";
 import { zoneWarning } from "../../base/time/time-zone.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
@@ -62,8 +63,10 @@ export const CHANNELS = {
       const { db, namespaceId } = context;
       for (const channel of wanted.channels) {
         const { name, quietHours } = isJsonObject(channel) ? channel : {};
-        const warning = zoneWarning(isJsonObject(quietHours) && quietHours["timeZone"]);
-        context.untidy.tolerate(`Channel ${show(String(name))}`, [warning]);
+        const problem = zoneWarning(isJsonObject(quietHours) && quietHours["timeZone"]);
+        refuse(
+          problem && { ...problem, message: `channel ${show(String(name))}: ${problem.message}` },
+        );
       }
       const keys = await context.secretKeys();
       const check = async (tx: Db): Promise<void> =>

@@ -7,7 +7,6 @@
  */
 import { reasonOf } from "../../base/error-reason.ts";
 import { AppError } from "../../base/errors.ts";
-import type { Untidy } from "../../engine/jobs/domain/untidy.ts";
 import type { Among } from "../../db/among.ts";
 import { templateInput } from "../../base/expression/template-input.ts";
 import { newJobId } from "../../base/job-id.ts";
@@ -46,7 +45,6 @@ export interface ScheduleParts extends OwnedWork {
   readonly serverName: string;
   readonly payloadBytesMax: number;
   readonly kinds: CustomKinds;
-  readonly untidy: Untidy;
   /** Absent: no plugin is asked before a tick fires. */
   readonly gate: Gate | undefined;
 }

@@ -2,7 +2,6 @@
 import { AppError } from "../../base/errors.ts";
 import type { SpecProblem } from "../../base/names.ts";
 import type { Database, Db } from "../../db/db.ts";
-import { untidyRunOptions } from "../../engine/jobs/domain/check-options.ts";
 import { zoneWarnings } from "../domain/check-rule.ts";
 import type { Calendar } from "../domain/rule.ts";
 import {
@@ -67,23 +66,24 @@ export async function checkAll(
 /** The stored rule is read only for a request that fails without it. */
 async function checkAgainstStored(
   db: Db,
-  { kinds, untidy, namespaceId }: ScheduleScope,
+  { kinds, namespaceId }: ScheduleScope,
   request: ScheduleRequest,
   calendars: readonly Calendar[],
 ): Promise<CheckedSchedule> {
   const checked = checkSchedule(request, calendars, { kinds });
-  if (checked.kind === "schedule") {
-    const { rule, target } = checked.spec;
-    const problems = [...zoneWarnings(rule), ...untidyRunOptions(target.run ?? {})];
-    untidy.tolerate(`Schedule ${JSON.stringify(request.name)}`, problems);
+  const abbreviations = checked.kind === "schedule" ? zoneWarnings(checked.spec.rule) : [];
+  if (checked.kind === "schedule" && abbreviations.length === 0) return checked;
+  if (checked.kind === "problems" && checked.problems.some(({ field }) => field === "name"))
     return checked;
-  }
-  if (checked.problems.some(({ field }) => field === "name")) return checked;
   const found = await store.scheduleFind(db, namespaceId, [request.name]);
   const [row] = await store.scheduleRead(
     db,
     found.map(({ id }) => id),
   );
+  // A stored schedule may have an abbreviation as its time zone, and its worker declares it again at each start.
+  const stored = zoneWarnings(row?.rule ?? {}).map(({ message }) => message);
+  const problems = abbreviations.filter(({ message }) => !stored.includes(message));
+  if (problems.length > 0) return { kind: "problems", problems };
   return row === undefined
     ? checked
     : checkSchedule(request, calendars, { kinds, stored: row.rule });

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { createWorker, task, type Worker } from "@baton/sdk/v2";
+import { createWorker, task, type Worker } from "@baton/sdk";
 
 import { JournalWriter } from "../journal.ts";
 import { HERD_TASK, HerdPlan, type HerdState } from "./herd-messages.ts";

@@ -129,7 +129,9 @@ export async function callTarget(
     const { correlationId, idempotencyKey, uniqueKey } = keys;
     try {
       if (task !== undefined) {
-        const [job] = await operations.submit([{ task, input, idempotencyKey }], [], requestId);
+        // The template may name secrets, and has escaped what it inserted from the request.
+        const spec = { task, input, idempotencyKey, fillSecrets: true };
+        const [job] = await operations.submit([spec], [], requestId);
         assert(job !== undefined, "a submit answers for each job");
         return { outcome: "accepted", jobId: job.jobId };
       }

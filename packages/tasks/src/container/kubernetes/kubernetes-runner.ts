@@ -54,7 +54,6 @@ class JobContainer implements Container {
   readonly outputEnded: Promise<void>;
   readonly #cluster: Cluster;
   readonly #spec: ContainerSpec;
-  readonly #output: ContainerOutput;
   readonly #log: PodLog;
   readonly #options: KubernetesOptions;
   /** The Job's first pod, as last seen. */
@@ -70,7 +69,6 @@ class JobContainer implements Container {
     this.id = spec.name;
     this.#cluster = cluster;
     this.#spec = spec;
-    this.#output = output;
     this.#log = new PodLog(cluster, output);
     this.outputEnded = this.#log.ended;
     this.#options = options;
@@ -125,11 +123,8 @@ class JobContainer implements Container {
     const bytes = Buffer.from(stateOf(this.#pod ?? {}).terminated?.message ?? "");
     const bytesMax = resultBytesMaxOf(this.#pod ?? {});
     if (bytes.length > bytesMax) throw resultTooLarge(bytesMax);
-    // The program may have written this very character, so the result is not known to be wrong.
-    if (bytes.includes("\uFFFD")) {
-      if (this.#options.strictResults === true) throw fatal("result_unreadable", REPLACED_BYTES);
-      this.#output.warn(REPLACED_BYTES);
-    }
+    // Kubernetes puts this character in place of bytes that are not UTF-8. A program that means the character can write it as a JSON escape.
+    if (bytes.includes("\uFFFD")) throw fatal("result_unreadable", REPLACED_BYTES);
     return bytes;
   }
 

@@ -77,11 +77,7 @@ export interface JobSpec {
   idempotencyKey: string;
   /** 1 to 255 characters. At most one unfinished job holds a unique key. */
   uniqueKey: string;
-  /**
-   * What to do when another unfinished job holds the key: "return_existing" (default) or "reject".
-   * Append "_in_task", also to the empty value, for the unique_scope "task". A server that lacks unique_scope then refuses the job.
-   * Likewise, append "_with_retention" last if the job has retention_ms or dead_retention_ms.
-   */
+  /** What to do when another unfinished job holds the key: "return_existing" (default) or "reject". */
   onConflict: string;
   /** W3C Trace Context: the span that the job belongs to. Anything else is ignored. */
   traceParent: string;
@@ -105,16 +101,23 @@ export interface JobSpec {
   idempotent?:
     | boolean
     | undefined;
-  /** Where unique_key counts: "namespace" (default) or "task". Servers of 0.4 and before ignore it; see on_conflict. */
+  /** Where unique_key counts: "task" (default) or "namespace". */
   uniqueScope?:
     | string
     | undefined;
-  /** Deletes the job this long after its end; at least a minute. Servers of 0.4 and before ignore it; see on_conflict. */
+  /** Deletes the job this long after its end; at least a minute. */
   retentionMs?:
     | number
     | undefined;
   /** Takes the place of retention_ms if the job ends as dead. */
-  deadRetentionMs?: number | undefined;
+  deadRetentionMs?:
+    | number
+    | undefined;
+  /**
+   * The text ${secret.name} in the input refers to that secret, and $${secret.name} is its escape. Without this, all text is plain text.
+   * A call with the header baton-values counts as having set it.
+   */
+  fillSecrets?: boolean | undefined;
 }
 
 /** Replaces the input and options of the job that still waits with this key, and postpones it. Without one, creates a job. */
@@ -764,6 +767,7 @@ function createBaseJobSpec(): JobSpec {
     uniqueScope: undefined,
     retentionMs: undefined,
     deadRetentionMs: undefined,
+    fillSecrets: undefined,
   };
 }
 
@@ -849,6 +853,9 @@ export const JobSpec: MessageFns<JobSpec> = {
     }
     if (message.deadRetentionMs !== undefined) {
       writer.uint32(216).int64(message.deadRetentionMs);
+    }
+    if (message.fillSecrets !== undefined) {
+      writer.uint32(224).bool(message.fillSecrets);
     }
     return writer;
   },
@@ -1082,6 +1089,14 @@ export const JobSpec: MessageFns<JobSpec> = {
             message.deadRetentionMs = longToNumber(reader.int64());
             continue;
           }
+          case 28: {
+            if (tag !== 224) {
+              break;
+            }
+
+            message.fillSecrets = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1130,6 +1145,7 @@ export const JobSpec: MessageFns<JobSpec> = {
     message.uniqueScope = object.uniqueScope ?? undefined;
     message.retentionMs = object.retentionMs ?? undefined;
     message.deadRetentionMs = object.deadRetentionMs ?? undefined;
+    message.fillSecrets = object.fillSecrets ?? undefined;
     return message;
   },
 };

@@ -15,6 +15,7 @@ import {
   type SubscriptionSpec,
   type SubscriptionView,
 } from "../../../app-events/domain/app-event.ts";
+import { withUniqueScope } from "../../../app-events/domain/start-options.ts";
 import { forDisplay } from "../../../app/display.ts";
 import { parseJsonText } from "../../../base/json/json-text.ts";
 import { memberOf } from "../../../base/pages.ts";
@@ -87,14 +88,14 @@ function emitGroupMethod(context: MethodContext, payloadBytesMax: number): Metho
 }
 
 export function specOf({ input, target, ...spec }: AppSubscriptionSpec): SubscriptionSpec {
-  return {
+  return withUniqueScope({
     ...spec,
     input: input && requireJson(parseJsonText(input), "input").text,
     ...(target && {
       ...target,
       options: requireJson(parseJsonText(target.options), "options").text,
     }),
-  };
+  });
 }
 
 function eventMessage(view: AppEventView) {

@@ -34,7 +34,7 @@ import { presentText } from "../../../requests/present.ts";
 import { serve } from "../serve.ts";
 import { changeFromMessage, jobFilterFromMessage, targetFromMessage } from "./filter-message.ts";
 import { jobEventMessage, jobMessage, logLineMessage } from "./job-message.ts";
-import { jobSpecFromMessage, jobSpecsFromMessages } from "../../../requests/job-spec-message.ts";
+import { jobOfCall, jobsOfCall } from "./submitted-jobs.ts";
 import { submitStream } from "./submit-stream.ts";
 
 /** @param payloadBytesMax largest input of a job, in bytes */
@@ -44,7 +44,7 @@ export function jobMethods(context: MethodContext, payloadBytesMax: number): rea
   const custom = {
     // Messages are translated before anything waits, so that they are garbage while it does.
     submit: unary(context, submit, decodeMessage(JobSpec), (message, operations, call) =>
-      submitOne(operations, jobSpecFromMessage(message, payloadBytesMax), requestIdOf(call)),
+      submitOne(operations, jobOfCall(call, message, payloadBytesMax), requestIdOf(call)),
     ),
     submitGroup: submitGroupMethod(context, payloadBytesMax),
     submitMany: unary(
@@ -52,7 +52,7 @@ export function jobMethods(context: MethodContext, payloadBytesMax: number): rea
       service.submitMany,
       decodeMessage(SubmitManyRequest),
       ({ jobs, reportRefused }, operations, call) =>
-        submitMany(operations, jobSpecsFromMessages(jobs, payloadBytesMax), {
+        submitMany(operations, jobsOfCall(call, jobs, payloadBytesMax), {
           reportsRefused: reportRefused === true,
           requestId: requestIdOf(call),
         }),
@@ -143,8 +143,8 @@ function submitGroupMethod(context: MethodContext, payloadBytesMax: number): Met
     decode: decodeMessage(SubmitManyRequest),
     responseSerialize: (results) => encode({ jobs: [...results] }),
     callsOf: ({ jobs }) => jobs.length,
-    accept: ({ jobs }, operations, requestId) => {
-      const { specs, unread } = jobSpecsFromMessages(jobs, payloadBytesMax);
+    accept: ({ jobs }, operations, requestId, call) => {
+      const { specs, unread } = jobsOfCall(call, jobs, payloadBytesMax);
       return unread.length > 0 ? Promise.resolve([]) : operations.submitGroup(specs, requestId);
     },
     recover: (operations, requestId) => operations.submitRecover(requestId),

@@ -9,14 +9,15 @@ import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { REFUSED_BATCHES_MAX } from "../../../base/limits.ts";
 import { PROCESS_BUDGET, type Claim } from "../../../base/memory/memory-budget.ts";
-import type { Decoded } from "../decode.ts";
 import { asciiJson, boundDetails, boundMessage } from "../error-bounds.ts";
 import { type Logger, publicError } from "../error-status.ts";
 import { bulkTurn } from "../intake/bulk-turn.ts";
 import type { Received } from "../intake/received.ts";
 import { messageOf } from "../methods.ts";
 import { fromPeer } from "../../values/plain-peer.ts";
-import { jobSpecsFromMessages } from "../../../requests/job-spec-message.ts";
+import type { JobSpec } from "../../../engine/jobs/domain/job-spec.ts";
+import type { ReadSpecs } from "../../../requests/read-each.ts";
+import { jobsOfCall } from "./submitted-jobs.ts";
 
 /** Batches between arrival and commit: enough that the database never waits for the network. */
 const IN_FLIGHT_MAX = 4;
@@ -58,8 +59,11 @@ export function submitStream(
     // A small batch needs no turn, but must not overtake a large one that waits: of debounced jobs, the last wins.
     const turn = lastTurn.then(() => bulkTurn(batch, asker));
     lastTurn = turn.catch(() => undefined);
-    const decode = (claim: Claim) => fromPeer(call, batch.take(claim));
-    const submitting = submitBatch({ turn, decode }, nextIndex++, answer, options, areAccepted);
+    const read = (claim: Claim): ReadSpecs<JobSpec> => {
+      const { jobs } = messageOf(fromPeer(call, batch.take(claim)), options.path);
+      return jobsOfCall(call, jobs, options.payloadBytesMax);
+    };
+    const submitting = submitBatch({ turn, read }, nextIndex++, answer, options, areAccepted);
     areAccepted = Promise.all([areAccepted, submitting]).then((both) => both.every(Boolean));
     await submitting;
     inFlight -= 1;
@@ -105,7 +109,7 @@ export function submitStream(
 /** Only a refusal tells that a batch has ordered jobs. It then waits for all earlier batches, and is refused if one of them was. */
 async function submitInOrder(
   operations: Operations,
-  { specs, unread }: ReturnType<typeof jobSpecsFromMessages>,
+  { specs, unread }: ReadSpecs<JobSpec>,
   areEarlierAccepted: Promise<boolean>,
 ): ReturnType<Operations["submit"]> {
   try {
@@ -126,25 +130,23 @@ async function submitInOrder(
 interface UndecodedBatch {
   /** In the queue of bulks. */
   readonly turn: Promise<Disposable | undefined>;
-  readonly decode: (claim: Claim) => Decoded<SubmitManyRequest>;
+  readonly read: (claim: Claim) => ReadSpecs<JobSpec>;
 }
 
 /** @returns whether it was accepted */
 async function submitBatch(
-  { turn, decode }: UndecodedBatch,
+  { turn, read }: UndecodedBatch,
   index: number,
   answer: SubmitStreamResponse,
   options: SubmitStreamOptions,
   areEarlierAccepted: Promise<boolean>,
 ): Promise<boolean> {
-  const { operations, payloadBytesMax, path, logger } = options;
+  const { operations, path, logger } = options;
   try {
     using _ = await turn;
     // Only objects are charged. The intake bounds the text of the inputs.
     using claim = PROCESS_BUDGET.claim(operations.callerName, "resource_exhausted");
-    const { jobs } = messageOf(decode(claim), path);
-    const read = jobSpecsFromMessages(jobs, payloadBytesMax);
-    const results = await submitInOrder(operations, read, areEarlierAccepted);
+    const results = await submitInOrder(operations, read(claim), areEarlierAccepted);
     answer.acceptedCount += results.length;
     answer.duplicateCount += results.filter((result) => result.isDuplicate).length;
     return true;

@@ -8,6 +8,7 @@ import {
   EmittedAppEvent,
   EVENT_SELECTIONS,
 } from "../../../app-events/domain/app-event.ts";
+import { withUniqueScope } from "../../../app-events/domain/start-options.ts";
 import { forDisplay } from "../../../app/display.ts";
 import { exactJson } from "../../../base/json/exact-json.ts";
 import { optional } from "../../../base/schema.ts";
@@ -107,11 +108,13 @@ export function appEventRoutes(app: HttpApp): void {
     body: closed(AppSubscriptionSpec.properties),
     response: { 200: viewOf(AppSubscription), ...refusals(400, 404, 429) },
     handler: (request) =>
-      request.operations.appSubscriptionPut({
-        ...withoutNulls(request.body),
-        input: memberText(request, "input"),
-        options: request.body.options === null ? undefined : memberText(request, "options"),
-      }),
+      request.operations.appSubscriptionPut(
+        withUniqueScope({
+          ...withoutNulls(request.body),
+          input: memberText(request, "input"),
+          options: request.body.options === null ? undefined : memberText(request, "options"),
+        }),
+      ),
   });
 
   route("DELETE /app-subscriptions/:id", {

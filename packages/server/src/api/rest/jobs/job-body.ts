@@ -4,6 +4,7 @@ import { type Static, Type } from "@fastify/type-provider-typebox";
 import { AppError } from "../../../base/errors.ts";
 import { isOpaque } from "../../../base/json/opaque-json.ts";
 import { JSON_DEPTH_MAX } from "../../../base/limits.ts";
+import { mayNameSecrets } from "../../../base/secret-text.ts";
 import { optionSchemas } from "../../../engine/jobs/domain/option-schemas.ts";
 import type { JobSpec } from "../../../engine/jobs/domain/job-spec.ts";
 import { readOptions } from "../../../requests/read-options.ts";
@@ -45,7 +46,7 @@ export function jobBodyText({ input, ...spec }: JobSpec): string {
   const onConflict = spec.uniqueKey === undefined ? undefined : "reject";
   const { traceParent: _trace, ...fields } = spec;
   return withJsonMembers(
-    { ...fields, onConflict },
+    { ...fields, onConflict, fillSecrets: mayNameSecrets(input) || undefined },
     { input: isJson ? input : JSON.stringify(input) },
   );
 }

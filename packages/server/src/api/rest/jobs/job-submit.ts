@@ -13,6 +13,8 @@ import { payloadText } from "../../values/body-payloads.ts";
 import { refusals } from "../refusals.ts";
 import { closed, routesOf } from "../route.ts";
 import { listCompiler, readList } from "./bulk-items.ts";
+import { inStoredForm } from "../../../requests/job-spec-message.ts";
+import { isFromSdk } from "../../values/inline-values.ts";
 import { JobBody, jobSpecOf } from "./job-body.ts";
 import { requestId, writeOnce, type Repeatable } from "./receipts.ts";
 
@@ -27,7 +29,7 @@ export const Submitted = Type.Object(
       Type.String({
         description:
           "Why the job will wait, when no connected worker serves it. Of several jobs with one queue and task " +
-          "only the first has it. Or: the unique key has led to the job of another task.",
+          "only the first has it.",
       }),
     ),
   },
@@ -121,11 +123,12 @@ export function submitRoutes(app: HttpApp): void {
 }
 
 function submit(
-  request: Repeatable & Pick<FastifyRequest, "operations">,
-  specs: readonly JobSpec[],
+  request: Repeatable & Pick<FastifyRequest, "operations" | "headers">,
+  given: readonly JobSpec[],
   unread?: readonly BadJob[],
 ): Promise<readonly SubmitResult[]> {
   const { operations } = request;
+  const specs = isFromSdk(request) ? given.map(inStoredForm) : given;
   return writeOnce(request, {
     write: (receiptId) => operations.submit(specs, unread, receiptId),
     recover: (receiptId) => operations.submitRecover(receiptId),

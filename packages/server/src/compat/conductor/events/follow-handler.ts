@@ -4,7 +4,6 @@ import { z } from "zod";
 import type { Operations } from "../../../app/operations.ts";
 import { AppError, ERRORS } from "../../../base/errors.ts";
 import { rounded } from "../../../base/json/exact-json.ts";
-import { withoutReferences } from "../../../base/secret-text.ts";
 import { SYSTEM_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 import {
   expanded,
@@ -132,7 +131,7 @@ async function isTrue(
   }
   const data = expanded(event);
   const code = `const $ = input; ${condition}`;
-  const input = { code, input: withoutReferences(data, JSON.stringify(data)) };
+  const input = { code, input: data };
   // The worker for scripts starts with the first event of a namespace.
   const known = await operations.taskList();
   if (!known.some(({ name }) => name === "script")) {

@@ -9,7 +9,6 @@ import { heldBytesOf, PARSED_FACTOR_MAX } from "../../../base/json/json-outline.
 import { PAYLOAD_BYTES_MAX_DEFAULT } from "../../../base/limits.ts";
 import { PROCESS_BUDGET } from "../../../base/memory/memory-budget.ts";
 import type { Caller } from "../../../base/scope.ts";
-import { withoutReferences } from "../../../base/secret-text.ts";
 import { EVENT_TASK, SYSTEM_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 import { submitDefining } from "../../submit-defining.ts";
 import { EventHandler } from "../domain/event-handler.ts";
@@ -61,7 +60,7 @@ export function queueHandlers(entrance: Pick<Entrance, "enterAs">): Handlers {
         requireParsable(body, bytes, (await operations.valueLimits()).payloadBytesMax);
       await PROCESS_BUDGET.inTurn("brokers", bytes, async () => {
         const payload = { ...payloadOf(body), event_produced: event };
-        const input = JSON.stringify(withoutReferences(payload, JSON.stringify(payload)));
+        const input = JSON.stringify(payload);
         const job = { task: EVENT_TASK, queue: SYSTEM_QUEUE, input, idempotencyKey };
         await submitDefining(operations, job, {});
       });

@@ -3,7 +3,7 @@ import { RefusedChange, UnchangedRun } from "../../../workflows/runs/domain/deci
 import type { Execution } from "./execution.ts";
 import { finish } from "./finish.ts";
 import { expectChild, reopen, rerun, restart } from "./repairs.ts";
-import { skipAhead, skipLeniently } from "./skips.ts";
+import { skipAhead } from "./skips.ts";
 import type { Payload } from "./task-list.ts";
 import { hasEnded, type Status, type Task } from "./task.ts";
 
@@ -31,8 +31,6 @@ export type Command =
       readonly reference: string;
       readonly input: Payload;
       readonly output: Payload;
-      /** Also where Conductor refuses. */
-      readonly isLenient?: true;
     }
   /** Of an execution that has failed. */
   | { readonly kind: "terminate"; readonly reason: string | undefined }
@@ -75,7 +73,6 @@ export async function carryOut(execution: Execution, command: Command): Promise<
       if (memo.status === "COMPLETED" || memo.status === "TERMINATED") throw new UnchangedRun();
       return finish(execution, { status: "TERMINATED", reason: command.reason });
     case "skip":
-      if (command.isLenient) return skipLeniently(execution, command.reference, command);
       if (host.run.isPaused || memo.status !== undefined)
         throw new RefusedChange(`The workflow ${host.run.id} is not running.`);
       return skipAhead(execution, command.reference, command);

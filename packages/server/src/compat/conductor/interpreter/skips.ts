@@ -1,8 +1,8 @@
 /** Skips of tasks. All functions throw RefusedChange. */
-import { RefusedChange, UnchangedRun } from "../../../workflows/runs/domain/decision.ts";
+import { RefusedChange } from "../../../workflows/runs/domain/decision.ts";
 import { allTasks, typeOf } from "../domain/definition.ts";
 import type { Execution } from "./execution.ts";
-import { failedTasks, isKeptInPlace, reopen, retry } from "./repairs.ts";
+import { reopen, retry } from "./repairs.ts";
 import { keyOf } from "./task-list.ts";
 import { hasEnded, hasFailed, isInside, iterationOf, type Task } from "./task.ts";
 
@@ -42,31 +42,6 @@ export async function skip(execution: Execution, reference: string): Promise<voi
   if (hadEnded && task !== undefined) await reopen(execution);
   if (hadEnded) await retry(execution);
   if (task === undefined) skipAhead(execution, reference, { input: {}, output: {} });
-}
-
-/**
- * The same for Conductor's API, which retries nothing that has failed: an execution that has ended goes on only when no such task is left.
- *
- * @throws UnchangedRun
- */
-export async function skipLeniently(
-  execution: Execution,
-  reference: string,
-  payloads: Payloads,
-): Promise<void> {
-  const { tasks, memo, host } = execution;
-  const task = tasks.named(reference);
-  if (task?.status === "SKIPPED") throw new UnchangedRun();
-  if (memo.status === "COMPLETED")
-    throw new RefusedChange(`The workflow ${host.run.id} has completed.`);
-  const isAhead =
-    task === undefined || (iterationOf(task.path) > 0 && hasEnded(task) && !hasFailed(task));
-  if (isAhead) skipAhead(execution, reference, payloads);
-  else skipScheduled(execution, task, payloads.output);
-  const isLeft = (other: Task): boolean => other.status !== "CANCELED" && !isKeptInPlace(other);
-  if (memo.status === undefined || failedTasks(execution).some(isLeft)) return;
-  await reopen(execution);
-  await retry(execution);
 }
 
 /** The tasks inside of a loop are skipped with it. */

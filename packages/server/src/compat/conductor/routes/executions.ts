@@ -18,7 +18,6 @@ import { knownDefinition } from "../domain/known-definition.ts";
 import type { Given } from "../interpreter/execution.ts";
 import type { PolledWorkers } from "../polled-workers.ts";
 import { invalid, read } from "./conductor-error.ts";
-import type { Leniency } from "./leniency.ts";
 import { findWorkflow, translated } from "./metadata.ts";
 import { readExecution } from "./read-execution.ts";
 import {
@@ -57,7 +56,7 @@ const Skipped = z.object({ id: z.string(), reference: z.string() });
 const GetQuery = z.object({ includeTasks: flag });
 const StatusQuery = z.object({ includeOutput: flag, includeVariables: flag });
 
-export function executionRoutes(app: HttpApp, workers: PolledWorkers, leniency: Leniency): void {
+export function executionRoutes(app: HttpApp, workers: PolledWorkers): void {
   const runOf = ({ params }: FastifyRequest): string => read(Id, params).id;
 
   app.post("/workflow", async ({ operations, body }, reply) =>
@@ -104,7 +103,7 @@ export function executionRoutes(app: HttpApp, workers: PolledWorkers, leniency: 
   });
   app.put("/workflow/:id/skiptask/:reference", async ({ operations, params, body }, reply) => {
     const { id, reference } = read(Skipped, params);
-    await skip(operations, id, { reference, ...read(SkipRequest, body ?? {}) }, leniency);
+    await skip(operations, id, { reference, ...read(SkipRequest, body ?? {}) });
     return reply.send();
   });
   app.post("/workflow/:id/retry", async (request, reply) => {

@@ -30,14 +30,13 @@ import { memberOf } from "../domain/references.ts";
 import { shownTaskDef, shownWorkflow } from "../domain/shown-definition.ts";
 import { jobOptionsOf, limitsOf, WITHOUT_DEFINITION } from "../domain/task-definition.ts";
 import { invalid, issuesOf, read } from "./conductor-error.ts";
-import type { Leniency } from "./leniency.ts";
 import { allPages } from "./search-query.ts";
 
 const Version = z.object({ version: z.coerce.number().pipe(z.int32()).optional() });
 const Overwrite = z.object({ overwrite: looseFlag });
 const NamedWorkflow = ConductorWorkflow.pick({ name: true });
 
-export function metadataRoutes(app: HttpApp, leniency: Leniency): void {
+export function metadataRoutes(app: HttpApp): void {
   app.post("/metadata/workflow", async (request, reply) => {
     const { operations, body, query } = request;
     const definition = await translated(operations, body);
@@ -57,12 +56,8 @@ export function metadataRoutes(app: HttpApp, leniency: Leniency): void {
   app.put("/metadata/workflow", async ({ operations, body }) => {
     const batch = read(z.array(NamedWorkflow), body);
     const known = await tasksIfPermitted(operations);
-    const problems = batch.map((one, index) => problemsOf(one, `[${index}].`, known));
-    const invalidCount = problems.filter((own) => own.length > 0).length;
-    // SDKs do not read the answer of a batch, so one that keeps nothing must not look like a success.
-    if (invalidCount > 0 && (leniency.isStrict || invalidCount === batch.length))
-      throw invalid(problems.flat());
-    if (invalidCount > 0) leniency.warn("the valid definitions of a batch with an invalid one");
+    const problems = batch.flatMap((one, index) => problemsOf(one, `[${index}].`, known));
+    if (problems.length > 0) throw invalid(problems);
     const errors = new Map<string, string>();
     const done: string[] = [];
     for (const one of read(z.array(z.unknown()), body)) {

@@ -13,7 +13,6 @@ import { knownDefinition } from "../domain/known-definition.ts";
 import { entryTaskId, parseTaskId } from "../domain/task-id.ts";
 import type { Command } from "../interpreter/commands.ts";
 import { hasFailed, type Task } from "../interpreter/task.ts";
-import type { Leniency } from "./leniency.ts";
 import { headsOf } from "./read-execution.ts";
 import { watchUntil } from "./until-blocked.ts";
 
@@ -148,7 +147,6 @@ export async function skip(
     taskInput,
     taskOutput,
   }: z.infer<typeof SkipRequest> & { readonly reference: string },
-  leniency: Leniency,
 ): Promise<void> {
   if (!(await hasJournal(operations, id)))
     return operations.runSkip(id, stepOf(await operations.runGet(id), reference));
@@ -158,16 +156,7 @@ export async function skip(
     input: taskInput ?? {},
     output: taskOutput ?? {},
   } as const;
-  try {
-    await operations.runCommand(id, command satisfies Command);
-  } catch (error) {
-    const isRefused = error instanceof AppError && error.code === "change_refused";
-    if (!isRefused || leniency.isStrict) throw error;
-    await operations.runCommand(id, { ...command, isLenient: true } satisfies Command);
-    leniency.warn(
-      "a skip of a task that was already scheduled, or in an execution that did not run",
-    );
-  }
+  await operations.runCommand(id, command satisfies Command);
 }
 
 /** @throws AppError run_not_found, change_refused */

@@ -29,6 +29,7 @@ import {
   settleRequest,
   withRequestId,
 } from "../../submit/transactions/request-ids.ts";
+import { withStoredInput } from "../../submit/domain/stored-input.ts";
 import type { EngineContext } from "../../context.ts";
 import {
   checkJobId,
@@ -254,12 +255,13 @@ function tasksOf(specs: readonly JobSpec[]): readonly string[] {
 
 async function submitJobs(
   context: EngineContext,
-  specs: readonly JobSpec[],
+  given: readonly JobSpec[],
   unread: readonly BadJob[] | undefined,
   requestId: RequestId | undefined,
   entryId: string | undefined,
 ): Promise<readonly SubmitResult[]> {
   const { db, namespaceId, submissions, quotas, spans, holds: waitReasons } = context;
+  const specs: readonly JobSpec[] = given.map(withStoredInput);
   const id = entryId ?? (await entryIdOf(context, requestId));
   const submit = (traced = specs): Promise<readonly SubmitResult[]> =>
     submissions.submit(context, traced, unread, requestId, id);
@@ -276,13 +278,6 @@ async function submitJobs(
       { cause: error.cause },
     );
   });
-  // No caller reads the answer to an entry of an outbox, so the warning about a shared unique key goes to the log.
-  const { warning: message } = results[0] ?? {};
-  if (message !== undefined && specs[0]?.waitedMs !== undefined)
-    context.untidy.warn(`Outbox of namespace "${context.namespace}"`, {
-      field: specs[0].task,
-      message,
-    });
   return waitReasons.warn(context, specs, results);
 }
 

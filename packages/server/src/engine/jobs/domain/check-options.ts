@@ -2,7 +2,7 @@
  * Checks the options of jobs, runs and tasks against their rows in the SDK's option table (`option-table.ts`): ranges, lengths, and
  * options that exclude each other. Functions return the first problem instead of throwing.
  */
-import { RUN_OPTIONS, type Option, type OptionTable } from "@baton/sdk/internal";
+import { type Option, type OptionTable } from "@baton/sdk/internal";
 
 import { isJsonObject } from "../../../base/json/exact-json.ts";
 import { NAME_CHARACTERS_MAX, TAG_CHARACTERS_MAX } from "../../../base/limits.ts";
@@ -47,24 +47,12 @@ function checkAmong(
   field: string,
   value: unknown,
 ): SpecProblem | undefined {
-  const { excludes, toleratedMax, atLeast } = option;
+  const { excludes, atLeast } = option;
   const rival = excludes?.find((name) => Reflect.get(others, name) !== undefined);
   if (rival !== undefined) return problemAt(field, `and ${rival} are mutually exclusive, got both`);
-  // Earlier releases accepted longer values for this option, so only the wider bound refuses. Otherwise an upgrade would refuse the runs
-  // of clients that have worked so far, such as those with a long `correlationId`. {@link untidyRunOptions} reports values between the two.
-  if (toleratedMax !== undefined) return checkText(field, String(value), toleratedMax);
   // `atLeast` names the option whose value is this one's minimum.
   const bound = atLeast && { min: Number(Reflect.get(others, atLeast)) };
   return checkOption(bound ? { ...option, ...bound } : option, field, value);
-}
-
-/** The options of a run that are outside their bounds, but tolerated. */
-export function untidyRunOptions(run: object): readonly (SpecProblem | undefined)[] {
-  return Object.entries<Option>(RUN_OPTIONS).map(([name, option]) => {
-    const value: unknown = Reflect.get(run, name);
-    // Conductor's clients send an empty text for none.
-    return option.toleratedMax && value ? checkOption(option, name, value) : undefined;
-  });
 }
 
 /** The problem of one value, or undefined. */

@@ -103,7 +103,9 @@ export function checkSpec(spec: JobSpec): SpecProblem | undefined {
 export function checkRunOptions(
   run: OptionValues<typeof RUN_OPTIONS> & Pick<JobSpec, "waitedMs">,
 ): SpecProblem | undefined {
-  return checkOptions(RUN_OPTIONS, { ...run, version: undefined }) ?? checkWaited(run);
+  // Conductor's clients send an empty text for no correlation id.
+  const checked = { ...run, version: undefined, correlationId: run.correlationId || undefined };
+  return checkOptions(RUN_OPTIONS, checked) ?? checkWaited(run);
 }
 
 function checkWaited({ waitedMs = 0 }: Pick<JobSpec, "waitedMs">): SpecProblem | undefined {
@@ -182,6 +184,9 @@ export function jobOptions(spec: JobSpec): JobOptions | undefined {
     const value: unknown = STORED_NAMES.has(name) ? Reflect.get(spec, name) : undefined;
     if (value !== undefined) (options ??= {})[name] = value;
   }
+  // The default is written out, because a row without a scope shares its key with all tasks. Releases up to 0.5 stored such rows.
+  if (spec.uniqueKey !== undefined)
+    (options ??= {})["uniqueScope"] ??= JOB_OPTIONS.uniqueScope.default;
   return options;
 }
 

@@ -52,8 +52,7 @@ export interface SubmitResult {
   readonly isDuplicate: boolean;
   readonly state: string;
   /**
-   * Why the job will wait, when no connected worker serves it; only on the first job of a queue and task. For a duplicate, it can say
-   * instead that the earlier job is of another task.
+   * Why the job will wait, when no connected worker serves it; only on the first job of a queue and task.
    */
   readonly warning?: string | undefined;
 }

@@ -203,8 +203,9 @@ export function fingerprintOf(spec: JobSpec): Fingerprints {
       ...rest,
       isInOrder: undefined,
       mapping: undefined,
-      // The v2 defaults add it, so a retry from a program that has just moved to them would otherwise conflict with its own job.
+      // Some SDKs send these two and others do not, and stored fingerprints were made without them.
       uniqueScope: undefined,
+      fillSecrets: undefined,
       input,
       // A list that had only that tag hashes like no list, or the same job would conflict with itself once the SDK adds the tag.
       tags: tags?.length === 0 && spec.tags?.length === 1 ? undefined : tags,

@@ -36,20 +36,8 @@ export function answerOf(
   if (isRefusal(verdict)) return refusal(job, verdict);
   if (verdict.kind === "accepted")
     return { jobId: job.id, isDuplicate: false, state: verdict.state };
-  const { jobId, state = "queued", otherTask } = verdict;
-  // A caller that names the scope has chosen to share the key.
-  return otherTask === undefined || job.keyed?.uniqueScope !== undefined
-    ? { jobId, isDuplicate: true, state }
-    : { jobId, isDuplicate: true, state, warning: sharedKeyWarning(job.lane.task, otherTask) };
-}
-
-/** Names neither the key nor the job, because clients show each distinct text once. */
-function sharedKeyWarning(task: string, otherTask: string): string {
-  return (
-    `A job of the task "${task}" was not created, because an unfinished job of the task "${otherTask}" has its unique key. ` +
-    'The submit has returned that job. To give each task its own keys, use the v2 imports, or set uniqueScope to "task". ' +
-    'To share keys without this warning, set it to "namespace".'
-  );
+  const { jobId, state = "queued" } = verdict;
+  return { jobId, isDuplicate: true, state };
 }
 
 function refusal(job: CheckedJob, result: Refusal): AppError {

@@ -63,7 +63,7 @@ describe("Submissions", () => {
 
     assert.equal(state, "running");
     assert.partialDeepStrictEqual(jobs, [
-      { id: jobId, attempt: 1, input: '"eager"', tags: ["t"], maxAttempts: 3 },
+      { id: jobId, attempt: 1, input: '"eager"', tags: ["t"], maxAttempts: 10 },
     ]);
     assert.deepEqual([session.held.size, dispatch.told.queued.includes(lane)], [1, false]);
   });

@@ -1,6 +1,7 @@
 /** Accepts the jobs of several submits in one pass, where that gives each the result that it would get alone. See ADR 21. */
 import type { JobSpans } from "../../workers/dispatch/job-spans.ts";
 import type { JobSpec, SubmitResult } from "../../jobs/domain/job-spec.ts";
+import { withStoredInput } from "../domain/stored-input.ts";
 import { withRequestId } from "../transactions/request-ids.ts";
 import type { EngineContext } from "../../context.ts";
 
@@ -9,10 +10,11 @@ type Results = readonly SubmitResult[];
 /** @returns no results if it declines: a job is bad, or needs a lookup, a plugin or a decision of its own */
 export async function submitGroup(
   context: EngineContext,
-  specs: readonly JobSpec[],
+  given: readonly JobSpec[],
   requestId?: string,
 ): Promise<Results> {
   const { db, namespaceId, submissions, quotas, spans, holds: waitReasons, aroundSubmit } = context;
+  const specs = given.map(withStoredInput);
   if (aroundSubmit !== undefined || !quotas.hasRoomForEach(namespaceId, specs.length)) return [];
   const jobs = submissions.checkGroup(namespaceId, specs);
   if (jobs === undefined) return [];

@@ -25,8 +25,6 @@ export type AdmissionVerdict =
       readonly kind: "duplicate";
       readonly jobId: string;
       readonly state: string | undefined;
-      /** The task of the earlier job, if it is not the new job's. */
-      readonly otherTask?: string;
     }
   | Refusal;
 

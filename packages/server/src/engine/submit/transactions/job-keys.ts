@@ -163,7 +163,6 @@ function withHolder(
     ? {
         ...verdict,
         state: holder.state,
-        ...(task !== "" && holder.task !== task && { otherTask: holder.task }),
       }
     : { kind: "unique_conflict", jobId: holder.id };
 }

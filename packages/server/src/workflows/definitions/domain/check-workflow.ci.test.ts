@@ -165,7 +165,7 @@ describe("checkWorkflow", () => {
     ],
     ["10,001 steps", chain(10_001), "steps must be at most 10000 steps, got 10001"],
   ];
-  it("warns about a step that reads itself, and variables that an item would lose", () => {
+  it("refuses a step that reads itself, and variables that an item would lose", () => {
     const steps = {
       a: { pass: "${a.output}" },
       all: { each: [1], steps: { b: { set: { x: 1 } } } },
@@ -173,7 +173,7 @@ describe("checkWorkflow", () => {
 
     const checked = checkWorkflow({ name: "w", steps });
 
-    assert.deepEqual(checked.kind === "definition" && checked.warnings.map((one) => one.message), [
+    assert.deepEqual(checked.kind === "problems" && checked.problems.map((one) => one.message), [
       "steps.all.steps.b.set has no effect inside each: items share no variables. Use the outputs of the items",
       "steps.a refers to a, which cannot have ended when this step starts",
     ]);

@@ -9,7 +9,6 @@ export type CheckedWorkflow =
   | {
       readonly kind: "definition";
       readonly definition: WorkflowDefinition;
-      readonly warnings: readonly SpecProblem[];
     }
   | { readonly kind: "problems"; readonly problems: readonly SpecProblem[] };
 
@@ -20,7 +19,7 @@ const PROBLEMS_MAX = 100;
 export function checkWorkflow(value: unknown): CheckedWorkflow {
   const { definition, problems: ofShape } = readDefinition(value);
   const compiled = compileWorkflow(definition);
-  const ofMeaning = compiled.kind === "problems" ? compiled.problems : [];
+  const ofMeaning = compiled.kind === "problems" ? compiled.problems : compiled.warnings;
   // Steps that could not be read are missing from what was compiled. So if the shape has problems, the compiler's complaint about `steps`
   // as a whole ("at least one step") would mislead, and is filtered out below.
   const badName = definition.name === "" ? undefined : checkWorkName("name", definition.name);
@@ -32,7 +31,6 @@ export function checkWorkflow(value: unknown): CheckedWorkflow {
       : []),
     ...ofMeaning.filter(({ field }) => ofShape.length === 0 || field !== "steps"),
   ];
-  if (problems.length === 0 && compiled.kind === "program")
-    return { kind: "definition", definition, warnings: compiled.warnings.slice(0, PROBLEMS_MAX) };
+  if (problems.length === 0) return { kind: "definition", definition };
   return { kind: "problems", problems: problems.slice(0, PROBLEMS_MAX) };
 }

@@ -62,7 +62,7 @@ export type CompiledWorkflow =
       readonly program: Program;
       /** The programs that this one contains, by hash: the parts of its `each` steps, and inline definitions of child workflows. */
       readonly parts: ReadonlyMap<string, Program>;
-      /** What is probably a mistake. */
+      /** Mistakes for which a new definition is refused. A stored definition may have them, so they do not keep it from compiling. */
       readonly warnings: readonly SpecProblem[];
     }
   | { readonly kind: "problems"; readonly problems: readonly SpecProblem[] };
@@ -402,7 +402,7 @@ class Compiler {
     if (definition.steps !== undefined) return { kind: "group" };
     if (wait !== undefined) {
       const until = readUntil(wait.until ?? "");
-      if ("warning" in until) this.#problem(`${field}.wait.until`, until.warning, this.warnings);
+      if ("problem" in until) this.#problem(`${field}.wait.until`, until.problem, this.warnings);
       return { kind: "wait", ...wait };
     }
     if (approval !== undefined) {

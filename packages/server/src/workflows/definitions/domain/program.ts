@@ -21,10 +21,10 @@ export type StepCondition = (typeof STEP_CONDITIONS)[number];
 
 export interface Program {
   /**
-   * The release whose behaviour runs of this program follow, named by its schema number: 75, 200, or absent for 121. With 75, a template
+   * The release whose behaviour runs of this program follow, named by its schema number: 75, 200, 201, or absent for 121. With 75, a template
    * member that refers to an absent field is null, and `inputSchema` only checks runs that a caller starts.
    */
-  readonly rules?: typeof RULES_OF_0075 | typeof RULES | undefined;
+  readonly rules?: number | undefined;
   readonly steps: readonly Step[];
   /** Steps from this number on are those of `finally`, and then the compensations. */
   readonly finallyFrom: number;
@@ -75,8 +75,13 @@ export interface EventRule {
 }
 
 /** The `Program.rules` of newly compiled programs. It is hashed too, so a new program never shares the row of one with older behaviour. */
-export const RULES = 200;
+export const RULES = 201;
 export const RULES_OF_0075 = 75;
+
+/** Programs that were stored up to release 0.5 read a `wait.until` without an offset in the server's time zone. Newer ones fail the step. */
+export function readsLocalTimes({ rules = 0 }: Program): boolean {
+  return rules <= 200;
+}
 
 /** The input schema that applies when a parent, a schedule or a restart starts a run. Programs of schema 0075 check no such start. */
 export function impliedSchemaOf(program: Program | undefined): unknown {

@@ -2,8 +2,8 @@
 import { readInstant } from "../../../base/time/instant.ts";
 
 export type ReadUntil =
-  /** @param warning follows the name of the field */
-  | { readonly ms: number; readonly warning?: string }
+  /** @param problem follows the name of the field. With one, only the runs of a stored program may use the time: see `readsLocalTimes` */
+  | { readonly ms: number; readonly problem?: string }
   /** @param hint for the end of a message */
   | { readonly ms: undefined; readonly hint: string };
 
@@ -15,7 +15,7 @@ const UNAMBIGUOUS = [
   /^\s*\d\d?[-/.](1[3-9]|[23]\d)[-/.]\d{4}\b/,
 ];
 
-/** Reads an instant, or with a warning what `Date.parse` takes. That reads a time without an offset in the zone of this process. */
+/** Reads an instant, or with a problem what `Date.parse` takes. That reads a time without an offset in the zone of this process. */
 export function readUntil(text: string): ReadUntil {
   const read = readInstant(text);
   if (read.kind === "instant" || read.kind === "date") return { ms: read.ms };
@@ -28,7 +28,7 @@ export function readUntil(text: string): ReadUntil {
   if (isPastItsMonth(text)) return { ms: undefined, hint: ", which is not in the calendar" };
   return {
     ms,
-    warning: "should be RFC 3339 with an offset: without one, it is read in the server's time zone",
+    problem: "must be RFC 3339 with an offset, such as 2030-01-31T09:00:00Z",
   };
 }
 

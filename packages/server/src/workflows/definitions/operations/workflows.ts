@@ -107,7 +107,6 @@ export const WORKFLOWS = {
       if (compiled.kind === "problems") return { problems: compiled.problems, steps: [] };
       return {
         problems: [],
-        warnings: checked.warnings,
         steps: viewSteps(compiled.program, initialState(compiled.program), NO_HISTORY),
       };
     },
@@ -217,7 +216,7 @@ export async function readUsable(
 > {
   const { db, namespaceId } = context;
   try {
-    const definition = readDefinition(context, given);
+    const definition = readDefinition(given);
     await context.runInputs.requireUsable(namespaceId, definition.inputSchema);
     return { definition };
   } catch (error) {

@@ -17,6 +17,7 @@ import {
   type ApprovalRequest,
   type RunState,
 } from "../../runs/domain/run-state.ts";
+import { readsLocalTimes } from "../../definitions/domain/program.ts";
 import { readUntil } from "../../definitions/domain/read-until.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import { failAttempt } from "./attempts.ts";
@@ -100,11 +101,8 @@ function dueOf(
     const message = `until must be an instant, got ${JSON.stringify(text)}${read.hint}`;
     throw new StepProblem("not_an_instant", message);
   }
-  const message = `until ${read.warning}`;
-  // An instant that is readable but untidy is used, unless the server is set to refuse untidy input.
-  if (read.warning === undefined || run.facts.accepts?.({ field: "until", message }) !== false)
-    return read.ms;
-  throw new StepProblem("not_an_instant", message);
+  if (read.problem === undefined || readsLocalTimes(run.program)) return read.ms;
+  throw new StepProblem("not_an_instant", `until ${read.problem}, got ${JSON.stringify(text)}`);
 }
 
 /** The time of a wait is over. A sleep succeeds. A wait for a signal fails, except under Conductor's rules (`isTimeoutSuccess`). */

@@ -6,7 +6,6 @@
  * Jobs, timers and child runs name their step with `packStep`, which includes the execution. So the late end of a job from before a retry
  * cannot complete the retried step.
  */
-import type { SpecProblem } from "../../../base/names.ts";
 import type { Caller } from "../../../base/scope.ts";
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
 import type { FinalState, JobError } from "../../../engine/jobs/domain/job.ts";
@@ -160,8 +159,6 @@ export interface RunFacts {
   readonly isOutOfTime?: (() => boolean) | undefined;
   /** Whether a task has `idempotent: false`, as far as this server knows. */
   readonly isAtMostOnce?: ((task: string) => boolean) | undefined;
-  /** Reports input that is readable but deprecated, such as an instant without an offset. @returns false if it must be refused */
-  readonly accepts?: ((problem: SpecProblem) => boolean) | undefined;
   /** The placeholder of the link by which people decide about an approval step. */
   readonly approvalUrl: (step: string, executions: number) => string;
 }

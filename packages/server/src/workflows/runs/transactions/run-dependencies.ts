@@ -3,7 +3,6 @@
  * run with the result of its decision, ready to be written.
  */
 import type { AppError } from "../../../base/errors.ts";
-import type { Untidy } from "../../../engine/jobs/domain/untidy.ts";
 import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import type { RunInput } from "../../../engine/jobs/domain/job-target.ts";
@@ -65,7 +64,6 @@ export interface RunDependencies extends Translations {
   readonly readEnvironment: ReadEnvironment;
   readonly payloadBytesMax: number;
   readonly links: ApprovalLinks;
-  readonly untidy: Untidy;
   /** Inserts jobs in a transaction. They reach their workers with its commit. */
   readonly insertJobs: (tx: Transaction, jobs: readonly OwnedJob[]) => Promise<Effects>;
   /**

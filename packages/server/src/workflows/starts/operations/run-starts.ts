@@ -13,7 +13,6 @@ import { DEFINES, itsName, namesText, operation } from "../../../base/operation.
 import { refuse } from "../../../base/pages.ts";
 import { validTraceParent } from "../../../base/trace-parent.ts";
 import { withRetry } from "../../../db/retry.ts";
-import { untidyRunOptions } from "../../../engine/jobs/domain/check-options.ts";
 import { checkRunOptions } from "../../../engine/jobs/domain/check-spec.ts";
 import { numberedSpecs, repeatedKey } from "../../../engine/jobs/domain/new-job.ts";
 import {
@@ -156,7 +155,7 @@ async function programOf(context: WorkflowContext, request: RunRequest): Promise
     const known = found ?? refuseWorkflow(workflow, version);
     return { programId: known.program_id, workflow, workflowVersion: known.version };
   }
-  const definition = readDefinition(context, request.definition);
+  const definition = readDefinition(request.definition);
   if ((definition.cancelOn ?? definition.signalOn) !== undefined)
     refuse({
       field: "definition",
@@ -191,8 +190,6 @@ async function prepareRuns(
       refuse(repeatedKey(keys, request, index) ?? checkRequest(request));
       await requireValues(db, context, [request.input]);
       const program = presumed ?? (await programOfCall(request));
-      const subject = `A run of ${JSON.stringify(program.workflow)}`;
-      context.untidy.tolerate(subject, untidyRunOptions(request));
       const { programs } = context.runs;
       const compiled =
         programs.recall(program.programId) ??
@@ -351,12 +348,9 @@ function withIdsInOrder(runs: readonly KeyedRun[]): readonly KeyedRun[] {
 }
 
 /** @throws AppError invalid_workflow */
-export function readDefinition({ untidy }: WorkflowContext, value: unknown): WorkflowDefinition {
+export function readDefinition(value: unknown): WorkflowDefinition {
   const checked = checkWorkflow(value);
   if (checked.kind === "problems") throw invalidWorkflow(checked.problems);
-  const subject = `Workflow ${JSON.stringify(checked.definition.name)}`;
-  const refused = checked.warnings.filter((warning) => !untidy.accepts(subject, warning));
-  if (refused.length > 0) throw invalidWorkflow(refused);
   return checked.definition;
 }
 

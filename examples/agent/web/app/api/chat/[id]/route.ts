@@ -1,5 +1,5 @@
 import { chatToken } from "@baton/sdk/chat";
-import { createFetchClient } from "@baton/sdk/v2/fetch";
+import { createFetchClient } from "@baton/sdk/fetch";
 
 import { BATON_URL } from "../../../baton-url.ts";
 

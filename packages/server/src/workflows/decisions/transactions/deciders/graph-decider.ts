@@ -131,8 +131,6 @@ function factsOf(
     budget,
     isOutOfTime,
     isAtMostOnce: (task) => isAtMostOnce(dependencies.knownTask(row.namespace_id, task)),
-    accepts: (problem) =>
-      dependencies.untidy.accepts(`Workflow ${JSON.stringify(row.workflow)}`, problem),
     approvalUrl: (step, executions) =>
       dependencies.links.placeholder(
         { runId: row.id, step, executions, generation: row.generation },
