@@ -7,7 +7,7 @@ import type { Calls } from "../transport/services.ts";
 
 /** What an identity may do. */
 interface Grant {
-  /** `admin`, `operator`, `viewer`, `worker`, `submitter`, `emitter@baton`, `subscriber@baton`, or roles of your own. */
+  /** Built-in roles, such as `app-worker@baton`, `app-api@baton` and `operator`, or roles of your own. */
   readonly roles: readonly string[];
   /** @default all */
   readonly namespaces?: readonly string[] | undefined;

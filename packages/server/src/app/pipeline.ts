@@ -100,7 +100,7 @@ export class Pipeline {
       const given = this.#admit(asked);
       if (this.#caller.tasks) await this.#requireOwned(given);
       if (alsoNeeds && !hasEverything(this.#caller)) {
-        requireAll(this.#caller, await alsoNeeds(context, given[0]));
+        requireAll(this.#caller, await alsoNeeds(context, ...given));
       }
       const isFirst = namespace === "created" && found === "absent";
       const own = isFirst ? await this.#place.create() : context;
@@ -186,15 +186,18 @@ export class Pipeline {
   }
 
   #recordSuccess(answer: unknown, given: Given): void {
-    const { audited, auditedEach } = this.#declared;
-    if (auditedEach) for (const one of auditedEach(given[0], answer)) this.record("ok", one);
-    else this.record("ok", { object: this.#objectOf(given), ...audited?.(answer) });
+    const { audited, auditedEach, auditResult } = this.#declared;
+    const records = auditedEach?.(given[0], answer) ?? [
+      { object: this.#objectOf(given), ...audited?.(answer, ...given) },
+    ];
+    for (const one of records) this.record(auditResult?.(answer) ?? "ok", one);
   }
 
   #recordFailure(error: unknown, given: Given, isRecorded: boolean): void {
     const code = error instanceof AppError ? error.code : "internal";
     if (isRecorded || code === "permission_denied") {
-      const said = error instanceof AppError ? this.#declared.audited?.(error.details) : {};
+      const details = error instanceof AppError ? error.details : {};
+      const said = this.#declared.audited?.(details, ...given);
       this.record(code, { object: this.#objectOf(given), ...said });
     }
   }

@@ -39,7 +39,7 @@ export interface Policy<Context, Given extends readonly unknown[], Answer> {
   /** Permissions that depend on the arguments. Callers that are restricted to tasks have none of them. */
   readonly alsoNeeds?: (
     context: Context,
-    first: Given[0],
+    ...given: Given
   ) => readonly Permission[] | Promise<readonly Permission[]>;
   /** The namespace of the call must exist, is created on first use, may be missing, or does not matter. */
   readonly namespace: "existing" | "created" | "optional" | "none";
@@ -51,7 +51,9 @@ export interface Policy<Context, Given extends readonly unknown[], Answer> {
   /** The name or id of what the call is about, for the audit log. Never a payload or a credential. */
   readonly object: "none" | ((...given: Given) => string | undefined);
   /** Replaces parts of the audit record of a call, from its answer or the details of its error. */
-  readonly audited?: (outcome: Answer | AppError["details"]) => Audited;
+  readonly audited?: (outcome: Answer | AppError["details"], ...given: Given) => Audited;
+  /** For a call whose answer can report a failure: the result in its audit record. @default ok */
+  readonly auditResult?: (answer: Answer) => "ok" | "partial" | "failed";
   /** For a call that stands for several: their audit records, in place of its own when it succeeds. */
   readonly auditedEach?: (first: Given[0], answer: Answer) => readonly Audited[];
   /** Whether the audit log records it unless refused, too. @default it needs a permission that does not end in `:read` */
@@ -127,6 +129,17 @@ export function itself(name: string): string {
 export function itsName(given: unknown): string | undefined {
   const hasName = typeof given === "object" && given !== null && "name" in given;
   return hasName && typeof given.name === "string" ? given.name : undefined;
+}
+
+/** The audit result of a call that goes on after an item has refused its change. */
+export function resultOfItems({
+  items,
+}: {
+  readonly items: readonly { readonly refusal?: unknown }[];
+}): "ok" | "partial" | "failed" {
+  const refusedCount = items.filter(({ refusal }) => refusal !== undefined).length;
+  if (refusedCount === 0) return "ok";
+  return refusedCount < items.length ? "partial" : "failed";
 }
 
 /** Tasks or workflows of a bulk that are named. */

@@ -31,6 +31,7 @@ export const PERMISSIONS = [
   "workflows:change",
   "runs:read",
   "runs:start",
+  "runs:signal",
   "runs:change",
   "servers:read",
   "servers:change",

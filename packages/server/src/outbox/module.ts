@@ -29,7 +29,13 @@ import {
 const DAY_MS = 86_400_000;
 const DEFAULT_CALLER: Caller = {
   name: "outbox",
-  permissions: new Set<Permission>(["jobs:submit", "runs:start", "runs:change", "app_events:emit"]),
+  permissions: new Set<Permission>([
+    "jobs:submit",
+    "runs:start",
+    "runs:signal",
+    "runs:change",
+    "app_events:emit",
+  ]),
 };
 
 interface OutboxOptions extends AccessOptions, Pick<Place, "recallProgram"> {

@@ -18,7 +18,13 @@ export function sourceCalls(
 ): Pick<SourceContext, "enqueue" | "startRun" | "signalRun" | "isRefusal"> {
   const caller: Caller = {
     name: plugin,
-    permissions: new Set(["jobs:submit", "runs:start", "runs:change", "app_events:emit"]),
+    permissions: new Set([
+      "jobs:submit",
+      "runs:start",
+      "runs:signal",
+      "runs:change",
+      "app_events:emit",
+    ]),
   };
   const enter = async <Result>(
     message: SourceMessage | undefined,

@@ -13,7 +13,7 @@ import { PERMISSIONS, type Permission } from "../../src/base/scope.ts";
 import { anEngine, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";
-import { named, rest, type Call } from "./calls/call.ts";
+import { allExcept, named, rest, type Call } from "./calls/call.ts";
 import { CASES } from "./calls/cases.ts";
 import { openDoors, SECRET_KEYS, type Doors } from "./calls/doors.ts";
 import {
@@ -218,7 +218,7 @@ describe("a server that asks who calls", () => {
 
   for (const permission of PERMISSIONS) {
     it(`refuses what needs ${permission} to a caller who has everything else`, async () => {
-      const key = await aKey(PERMISSIONS.filter((one) => one !== permission));
+      const key = await aKey(allExcept([permission]));
 
       const answers = await answersTo(key, (rule) => rule.permission === permission);
 

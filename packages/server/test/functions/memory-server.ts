@@ -22,7 +22,7 @@ import { copyState, initialState } from "../../src/workflows/runs/domain/run-sta
 export const BYTES_MAX = 1024 * 1024;
 const WORKER: Caller = {
   name: "w",
-  permissions: new Set(["jobs:submit", "runs:start", "runs:read", "runs:change", "payloads:read"]),
+  permissions: new Set(["jobs:submit", "runs:start", "runs:read", "runs:signal", "payloads:read"]),
 };
 const compiled = compileWorkflow({ name: "f", steps: {}, function: { task: "function:f" } });
 assert(compiled.kind === "program");

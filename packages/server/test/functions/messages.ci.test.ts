@@ -251,7 +251,7 @@ describe("messages", () => {
 
   it("need a worker that may send them and start their runs", () => {
     const sent = { request: { ...at("k"), name: "add" }, idempotencyKey: "key" };
-    const all = ["runs:change", "runs:start", "payloads:read"] as const;
+    const all = ["runs:signal", "runs:start", "payloads:read"] as const;
     const askWithout = (lacking?: string) =>
       readOutgoing(
         "ask",

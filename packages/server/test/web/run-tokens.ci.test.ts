@@ -102,7 +102,7 @@ describe("a run token", () => {
 
   it("ends when its creator's role loses a permission that it grants", async (t) => {
     const { id: runId } = await aRun();
-    const needed = ["runs:read", "runs:change"] as const;
+    const needed = ["runs:read", "runs:signal"] as const;
     await site.client.roles.put({ name: "pages", permissions: [...needed, "payloads:read"] });
     const { key } = await site.client.keys.create({ name: "backend", roles: ["pages"] });
     const backend = createClient({ address: site.address, ...site.identity, apiKey: key });

@@ -449,7 +449,7 @@ describe("a webhook", () => {
     const needs = [
       ["jobs:submit", { task: "t" }],
       ["runs:start", { workflow: "w" }],
-      ["runs:change", { signal: "go", workflow: "w", runId: "${body}" }],
+      ["runs:signal", { signal: "go", workflow: "w", runId: "${body}" }],
     ] as const;
     const put = async (caller: Omit<Caller, "name">, target: object) =>
       (await engine.entrance.enterAs({ name: "c", ...caller })).webhookPut({ ...hook, ...target });

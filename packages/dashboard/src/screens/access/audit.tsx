@@ -98,6 +98,8 @@ function AuditRow({ entry, filter }: AuditRowProps) {
 const ACTIONS = new Map([
   ["sessionOpen", "sign in"],
   ["sessionEnd", "sign out"],
+  ["serverUndrain", "end drain of server"],
+  ["channelApply", "save channels"],
   ["holdSet", "pause"],
   ["holdLift", "resume"],
   ["bulkCancel", "cancel many jobs"],

@@ -47,6 +47,7 @@ export function StepActions({ run, step }: { readonly run: Run; readonly step: R
     ? state === "failed" || state === "cancelled"
     : state !== "succeeded" && state !== "skipped";
   const button = changeButtons(isPending || check.isPending);
+  const signalButton = changeButtons(isPending || check.isPending, "runs:signal");
   const close = () => setAsked(undefined);
   // This row is the job of a durable function. Only the commands of its run apply to it.
   if (step.name === FUNCTION_STEP) return null;
@@ -55,7 +56,7 @@ export function StepActions({ run, step }: { readonly run: Run; readonly step: R
       {step.kind === "wait" &&
         isRunning &&
         signal !== null &&
-        button(Radio, "Send the signal", () => setAsked("signal"), "main")}
+        signalButton(Radio, "Send the signal", () => setAsked("signal"), "main")}
       {step.startedAt !== null &&
         !isRunning &&
         !isCompensation &&

@@ -55,7 +55,7 @@ export const AuditEntry = resource(
         description: "Name or id of the affected resource. Never an input, a result or a key.",
       }),
     ),
-    result: Type.String({ description: "ok, or a code of docs/errors.md." }),
+    result: Type.String({ description: "ok, partial, failed, or a code of docs/errors.md." }),
     count: withDefault(
       Type.Integer({ description: "More than 1 when unauthenticated calls were aggregated." }),
       1,

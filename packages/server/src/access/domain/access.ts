@@ -107,6 +107,39 @@ const BUILT_IN: readonly Omit<RoleView, "isBuiltIn">[] = [
   },
   // Give further roles this suffix, which no custom role can have. A plain name would give its rights to the keys, certificates and
   // groups of identity providers that already have that name.
+  {
+    name: "app-worker@baton",
+    permissions: [
+      "workers:connect",
+      "jobs:read",
+      "payloads:read",
+      "tasks:read",
+      "runs:read",
+      "tasks:change",
+      "workflows:change",
+      "schedules:change",
+      "app_events:change",
+      "jobs:submit",
+      "runs:start",
+      "runs:signal",
+      "app_events:emit",
+    ],
+    description: "Runs an application's jobs and functions, and deploys what its code declares.",
+  },
+  {
+    name: "app-api@baton",
+    permissions: [
+      "jobs:read",
+      "payloads:read",
+      "tasks:read",
+      "runs:read",
+      "jobs:submit",
+      "runs:start",
+      "runs:signal",
+      "app_events:emit",
+    ],
+    description: "Starts an application's jobs and runs, signals them, and reads their results.",
+  },
   { name: "emitter@baton", permissions: ["app_events:emit"], description: "Emits app events." },
   {
     name: "subscriber@baton",
@@ -161,6 +194,8 @@ export function rolesByName(
 
 /** The permissions that a name stands for; none when it is unknown. */
 export function permissionsNamed(name: string): readonly Permission[] {
+  // A role that may skip a waiting step, or decide an approval, gains nothing by also sending the step's signal.
+  if (name === "runs:change") return [name, "runs:signal"];
   const own = PERMISSIONS.find((permission) => permission === name);
   if (own !== undefined) return [own];
   return Object.hasOwn(OTHER_NAMES, name) ? (OTHER_NAMES[name] ?? []) : [];

@@ -31,7 +31,7 @@ export const NAMESPACES = {
     ...IN_NAMESPACE,
     permission: "namespaces:change",
     needsAllNamespaces: true,
-    object: "none",
+    object: (quota) => JSON.stringify(quota),
     payloads: "none",
     run: async (context: EngineContext, quota: NamespaceQuota) => {
       checkCount("queuedMax", quota.queuedMax, QUOTA_MAX);

@@ -57,6 +57,11 @@ export function auditList(
 ): Promise<readonly AuditRow[]> {
   const is = (name: string, value: string | undefined) =>
     value === undefined ? sql`` : sql`and entry.record ->> ${name}::text = ${value}`;
+  // Details follow the name or id after a space, such as the step of a run.
+  const ofObject =
+    filter.object === undefined
+      ? sql``
+      : sql`and starts_with((entry.record ->> 'object') || ' ', ${filter.object}::text || ' ')`;
   const ofNamespaces =
     namespaces === undefined
       ? sql``
@@ -74,7 +79,7 @@ export function auditList(
      where link.at > coalesce(${filter.after ?? null}::timestamptz, '-infinity')
        and link.at < coalesce(${filter.before ?? null}::timestamptz, 'infinity')
        ${from} ${ofNamespaces} ${is("caller", filter.caller)} ${is("operation", filter.operation)}
-       ${is("object", filter.object)} ${is("namespace", filter.namespace)}
+       ${ofObject} ${is("namespace", filter.namespace)}
      order by link.at desc, link.chain desc, entry.place desc
      limit ${limit}`);
 }

@@ -3,7 +3,7 @@ import { cutText } from "../../base/cut-text.ts";
 import { AppError } from "../../base/errors.ts";
 import { KEY_CHARACTERS_MAX, NAME_CHARACTERS_MAX, PAUSES_MAX } from "../../base/limits.ts";
 import { isPlain, type SpecProblem } from "../../base/names.ts";
-import { IN_NAMESPACE, itsName, operation } from "../../base/operation.ts";
+import { IN_NAMESPACE, operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
 import { commandText } from "../../base/shell/command-line.ts";
 import { read } from "../../db/read.ts";
@@ -34,7 +34,7 @@ type HoldContext = ScheduleContext & WorkflowContext;
 const CHANGES = {
   ...IN_NAMESPACE,
   permission: "holds:change",
-  object: itsName,
+  object: ({ kind, name }: Pausable) => [name, `(${kind})`].join(" ").trim(),
   payloads: "none",
 } as const;
 

@@ -30,7 +30,7 @@ export const OUTBOX_ORDER = {
       return readOrder(context, {
         namespaceId: context.namespaceId,
         intents: entries.map(intentOfEntry),
-        seesRuns: isPermittedForAll(context.caller, "runs:change"),
+        seesRuns: isPermittedForAll(context.caller, "runs:signal"),
         mayEmit: isPermittedForAll(context.caller, "app_events:emit"),
       });
     },

@@ -3,13 +3,21 @@ import { refuse } from "../../base/pages.ts";
 import { checkText } from "../../base/names.ts";
 import { AppError } from "../../base/errors.ts";
 import { DOOR_RECORDS_MAX, NAME_CHARACTERS_MAX } from "../../base/limits.ts";
-import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
+import { isJsonObject } from "../../base/json/exact-json.ts";
+import { DEFINES, IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
+import type { Permission } from "../../base/scope.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { EngineContext } from "../../engine/context.ts";
 import type { DoorRecord, DoorRecordKey } from "../domain/door-record.ts";
 import { doorRecordDelete, doorRecordList, doorRecordPut } from "../store/door-record.ts";
 
-const CHANGES = { permission: "workflows:change", object: itsName, payloads: "none" } as const;
+type Named = Pick<DoorRecordKey, "kind" | "name">;
+
+const CHANGES = {
+  permission: "workflows:change",
+  object: ({ kind, name }: Named) => `${name} (${kind})`,
+  payloads: "none",
+} as const;
 
 export const RECORDS = {
   /** By name and version. */
@@ -25,6 +33,7 @@ export const RECORDS = {
   recordPut: operation({
     ...CHANGES,
     ...DEFINES,
+    alsoNeeds: (_context, record) => needsOf(record, record.value),
     run: async (
       { db, namespaceId, caller }: EngineContext,
       record: DoorRecordKey & Pick<DoorRecord, "value">,
@@ -47,6 +56,8 @@ export const RECORDS = {
   recordDelete: operation({
     ...CHANGES,
     ...IN_NAMESPACE,
+    alsoNeeds: (_context, key) => needsOf(key),
+    auditResult: (wasThere) => (wasThere ? "ok" : "failed"),
     run: (
       { db, namespaceId }: EngineContext,
       key: Omit<DoorRecordKey, "version"> & { readonly version?: number | undefined },
@@ -54,3 +65,17 @@ export const RECORDS = {
       withRetry(db, async (isRepeat) => (await doorRecordDelete(db, namespaceId, key)) || isRepeat),
   }),
 };
+
+/**
+ * An event handler is a subscription, whose actions the server carries out with all permissions. So its author needs the permissions for
+ * those actions. Otherwise a caller that may only save workflows could have any run terminated.
+ */
+function needsOf({ kind }: Named, value?: unknown): readonly Permission[] {
+  if (kind !== "event_handler") return [];
+  const given = isJsonObject(value) ? value["actions"] : undefined;
+  const actions: readonly unknown[] = Array.isArray(given) ? given : [];
+  const needed = actions.map((one): Permission =>
+    isJsonObject(one) && one["action"] === "start_workflow" ? "runs:start" : "runs:change",
+  );
+  return ["app_events:change", ...needed];
+}

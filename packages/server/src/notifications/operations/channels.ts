@@ -55,6 +55,8 @@ export const CHANNELS = {
   channelApply: operation({
     ...CHANGES,
     ...DEFINES,
+    auditedEach: (_wanted, { changes }) =>
+      (changes.length === 0 ? ["no change"] : changes).map((object) => ({ object })),
     run: async (
       context: ChannelContext,
       wanted: { readonly channels: readonly unknown[]; readonly rules: readonly unknown[] },
@@ -75,16 +77,17 @@ export const CHANNELS = {
           "The list of channels and rules",
           contentTag(await readChannels(tx, context)),
         );
-      await withRetry(db, () =>
+      const changes = await withRetry(db, () =>
         applyChannels(db, namespaceId, wanted, keys, context.channelKinds, check),
       );
-      return listChannels(context);
+      return { ...(await listChannels(context)), changes };
     },
   }),
   /** Sends a test message, once and now. @returns the first recipient that failed, if any did @throws AppError channel_not_found */
   channelTest: operation({
     ...CHANGES,
     object: itself,
+    auditResult: ({ outcome }) => (outcome === "delivered" ? "ok" : "failed"),
     run: async (context: ChannelContext, name: string) => {
       const { db, namespaceId, namespace } = context;
       const channels = await withRetry(db, () => channelList(db, namespaceId));

@@ -1,5 +1,6 @@
 import { AppError } from "../../base/errors.ts";
 import { isJsonObject } from "../../base/json/exact-json.ts";
+import { contentOf } from "../../base/json/fingerprints.ts";
 import { CHANNELS_MAX, NOTIFICATION_RULES_MAX } from "../../base/limits.ts";
 import type { SpecProblem } from "../../base/names.ts";
 import type { Database } from "../../db/db.ts";
@@ -16,7 +17,12 @@ import {
 } from "../store/channel.ts";
 import { requireChannel, storedForm } from "./seal-channels.ts";
 
-/** Makes these the channels and rules of a namespace. @throws AppError invalid_argument, secret_key_missing */
+/**
+ * Makes these the channels and rules of a namespace.
+ *
+ * @returns what has changed, such as `ops (channel deleted)`
+ * @throws AppError invalid_argument, secret_key_missing
+ */
 export function applyChannels(
   db: Database,
   namespaceId: number,
@@ -24,7 +30,7 @@ export function applyChannels(
   keys: readonly SecretKey[],
   kinds?: ChannelKinds,
   whenLocked?: (tx: Db) => Promise<void>,
-): Promise<void> {
+): Promise<readonly string[]> {
   return db.transaction(async (tx) => {
     await channelLock(tx, namespaceId);
     await whenLocked?.(tx);
@@ -37,13 +43,34 @@ export function applyChannels(
     const { channels, rules } = readWanted(wanted, known, kinds);
     const toStored = storedForm(keys);
     const sealed = channels.map((channel) => toStored(namespaceId, channel));
-    const before = subjectsOf(present, await notificationRuleList(tx, namespaceId));
+    const presentRules = await notificationRuleList(tx, namespaceId);
+    const before = subjectsOf(present, presentRules);
     const after = subjectsOf(channels, rules);
     const deletion = { kind: "channel_deleted", namespaceId } as const;
     await incidentNote(tx, { ...deletion, subjects: before.filter((one) => !after.includes(one)) });
     await incidentClear(tx, { ...deletion, subjects: after });
     await definitionReplace(tx, namespaceId, "channels", sealed);
     await definitionReplace(tx, namespaceId, "rules", rules);
+    // A stored channel is encrypted, so `known` replaces those that must be compared.
+    return [
+      ...changesOf("channel", [...present, ...known], channels),
+      ...changesOf("rule", presentRules, rules),
+    ];
+  });
+}
+
+function changesOf(
+  kind: string,
+  before: readonly { readonly name: string }[],
+  after: readonly { readonly name: string }[],
+): readonly string[] {
+  const contents = (all: typeof before): ReadonlyMap<string, unknown> =>
+    new Map(all.map((one) => [one.name, contentOf(JSON.stringify(one))]));
+  const [old, wanted] = [contents(before), contents(after)];
+  return [...new Set([...old.keys(), ...wanted.keys()])].flatMap((name) => {
+    if (!wanted.has(name)) return `${name} (${kind} deleted)`;
+    if (!old.has(name)) return `${name} (${kind} created)`;
+    return old.get(name) === wanted.get(name) ? [] : `${name} (${kind} changed)`;
   });
 }
 

@@ -96,6 +96,12 @@ export const SCHEDULE_CHANGES = {
         schedules.map(({ job }) => job),
       ),
     object: ({ source }) => source,
+    auditedEach: ({ source }, applied) => [
+      { object: source },
+      ...applied
+        .filter(({ result }) => result !== "unchanged")
+        .map(({ name, result }) => ({ object: `${name} (${result})` })),
+    ],
     run: async (
       context: ScheduleContext,
       { source, version, schedules: requests, isPruning }: ApplyOptions,

@@ -50,7 +50,7 @@ export const VALUES = {
       // In a namespace that does not exist yet.
       scope.namespaceId === 0
         ? anyOf(scope, "tasks:change", "runs:start")
-        : anyOf(scope, "jobs:submit", "runs:start", "runs:change", "workers:connect"),
+        : anyOf(scope, "jobs:submit", "runs:start", "runs:signal", "workers:connect"),
     namespace: "created",
     run: async (context: Context, { id, index, data, jobId }: NewPart): Promise<void> => {
       const { values, quotas, namespaceId, caller, valueBytesMax: bytesMax } = context;
@@ -64,7 +64,7 @@ export const VALUES = {
         throw new AppError("payload_too_large", message, { bytesMax });
       }
       // Such a caller has no other use for a value than a submit, which would be refused.
-      if (anyOf(context, "runs:start", "runs:change", "workers:connect").length > 0)
+      if (anyOf(context, "runs:start", "runs:signal", "workers:connect").length > 0)
         await quotas.requireRoom(namespaceId);
       const isWorker = isPermitted(caller, "workers:connect");
       await values.put({ namespaceId, caller, id, index }, data, isWorker ? jobId : undefined);

@@ -10,6 +10,7 @@ import { withRetry } from "../../db/retry.ts";
 import type { JobSpec, SubmitResult } from "../../engine/jobs/domain/job-spec.ts";
 import { idempotencyTaken } from "../../engine/submit/store/job-enqueue.ts";
 import { jobGet } from "../../engine/jobs/store/job-read.ts";
+import { signalNeeds } from "../../workflows/definitions/domain/approval-signal.ts";
 import type { RunRequest } from "../../workflows/runs/domain/run-request.ts";
 import type { StartedRun } from "../../workflows/runs/domain/run-view.ts";
 import { runFull } from "../../workflows/runs/store/run-read.ts";
@@ -69,7 +70,7 @@ export function permissionsOf({
   if (task !== undefined) return ["jobs:submit"];
   if (emit !== undefined) return ["app_events:emit"];
   if (signal === undefined) return ["runs:start"];
-  const needed: Permission[] = ["runs:change"];
+  const needed = [...signalNeeds(signal)];
   if (startInput !== undefined) needed.push("runs:start");
   if (replyTimeoutMs !== undefined) needed.push("payloads:read");
   return needed;

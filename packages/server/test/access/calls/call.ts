@@ -6,7 +6,7 @@ import { Metadata, status as Rpc, type ServiceError } from "@grpc/grpc-js";
 
 import { rpcError } from "../../../../sdk/src/transport/call-stream.ts";
 import type { OperationName } from "../../../src/app/operations.ts";
-import type { Permission } from "../../../src/base/scope.ts";
+import { PERMISSIONS, type Permission } from "../../../src/base/scope.ts";
 import { present } from "../../engine/a-job.ts";
 import { openEventStream } from "../../event-stream.ts";
 import type { UnaryDefinition } from "../../grpc.ts";
@@ -82,6 +82,13 @@ const METHODS = ["GET", "HEAD", "POST", "PUT", "DELETE"] as const;
 const FAILURE = /"bulkErrorResults":\{"|^\{"success":false|"status":"error"|"found":false/;
 
 export const nothing: Given<object> = () => ({});
+
+/** The most that a role can have without these permissions. `runs:change` includes `runs:signal`. */
+export function allExcept(missing: readonly Permission[]): readonly Permission[] {
+  return PERMISSIONS.filter(
+    (one) => !missing.includes(one) && !(one === "runs:change" && missing.includes("runs:signal")),
+  );
+}
 
 export function named(name: string): RestOptions {
   return { param: () => name };

@@ -7,7 +7,7 @@ import { httpAnswer, issuing, rest, rpc, type Call, type Cases } from "./call.ts
 
 const NAMES = { streams: ["out"], messages: ["live"], state: ["status"] };
 const KEY = { workflow: "live", key: "7", startInput: "null" };
-const NEEDS = ["runs:read", "payloads:read", "runs:change"] as const;
+const NEEDS = ["runs:read", "payloads:read", "runs:signal"] as const;
 
 /** Over the network: tests that alter injected requests must alter only the call with the token. Without a run, it is for a key. */
 async function create(origin: string, { namespace, authorization }: Tenant, runId: string) {

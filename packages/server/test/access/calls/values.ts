@@ -9,7 +9,7 @@ import { nothing, rest, rpc, type Call, type Cases } from "./call.ts";
 const WRITERS: readonly Permission[] = [
   "jobs:submit",
   "runs:start",
-  "runs:change",
+  "runs:signal",
   "workers:connect",
 ];
 

@@ -354,13 +354,14 @@ export const WORKFLOW_CASES = {
         RunServiceService.signal,
         ofRun("waiting", { name: "go", payload: markerJson("request"), signalId: "" }),
       ),
-      ...["approve", "reject"].map((verb) =>
-        rest(`POST /api/v1/runs/{id}/steps/{step}/${verb}`, {
+      ...["approve", "reject"].map((verb) => ({
+        ...rest(`POST /api/v1/runs/{id}/steps/{step}/${verb}`, {
           ...inRun("approving"),
           step: "approve",
           body: {},
         }),
-      ),
+        alsoNeeds: ["runs:change"] as const,
+      })),
     ],
     renew: async (tenant, doors) =>
       anotherApproval({ ...tenant, ...(await another("waiting")(tenant, doors)) }, doors),

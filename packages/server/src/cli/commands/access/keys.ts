@@ -38,7 +38,7 @@ function createKeyCommand(): Command {
     .argument("<name>", "name of the key's user or service")
     .option(
       "--role <names>",
-      "its roles, separated by commas: admin, operator, viewer, worker, submitter, emitter@baton, subscriber@baton, or your own (default: submitter)",
+      "its roles, separated by commas: app-worker@baton, app-api@baton, admin, operator, viewer, worker, submitter, emitter@baton, subscriber@baton, or your own (default: submitter)",
       parseList,
     )
     .option("--only-namespaces <names>", "namespaces that it may use (default: all)", parseList)

@@ -22,11 +22,9 @@ import { announce, announceTasks } from "./listeners.ts";
 import { childReopened, rerun, restart, retry } from "./repairs.ts";
 import { asPayload, resolve } from "./resolve.ts";
 import { skip } from "./skips.ts";
-import { hasEnded, hasFailed, isNamed } from "./task.ts";
+import { hasEnded, hasFailed, isNamed, SIGNALLED } from "./task.ts";
 import { setAlarm } from "./timeouts.ts";
 import { workEnded } from "./work.ts";
-
-const SIGNALLED: ReadonlySet<string> = new Set(["WAIT", "HUMAN", "HTTP", "EVENT"]);
 
 export async function decide(
   host: RunHost,

@@ -85,6 +85,9 @@ export interface Task extends EntryHead {
   members?: readonly number[] | undefined;
 }
 
+/** The types of tasks that a signal can end. */
+export const SIGNALLED: ReadonlySet<string> = new Set(["WAIT", "HUMAN", "HTTP", "EVENT"]);
+
 export function isTask(head: EntryHead): head is Task {
   return "path" in head;
 }

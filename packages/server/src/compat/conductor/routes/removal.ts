@@ -40,6 +40,9 @@ async function terminateAndRemove(
   id: string,
   reason: string | undefined,
 ): Promise<void> {
+  // Otherwise a caller that may not delete would get an error, and yet have terminated the execution.
+  const refusal = operations.refusalOf(["runRemove"], id);
+  if (refusal !== undefined) throw refusal;
   if ((await operations.runGet(id)).state === "running") await terminate(operations, id, reason);
   await operations.runRemove(id);
 }

@@ -26,7 +26,7 @@ import {
   type TaskPlace,
 } from "../domain/task-id.ts";
 import type { Command } from "../interpreter/commands.ts";
-import { hasEnded, isNamed, isTask, type Task } from "../interpreter/task.ts";
+import { hasEnded, isNamed, isTask, SIGNALLED, type Task } from "../interpreter/task.ts";
 import type { PolledWorkers } from "../polled-workers.ts";
 import { read } from "./conductor-error.ts";
 import { headsOf, readTasks, taskNotFound } from "./read-execution.ts";
@@ -119,6 +119,11 @@ async function updateEntry(
       (one) => entryTaskId(place.runId, one) === taskId,
     );
   if (isThere === undefined) throw taskNotFound(taskId);
+  // To end a task that no signal can end, such as a JOIN, is to skip it.
+  const refusal = SIGNALLED.has(isThere.type)
+    ? undefined
+    : operations.refusalOf(["runSkip"], place.runId);
+  if (refusal !== undefined) throw refusal;
   await keepLogs(operations, workers, taskId, logs ?? []);
   if (extendLease === true) return;
   const command: Command = {
@@ -160,6 +165,9 @@ export async function resetCallbacks(
   workers: PolledWorkers,
   runId: string,
 ): Promise<void> {
+  // This acts as the tasks' worker. But a worker's permissions alone do not let it start delayed jobs early.
+  const refusal = operations.refusalOf(["jobChange"], runId);
+  if (refusal !== undefined) throw refusal;
   for (const task of await headsOf(operations, runId)) {
     const { jobId, number } = task;
     if (jobId === undefined || task.isPolled !== true || hasEnded(task)) continue;

@@ -94,6 +94,7 @@ export const CLUSTER = {
   /** Hands leadership to another server. @returns the new leader @throws AppError no_other_server */
   leaderStepDown: operation({
     ...CHANGES,
+    auditedEach: (_none, { name }) => [{ object: `${name} (new leader)` }],
     run: async (context: EngineContext) => {
       const leaderId = await withRetry(context.db, () => changeLeader(context.db));
       if (leaderId === undefined) throw noOtherServer();
@@ -109,6 +110,7 @@ export const CLUSTER = {
   serverDrain: operation({
     ...CHANGES,
     object: itself,
+    audited: (_outcome, _server, isDraining) => (isDraining ? {} : { operation: "serverUndrain" }),
     run: async (context: EngineContext, wanted: string, isDraining: boolean) => {
       const { db, namespaceId } = context;
       const alive = (await withRetry(db, () => serverList(db, namespaceId))).filter(

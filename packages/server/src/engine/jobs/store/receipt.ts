@@ -169,7 +169,7 @@ export async function receiptRelease(
 ): Promise<void> {
   const tasks = caller.tasks && [...caller.tasks];
   const hasRuns =
-    !tasks && (isPermitted(caller, "runs:start") || isPermitted(caller, "runs:change"));
+    !tasks && (isPermitted(caller, "runs:start") || isPermitted(caller, "runs:signal"));
   await db.query(
     sql`
     update baton.receipt

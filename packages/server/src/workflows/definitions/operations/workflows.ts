@@ -171,7 +171,7 @@ export const WORKFLOWS = {
   workflowDelete: operation({
     ...IN_NAMESPACE,
     permission: "workflows:change",
-    object: itself,
+    object: (name, version) => `${name} (version ${version})`,
     payloads: "none",
     run: async (context: WorkflowContext, name: string, version: number) => {
       const { db, namespaceId } = context;

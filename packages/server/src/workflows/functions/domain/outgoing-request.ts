@@ -35,8 +35,8 @@ const Request = z.strictObject({
 });
 
 const PERMISSIONS: Readonly<Record<Outgoing["kind"], readonly Permission[]>> = {
-  send: ["runs:change"],
-  ask: ["runs:change", "payloads:read"],
+  send: ["runs:signal"],
+  ask: ["runs:signal", "payloads:read"],
   join: ["runs:read", "payloads:read"],
 };
 

@@ -5,7 +5,7 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { operation } from "../../../base/operation.ts";
+import { operation, resultOfItems } from "../../../base/operation.ts";
 import { checkLimit, refuse, type PageOptions } from "../../../base/pages.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { checkCodeVersion } from "../../../engine/jobs/domain/code-versions.ts";
@@ -44,6 +44,7 @@ export const RUN_MOVES = {
     alsoNeeds: () => ["runs:read"],
     object: ({ filter, to, isDryRun }) =>
       `to ${to}${isDryRun === true ? " (dry run)" : ""} ${JSON.stringify(filter)}`,
+    auditResult: resultOfItems,
     run: async (context: WorkflowContext, options: RunMoveOptions): Promise<RunChangesView> => {
       const { filter, to, cursor, limit = CHANGED_MAX, isDryRun = false } = options;
       checkLimit(limit, CHANGED_MAX);

@@ -43,7 +43,8 @@ import { CHANGES_RUN, type WorkflowContext } from "../../context.ts";
 
 const SENDS = {
   ...CHANGES_RUN,
-  object: ({ to }: Message, ..._rest: unknown[]) => objectOf(to),
+  permission: "runs:signal",
+  object: ({ to, name }: Message, ..._rest: unknown[]) => `${objectOf(to)} ${name}`,
   confirmsOnlyReplicated: true,
 } as const;
 

@@ -46,7 +46,7 @@ import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.
 import type { LockedRun } from "../../decisions/transactions/deciders/decider.ts";
 import { CHANGES_RUN, type WorkflowContext } from "../../context.ts";
 import { requireRun } from "../../runs/operations/run-reads.ts";
-import { approvedStep } from "../../definitions/domain/approval-signal.ts";
+import { approvedStep, signalNeeds } from "../../definitions/domain/approval-signal.ts";
 
 export interface Signal {
   readonly name: string;
@@ -120,6 +120,8 @@ export const RUN_CHANGES = {
   /** Tells a run something that a step waits for, now or later. @param requestId a UUID that only one call can use @throws AppError run_finished, request_id_used */
   runSignal: operation({
     ...CHANGES_RUN,
+    permission: "runs:signal",
+    alsoNeeds: (_context, _runId, { name }) => signalNeeds(name),
     object: (runId, signal) => signalObject(runId, signal),
     run: (
       context: WorkflowContext,
@@ -207,6 +209,7 @@ export const RUN_CHANGES = {
   /** Runs a step and all that follow it again. @param input a template in place of the step's own; JSON text */
   runRerun: operation({
     ...CHANGES_RUN,
+    object: (runId, step) => `${runId} ${step}`,
     run: async (
       context: WorkflowContext,
       runId: string,
@@ -228,6 +231,7 @@ export const RUN_CHANGES = {
   /** Goes on as if a step had succeeded without an output. @throws AppError step_not_found */
   runSkip: operation({
     ...CHANGES_RUN,
+    object: (runId, step) => `${runId} ${step}`,
     run: async (
       context: WorkflowContext,
       runId: string,
@@ -242,6 +246,7 @@ export const RUN_CHANGES = {
   /** Gives a command to the interpreter of a run, which goes on if it has ended. @param above commands for its ancestors, applied first in the same transaction @throws AppError change_refused */
   runCommand: operation({
     ...CHANGES_RUN,
+    object: (runId, command) => commandObject(runId, command),
     run: (
       context: WorkflowContext,
       runId: string,
@@ -252,12 +257,15 @@ export const RUN_CHANGES = {
   /** Tells the interpreter of a live run of something from outside, as a signal does. @throws AppError run_finished, change_refused */
   runTell: operation({
     ...CHANGES_RUN,
+    permission: "runs:signal",
+    object: (runId, command) => commandObject(runId, command),
     run: (context: WorkflowContext, runId: string, command: object) =>
       apply(context, runId, changeRun, { kind: "commanded", command }),
   }),
   /** Deletes a finished run and its jobs before their retention is over. @throws AppError change_refused */
   runRemove: operation({
     ...CHANGES_RUN,
+    permission: "jobs:delete",
     run: async (context: WorkflowContext, runId: string) => {
       const { db, namespaceId } = context;
       const { outcome, state } = await requireRun(context, runId);
@@ -348,11 +356,19 @@ function resolution(action: "undo" | "dismiss") {
   });
 }
 
-/** The audit object of a signal: its run, and what it decides about an approval. */
+/** The audit object of a command: its run, its kind and its task. The other members can be payloads. */
+function commandObject(runId: string, command: object): string {
+  const parts = ["kind", "reference", "taskId", "status"].map((name): unknown =>
+    Reflect.get(command, name),
+  );
+  return [runId, ...parts].filter((part) => typeof part === "string").join(" ");
+}
+
+/** The audit object of a signal: its run, and its name or what it decides about an approval. */
 function signalObject(runId: string, signal: Signal): string {
   try {
     const step = approvedStep(signal.name);
-    if (step === undefined) return runId;
+    if (step === undefined) return `${runId} ${signal.name}`;
     return decisionText(runId, step, signal.error === undefined && readJson(signal.payload));
   } catch {
     // The call is refused for the same fault.

@@ -1,5 +1,5 @@
 /** Operations that list and dismiss the unresolved steps of many runs. */
-import { IN_NAMESPACE, operation } from "../../../base/operation.ts";
+import { IN_NAMESPACE, operation, resultOfItems } from "../../../base/operation.ts";
 import { checkLimit, refuse, type PageOptions } from "../../../base/pages.ts";
 import { read } from "../../../db/read.ts";
 import type {
@@ -65,6 +65,7 @@ export const UNRESOLVED_STEPS = {
   runDismissMany: operation({
     ...CHANGES_RUN,
     object: (steps) => steps.map(({ runId, step }) => `${runId} ${step}`).join(", "),
+    auditResult: resultOfItems,
     run: async (
       context: WorkflowContext,
       steps: readonly ListedStep[],

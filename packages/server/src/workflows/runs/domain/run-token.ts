@@ -72,7 +72,7 @@ export function checkTokenRequest(request: TokenRequest): SpecProblem | undefine
 export function permissionsFor({ messages, key }: Names): readonly Permission[] {
   const reads = ["runs:read", "payloads:read"] as const;
   if (messages.length === 0) return reads;
-  return [...reads, "runs:change", ...(key?.start ? ["runs:start" as const] : [])];
+  return [...reads, "runs:signal", ...(key?.start ? ["runs:start" as const] : [])];
 }
 
 export function addressOf({ runId, key }: Names): Address {

@@ -5,7 +5,7 @@
 import { reasonOf } from "../../../base/error-reason.ts";
 import { AppError } from "../../../base/errors.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../../base/limits.ts";
-import { IN_NAMESPACE, operation } from "../../../base/operation.ts";
+import { IN_NAMESPACE, operation, resultOfItems } from "../../../base/operation.ts";
 import type { Page } from "../../../base/page.ts";
 import {
   checkLimit,
@@ -88,6 +88,7 @@ export const RUN_LISTS = {
     alsoNeeds: () => ["runs:read"],
     object: ({ kind, filter, isDryRun }) =>
       `${kind}${isDryRun === true ? " (dry run)" : ""} ${JSON.stringify(filter)}`,
+    auditResult: resultOfItems,
     run: async (context: WorkflowContext, options: RunChangeOptions): Promise<RunChangesView> => {
       const { kind, reason, cursor, limit = CHANGED_MAX, isDryRun = false } = options;
       const endsAtMs = performance.now() + (options.pageMsMax ?? Infinity);
