@@ -42,15 +42,14 @@ func TestSchedulesAndSubscriptionsStartJobsUntilTheyArePruned(t *testing.T) {
 	wantJSON(t, event.SubscriberCount, "0")
 }
 
-func TestRefusedScheduleIsLoggedAndRefusedSubscriptionStopsTheWorker(t *testing.T) {
+func TestRefusedScheduleOrSubscriptionStopsTheWorker(t *testing.T) {
 	s := newWorkerSite(t)
 	task := baton.NewTask[any, int]("one")
 	handled := baton.Handle(task, func(context.Context, *baton.Job[any]) (int, error) { return 1, nil })
 
 	s.start(baton.WorkerOptions{}, handled, baton.Schedule(task, baton.ScheduleRule{Cron: "61 * * * *"}, nil))
 
-	wantJSON(t, resultOf(s, submit(s, task, nil)), "1")
-	wantJSON(t, strings.Contains(s.wholeLog(), `level=ERROR msg="the server has refused the schedule`), "true")
+	wantError(t, s.ended(), baton.ErrInvalidArgument, "refused the schedule")
 	s.start(baton.WorkerOptions{}, handled, baton.Subscribe(task, baton.Subscription{Event: "paid", Filter: "payload.cents >"}))
 	wantError(t, s.ended(), baton.ErrInvalidArgument, "refused the subscription")
 }

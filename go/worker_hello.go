@@ -59,6 +59,7 @@ func newHello(options WorkerOptions, declared *declarations) (*gen.Hello, error)
 			Schedules:         declared.schedules,
 			RestartGraceMs:    proto.Int32(clampedInt32(int(milliseconds(cmp.Or(options.RestartGrace, restartGraceDefault))))),
 			ProtectsOlderWork: proto.Bool(true),
+			StopsIfRefused:    proto.Bool(true),
 		},
 	}
 	if options.Prefetch == 0 {

@@ -60,8 +60,8 @@ func (l *Link) register(s *session, welcome *gen.Welcome) {
 		switch {
 		case refusal.Code == "unavailable":
 			s.endsAt, s.endCause, isAccepted = l.now()+registrationRetry, err, false
-		case refusal.Kind == "subscription" && !l.isReady:
-			// Events would be accepted, and start no job.
+		case !l.isReady:
+			// The worker would look healthy, while its events or ticks start no job.
 			l.refuse(err)
 			isAccepted = false
 		}

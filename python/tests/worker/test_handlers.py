@@ -221,15 +221,16 @@ def test_a_worker_registers_schedules(baton):
     assert baton.client.schedules.get("daily").rule["clockChange"]["skipped"] == "skip"
 
 
-def test_a_refused_schedule_does_not_block_the_others(baton, caplog):
+def test_a_refused_schedule_stops_the_start_and_applies_no_other(baton):
     report = task(lambda: None, name="report")
     report.schedule(name="bad", cron="61 * * * *")
     report.schedule(name="good", cron="0 9 * * *")
 
-    baton.worker([report])
+    with pytest.raises(BatonError, match='schedule "bad"'):
+        baton.worker([report])
 
-    assert baton.client.schedules.get("good").rule["cron"] == ["0 9 * * *"]
-    assert 'schedule "bad"' in caplog.text
+    with pytest.raises(BatonError, match="not found"):
+        baton.client.schedules.get("good")
 
 
 def test_a_worker_shares_the_loop_of_an_application(baton):

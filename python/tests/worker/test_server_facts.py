@@ -27,7 +27,7 @@ def test_a_deadlock_needs_the_only_worker():
 
 @pytest.mark.parametrize(("code", "is_final"), [("unavailable", False), ("invalid_workflow", True)])
 def test_only_an_outage_makes_a_worker_declare_again(code, is_final):
-    worker = SimpleNamespace(subscriptions=Subscriptions([]))
+    worker = SimpleNamespace(subscriptions=Subscriptions([]), has_registered=True)
     refusal = wire.DeclarationRefusal(kind="workflow", name="w", code=code, message="Any text.")
 
     assert read_registration(worker, wire.Registration(refusals=[refusal])) is is_final

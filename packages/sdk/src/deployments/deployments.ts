@@ -4,6 +4,7 @@ import type * as wire from "../gen/baton/v1/deployment.ts";
 import { toWireTaskDefinition } from "../jobs/job-spec.ts";
 import type { Calls } from "../transport/services.ts";
 import { manifestOf } from "../worker/declare/manifest.ts";
+import { messageOf } from "../worker/job-error.ts";
 import {
   resolveWorkerOptions,
   type FunctionWorkerOptions,
@@ -50,13 +51,10 @@ export function makeDeployments({ services: { deployments }, ask }: Calls): Depl
     list: async () => toView(await ask(deployments.list, {})),
     check: async (worker) => {
       const settings = resolveWorkerOptions(worker);
-      // A worker logs what it cannot encode, and goes on without it.
       const refused: wire.DeploymentDanger[] = [];
-      const error = (message: string): void => void refused.push({ kind: "refused", message });
-      const manifest = await manifestOf({
-        ...settings,
-        logger: { ...settings.logger, error },
-        onError: () => undefined,
+      const manifest = await manifestOf(settings, (error) => {
+        refused.push({ kind: "refused", message: messageOf(error) });
+        return undefined;
       });
       const definitions = [...settings.tasks.values()].map(toWireTaskDefinition);
       const queues = [...(worker.queues ?? [])];

@@ -431,7 +431,10 @@ class StreamWorker implements GuestWorker {
     this.#planFlush();
   }
 
-  /** The start waits for workflows and subscriptions: its caller may start a run by name, or emit, next. */
+  /**
+   * The start waits for the declarations, because its caller may start a run by name, or emit, next. A refusal fails the start. A worker
+   * that has started only logs it: otherwise one change of a role would stop all workers at once.
+   */
   async #register(registration: Registration | undefined): Promise<void> {
     const connection = this.#connectionCount;
     const refusal = registration && readRegistration(this.#settings, registration);

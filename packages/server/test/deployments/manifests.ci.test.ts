@@ -221,14 +221,12 @@ describe("manifests", () => {
     assert.deepEqual(await risks(), ["risk: applications_overlap"]);
   });
 
-  it("start a worker whose schedule has a bare number as its interval, and report that", async (t) => {
-    const { deploy, warnings } = aPlace(t);
+  it("do not start a worker whose schedule has a bare number as its interval", async (t) => {
+    const { deploy } = aPlace(t);
     // @ts-expect-error JavaScript lets a program pass this.
     const tasks = [aTask("a").schedule({ every: 1_000 })];
 
-    await deploy(tasks);
-
-    assert.match(warnings.join(), /every must be a duration/);
+    await assert.rejects(deploy(tasks), /every must be a duration/);
   });
 
   it("apply nothing of a worker whose subscription is refused", async (t) => {

@@ -30,16 +30,10 @@ describe("a task with schedules", () => {
     assert.equal(job, first?.nominalAt.toISOString());
   });
 
-  it("registers the others when the server refuses one", async () => {
+  it("keeps the worker from starting if the server refuses it", async () => {
     const bad = task({ name: "bad", run: () => 1 }).schedule({ cron: "61 * * * *" });
-    const errors: unknown[] = [];
-    const onError = (error: unknown) => void errors.push(error);
-    await using baton = await startBaton({ tasks: [bad, clock], onError });
 
-    const { name } = await firstRun(() => baton.client.schedules.list());
-
-    assert.deepEqual([name, errors.length], ["each-second", 1]);
-    assert.match(String(errors[0]), /schedule "bad"/);
+    await assert.rejects(startBaton({ tasks: [bad, clock] }), /schedule "bad"/);
   });
 
   it("refuses an unknown option, and two schedules with one name", () => {

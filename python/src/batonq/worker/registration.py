@@ -43,7 +43,8 @@ def schedule_message(name: str, schedule: Mapping[str, Any]) -> wire.ScheduleSpe
 def read_registration(code: Registered, registration: wire.Registration) -> bool:
     """Logs the answer to a manifest. Returns false if an outage has kept a part from being stored.
 
-    At the first start, the refusal of a subscription raises `BatonError`.
+    At the first start, any other refusal raises `BatonError`. A worker that has started only logs
+    it: otherwise one change of a role would stop all workers at once.
     """
     for warning in registration.warnings:
         _logger.warning("%s", warning)
@@ -54,12 +55,10 @@ def read_registration(code: Registered, registration: wire.Registration) -> bool
         if error.code in _TRANSIENT:
             _logger.warning('the %s "%s" is not stored yet: %s', one.kind, one.name, error)
             is_final = False
-        elif one.kind == "workflow":
-            _refuse_workflow(code, one.name, error)
-        elif one.kind == "subscription" and code.subscriptions.specs:
-            _fail(code, code.subscriptions.refusal_of_starts(error))
+        elif code.has_registered:
+            _logger.error("%s", _explained(code.subscriptions, one, error))
         else:
-            _logger.error("the server refused the %ss: %s", one.kind, error)
+            raise _explained(code.subscriptions, one, error) from None
     return is_final
 
 
@@ -72,14 +71,15 @@ def _error_of(refusal: wire.DeclarationRefusal) -> BatonError:
     return BatonError(refusal.code, refusal.message, details)
 
 
-def _fail(code: Registered, refusal: BatonError) -> None:
-    if not code.has_registered:
-        raise refusal from None
-    _logger.error("%s", refusal)
-
-
-def _refuse_workflow(code: Registered, name: str, error: BatonError) -> None:
-    if refusal := code.subscriptions.refusal_of_workflow(name, error):
-        _fail(code, refusal)
-    else:
-        _logger.error('the server refused the workflow "%s": %s', name, error)
+def _explained(
+    subscriptions: Subscriptions, refusal: wire.DeclarationRefusal, error: BatonError
+) -> BatonError:
+    """The error with the declaration's name, or with its place in the code."""
+    if refusal.kind == "subscription" and subscriptions.specs:
+        return subscriptions.refusal_of_starts(error)
+    if refusal.kind == "workflow" and (
+        placed := subscriptions.refusal_of_workflow(refusal.name, error)
+    ):
+        return placed
+    message = f'the server refused the {refusal.kind} "{refusal.name}": {error.message}'
+    return BatonError(error.code, message, error.details)

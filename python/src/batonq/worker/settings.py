@@ -219,6 +219,7 @@ class Settings:
             database_schema=self.database_schema,
             restart_grace_ms=plain.get("restartGraceMs", _RESTART_GRACE_MS_DEFAULT),
             protects_older_work=True,
+            stops_if_refused=True,
         )
 
 

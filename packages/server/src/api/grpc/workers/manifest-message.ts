@@ -65,6 +65,7 @@ export function manifestFromMessage(message: Manifest, payloadBytesMax: number):
     prunes,
     databaseSchema,
     restartGraceMs,
+    stopsIfRefused: message.stopsIfRefused,
     declarations,
   };
 }

@@ -2,7 +2,12 @@
 import { REFUSALS_MAX } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
+import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
+import { dayAgo, isAsked, namespaceName, type RiskRow } from "../../risks/store/risk.ts";
 import type { NewRefusal, RefusalView } from "../domain/server-view.ts";
+
+/** The code for a worker that cannot start because of a declaration. The refusal's name is the declaration's, such as `schedule nightly`. */
+export const DECLARATION_REFUSED = "declaration_refused";
 
 /**
  * Records a refusal, or counts a repeat. When the list is full, its oldest entry is deleted. @param namespaceId a worker's; absent for a
@@ -25,6 +30,30 @@ export async function refusalNote(
     values (${namespaceId ?? null}, left(${name}, 255), ${code}, left(${message}, 1000))
     on conflict on constraint one_row_for_each_reason do update
        set message = excluded.message, count = refusal.count + 1, last_at = baton.clock()`);
+}
+
+/** Deletes the refusals of declarations that have been accepted since. */
+export async function refusalClear(
+  db: Db,
+  namespaceId: number,
+  names: readonly string[],
+): Promise<void> {
+  await db.query(sql`
+    delete from baton.refusal
+     where namespace_id = ${namespaceId} and code = ${DECLARATION_REFUSED} and name = any(${names}::text[])`);
+}
+
+/** Lists the declarations that have kept a worker from starting during the last day. */
+export function refusalRisks(
+  db: Db,
+  query: RiskQuery,
+): Promise<readonly RiskRow<"name" | "message">[]> {
+  return db.query(sql`
+    select ${namespaceName}, name, message, last_at as since
+      from baton.refusal
+     where code = ${DECLARATION_REFUSED} and last_at > ${dayAgo} and ${isAsked(query)}
+     order by last_at desc
+     limit ${FOUND_MAX}`);
 }
 
 /** Lists the refusals of the last day, the latest first. Those of servers are shown in all namespaces. */

@@ -55,7 +55,12 @@ export interface CheckOptions {
 export async function checkManifest(
   handlers: ManifestSections,
   scope: Scope,
-  { declarations: sent, restartGraceMs: _restartGraceMs, ...head }: SentManifest,
+  {
+    declarations: sent,
+    restartGraceMs: _restartGraceMs,
+    stopsIfRefused: _stopsIfRefused,
+    ...head
+  }: SentManifest,
   { isKnown }: CheckOptions = {},
 ): Promise<CheckedManifest> {
   const sections: readonly Section[] = head.origin === "whole" ? SECTIONS : ["task"];
@@ -76,7 +81,7 @@ export async function checkManifest(
     databaseSchema: head.databaseSchema && storable(head.databaseSchema),
     // The manifest has no say in a section that its sender may not change. It also has none in a section that it prunes, if one of those
     // declarations is refused. That matters for schedules: if the new name of a renamed schedule were refused and the old one pruned, it
-    // would not fire at all. A worker with a refused subscription stores no manifest anyway (`cannotStart` in register-worker.ts).
+    // would not fire at all. A worker that gives up on the refusal stores no manifest anyway (`cannotStart` in register-worker.ts).
     parts: sections.filter(
       (section) =>
         mayChange(section) &&
@@ -87,7 +92,7 @@ export async function checkManifest(
     ),
     targets: [...new Set(items.map(({ declaration }) => declaration.target))].sort(),
     declarations: items.map(({ declaration, error }) =>
-      error ? { ...declaration, isRefused: true } : declaration,
+      error ? { ...declaration, isRefused: true, reason: storable(error.message) } : declaration,
     ),
     sender: senderOf(scope.caller),
   });
@@ -175,7 +180,7 @@ function requireAll({ caller }: Scope, permissions: readonly Permission[]): void
   if (permission === undefined) return;
   const reason = isPermitted(caller, permission)
     ? "is restricted to specific tasks; this call needs access to all tasks"
-    : `needs the permission ${permission} for this call`;
+    : `needs the permission ${permission} for this call. Give the worker a key with the role app-worker@baton`;
   throw new AppError("permission_denied", `${JSON.stringify(caller.name)} ${reason}.`, {
     permission,
   });

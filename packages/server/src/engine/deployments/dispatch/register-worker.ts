@@ -8,13 +8,15 @@ import { isPermittedForAll, type Scope } from "../../../base/scope.ts";
 import { withRetry } from "../../../db/retry.ts";
 import {
   isNamed,
+  keyOf,
   sectionOf,
   targetText,
   type Outline,
   type Problem,
   type SentManifest,
 } from "../domain/manifest.ts";
-import { noteText, type Note } from "../domain/notes.ts";
+import { noteText, titleOf, type Note } from "../domain/notes.ts";
+import { DECLARATION_REFUSED, refusalClear, refusalNote } from "../../cluster/store/refusal.ts";
 import { DEFAULT_QUEUE } from "../../jobs/domain/new-job.ts";
 import type { WorkerHello } from "../../workers/domain/worker-hello.ts";
 import { manifestIsKnown, manifestList, manifestsOnQueues } from "../store/manifest.ts";
@@ -28,6 +30,8 @@ import {
 } from "./task-section.ts";
 
 const WARNINGS_MAX = 50;
+/** How many refusals of one worker `baton doctor` lists. A missing permission refuses all declarations of a kind, for one reason. */
+const NOTED_MAX = 10;
 
 /** What a worker learns about its manifest. */
 export interface Registration {
@@ -81,7 +85,14 @@ export async function registerWorker(
       object: name,
       result: code,
     });
-  if (cannotStart(checked)) return standAside({ refusals: checked.refusals, warnings: [] });
+  if (cannotStart(sent, checked)) {
+    await noteRefusals(dependencies, namespaceId, checked);
+    return standAside({ refusals: checked.refusals, warnings: [] });
+  }
+  const accepted = checked.outline.declarations.filter(({ isRefused }) => !isRefused).map(keyOf);
+  // An old worker that reconnects during a deployment does not show that the new code has been corrected.
+  if (hello.manifest !== undefined && hello.connection <= 1)
+    await withRetry(db, () => refusalClear(db, namespaceId, accepted));
   const hasRunningJobs = hello.held.length > 0;
   // A worker that reconnects with running jobs is not refused, because it would lose them.
   if (!hasRunningJobs)
@@ -120,7 +131,8 @@ export async function registerWorker(
     const notes = settled.notes.filter(
       (note) =>
         concerns(note, checked.outline, scope) &&
-        !failures.some((one) => one.message === note.message),
+        !failures.some((one) => one.message === note.message) &&
+        !checked.refusals.some((one) => keyOf(one) === note.subject),
     );
     const sectionWarnings = await Array.fromAsync(
       hasRunningJobs ? [] : Object.values(manifests.handlers),
@@ -167,11 +179,25 @@ export function manifestOf(
   };
 }
 
+/** Tells `baton doctor` why a worker does not start. No manifest shows that, and the older workers hide that the deployment is stuck. */
+async function noteRefusals(
+  { db }: TaskSectionDependencies,
+  namespaceId: number,
+  { outline }: CheckedManifest,
+): Promise<void> {
+  for (const one of outline.declarations.filter(({ isRefused }) => isRefused).slice(0, NOTED_MAX)) {
+    const message = `${titleOf(one)} was refused, so its worker cannot start. ${one.reason}`;
+    const refusal = { name: keyOf(one), code: DECLARATION_REFUSED, message };
+    await withRetry(db, () => refusalNote(db, namespaceId, refusal));
+  }
+}
+
 /**
- * Whether the worker will give up on these refusals, as it does if a subscription, or a workflow that has one, is refused. Its other
- * declarations must then not apply, however briefly: they would displace those of the workers that keep running.
+ * Whether the worker will give up on these refusals. One of 0.5 does so only if a subscription, or a workflow that has one, is refused. Its
+ * other declarations must then not apply, however briefly: they would displace those of the workers that keep running.
  */
-function cannotStart({ outline, refusals }: CheckedManifest): boolean {
+function cannotStart(sent: SentManifest, { outline, refusals }: CheckedManifest): boolean {
+  if (sent.stopsIfRefused === true) return refusals.length > 0;
   const subscribed = new Set(
     outline.declarations.filter(({ kind }) => kind === "subscription").map(({ target }) => target),
   );

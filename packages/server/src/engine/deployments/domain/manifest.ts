@@ -40,6 +40,8 @@ export interface Declaration extends Named {
   readonly ordered?: boolean | undefined;
   /** The server has refused this declaration, so what is stored under its name stays. */
   readonly isRefused?: true;
+  /** Why it was refused. Manifests that release 0.5 has stored lack this. */
+  readonly reason?: string | undefined;
 }
 
 export interface ManifestHead {
@@ -62,6 +64,8 @@ export interface ManifestHead {
 export interface SentManifest extends ManifestHead {
   /** How long it stays in force after its last worker has stopped taking jobs. It does not affect the manifest's identity. */
   readonly restartGraceMs?: number | undefined;
+  /** The worker does not start after any refusal. A worker of 0.5 goes on after that of a schedule or workflow. */
+  readonly stopsIfRefused?: boolean | undefined;
   readonly declarations: readonly SentDeclaration[];
 }
 

@@ -3,10 +3,11 @@
  * show one kind of trouble, and turns them into subjects with their repair commands. risks/dispatch/risk-reader.ts calls them.
  */
 import { PAUSES_MAX } from "../../../base/limits.ts";
-import { NEEDS, workflowOfTarget } from "../../deployments/domain/manifest.ts";
+import { DECLARED_KINDS, NEEDS, workflowOfTarget } from "../../deployments/domain/manifest.ts";
 import { resumeCommand } from "../../pauses/domain/pause.ts";
 import type { Repair } from "../../risks/domain/risk-list.ts";
 import { jobsPolledBeforeRestore } from "../../cluster/store/lineage.ts";
+import { refusalRisks } from "../../cluster/store/refusal.ts";
 import { lostValueList } from "../../risks/store/lost-value.ts";
 import { stateRisks } from "../../deployments/store/state.ts";
 import { sharedNames } from "../../workers/store/namesake.ts";
@@ -36,6 +37,7 @@ export function engineRisks(
       PAUSES,
       INCIDENTS,
       DECLARATIONS,
+      REFUSED_WORKERS,
       NAMESAKES,
       UNDELIVERED,
       QUARANTINED,
@@ -135,6 +137,16 @@ const DECLARATIONS: RiskSource = {
         repairs: repair ? [repair] : [],
       };
     }),
+};
+
+const REFUSED_WORKERS: RiskSource = {
+  kinds: ["declaration_refused"],
+  find: async (db, query) =>
+    (await refusalRisks(db, query)).map((row) => ({
+      kind: "declaration_refused",
+      ...row,
+      needs: NEEDS[DECLARED_KINDS.find((kind) => row.name.startsWith(kind)) ?? "task"].read,
+    })),
 };
 
 const NAMESAKES: RiskSource = {

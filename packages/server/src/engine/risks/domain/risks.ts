@@ -235,9 +235,9 @@ const RULES = {
   },
   declaration_refused: {
     harm: "failures",
-    what: "Declarations of the running code are not in force",
+    what: "Declarations of workers are not in force",
     remedy:
-      "Read why each declaration was refused. Correct the code, or let the code take over the stored definition.",
+      "Read why each declaration was refused. Correct the code or the role of the worker's key, or let the code take over the stored definition.",
     needs: ["workers:read"],
   },
   template_mismatch: {
