@@ -92,7 +92,7 @@ func TestSecretReachesTheHandlerAndNothingElse(t *testing.T) {
 		large := job.Input + " " + strings.Repeat("x", 2_000_000)
 		return output{Checkpoint: fmt.Sprint(job.SaveCheckpoint(ctx, job.Input)), Text: large, HadKey: job.Input == key}, nil
 	}))
-	rest(t, s.namespace, "PUT", "/secrets/key", `{"value":"`+key+`"}`)
+	rest(t, s.namespace, "PUT", "/secrets/key", `{"value":"`+key+`","tasks":["leak"]}`)
 
 	job := submit(s, task, baton.Secret("key"))
 
@@ -102,6 +102,31 @@ func TestSecretReachesTheHandlerAndNothingElse(t *testing.T) {
 	for _, text := range []string{s.wholeLog(), fmt.Sprint(s.get("/jobs/" + job.ID + "/logs")), fmt.Sprint(s.get("/jobs/" + job.ID + "/attempts"))} {
 		wantJSON(t, []bool{strings.Contains(text, "hunter2"), strings.Contains(text, "${secret.key}")}, "[false, true]")
 	}
+}
+
+func TestAFollowUpJobStoresTheReferenceAndGetsTheValue(t *testing.T) {
+	s := newWorkerSite(t)
+	const key = "sk-live-hunter2-4821"
+	child := baton.NewTask[string, bool]("child")
+	parent := baton.NewTask[string, string]("parent")
+	s.start(baton.WorkerOptions{}, baton.Handle(parent, func(ctx context.Context, job *baton.Job[string]) (string, error) {
+		if _, err := child.Enqueue(ctx, s.client, "$"+job.Input); !errors.Is(err, baton.ErrInvalidArgument) {
+			return "", baton.Fatal(errors.New("a secret behind a dollar sign was accepted"))
+		}
+		next, err := child.Enqueue(ctx, s.client, "Bearer "+job.Input+" ${secret.key}")
+		if err != nil {
+			return "", baton.Fatal(err)
+		}
+		return next.ID, nil
+	}), baton.Handle(child, func(_ context.Context, job *baton.Job[string]) (bool, error) {
+		return job.Input == "Bearer "+key+" ${secret.key}", nil
+	}))
+	rest(t, s.namespace, "PUT", "/secrets/key", `{"value":"`+key+`","tasks":["parent","child"]}`)
+
+	id := resultOf(s, submit(s, parent, baton.Secret("key")))
+
+	hadKey := resultOf(s, child.Job(s.client, id))
+	wantJSON(t, []bool{hadKey, strings.Contains(fmt.Sprint(s.get("/jobs/"+id)), "hunter2")}, "[true, false]")
 }
 
 func TestLogsAndProgressAreStoredWithTheJob(t *testing.T) {

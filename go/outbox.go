@@ -51,7 +51,7 @@ func SQLTx(tx *sql.Tx) Tx {
 // If the outbox is in Baton's database, the handle's ID is that of the job, and you can wait for its result after the commit. With an outbox
 // in another database the job gets another id, so the handle's methods fail with [ErrJobNotFound]. The handle never has IsDuplicate.
 func (t *Task[In, Out]) EnqueueTx(ctx context.Context, client *Client, tx Tx, input In, options ...JobOption) (*JobHandle[Out], error) {
-	request := t.Request(input, options...)
+	request := t.Request(input, options...).withoutGivenSecrets(ctx, client)
 	if request.err != nil {
 		return nil, request.err
 	}
@@ -64,6 +64,7 @@ func (t *Task[In, Out]) EnqueueTx(ctx context.Context, client *Client, tx Tx, in
 
 // EnqueueManyTx is [Task.EnqueueTx] for jobs of any tasks, in one statement. The server accepts or refuses each job by itself.
 func (c *Client) EnqueueManyTx(ctx context.Context, tx Tx, requests []JobRequest) ([]*JobHandle[json.RawMessage], error) {
+	requests = allWithoutGivenSecrets(ctx, c, requests)
 	if err := checkRequests(requests); err != nil || len(requests) == 0 {
 		return nil, err
 	}

@@ -66,7 +66,7 @@ func TestIntegersOf64BitsAreStoredExactly(t *testing.T) {
 
 func TestOnlySecretRefersToASecret(t *testing.T) {
 	ctx, client, name := testContext(t), newClientWith(t, baton.Config{}), uniqueName()
-	rest(t, "default", "PUT", "/secrets/"+name, `{"value":"0123456789"}`)
+	rest(t, "default", "PUT", "/secrets/"+name, `{"value":"0123456789","tasks":[]}`)
 	length := baton.TaskNamed[map[string]string, int]("length")
 
 	for text, want := range map[string]int{"Bearer " + baton.Secret(name): 17, "${secret." + name + "}": 10 + len(name)} {

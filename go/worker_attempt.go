@@ -87,8 +87,9 @@ func (e *execution) run() *gen.Outcome {
 }
 
 func (e *execution) callHandler(call handlerCall) (any, error) {
+	handlerCtx := withGivenSecrets(e.attempt.Context(), e.worker.namespace, e.attempt.Job.Secrets)
 	if len(e.worker.middleware) == 0 {
-		return call.run(e.attempt.Context())
+		return call.run(handlerCtx)
 	}
 	var result any
 	handlerErr := errSwallowed
@@ -100,7 +101,7 @@ func (e *execution) callHandler(call handlerCall) (any, error) {
 		inner := next
 		next = func(ctx context.Context) error { return middleware(ctx, call.job, inner) }
 	}
-	if err := next(e.attempt.Context()); err != nil {
+	if err := next(handlerCtx); err != nil {
 		return nil, err
 	}
 	return result, handlerErr

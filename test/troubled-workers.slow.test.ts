@@ -177,7 +177,7 @@ describe("a worker process", { concurrency: 2 }, () => {
 
   it("runs an isolated task that blocks, fails, crashes, is stopped or submits", async (t) => {
     const { client, file, worker, pidOf, log } = await aTroubledSite(t);
-    await client.secrets.set("key", "hunter2-hunter2");
+    await client.secrets.set("key", "hunter2-hunter2", { tasks: [] });
     const secret = "${secret.key}";
 
     const neighbour = await client.enqueue(mail, { file, ms: 4_000 });

@@ -19,7 +19,7 @@ migrate --status
 TOKEN=token tokens create ada --role viewer --only-namespaces default
 tokens inspect < $TOKEN
 tokens verify < $TOKEN
-secrets set password < hidden
+secrets set password --only-tasks copy < hidden
 secrets list
 secrets rotate-key
 secrets delete password
@@ -119,7 +119,7 @@ risks list
 risks dismiss runs_failed
 undelivered list
 undelivered resend --loop notifications
-secrets set signing-key < a-signing-key
+secrets set signing-key --only-tasks webhook:push,webhook:paid < a-signing-key
 webhooks put push --scheme github --secrets signing-key --task copy --filter body.ok --input 1
 webhooks put paid --scheme stripe --secrets signing-key --workflow order --signal paid --correlation-id \${body.id}
 webhooks list

@@ -94,7 +94,7 @@ async function someRoutes(cleanup: ReturnType<typeof testCleanup>, codec: string
   };
   const hasGo = goSkipOf(codec) === false;
   await Promise.all([startWorker(python, "markers_worker.py"), hasGo && startWorker(go)]);
-  await client.secrets.set("key", KEY);
+  await client.secrets.set("key", KEY, { tasks: [] });
   for (const to of languagesOf(codec)) {
     await client.webhooks.put({ name: to, scheme: "github", secrets: ["key"], task: `${to}-task` });
     const steps = { only: { task: `${to}-task`, input: "${input}" } };

@@ -297,7 +297,7 @@ describe("containers on Podman", { skip: lacksPodman(), concurrency: 3 }, () => 
   it("is a step of workflows, with secrets and exact numbers, on a worker of the user", async (t) => {
     const stage = aStage(t);
     const { client, address } = await aSite(stage, { BATON_SECRETS_KEY: "ab".repeat(32) });
-    await client.secrets.set("key", "sk_live_1234567890");
+    await client.secrets.set("key", "sk_live_1234567890", { tasks: [] });
     const worker = createWorker({ address, tasks: [aTask()] });
     stage.after(() => worker.stop());
     await worker.start();

@@ -27,7 +27,7 @@ describe("the documented backup", { skip: lacksDebianPostgres() }, () => {
         env: { PATH: process.env["PATH"], DATABASE_URL: old.url, NEW_DATABASE_URL: fresh.url },
       });
     const before = await anInstallation(stage, old.url, "a");
-    await before.client.secrets.set("payment-key", "0123456789");
+    await before.client.secrets.set("payment-key", "0123456789", { tasks: [] });
     const finished = await before.client.enqueue(charge, JOB);
     await finished.result();
     const queued = await before.client.enqueue(charge, JOB, { queue: "later" });

@@ -45,7 +45,7 @@ const VALUES = {
   config: { idempotency_ms: 172_800_000 },
   env: { GREETING: "overridden" },
   worker: {
-    args: ["--tasks", "/tasks/tasks.ts"],
+    args: ["--built-in", "--tasks", "/tasks/tasks.ts"],
     env: { GREETING: "hello" },
     volumes: [{ name: "tasks", configMap: { name: "tasks" } }],
     volumeMounts: [{ name: "tasks", mountPath: "/tasks" }],

@@ -59,14 +59,14 @@ describe("with a limit of 20 connections", () => {
       foreign.dashboard({ path: "/baton", authorize: () => true }),
     );
 
-    await assert.rejects(foreign.secrets.set("lost", "value"), { code: "secret_key_missing" });
+    await assert.rejects(foreign.secrets.set("lost", "value", { tasks: [] }), { code: "secret_key_missing" });
     const response = await fetch(`${mounted.origin}/baton/api/v1/secrets/lost`, {
       method: "PUT",
       headers: { "content-type": "application/json" },
       body: '{"value":"value"}',
     });
-    await rotating.secrets.set("guest", "value");
-    await server.secrets.set("own", "value");
+    await rotating.secrets.set("guest", "value", { tasks: [] });
+    await server.secrets.set("own", "value", { tasks: [] });
 
     assert.match(await response.text(), /secret_key_missing/);
     assert.deepEqual(

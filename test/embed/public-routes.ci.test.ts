@@ -28,7 +28,7 @@ it("serves pages, webhooks and approval links of an embedded server without a lo
     workflows: [parrot],
     settings: { BATON_PUBLIC_URL: "http://localhost/baton", BATON_SECRETS_KEY: "5a".repeat(32) },
   });
-  await baton.secrets.set("signing", "a key for this test");
+  await baton.secrets.set("signing", "a key for this test", { tasks: [] });
   await baton.webhooks.put({ name: "push", scheme: "github", secrets: ["signing"], task: "echo" });
   const steps = {
     open: { approval: {} },

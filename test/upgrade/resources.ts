@@ -70,7 +70,7 @@ async function leaveLimit({ client, calls }: Site): Promise<Work> {
 }
 
 async function leaveSecret({ client, calls }: Site): Promise<Work> {
-  await client.secrets.set("password", "open sesame");
+  await client.secrets.set("password", "open sesame", { tasks: [] });
   const job = await client.enqueue(
     "step",
     { of: "secret", value: "${secret.password}" },

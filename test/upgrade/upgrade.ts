@@ -180,7 +180,7 @@ async function upgradeEmbedded(release: Release, commit: ReleaseCommit): Promise
   const client = release.client({ address: server.address });
   await client.tasks.put({ name: "step" });
   // Its key is a file in the data directory.
-  if (hasSecrets) await client.secrets.set("word", "kept whole");
+  if (hasSecrets) await client.secrets.set("word", "kept whole", { tasks: [] });
   const job = await client.enqueue("step", {
     of: "embedded",
     value: hasSecrets ? "${secret.word}" : "kept whole",

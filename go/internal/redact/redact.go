@@ -76,11 +76,31 @@ func (r Redactor) Message(text string) string {
 			}
 		}
 	}
-	return replace(text, matches)
+	return replace(text, matches, true)
 }
 
 // JSON redacts the strings and names of valid JSON. Programs read these, so it replaces only whole secrets. Numbers keep their digits.
 func (r Redactor) JSON(text []byte) []byte {
+	return r.replaceStrings(text, func(decoded string) string {
+		return replace(decoded, r.findWhole(decoded, endsInCompound, beginsAsCompound), true)
+	})
+}
+
+// Input redacts the stored form of a job's input. It replaces only exact values, so that the job's handler gets the same input back. It
+// returns false if a value follows a dollar sign, which would turn the reference into text.
+func (r Redactor) Input(text []byte) ([]byte, bool) {
+	isExact := true
+	redacted := r.replaceStrings(text, func(decoded string) string {
+		matches := find(decoded, r.plain, endsInCompound, beginsAsCompound)
+		if slices.ContainsFunc(matches, func(one match) bool { return strings.HasSuffix(decoded[:one.start], "$") }) {
+			isExact = false
+		}
+		return replace(decoded, matches, false)
+	})
+	return redacted, isExact
+}
+
+func (r Redactor) replaceStrings(text []byte, redact func(string) string) []byte {
 	if len(r.plain) == 0 {
 		return text
 	}
@@ -89,7 +109,7 @@ func (r Redactor) JSON(text []byte) []byte {
 		if bytes.IndexByte(literal, '\\') >= 0 && json.Unmarshal(literal, &decoded) != nil {
 			return literal
 		}
-		if redacted := replace(decoded, r.findWhole(decoded, endsInCompound, beginsAsCompound)); redacted != decoded {
+		if redacted := redact(decoded); redacted != decoded {
 			return []byte(`"` + inJSON(redacted) + `"`)
 		}
 		return literal
@@ -97,8 +117,12 @@ func (r Redactor) JSON(text []byte) []byte {
 }
 
 func (r Redactor) findWhole(text string, endsInWord, beginsAsWord *regexp.Regexp) []match {
+	return append(find(text, r.encoded, endsInWord, beginsAsWord), r.findBasicCredentials(text)...)
+}
+
+func find(text string, patterns []pattern, endsInWord, beginsAsWord *regexp.Regexp) []match {
 	var matches []match
-	for _, sought := range r.encoded {
+	for _, sought := range patterns {
 		for from := 0; ; {
 			offset := strings.Index(text[from:], sought.text)
 			if offset < 0 {
@@ -113,7 +137,7 @@ func (r Redactor) findWhole(text string, endsInWord, beginsAsWord *regexp.Regexp
 			matches, from = append(matches, match{start, end, sought.reference}), end
 		}
 	}
-	return append(matches, r.findBasicCredentials(text)...)
+	return matches
 }
 
 // findBasicCredentials finds words in Base64 that decode to secret:password or user:secret (RFC 7617).
@@ -136,8 +160,8 @@ func (r Redactor) findBasicCredentials(text string) []match {
 	return matches
 }
 
-// replace merges the matches that overlap.
-func replace(text string, matches []match) string {
+// replace merges a match with the one before if they overlap, or else skips it.
+func replace(text string, matches []match, merges bool) string {
 	if len(matches) == 0 {
 		return text
 	}
@@ -151,6 +175,8 @@ func replace(text string, matches []match) string {
 	for _, next := range matches {
 		if next.start >= done {
 			result.WriteString(text[done:next.start] + next.reference)
+		} else if !merges {
+			continue
 		}
 		done = max(done, next.end)
 	}

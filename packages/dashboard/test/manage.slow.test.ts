@@ -250,6 +250,7 @@ describe("managing in the dashboard", { skip: whyNoBrowser() }, () => {
       await click(page, "New secret");
       await field(page, "Name").fill("token");
       await page.getByLabel("Value").fill("the first made-up value");
+      await page.getByLabel("Allow all tasks").check();
       await confirm(page, "Save");
     };
 
@@ -260,6 +261,7 @@ describe("managing in the dashboard", { skip: whyNoBrowser() }, () => {
     await confirm(page, "Back");
     await click(page, "Replace token");
     await page.getByLabel("Value").fill("the second made-up value");
+    await page.getByLabel("Allow all tasks").uncheck();
     await page.getByLabel("Only these tasks").fill("echo");
     await confirm(page, "Save");
     await untilRow(page, /token echo/);

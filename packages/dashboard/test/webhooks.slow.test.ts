@@ -14,7 +14,7 @@ describe("webhooks in the dashboard", { skip: whyNoBrowser() }, () => {
 
   it("shows why deliveries were refused, and leads to the job of an accepted one", async (test) => {
     const { client, visit } = await aSite(cleanup, [task({ name: "book", run: () => null })]);
-    await client.secrets.set("stripe-key", "the right key");
+    await client.secrets.set("stripe-key", "the right key", { tasks: [] });
     const { url } = await client.webhooks.put({
       ...{ name: "payments", scheme: "stripe", secrets: ["stripe-key"], task: "book" },
       ...{ filter: 'body.type == "paid"', idempotencyKey: "${body.order}" },

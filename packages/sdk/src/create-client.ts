@@ -12,8 +12,6 @@ import {
 } from "./base/limits.ts";
 import { stderrLogger } from "./base/logger.ts";
 import { checkOptionNames, optionNames } from "./base/option-names.ts";
-import { redactJson, Redactor, type RedactedValue } from "./base/redactor.ts";
-import { secret } from "./base/secret.ts";
 import { checkedTimeoutMs } from "./base/timeout.ts";
 import { toView } from "./base/view.ts";
 import { Warnings } from "./base/warnings.ts";
@@ -34,7 +32,6 @@ import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
 import { waitExplainer } from "./jobs/explain-wait.ts";
 import { toChangeFilter, toWireFilter } from "./jobs/filter.ts";
 import {
-  isJson,
   toErrorGroups,
   toJob,
   toJobCounts,
@@ -59,6 +56,7 @@ import {
 } from "./jobs/job-spec.ts";
 import type { SearchOptions, SearchPage } from "./jobs/search.ts";
 import { search } from "./jobs/search.ts";
+import { withoutGivenSecrets } from "./jobs/given-secrets.ts";
 import { makeSecrets } from "./jobs/secrets.ts";
 import { SUBMIT, submitJobs } from "./jobs/submit-jobs.ts";
 import {
@@ -221,7 +219,9 @@ export class BatonClient implements Client {
     const through = clientMiddleware(middleware, connection.namespace, logger);
     // After the middleware, which can add text.
     this.#throughMiddleware = (jobs, submit) =>
-      through(jobs, (specs) => submit(specs.map(withSecrets)));
+      through(jobs, (specs) =>
+        submit(specs.map((spec) => withSecrets(withoutGivenSecrets(spec, connection.namespace)))),
+      );
     const connectTimeoutMs = options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS_DEFAULT;
     this.#warnings = new Warnings(logger);
     const hasOwnTimeouts = (options.timeoutMs ?? options.connectTimeoutMs) !== undefined;
@@ -358,20 +358,10 @@ export class BatonClient implements Client {
     return written.map((one) => withResult(one, (id, wanted) => this.job(id).result(wanted)));
   }
 
-  /** Submits a job whose input gets references in place of these values, after its schema has checked it. */
-  async enqueueChild<Output>(
-    request: JobRequest,
-    secrets: readonly RedactedValue[] = [],
-  ): Promise<JobHandle<Output>> {
-    const { task, options } = request;
+  /** Submits one job outside a transaction. */
+  async enqueueChild<Output>(request: JobRequest): Promise<JobHandle<Output>> {
+    const { task } = request;
     const spec = await toJobSpec(request);
-    if (secrets.length > 0 && isJson(options?.inputContentType)) {
-      const tagged = secrets.map((one) => ({
-        ...one,
-        reference: one.reference || secret(one.name),
-      }));
-      spec.input = Buffer.from(redactJson(String(spec.input), new Redactor(tagged).input));
-    }
     const [submitted] = await this.#throughMiddleware([spec], async ([job = spec]) => [
       await this.#withDefinitions([task], () =>
         this.#services.values.sendOne(job, this.#submits.send),

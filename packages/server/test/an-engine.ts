@@ -13,6 +13,7 @@ import type { JobDelivery, StopReason } from "../src/engine/workers/dispatch/wor
 import type { AttemptRef } from "../src/engine/jobs/domain/job.ts";
 import type { SentManifest } from "../src/engine/deployments/domain/manifest.ts";
 import type { TaskDefinition } from "../src/engine/queues/domain/task-view.ts";
+import { readSecretKeys } from "../src/engine/secrets/domain/sealed-secret.ts";
 import { startModules } from "../src/main.ts";
 import type { ModuleOptions } from "../src/startup/module-options.ts";
 
@@ -39,6 +40,7 @@ export async function anEngine(
       retention: async () => ({ finishedDays: 7, deadDays: 30, auditDays: 90 }),
       refreshOnce: async () => undefined,
     },
+    secretKeys: async () => readSecretKeys("ab".repeat(32)) ?? [],
     ...different,
   });
   cleanup.after(() => engine.stop());

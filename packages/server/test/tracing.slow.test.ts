@@ -98,7 +98,7 @@ describe("tracing", () => {
       plain.close();
       await client.job(otherId).result();
       await (await client.runs.start(durable, null)).result();
-      await client.secrets.set("key", "tangerine");
+      await client.secrets.set("key", "tangerine", { tasks: [] });
       await assert.rejects((await client.enqueue(failing, "${secret.key}")).result());
       client.close();
       await worker.drain();

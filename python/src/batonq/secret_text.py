@@ -7,6 +7,7 @@ random tag tells it from the same text of a user. The tag is removed before anyt
 import os
 import re
 from collections.abc import Callable
+from contextvars import ContextVar
 
 from .errors import refuse, shown
 
@@ -17,6 +18,11 @@ _REFERENCE = re.compile(rf"(\$?)\$\{{secret\.({_NAME}?)(?:#([0-9a-f]{{32}}))?\}}
 _tags: dict[str, str] = {}
 """By name, so that a tag which was logged gives no other secret away."""
 
+GIVEN_SECRETS: ContextVar[tuple[str, Callable[[bytes], bytes]] | None] = ContextVar(
+    "baton_secrets", default=None
+)
+"""In a handler whose job has secrets: its namespace, and what puts references in their place."""
+
 
 def secret(name: str) -> str:
     """Stands for the value of a secret, as a string of a job's input or a part of one.
@@ -26,6 +32,24 @@ def secret(name: str) -> str:
     if not (isinstance(name, str) and name.isprintable() and re.fullmatch(_NAME, name)):
         refuse(f"secret needs the name of a secret, got {shown(name)}")
     return f"${{secret.{name}#{_tags.setdefault(name, os.urandom(16).hex())}}}"
+
+
+def without_given_secrets(json: bytes, namespace: str) -> bytes:
+    """Puts `secret(name)` in place of each value that the calling handler was given.
+
+    The handler has only the values, and a follow-up job would store them in clear.
+    """
+    if (given := GIVEN_SECRETS.get()) is None:
+        return json
+    own_namespace, replace = given
+    replaced = replace(json)
+    # There, the reference would name another secret, or none.
+    if replaced != json and namespace != own_namespace:
+        refuse(
+            f"cannot pass a secret of the namespace {shown(own_namespace)} to a job in "
+            f"{shown(namespace)}; save the secret there too, and pass secret(name)"
+        )
+    return replaced
 
 
 def with_escapes(json: bytes) -> bytes:

@@ -40,7 +40,7 @@ def take(texts: list[str], key: Annotated[str, Field(max_length=25)]) -> None:
 @pytest.fixture(autouse=True)
 def _worker(baton):
     baton.worker([take])
-    body = b'{"value":"%b"}' % VALUE.encode()
+    body = b'{"value":"%b","tasks":[]}' % VALUE.encode()
     block(baton.client._api.call(Request("PUT", "/secrets/key", body)))
 
 
@@ -140,3 +140,17 @@ def test_a_client_shows_the_text_that_was_submitted(padding):
 
     assert [job.get().input, ended.value.job.input] == [input, input]
     assert job.get().cancel_reason == TEXTS[1]
+
+
+def test_a_follow_up_job_stores_the_reference_and_gets_the_value(baton):
+    @task(max_attempts=1)
+    def pass_on(key: str) -> str:
+        return take.enqueue(["${secret.key}"], f"Bearer {key}").id
+
+    baton.worker([pass_on])
+
+    child = pass_on.enqueue(secret("key")).result(60)
+
+    assert received.get(timeout=60) == (["${secret.key}"], f"Bearer {VALUE}")
+    stored = block(baton.client._api.get(f"/jobs/{child}"))["input"]
+    assert stored == {"texts": ["$${secret.key}"], "key": "Bearer ${secret.key}"}

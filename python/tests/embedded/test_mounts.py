@@ -118,7 +118,7 @@ def test_pages_and_webhooks_need_no_login(baton, serve):
     with http(port, f"{live}/streams/sizes?token={token}") as events:
         assert b"900000" in next(line for line in events if b'"chunk"' in line)
 
-    as_staff("PUT", "/secrets/signing", {"value": "a key for this test"})
+    as_staff("PUT", "/secrets/signing", {"value": "a key for this test", "tasks": []})
     as_staff("PUT", "/tasks/log", {})
     as_staff("PUT", "/webhooks/push", {"scheme": "github", "secrets": ["signing"], "task": "log"})
     digest = hmac.new(b"a key for this test", json.dumps(message).encode(), "sha256").hexdigest()

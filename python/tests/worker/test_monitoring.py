@@ -115,7 +115,7 @@ def test_a_failed_function_is_an_event_and_its_step_has_the_error(trace):
 @pytest.mark.parametrize("task", [tasks.decline, tasks.decline_apart], ids=lambda it: it.name)
 def test_no_report_has_the_secret_of_a_job(task, trace):
     value = os.urandom(12).hex()
-    request = transport.Request("PUT", "/secrets/key", body_of({"value": value}))
+    request = transport.Request("PUT", "/secrets/key", body_of({"value": value, "tasks": []}))
     block(default_client()._api.call(request))
 
     event_of(task.enqueue(secret("key")))

@@ -23,7 +23,7 @@ const VALUES = {
   worker: {
     resources,
     env: { BATON_STRICT: "true" },
-    args: ["--tasks", "/programs/tasks-program.ts"],
+    args: ["--built-in", "--tasks", "/programs/tasks-program.ts"],
     volumes: [{ name: "programs", configMap: { name: "programs" } }],
     volumeMounts: [{ name: "programs", mountPath: "/programs" }],
     containers: { images: [BUSYBOX_IMAGE, `${REGISTRY}/tools/*`], namespace: "jobs" },

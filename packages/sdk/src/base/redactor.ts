@@ -83,13 +83,8 @@ export class Redactor {
     replace(text, this.#findWhole(text, COMPOUND_WORD), "merge");
 
   /** Redacts a string of a job's input, so that its worker gets the same string back. */
-  readonly input = (text: string): string => {
-    // A dollar sign would escape the reference behind it.
-    const matches = find(text, this.#plain, COMPOUND_WORD).filter(
-      ({ start }) => text[start - 1] !== "$",
-    );
-    return replace(text, matches, "skip");
-  };
+  readonly input = (text: string): string =>
+    replace(text, find(text, this.#plain, COMPOUND_WORD), "skip");
 
   /** The longest secret that begins before an index of a text, and ends behind it. */
   findAcross(text: string, index: number): Match | undefined {

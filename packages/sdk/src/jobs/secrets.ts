@@ -12,7 +12,11 @@ export interface SecretView extends Omit<View<wire.Secret>, "warning"> {
 }
 
 export interface SecretOptions {
-  /** Only jobs of these tasks get the value. Empty: all tasks, and channels. @default an existing secret keeps its tasks */
+  /**
+   * The tasks, `webhook:<name>` and `channel:<name>` that get the value. Empty: all of them. A new secret needs this option.
+   *
+   * @default an existing secret keeps its tasks
+   */
   readonly tasks?: readonly string[] | undefined;
 }
 

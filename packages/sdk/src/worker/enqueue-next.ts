@@ -1,14 +1,18 @@
 import { BatonError } from "../base/errors.ts";
 import { shown } from "../base/shown.ts";
 import type { BatonClient } from "../create-client.ts";
+import { holdingSecrets } from "../jobs/given-secrets.ts";
 import { isTask } from "../jobs/task.ts";
 import type { ReportSink } from "./attempt-context.ts";
 
 /** `ctx.enqueue` through a client. @param client asked for each job, so that it is made for the first */
 export function enqueueNext(client: () => BatonClient): ReportSink["enqueue"] {
-  return async ({ job }, next, input, options) => {
+  return async (attempt, next, input, options) => {
     if (typeof next === "string" || isTask(next)) {
-      return client().enqueueChild<never>({ task: next, input, options }, job.secrets?.secrets);
+      // A handler can call `ctx.enqueue` from a listener, which runs outside its async context.
+      return holdingSecrets(attempt, () =>
+        client().enqueueChild<never>({ task: next, input, options }),
+      );
     }
     throw new BatonError(
       "invalid_argument",

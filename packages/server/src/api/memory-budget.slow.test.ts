@@ -140,7 +140,7 @@ describe("a server with a heap of 512 MiB", () => {
   });
 
   it("refuses a webhook's body that would not fit", async () => {
-    await call("PUT /api/v1/secrets/hook", JSON.stringify({ value: SIGNING_KEY }));
+    await call("PUT /api/v1/secrets/hook", JSON.stringify({ value: SIGNING_KEY, tasks: [] }));
     const webhook = { scheme: "github", secrets: ["hook"], task: "idle", input: 1 };
     await call("PUT /api/v1/webhooks/hook", JSON.stringify(webhook));
     const statuses: number[] = [];

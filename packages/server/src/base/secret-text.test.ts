@@ -6,7 +6,7 @@ import { fillSecrets, mayNameSecrets, secretNames, type FilledInput } from "./se
 
 function fill(input: string, values: ReadonlyMap<string, string>): FilledInput {
   const secrets = new Map([...values].map(([name, value]) => [name, { value, tasks: [] }]));
-  return fillSecrets(input, secrets, "task");
+  return fillSecrets(input, secrets, { task: "task" });
 }
 
 describe("fillSecrets", () => {

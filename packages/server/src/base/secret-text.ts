@@ -11,8 +11,20 @@ export interface GivenSecret {
 /** A decrypted secret. */
 export interface SecretValue {
   readonly value: string;
-  /** Only jobs of these tasks get it. Empty: all tasks, and channels. */
+  /** The tasks, `webhook:<name>` and `channel:<name>` that get it. Empty: all of them. */
   readonly tasks: readonly string[];
+}
+
+/** What gets the values of secrets: a job of a task, or a channel. */
+export type SecretUser = { readonly task: string } | { readonly channel: string };
+
+/** Any worker can declare a task called `webhook:github`. Its jobs must not get the signing key of that webhook. */
+const NOT_A_TASK = /^(?:webhook|channel):/;
+
+function mayUse({ tasks }: SecretValue, user: SecretUser): boolean {
+  if (tasks.length === 0) return true;
+  if ("channel" in user) return tasks.includes(`channel:${user.channel}`);
+  return tasks.includes(user.task) && !NOT_A_TASK.test(user.task);
 }
 
 /** How the placeholders begin that are stored instead of approval links. */
@@ -72,20 +84,26 @@ export type FilledInput =
  * Puts values into a JSON text.
  *
  * @param secrets by name
- * @param task    of the job whose input it is; undefined for a channel
  */
 export function fillSecrets(
   input: string,
   secrets: ReadonlyMap<string, SecretValue>,
-  task: string | undefined,
+  user: SecretUser,
 ): FilledInput {
   const given = new Map<string, string>();
   for (const name of secretNames(input)) {
     const secret = secrets.get(name);
-    const start = `The ${task === undefined ? "channel" : "input"} names the secret ${JSON.stringify(name)}`;
+    const start = `The ${"channel" in user ? "channel" : "input"} names the secret ${JSON.stringify(name)}`;
     if (secret === undefined) return refused("secret_not_found", `${start}, which does not exist.`);
-    if (secret.tasks.length > 0 && !secret.tasks.some((one) => one === task)) {
-      return refused("permission_denied", `${start}, which is restricted to other tasks.`);
+    if (!mayUse(secret, user)) {
+      const remedy =
+        "task" in user && NOT_A_TASK.test(user.task)
+          ? "A task whose name begins with webhook: or channel: cannot be among them, so rename the task."
+          : `An administrator can add ${JSON.stringify("channel" in user ? `channel:${user.channel}` : user.task)} to its tasks.`;
+      return refused(
+        "permission_denied",
+        `${start}, which is restricted to other tasks. ${remedy}`,
+      );
     }
     given.set(name, secret.value);
   }

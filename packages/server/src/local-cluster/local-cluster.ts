@@ -223,7 +223,7 @@ async function startWorker(
     `--address=${address}`,
     ...(slots === undefined ? [] : [`--slots=${slots}`]),
   ];
-  const tasks = taskFiles.map((file) => `--tasks=${file}`);
+  const tasks = ["--built-in", ...taskFiles.map((file) => `--tasks=${file}`)];
   const started = await startInBackground(directory, {
     name,
     ...(program === undefined

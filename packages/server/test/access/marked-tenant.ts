@@ -155,7 +155,7 @@ async function haveWorkOfSdk(
   });
   await worker.start();
   try {
-    await operations.secretPut({ name: "pay", value: marker("secretValue") });
+    await operations.secretPut({ name: "pay", value: marker("secretValue"), tasks: [] });
     const input = JSON.stringify({ key: "${secret.pay}", note: marker("otherTaskInput") });
     await operations.submit([{ task: "careless", input }]);
     await operations.runStart({ workflow: "streaming", input: "null" });

@@ -137,7 +137,7 @@ async function aBusyTenant(
   await haveSchedules(operations);
   await haveChannels(operations, hookUrl);
   await operations.limitPut({ name: "their-limit", task: "other", count: 1, key: SECRET });
-  await operations.secretPut({ name: "their-secret", value: marked("secretValue") });
+  await operations.secretPut({ name: "their-secret", value: marked("secretValue"), tasks: [] });
   await haveWebhook(operations);
   const subscriptionId = await haveAppEvent(operations);
   await haveMissedEvent(db, namespace, subscriptionId);
@@ -282,7 +282,7 @@ export const WEBHOOK = {
 
 /** A webhook, its secret, and a request that it has rejected. */
 export async function haveWebhook(operations: Operations): Promise<void> {
-  await operations.secretPut({ name: "their-signing-key", value: marked("signingSecret") });
+  await operations.secretPut({ name: "their-signing-key", value: marked("signingSecret"), tasks: [] });
   await operations.webhookPut(WEBHOOK);
   const request = { name: WEBHOOK.name, headers: {}, body: Buffer.alloc(0) };
   await assert.rejects(operations.webhookReceive(request), { code: "signature_invalid" });

@@ -496,7 +496,7 @@ describe("app events", () => {
     const codec = `k:${Buffer.alloc(32).toString("base64")}`;
     const client = createClient({ address: baton.server.address, codec });
     t.after(() => client.close());
-    await baton.client.secrets.set("token", "hidden value");
+    await baton.client.secrets.set("token", "hidden value", { tasks: [] });
     const length = task({
       name: "length",
       on: ["text", { event: "peek", filter: "payload.text != null" }],
@@ -524,7 +524,7 @@ describe("app events", () => {
 
   it("come once from a webhook", async () => {
     await baton.worker({ tasks: [echo("hooked", "hook")] });
-    await baton.client.secrets.set("signing", "signing key");
+    await baton.client.secrets.set("signing", "signing key", { tasks: [] });
     const { url } = await baton.client.webhooks.put({
       name: "h",
       scheme: "github",

@@ -194,7 +194,7 @@ describe("an item", () => {
       for (const item of items) item.succeed(said);
     });
     await baton.worker({ tasks: [made] });
-    await baton.client.secrets.set("token", "hunter2-hunter2");
+    await baton.client.secrets.set("token", "hunter2-hunter2", { tasks: [] });
 
     const { jobs, ends } = await enqueueAll(baton.client, made, [
       { n: 0 },

@@ -67,7 +67,7 @@ describe("a client", () => {
     const settings = { BATON_SECRETS_KEY: "0a".repeat(32), BATON_VALUE_BYTES_MAX: "9000000" };
     site = await anOutbox(cleanup, settings);
     client = connect({}, cleanup);
-    await client.secrets.set("key", VALUE);
+    await client.secrets.set("key", VALUE, { tasks: [] });
     const { address } = site.server;
     const worker = createWorker({ address, tasks: [take, forward], workflows: [calling], logger });
     cleanup.after(() => worker.stop());

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { before, describe, it } from "node:test";
 
-import { createClient, createWorker, Fatal, task, type Client, type Task } from "@baton/sdk";
+import { createClient, createWorker, Fatal, secret, task, type Client, type Task } from "@baton/sdk";
 import { builtInTasks } from "@baton/tasks";
 import pg from "pg";
 import { pino } from "pino";
@@ -71,7 +71,7 @@ describe("a secret", () => {
 
   it("reaches the handler, and is found in nothing that is stored, logged or answered", async () => {
     const received: unknown[] = [];
-    await client.secrets.set("token", VALUE);
+    await client.secrets.set("token", VALUE, { tasks: [] });
     await aTalkativeWorker("talk", received);
 
     const good = await client.enqueue("talk", { token: "${secret.token}", fails: false });
@@ -108,7 +108,7 @@ describe("a secret", () => {
 
   it("that is short leaves numbers and longer words of a result alone", async () => {
     const result = { total: 148_215, invoice: "INV-2026-48210", amount: "4821.50" };
-    const { warning } = await client.secrets.set("pin", "4821");
+    const { warning } = await client.secrets.set("pin", "4821", { tasks: [] });
     await aWorker(task({ name: "pay", run: (pin: string) => ({ ...result, pin }) }));
 
     const job = await client.enqueue("pay", "${secret.pin}");
@@ -119,7 +119,7 @@ describe("a secret", () => {
 
   it("reaches a child job as a reference, although only its value fits the schema", async () => {
     const key = "sk_live_mandarin_0123456789";
-    await client.secrets.set("key", key);
+    await client.secrets.set("key", key, { tasks: [] });
     const input = z.object({ key: z.string().regex(/^sk_/), cents: z.number() });
     const child = task({ name: "child", input, run: (given) => given.key === key });
     const parent = task({
@@ -141,7 +141,7 @@ describe("a secret", () => {
   });
 
   it("is not stored or logged in part when an input check or a built-in task cuts it", async () => {
-    await client.secrets.set("long", `clementine "${"0123456789 ".repeat(20)}" bergamot`);
+    await client.secrets.set("long", `clementine "${"0123456789 ".repeat(20)}" bergamot`, { tasks: [] });
     const input = z.string().transform(Number).pipe(z.number());
     await aWorker(task({ name: "strict", input, run: () => null }), ...builtInTasks());
     const reference = "${secret.long}";
@@ -175,6 +175,25 @@ describe("a secret", () => {
     assert.deepEqual(received, ["refund second value", "thumb third value"]);
   });
 
+  it("is stored as a reference in the jobs that a handler submits with its own client", async () => {
+    const received: unknown[] = [];
+    await client.secrets.set("shop", "satsuma-value", { tasks: ["first-page", "next-page"] });
+    await aWorker(task({ name: "next-page", run: (input: unknown) => void received.push(input) }));
+    const run = async (key: string): Promise<readonly string[]> => {
+      await assert.rejects(client.enqueue("next-page", `$${key}`), /cannot follow a dollar/);
+      const one = await client.enqueue("next-page", `Bearer ${key}`);
+      const bulk = await client.enqueueMany("next-page", [key]);
+      return [one.id, ...bulk.ids];
+    };
+    await aWorker(task({ name: "first-page", maxAttempts: 1, run }));
+
+    const first = await client.enqueue("first-page", secret("shop"));
+    for (const id of z.array(z.string()).parse(await first.result())) await client.job(id).result();
+
+    assert.deepEqual(new Set(received), new Set(["Bearer satsuma-value", "satsuma-value"]));
+    assert.doesNotMatch(await everythingStored(connection), /satsuma/);
+  });
+
   it("fails an attempt with a clear error when it does not exist", async () => {
     await aTalkativeWorker("lonely", []);
 
@@ -187,7 +206,7 @@ describe("a secret", () => {
 
   it("stays readable while its key is rotated, without a restart", async () => {
     const received: unknown[] = [];
-    await client.secrets.set("rotated", "value before and after");
+    await client.secrets.set("rotated", "value before and after", { tasks: [] });
     await aTalkativeWorker("rotate", received);
     const run = async () =>
       (await client.enqueue("rotate", { token: "${secret.rotated}", fails: false })).result();
@@ -203,7 +222,7 @@ describe("a secret", () => {
 
   it("still reaches handlers while the key file is invalid or missing", async (t) => {
     t.after(() => writeFile(keyFile, `${NEW_KEY}\n`));
-    await client.secrets.set("kept", "kept value");
+    await client.secrets.set("kept", "kept value", { tasks: [] });
     await aWorker(task({ name: "measure", run: (value: string) => value.length }));
     const run = async (): Promise<unknown> =>
       (await client.enqueue("measure", "${secret.kept}")).result();
@@ -219,13 +238,13 @@ describe("a secret", () => {
   });
 
   it("can be replaced and deleted", async () => {
-    await client.secrets.set("old", "value 1");
-    await client.secrets.set("old", "value 2");
+    await client.secrets.set("old", "value 1", { tasks: [] });
+    await client.secrets.set("old", "value 2", { tasks: [] });
 
     await client.secrets.delete("old");
 
     await assert.rejects(client.secrets.delete("old"), { code: "secret_not_found" });
-    await assert.rejects(client.secrets.set("old", "abc"), {
+    await assert.rejects(client.secrets.set("old", "abc", { tasks: [] }), {
       code: "invalid_argument",
       message: /^value must have 4 to 65536 characters, got 3$/,
     });

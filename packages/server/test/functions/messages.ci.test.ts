@@ -312,7 +312,7 @@ describe("messages", () => {
   });
 
   it("come from webhooks, whose repeats get the same reply", async () => {
-    await other.secrets.set("signing", "secret");
+    await other.secrets.set("signing", "secret", { tasks: [] });
     const { url } = await other.webhooks.put({
       ...{
         name: "hook",

@@ -92,7 +92,7 @@ describe("a checkpoint", () => {
   });
 
   it("stays as it was when a value is too large, no JSON or a secret", async () => {
-    await baton.client.secrets.set("token", "a-very-secret-value");
+    await baton.client.secrets.set("token", "a-very-secret-value", { tasks: [] });
 
     const result = await resultOf(async (token, ctx) => {
       await ctx.saveCheckpoint(1);

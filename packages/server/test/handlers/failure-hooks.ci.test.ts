@@ -204,7 +204,7 @@ describe("a failure hook", { concurrency: true }, () => {
 
   it("gets no secret, and so also runs when a secret is missing", async () => {
     const { told, next, options } = aHook();
-    await baton.client.secrets.set("token", "a-very-secret-value");
+    await baton.client.secrets.set("token", "a-very-secret-value", { tasks: [] });
     await baton.worker({ tasks: [task({ ...options, run: fatal })] });
 
     for (const name of ["token", "missing"])

@@ -126,11 +126,11 @@ describe("the credentials of channels", () => {
     };
 
     assert.match(
-      await errorAfter({ name: "token", value: "t0ken" }),
+      await errorAfter({ name: "token", value: "t0ken", tasks: ["channel:hook"] }),
       /"signing", which does not exist/,
     );
     assert.match(
-      await errorAfter({ name: "signing", value: "wrong" }),
+      await errorAfter({ name: "signing", value: "wrong", tasks: ["channel:hook"] }),
       /channel\.secret is invalid/,
     );
     assert.match(
@@ -149,7 +149,7 @@ describe("the credentials of channels", () => {
       return to.map((recipient) => ({ kind: "delivered", recipient }));
     });
     const to = ["${secret.pager}@example.com"];
-    await operations.secretPut({ name: "pager", value: "hidden-key" });
+    await operations.secretPut({ name: "pager", value: "hidden-key", tasks: [] });
     await operations.channelApply({ channels: [{ ...CHANNELS[2], to }], rules: [] });
 
     const { recipient } = await operations.channelTest("mail");

@@ -139,9 +139,18 @@ export const INSTALLATION_TROUBLES = {
   secrets_key_missing: [
     trouble([], async ({ query, run, namespace }) => {
       await query(
-        "insert into baton.secret (namespace_id, name, key_id, sealed, updated_by) values (OWN, 'a', 'lost', '', '')",
+        "insert into baton.secret (namespace_id, name, key_id, sealed, updated_by, tasks) values (OWN, 'a', 'lost', '', '', '{idle}')",
       );
       return { fix: () => run(`baton secrets delete a --namespace ${namespace}`) };
+    }),
+  ],
+  secret_unrestricted: [
+    trouble([], async ({ client }) => {
+      await client.secrets.set("open", "a long enough value", { tasks: [] });
+      return {
+        name: "open",
+        fix: () => client.secrets.set("open", "a long enough value", { tasks: ["idle"] }),
+      };
     }),
   ],
   bucket_not_owned: [

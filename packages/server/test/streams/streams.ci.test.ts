@@ -176,7 +176,7 @@ describe("streams", () => {
   });
 
   it("mask a secret that an isolated handler spells out", async () => {
-    await baton.client.secrets.set("key", "sk-0123456789");
+    await baton.client.secrets.set("key", "sk-0123456789", { tasks: [] });
     await baton.worker({ tasks: [spell] });
     const job = await baton.client.enqueue(spell, { text: "use ${secret.key} or sk-0" });
 

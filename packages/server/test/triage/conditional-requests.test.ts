@@ -12,7 +12,7 @@ const RESOURCES: Readonly<Record<string, (value: number) => object>> = {
   "workflows/a": (value) => ({ steps: { a: { pass: value } } }),
   "calendars/a": (value) => ({ hours: [value] }),
   "limits/a": (count) => ({ count }),
-  "secrets/a": (value) => ({ value: `a long enough secret ${value}` }),
+  "secrets/a": (value) => ({ value: `a long enough secret ${value}`, tasks: ["a"] }),
   channels: (value) => ({
     channels: [{ name: `c${value}`, kind: "slack", url: "https://example.com/" }],
     rules: [],

@@ -311,7 +311,7 @@ describe("opaque values", () => {
       run: ({ key }: { key: string }) => LARGE + key + shown,
     });
     await server.work({ tasks: [careless] });
-    await client.secrets.set("key", secret);
+    await client.secrets.set("key", secret, { tasks: [] });
     await (await client.enqueue("careless", { key: "${secret.key}", text: LARGE })).result();
     for (const value of [hidden, LARGE + hidden]) await relayed(secure, value);
 

@@ -60,7 +60,7 @@ describe("a webhook", () => {
       apps.push(app);
     }
     admin = engine.operations;
-    await admin.secretPut({ name: "key", value: KEY });
+    await admin.secretPut({ name: "key", value: KEY, tasks: [] });
     await admin.taskPut({ name: "t" });
     await admin.workflowPut({ name: "w", steps: { wait: { wait: { signal: "go" } } } });
   });
@@ -401,7 +401,7 @@ describe("a webhook", () => {
 
   it("takes any of its keys, until the secret is deleted or restricted to others", async () => {
     const next = aSigningKey("next");
-    await admin.secretPut({ name: "next", value: next });
+    await admin.secretPut({ name: "next", value: next, tasks: [] });
     const name = await aWebhook({ task: "t", secrets: ["next", "key"] });
     const statuses = () =>
       Promise.all(
@@ -478,7 +478,7 @@ describe("a webhook", () => {
   it("counts against quotas, except for repeats", async () => {
     await (await engine.entrance.enterAs(LOCAL_ADMINISTRATOR, "small")).taskPut({ name: "t" });
     const small = await engine.entrance.enterAs(LOCAL_ADMINISTRATOR, "small");
-    await small.secretPut({ name: "key", value: KEY });
+    await small.secretPut({ name: "key", value: KEY, tasks: [] });
     await small.webhookPut({ name: "h", scheme: "standard", secrets: ["key"], task: "t" });
     await small.quotaPut({ queuedMax: 1 });
     const answers: string[] = [];

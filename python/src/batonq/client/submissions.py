@@ -9,7 +9,7 @@ from ..gen.options import JobOptions, RunOptions
 from ..json_text import tagged_json, to_json
 from ..middleware import PendingJob
 from ..options import read_options, with_unique_scope
-from ..secret_text import with_escapes, with_references
+from ..secret_text import with_escapes, with_references, without_given_secrets
 from ..tasks import DEFINED, Call, Task
 from ..typed.shape import EXACT_TAG
 from ..warn_once import warn_once
@@ -100,6 +100,7 @@ def job_of(
         text = tagged_json("input", value)
         if isinstance(task, Task):
             task.signature.arguments_of(with_references(text))
+        text = without_given_secrets(text, settings.namespace)
         text = with_references(text) if options.get("fillSecrets") else with_escapes(text)
         if b"${secret." in text:
             # The input has the stored form. Without this, an outbox would escape it again.

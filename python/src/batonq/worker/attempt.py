@@ -19,6 +19,7 @@ from ..errors import BatonError, Cancelled, LeaseLost, TimedOut, WorkerStopped, 
 from ..gen import wire
 from ..job_error import error_of
 from ..pipe import now
+from ..secret_text import GIVEN_SECRETS
 from ..typed.shape import OWN_TAGS
 from ..values import escape
 from .chunks import PROGRESS_INTERVAL_S, Chunks, StreamWriter, progress_json
@@ -244,6 +245,7 @@ class Attempt(JobState):
     def enter(self) -> None:
         """Makes it the job of the current context."""
         CURRENT_JOB.set(self)
+        GIVEN_SECRETS.set((self.host.namespace, self.redactor.input) if self.redactor else None)
         IS_CALLER_RUNNING.set(self.is_running if self.outlasts_lease else None)
         WAITER.set(self.host.waiter_of(self.serial))
         LOG_TARGET.set(lambda record: self.log.handle(record))

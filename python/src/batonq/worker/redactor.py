@@ -7,7 +7,8 @@ from collections.abc import Iterable
 from urllib.parse import quote, quote_plus
 
 from ..gen.wire import JobSecret
-from ..json_text import to_json
+from ..json_text import tagged_json, to_json
+from ..secret_text import secret
 
 _SHORT_CHARACTERS_MAX = 7
 """Shorter values occur in other text by chance, so they match only as whole words."""
@@ -19,7 +20,8 @@ _STRING = re.compile(rb'"[^"\\]*(?:\\.[^"\\]*)*"')
 
 class Redactor:
     def __init__(self, secrets: Iterable[JobSecret]) -> None:
-        self._plain = {one.value: f"${{secret.{one.name}}}" for one in secrets if one.value}
+        self._names = {one.value: one.name for one in secrets if one.value}
+        self._plain = {value: f"${{secret.{name}}}" for value, name in self._names.items()}
         self.references: dict[str, str] = {}
         """By each form in which a secret can be written."""
         patterns = {}
@@ -43,6 +45,23 @@ class Redactor:
             return match[0] if safe == text else to_json("text", safe)
 
         return _STRING.sub(redacted, payload)
+
+    def input(self, payload: bytes) -> bytes:
+        """Puts `secret(name)` in place of exact values, so that a job gets the same input back."""
+        patterns = [
+            _WORD.format(re.escape(one)) if len(one) <= _SHORT_CHARACTERS_MAX else re.escape(one)
+            for one in sorted(self._names, key=len, reverse=True)
+        ]
+        pattern = re.compile("|".join([_REFERENCE, *patterns]))
+
+        def reference(match: re.Match[str]) -> str:
+            return secret(self._names[match[0]]) if match[0] in self._names else match[0]
+
+        def replaced(match: re.Match[bytes]) -> bytes:
+            safe = pattern.sub(reference, text := json.loads(match[0]))
+            return match[0] if safe == text else tagged_json("input", safe)
+
+        return _STRING.sub(replaced, payload)
 
     def start_length(self, text: str) -> int:
         """How many characters at the end of a text are the start of a secret."""

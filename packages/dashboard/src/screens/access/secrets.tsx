@@ -96,10 +96,14 @@ function SecretDialog({ secret, onWarning, onClose }: SecretDialogProps) {
   const [name, setName] = useState(secret?.name ?? "");
   const [value, setValue] = useState("");
   const [tasks, setTasks] = useState(secret?.tasks.join(", ") ?? "");
+  const [isForAll, setIsForAll] = useState(secret?.tasks.length === 0);
   const save = async () => {
+    const names = isForAll ? [] : namesIn(tasks);
+    // The server takes an empty list for all tasks, and a field with only commas must not mean that.
+    if (!isForAll && names.length === 0) throw new Error("Name at least one task.");
     const text = await putTagged(
       pathOf(name.trim()),
-      { value, tasks: namesIn(tasks) },
+      { value, tasks: names },
       tagOf(secret?.updatedAt),
     );
     onWarning(parse<Secret>(text).warning);
@@ -124,7 +128,15 @@ function SecretDialog({ secret, onWarning, onClose }: SecretDialogProps) {
           onChange={(event) => setValue(event.target.value)}
         />
       </label>
-      <Field label="Only these tasks (optional)" value={tasks} onChange={setTasks} />
+      {!isForAll && <Field label="Only these tasks" isRequired value={tasks} onChange={setTasks} />}
+      <label>
+        <input
+          type="checkbox"
+          checked={isForAll}
+          onChange={({ target }) => setIsForAll(target.checked)}
+        />{" "}
+        Allow all tasks. Everyone who can submit a job may be able to read the secret.
+      </label>
     </FormDialog>
   );
 }

@@ -6,6 +6,7 @@ import type { HeldBatch } from "../../batches/held-batch.ts";
 import { FUNCTION_TASK_PREFIX } from "../../functions/function-task.ts";
 import type { LeasedJob } from "../../gen/baton/v1/worker.ts";
 import { aroundRun } from "../../middleware/around-run.ts";
+import { holdingSecrets } from "../../jobs/given-secrets.ts";
 import { withOutageWaits } from "../../transport/outage-wait.ts";
 import { Unreadable, type AttemptValues } from "../../values/attempt-values.ts";
 import { AttemptContext, type ReportSink } from "../attempt-context.ts";
@@ -68,12 +69,13 @@ export class HandlerRunner {
             run: handle,
           });
     const run = (given: LeasedJob = attempt.job): Promise<Settlement> =>
-      withOutageWaits(attempt, () => throughMiddleware(given));
+      holdingSecrets(attempt, () => withOutageWaits(attempt, () => throughMiddleware(given)));
     if (attempt.hasStreams && !attempt.job.task.startsWith(FUNCTION_TASK_PREFIX))
       sink.chunks(attempt).announce();
     const span = startHandlerSpan(attempt.job);
     if (batch !== undefined) {
-      const beginBatch = (): Promise<void> => withOutageWaits(batch, () => batch.begin());
+      const beginBatch = (): Promise<void> =>
+        holdingSecrets(attempt, () => withOutageWaits(batch, () => batch.begin()));
       void (span === undefined ? beginBatch() : span.run(beginBatch));
     }
     const begin = values.needsOpening(attempt.job) ? () => values.opened(attempt, run) : run;

@@ -4,6 +4,7 @@ import { Worker } from "node:worker_threads";
 
 import { BatonError } from "../../base/errors.ts";
 import { BatonClient } from "../../create-client.ts";
+import { holdingSecrets } from "../../jobs/given-secrets.ts";
 import { collectTasks, type Task } from "../../jobs/task.ts";
 import { PLATFORM } from "../../platform/platform.ts";
 import { ChunkSource, type ChunkBatch } from "../../streams/chunk-source.ts";
@@ -52,7 +53,9 @@ async function run(attempt: Attempt, told: RunMessage): Promise<void> {
     load(told)
       .then((tasks) => {
         fatal = tasks.get(job.task)?.fatal;
-        return withOutageWaits(attempt, () => execute(tasks, job, context));
+        return holdingSecrets(attempt, () =>
+          withOutageWaits(attempt, () => execute(tasks, job, context)),
+        );
       })
       .then(resolve, reject);
   }).catch((error: unknown): Settlement => ({ kind: "threw", error }));

@@ -28,7 +28,7 @@ export function secretRoutes(app: HttpApp): void {
       value: Type.String(),
       tasks: Type.Optional(
         Type.Array(Type.String(), {
-          description: `${SECRET_TASKS} Default: an existing secret keeps its tasks.`,
+          description: `${SECRET_TASKS} Required for a new secret. Without it, an existing secret keeps its tasks.`,
         }),
       ),
     }),

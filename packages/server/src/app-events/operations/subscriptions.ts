@@ -14,6 +14,7 @@ import { isPermittedForAll, type Permission } from "../../base/scope.ts";
 import { withRetry } from "../../db/retry.ts";
 import { queueOf } from "../../engine/jobs/domain/new-job.ts";
 import type { EngineContext } from "../../engine/context.ts";
+import { secretUseRefusal } from "../../engine/jobs/domain/secret-use.ts";
 import { systemJobNeeds } from "../../engine/jobs/operations/job-policy.ts";
 import { fullLimitWarning } from "../dispatch/full-limit-warning.ts";
 import { fillStartOptions, isDebounced } from "../domain/start-options.ts";
@@ -170,6 +171,8 @@ export async function problemOf(
   const { queue } = fillStartOptions(CHECKED_OPTIONS, options, {});
   if ((await systemJobNeeds(context, [{ task, queue }])).length > 0)
     return problemAt("task", `must not be one that servers run, got ${show(task)}`);
+  const refusal = secretUseRefusal(context.caller, [{ task, input: spec.input }]);
+  if (refusal !== undefined) return { field: "input", message: refusal.message };
   const lane = queueOf({ queue }, lanes.task(namespaceId, task));
   const isOrdered =
     declaresOrder === true ||

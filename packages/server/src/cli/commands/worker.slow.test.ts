@@ -85,10 +85,22 @@ describe("baton worker", () => {
     assert.equal((await client.getJob(jobId)).attempt, 1);
   });
 
+  it("does not offer the built-in tasks beside one's own, unless it is asked to", async () => {
+    const file = await tasksFile("tasks.ts", TASKS);
+    const worker = start("--tasks", file, "--queues", "alone", "--name", "alone");
+    await worker.line(/"connected"/);
+
+    const { tasks = [] } = (await client.workers()).find(({ name }) => name === "alone") ?? {};
+
+    assert.ok(tasks.includes("greet") && !tasks.includes("jq"), tasks.join());
+    worker.child.kill("SIGTERM");
+  });
+
   it("runs tasks of one's own beside the built-in ones, with the options given", async () => {
     const file = await tasksFile("tasks.ts", TASKS);
     const worker = start(
-      ...["--tasks", file, "--queues", "own,other", "--slots", "3", "--prefetch", "2"],
+      ...["--tasks", file, "--built-in", "--queues", "own,other", "--slots", "3"],
+      ...["--prefetch", "2"],
       ...["--name", "mine", "--label", "gpu=yes", "--label", "zone=a", "--lease-ms", "5s"],
     );
     await worker.line(/"connected"/);
@@ -235,7 +247,7 @@ describe("baton worker", () => {
     it(`refuses ${what}`, async () => {
       const file = await tasksFile(`bad-${index}.ts`, text);
 
-      const { exitCode, stderr } = await runCli(cleanup, ["worker", "--tasks", file]);
+      const { exitCode, stderr } = await runCli(cleanup, ["worker", "--built-in", "--tasks", file]);
 
       assert.equal(exitCode, 2);
       assert.match(stderr, message);

@@ -21,7 +21,7 @@ const METRICS_PORT = "BATON_WORKER_METRICS_PORT";
 interface Flags extends ConnectionFlags {
   readonly tasks?: readonly string[];
   readonly watch?: boolean;
-  readonly builtIn: boolean;
+  readonly builtIn?: boolean;
   readonly queues?: readonly string[];
   readonly slots?: number;
   readonly prefetch?: number | "auto";
@@ -45,15 +45,15 @@ interface Flags extends ConnectionFlags {
 export function createCommand(): Command {
   if (isServiceVariable(METRICS_PORT, process.env[METRICS_PORT])) delete process.env[METRICS_PORT];
   const command = new Command("worker")
-    .description("Runs a worker until Ctrl-C: the built-in tasks, and your own.")
+    .description("Runs a worker until Ctrl-C: with your own tasks, or else with the built-in ones.")
     .option(
       "--tasks <file>",
       "a module that exports tasks, TypeScript or JavaScript; can be given several times",
       parseOneMore,
     )
     .option("--watch", "reload the task files when they or their imports change")
-    .option("--built-in", "run the built-in tasks", true)
-    .option("--no-built-in", "run only your own tasks")
+    .option("--built-in", "also run the built-in tasks (default: only without --tasks)")
+    .option("--no-built-in", "run only your own tasks and those of plugins")
     .option(
       "--queues <names>",
       'queues to take jobs from, separated by commas (default: "default" and those of the tasks)',
@@ -147,7 +147,7 @@ export function createCommand(): Command {
       },
       end: { until: flags.until, idleMs: flags.idle },
       taskFiles: flags.tasks ?? [],
-      withBuiltIn: flags.builtIn,
+      withBuiltIn: flags.builtIn ?? flags.tasks === undefined,
       metrics: {
         // The processes of a reload overlap, and cannot share a port.
         port: watcher ? "off" : flags.metricsPort,

@@ -101,7 +101,8 @@ function referenceNeeds(text: string, { secrets, variables }: Present): readonly
   const references = text.matchAll(/(?<!\$)\$\{workflow\.(env|secrets)\.([^.${}"]+)[.}]/g);
   return [...references].flatMap(([, kind, name]): readonly Need[] => {
     if ((kind === "env" ? variables : secrets).has(name)) return [];
-    if (kind !== "env") return [{ kind: "secret", message: `Run baton secrets set ${name}.` }];
+    if (kind !== "env")
+      return [{ kind: "secret", message: `Run baton secrets set ${name} --only-tasks <tasks>.` }];
     const message = `Set CONDUCTOR_ENV_${name} on the servers, or PUT /api/environment/${name}.`;
     return [{ kind: "variable", message }];
   });

@@ -166,6 +166,6 @@ function needsText(accepted: readonly Accepted[]): string {
     `  BATON_TASKS_CONTAINER_IMAGES=${[...images].join(",")} ${commandName()} worker`,
     "On Docker and Podman, containers have no network unless their input names one; see docs/containers.md.",
     ...(secrets.size === 0 ? [] : ["Set their secrets:"]),
-    ...[...secrets].map((name) => `  ${commandName()} secrets set ${name}`),
+    ...[...secrets].map((name) => `  ${commandName()} secrets set ${name} --only-tasks container`),
   ].join("\n");
 }

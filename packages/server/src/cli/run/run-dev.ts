@@ -164,6 +164,7 @@ function startWorker(
     arguments: [
       "worker",
       "--name=dev",
+      "--built-in",
       `--address=${address}`,
       `--log-level=${logLevel}`,
       ...taskFiles.map((file) => `--tasks=${file}`),

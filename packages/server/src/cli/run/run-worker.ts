@@ -186,10 +186,8 @@ async function tasksOf(
   for (const file of options.taskFiles) {
     for (const task of await loadTasks(file, { onSlow: (message) => logger.warn(message) })) {
       if (tasks.some(({ name }) => name === task.name)) {
-        throw usageError(
-          `The task "${task.name}" of ${file} is there already. Rename it, or leave the built-in tasks out ` +
-            "with --no-built-in.",
-        );
+        const other = options.withBuiltIn ? ", or run a worker without the built-in tasks" : "";
+        throw usageError(`The task "${task.name}" of ${file} is there already. Rename it${other}.`);
       }
       tasks.push(task);
     }

@@ -49,7 +49,7 @@ export async function sendStored(
     const secrets = await withPatientRetry(db, () =>
       readSecrets(db, secretKeys, namespaceId, names),
     );
-    const filled = fillSecrets(text, secrets, undefined);
+    const filled = fillSecrets(text, secrets, { channel: name });
     if (filled.kind === "refused") return failed(filled.error.message);
     const checked = checkChannel(JSON.parse(filled.input), "channel", new Map(), {
       kinds: channelKinds,

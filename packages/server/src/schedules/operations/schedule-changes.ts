@@ -7,6 +7,7 @@ import { isPermitted, type Permission } from "../../base/scope.ts";
 import { withConflictRetry, withRetry } from "../../db/retry.ts";
 import { checkReason } from "../../engine/jobs/domain/check-spec.ts";
 import { workflowOf, type JobTarget } from "../../engine/jobs/domain/job-target.ts";
+import { secretUseRefusal } from "../../engine/jobs/domain/secret-use.ts";
 import { systemJobNeeds } from "../../engine/jobs/operations/job-policy.ts";
 import type { Effects } from "../../engine/jobs/transactions/effects.ts";
 import type { ScheduleRequest } from "../domain/schedule-spec.ts";
@@ -233,6 +234,8 @@ export async function needsOf(
   context: ScheduleContext,
   jobs: readonly JobTarget[],
 ): Promise<readonly Permission[]> {
+  const refusal = secretUseRefusal(context.caller, jobs);
+  if (refusal !== undefined) throw refusal;
   const startsRuns = jobs.some((job) => workflowOf(job) !== undefined);
   return [
     ...(startsRuns ? (["runs:start"] as const) : []),

@@ -8,6 +8,7 @@ import type { Caller, Permission, Scope } from "../../base/scope.ts";
 import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { JobSpec, SubmitResult } from "../../engine/jobs/domain/job-spec.ts";
+import { exposesSecret } from "../../engine/jobs/domain/secret-use.ts";
 import { idempotencyTaken } from "../../engine/submit/store/job-enqueue.ts";
 import { jobGet } from "../../engine/jobs/store/job-read.ts";
 import { signalNeeds } from "../../workflows/definitions/domain/approval-signal.ts";
@@ -62,12 +63,14 @@ interface TargetAnswer {
 /** The permissions that a webhook has, and that saving it needs. */
 export function permissionsOf({
   task,
+  input,
   emit,
   signal,
   startInput,
   replyTimeoutMs,
 }: WebhookDefinition): readonly Permission[] {
-  if (task !== undefined) return ["jobs:submit"];
+  if (task !== undefined)
+    return exposesSecret({ task, input }) ? ["jobs:submit", "workflows:change"] : ["jobs:submit"];
   if (emit !== undefined) return ["app_events:emit"];
   if (signal === undefined) return ["runs:start"];
   const needed = [...signalNeeds(signal)];

@@ -128,7 +128,7 @@ async function putWebhook(
   const missing = names.findIndex((one) => !secrets.has(one));
   if (missing >= 0) {
     // Without the name, which may be the signing key itself.
-    const message = `secrets[${missing}] must be the name of an existing secret. Save the signing key first: ${commandText({ name: "secrets set", operands: [{ blank: "name" }] }, context.namespace)}`;
+    const message = `secrets[${missing}] must be the name of an existing secret. Save the signing key first: ${commandText({ name: "secrets set", operands: [{ blank: "name" }] }, context.namespace)} --only-tasks webhook:${name}`;
     refuse({ field: `secrets[${missing}]`, message });
   }
   const [problem] = signingKeys(definition, secrets).problems;

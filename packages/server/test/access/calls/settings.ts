@@ -77,9 +77,13 @@ export const SETTING_CASES = {
     changes: [
       rest("PUT /api/v1/secrets/{name}", {
         param: () => "their-secret",
-        body: { value: marker("secretValue") },
+        body: { value: marker("secretValue"), tasks: [] },
       }),
-      rpc(SecretServiceService.put, () => ({ name: "their-secret", value: marker("secretValue") })),
+      rpc(SecretServiceService.put, () => ({
+        name: "their-secret",
+        value: marker("secretValue"),
+        onlyTasks: { names: [] },
+      })),
     ],
   },
   secretDelete: {
@@ -88,7 +92,7 @@ export const SETTING_CASES = {
       rpc(SecretServiceService.delete, () => ({ name: "their-secret" })),
     ],
     renew: ({ operations }) =>
-      again(operations.secretPut({ name: "their-secret", value: marker("secretValue") })),
+      again(operations.secretPut({ name: "their-secret", value: marker("secretValue"), tasks: [] })),
   },
   // One key encrypts the secrets of all namespaces.
   secretKeyRotate: {

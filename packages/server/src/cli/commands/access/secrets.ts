@@ -42,10 +42,10 @@ function setCommand(): Command {
     .argument("<name>", "name of the secret")
     .option(
       "--only-tasks <names>",
-      "tasks whose jobs get the value (default: as before, or all)",
+      "tasks, webhook:<name> and channel:<name> that get the value; a new secret needs this or --all-tasks",
       parseList,
     )
-    .addOption(new Option("--all-tasks", "lift the restriction to tasks").conflicts("onlyTasks"))
+    .addOption(new Option("--all-tasks", "let every task get the value").conflicts("onlyTasks"))
     .action(async (name: string, flags: SetFlags) => {
       // `echo` and most files end with a line feed that is not meant.
       const value = (await readHidden("Value")).replace(/\r?\n$/, "");
@@ -54,8 +54,7 @@ function setCommand(): Command {
       if (secret.warning !== undefined) note(secret.warning);
       if (flags.json) return writeJson(secretJson(secret));
       note(
-        `Secret ${printable(name)} is set. In a job's input, pass the SDK's secret("${printable(name)}").\n` +
-          "Import clients and tasks from @baton/sdk or batonq.v2, so that your users' text cannot name it.",
+        `Secret ${printable(name)} is set. In a job's input, pass the SDK's secret("${printable(name)}").`,
       );
     });
 }

@@ -49,7 +49,9 @@ function secretRoutes(app: HttpApp): void {
     throw new AppError("route_not_found", "The values of secrets never leave the server.");
   });
   app.put("/secrets/:name", async ({ operations, params, body }, reply) => {
-    await operations.secretPut({ ...read(Named, params), value: read(z.string(), body) });
+    // Conductor's request cannot name tasks, so a new secret is for all of them. An existing secret keeps its restriction.
+    const value = read(z.string(), body);
+    await operations.secretPut({ ...read(Named, params), value, tasksIfNew: [] });
     return reply.send();
   });
   app.delete("/secrets/:name", async ({ operations, params }, reply) => {

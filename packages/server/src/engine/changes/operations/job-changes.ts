@@ -9,6 +9,7 @@
 import { AppError, type BadJob } from "../../../base/errors.ts";
 import { uuidOf, type RequestId } from "../../../base/job-id.ts";
 import { namesText, operation } from "../../../base/operation.ts";
+import type { Permission } from "../../../base/scope.ts";
 import { refuse } from "../../../base/pages.ts";
 import { withConflictRetry, withRetry } from "../../../db/retry.ts";
 import { limitRedrivenBy } from "../../limits/dispatch/apply-limits.ts";
@@ -29,6 +30,7 @@ import {
   settleRequest,
   withRequestId,
 } from "../../submit/transactions/request-ids.ts";
+import { secretUseRefusal } from "../../jobs/domain/secret-use.ts";
 import { withStoredInput } from "../../submit/domain/stored-input.ts";
 import type { EngineContext } from "../../context.ts";
 import {
@@ -43,7 +45,7 @@ import { submitGroup } from "../../submit/operations/submit-group.ts";
 const SUBMITS = {
   confirmsOnlyReplicated: true,
   permission: "jobs:submit",
-  alsoNeeds: systemJobNeeds,
+  alsoNeeds: submitNeeds,
   namespace: "existing",
   tasks: { named: tasksOf },
   object: (specs: readonly JobSpec[]) => namesText(tasksOf(specs), "jobs"),
@@ -247,6 +249,16 @@ export async function repeatingOwner(
   if (caller.tasks === undefined) return owner;
   const message = `Job ${jobId} is a step. Redriving it continues its run, which needs access to all tasks.`;
   throw new AppError("permission_denied", message);
+}
+
+/** @throws AppError permission_denied */
+function submitNeeds(
+  context: EngineContext,
+  specs: readonly JobSpec[],
+): Promise<readonly Permission[]> {
+  const marked = specs.filter(({ fillSecrets }) => fillSecrets === true);
+  const refusal = secretUseRefusal(context.caller, marked);
+  return refusal === undefined ? systemJobNeeds(context, specs) : Promise.reject(refusal);
 }
 
 function tasksOf(specs: readonly JobSpec[]): readonly string[] {

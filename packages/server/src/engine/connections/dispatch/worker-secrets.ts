@@ -224,7 +224,7 @@ export class WorkerSecrets implements WorkerSink {
       }
       const { id: jobId, attempt } = job;
       const { input, secrets } = linked.get(jobId) ?? { input: job.input, secrets: [] };
-      const filled = fillSecrets(input, values, job.lane.task);
+      const filled = fillSecrets(input, values, { task: job.lane.task });
       switch (filled.kind) {
         case "filled":
           this.#given.set(jobId, this.#givenFor(attempt, job.input, filled.given));

@@ -2,7 +2,7 @@
  * The engine's sources of risks, apart from those about dead and waiting jobs, which are in job-risks.ts. Each source reads the rows that
  * show one kind of trouble, and turns them into subjects with their repair commands. risks/dispatch/risk-reader.ts calls them.
  */
-import { PAUSES_MAX } from "../../../base/limits.ts";
+import { PAUSES_MAX, SECRETS_MAX } from "../../../base/limits.ts";
 import { DECLARED_KINDS, NEEDS, workflowOfTarget } from "../../deployments/domain/manifest.ts";
 import { resumeCommand } from "../../pauses/domain/pause.ts";
 import type { Repair } from "../../risks/domain/risk-list.ts";
@@ -14,6 +14,7 @@ import { sharedNames } from "../../workers/store/namesake.ts";
 import { namespaceNames } from "../../jobs/store/namespace.ts";
 import { pauseList } from "../../pauses/store/pause.ts";
 import { incidentList, runsOfJobs } from "../../risks/store/risk.ts";
+import { secretListUnrestricted } from "../../secrets/store/secret.ts";
 import { quarantineCounts } from "../../background/store/quarantine.ts";
 import { undeliveredRecent } from "../../background/store/undelivered.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
@@ -39,6 +40,7 @@ export function engineRisks(
       DECLARATIONS,
       REFUSED_WORKERS,
       NAMESAKES,
+      OPEN_SECRETS,
       UNDELIVERED,
       QUARANTINED,
       LOST_VALUES,
@@ -157,6 +159,16 @@ const NAMESAKES: RiskSource = {
       ...row,
       name: row.task,
       message: `Workers of the namespace ${row.namespace} define the task ${row.task} in different places: ${sources.slice(0, 5).join(", ")}. A job can run any of them.`,
+    })),
+};
+
+const OPEN_SECRETS: RiskSource = {
+  kinds: ["secret_unrestricted"],
+  find: async (db, { namespaceId }) =>
+    (await secretListUnrestricted(db, namespaceId, SECRETS_MAX)).map((row) => ({
+      kind: "secret_unrestricted",
+      ...row,
+      message: `Every task of the namespace ${row.namespace} can get the secret ${row.name}.`,
     })),
 };
 

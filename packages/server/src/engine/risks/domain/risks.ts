@@ -179,6 +179,13 @@ const RULES = {
     needs: ["servers:read"],
     blocks: "Jobs that need these secrets, on those servers",
   },
+  secret_unrestricted: {
+    harm: "housekeeping",
+    what: "Secrets are open to all tasks, so callers who can submit a job may be able to read them",
+    remedy: "Set each secret again with --only-tasks, and the tasks that need it.",
+    needs: ["secrets:read"],
+    isRoutine: true,
+  },
   retention_unknown: {
     harm: "housekeeping",
     what: "No server has stated a retention since the upgrade, so Baton deletes no history, and the database grows",

@@ -3,7 +3,7 @@ import { Type } from "typebox";
 import { instant, type View } from "../../../base/schema.ts";
 
 export const SECRET_TASKS =
-  "Only jobs of these tasks get the value. Empty: all tasks, and channels.";
+  "The tasks, `webhook:<name>` and `channel:<name>` that get the value. Empty: all of them.";
 
 export const Secret = Type.Object(
   {

@@ -16,6 +16,22 @@ export function secretList(db: Db, namespaceId: number): Promise<readonly Secret
      order by name`);
 }
 
+/** The secrets that are open to all tasks, of one namespace or of all. */
+export function secretListUnrestricted(
+  db: Db,
+  namespaceId: number | undefined,
+  limit: number,
+): Promise<readonly { readonly namespace: string; readonly name: string; readonly since: Date }[]> {
+  return db.query(sql`
+    select namespace.name as namespace, secret.name, secret.updated_at as since
+      from baton.secret
+      join baton.namespace on namespace.id = secret.namespace_id
+     where cardinality(secret.tasks) = 0
+       and secret.namespace_id = coalesce(${namespaceId ?? null}::integer, secret.namespace_id)
+     order by secret.namespace_id, secret.name
+     limit ${limit}`);
+}
+
 export function secretGet(
   db: Db,
   namespaceId: number,

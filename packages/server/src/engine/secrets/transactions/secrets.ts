@@ -64,8 +64,10 @@ export async function readSecrets(
 export interface NewSecret {
   readonly name: string;
   readonly value: string;
-  /** Empty: all. Absent: an existing secret keeps its tasks, so that a new value does not lift the restriction. */
+  /** Empty: all. A new secret needs it. An existing one keeps its tasks without it, so that a new value does not lift the restriction. */
   readonly tasks?: readonly string[] | undefined;
+  /** For an API that cannot name tasks: what a new secret gets in place of `tasks`. */
+  readonly tasksIfNew?: readonly [] | undefined;
 }
 
 /** Creates or replaces a secret. @throws AppError invalid_argument, secret_key_missing, resource_exhausted */
@@ -77,7 +79,7 @@ export async function writeSecret(
   precondition: Precondition = {},
 ): Promise<SecretView> {
   checkSecret(secret);
-  const { name, value, tasks } = secret;
+  const { name, value } = secret;
   const key = await newestKey(readKeys);
   const identity = { namespaceId, name };
   const sealed = sealSecret(key, identity, value, randomBytes(NONCE_BYTES));
@@ -90,6 +92,8 @@ export async function writeSecret(
       `Secret ${JSON.stringify(name)}`,
       stored?.updatedAt.toISOString(),
     );
+    const tasks = secret.tasks ?? (stored === undefined ? secret.tasksIfNew : undefined);
+    if (stored === undefined && tasks === undefined) throw tasksMissing(name);
     return secretPut(tx, { ...identity, ...sealed, tasks }, caller.name, SECRETS_MAX);
   });
   if (written !== undefined) return written;
@@ -146,6 +150,16 @@ async function newestKey(readKeys: SecretKeys): Promise<SecretKey> {
   throw new AppError(
     "secret_key_missing",
     "This server has no key to encrypt secrets. Set BATON_SECRETS_KEY to the output of `openssl rand -hex 32`, on all servers.",
+  );
+}
+
+function tasksMissing(name: string): AppError {
+  return new AppError(
+    "invalid_argument",
+    `Cannot create secret ${JSON.stringify(name)} without the tasks that may use it. Name them in \`tasks\` (--only-tasks), ` +
+      "with webhook:<name> for a webhook and channel:<name> for a channel. An empty list (--all-tasks) allows all tasks, so that " +
+      "everyone who can submit a job may be able to read the value.",
+    { field: "tasks" },
   );
 }
 

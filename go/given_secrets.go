@@ -1,0 +1,61 @@
+package baton
+
+// A handler has only the values of its job's secrets, and a follow-up job would store them in clear. So the handler's context carries the
+// secrets, and each call that enqueues with that context puts their references back.
+
+import (
+	"bytes"
+	"context"
+
+	"google.golang.org/protobuf/proto"
+
+	"baton.invalid/baton.git/go/internal/fault"
+	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/internal/redact"
+	"baton.invalid/baton.git/go/internal/values"
+)
+
+type givenSecretsKey struct{}
+
+type givenSecrets struct {
+	namespace string
+	redactor  redact.Redactor
+}
+
+func withGivenSecrets(ctx context.Context, namespace string, secrets *gen.JobSecrets) context.Context {
+	if len(secrets.GetSecrets()) == 0 {
+		return ctx
+	}
+	return context.WithValue(ctx, givenSecretsKey{}, givenSecrets{namespace, redact.New(secrets)})
+}
+
+// withoutGivenSecrets returns the request with references in place of the secrets of the handler that the context comes from.
+func (r JobRequest) withoutGivenSecrets(ctx context.Context, client *Client) JobRequest {
+	given, isInHandler := ctx.Value(givenSecretsKey{}).(givenSecrets)
+	if !isInHandler || r.check() != nil || !values.IsJSON(r.spec.InputContentType) {
+		return r
+	}
+	input, isExact := given.redactor.Input(r.spec.Input)
+	switch {
+	case !isExact:
+		r.err = fault.New(ErrInvalidArgument, "a secret in the input cannot follow a dollar sign")
+	case bytes.Equal(input, r.spec.Input):
+	case client.endpoint.Namespace != given.namespace:
+		// There, the reference would name another secret, or none.
+		r.err = fault.New(ErrInvalidArgument, "cannot pass a secret of the namespace %q to a job in %q; save the secret there too, and pass Secret(name)",
+			given.namespace, client.endpoint.Namespace)
+	default:
+		r.spec = proto.CloneOf(r.spec)
+		r.spec.Input = input
+	}
+	return r
+}
+
+// allWithoutGivenSecrets leaves the caller's slice as it is.
+func allWithoutGivenSecrets(ctx context.Context, client *Client, requests []JobRequest) []JobRequest {
+	safe := make([]JobRequest, len(requests))
+	for index, request := range requests {
+		safe[index] = request.withoutGivenSecrets(ctx, client)
+	}
+	return safe
+}
