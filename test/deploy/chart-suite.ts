@@ -99,11 +99,11 @@ export function describeChart(podman: () => Podman): void {
     const field = (resource: string, jsonPath: string): string =>
       kubernetes.kubectl(["get", resource, `-o=jsonpath={${jsonPath}}`]);
 
-    it("passes helm lint, and installs with its defaults and as a release of only workers", async () => {
+    it("passes helm lint, and installs without TLS by consent and as a release of only workers", async () => {
       await shell(`
-        helm lint --strict ${CHART}
-        helm install plain ${CHART}
-        helm install pool ${CHART} --set server.enabled=false,serviceName=plain`);
+        helm lint --strict ${CHART} --set tls.secretName=baton-tls
+        helm install plain ${CHART} --set tls.allowUnencrypted=true
+        helm install pool ${CHART} --set tls.allowUnencrypted=true,server.enabled=false,serviceName=plain`);
 
       const deployments = field("deployments", ".items[*].metadata.name");
       assert.equal(deployments, "plain-server plain-worker pool-worker");
@@ -114,7 +114,7 @@ export function describeChart(podman: () => Podman): void {
     it("lets workers run container jobs, in their namespace only", async () => {
       await shell(`
         kubectl create namespace jobs
-        helm install runner ${CHART} --set 'worker.containers.images={a,b},worker.containers.namespace=jobs'`);
+        helm install runner ${CHART} --set 'tls.allowUnencrypted=true,worker.containers.images={a,b},worker.containers.namespace=jobs'`);
 
       const { serviceAccountName, containers } = RunnerSpec.parse(
         JSON.parse(field("deployment/runner-worker", ".spec.template.spec")),
@@ -142,7 +142,7 @@ export function describeChart(podman: () => Podman): void {
       ["worker.autoscaling.enabled=true,worker.queues={a}", /needs podMonitor\.enabled/],
     ] as const) {
       it(`refuses ${values}`, async () => {
-        await assert.rejects(shell(`helm template ${CHART} --set '${values}'`), {
+        await assert.rejects(shell(`helm template ${CHART} --set 'tls.secretName=a,${values}'`), {
           stderr: message,
         });
       });

@@ -17,7 +17,8 @@ const Variables = z.array(z.object({ name: z.string(), value: z.string().optiona
 /** A part of the first resource of a kind. */
 function rendered(values: object, kind: string, at: readonly (string | number)[]): unknown {
   const command = ["template", path.join(DEPLOY, "helm/baton"), "--values=-"];
-  const text = execFileSync(condaProgram("helm"), command, { input: JSON.stringify(values) });
+  const input = JSON.stringify({ tls: { secretName: "baton-tls" }, ...values });
+  const text = execFileSync(condaProgram("helm"), command, { input, stdio: "pipe" });
   const resource = parseAllDocuments(String(text)).find((one) => one.get("kind") === kind);
   return JSON.parse(JSON.stringify(resource?.getIn(at)));
 }
@@ -25,10 +26,14 @@ function rendered(values: object, kind: string, at: readonly (string | number)[]
 describe("the chart", { skip: lacksCondaPrograms("helm") }, () => {
   it("tells a service mesh whether its ports use TLS", () => {
     const ports = (secretName: string) =>
-      rendered({ tls: { secretName } }, "Service", ["spec", "ports"]);
+      rendered({ tls: { secretName, allowUnencrypted: true } }, "Service", ["spec", "ports"]);
 
     assert.partialDeepStrictEqual(ports(""), [{ appProtocol: "http" }, { appProtocol: "grpc" }]);
     assert.partialDeepStrictEqual(ports("a"), [{ appProtocol: "https" }, { appProtocol: "tls" }]);
+  });
+
+  it("needs TLS, or consent to go without", () => {
+    assert.throws(() => rendered({ tls: {} }, "Service", []), /tls\.allowUnencrypted=true/);
   });
 
   it("annotates the Service", () => {

@@ -158,16 +158,17 @@ describe("in a clone", () => {
   });
 
   it(
-    "the production profile refuses to run alone, and reports a lone server and a missing TLS",
+    "the production profile refuses to run alone or without TLS, and reports a lone server",
     SLOW,
     async (t) => {
       const production = `BATON_ADMIN_KEY=${"k".repeat(32)} CONDUCTOR_PROFILE=production BOOTSTRAP=false`;
 
       const joining = await clone.attempt(`${production} JOIN_ADDR=127.0.0.1:7000 make run-master`);
       // This name resolves to loopback, but Baton cannot know that, and takes it for a public address.
-      const log = await clone.start(
+      const plain = await clone.attempt(`${production} BATON_HOST=127.1 make run-master`);
+      await clone.start(
         aStage(t),
-        `${production} BATON_HOST=127.1 make run-master`,
+        `${production} BATON_HOST=127.1 BATON_ALLOW_UNENCRYPTED=true make run-master`,
         SERVER_READY,
       );
 
@@ -175,7 +176,7 @@ describe("in a clone", () => {
       assert.match(joining.output, /Production does not start alone.*same DATABASE_URL/s);
       const doctor = await clone.run(`BATON_API_KEY=${"k".repeat(32)} npx baton doctor`);
       assert.match(doctor, /warning \(cluster\): This server is the only running server/);
-      for (const text of [log, doctor]) assert.match(text, /listens on 127\.1 without TLS/);
+      assert.match(plain.output, /Production does not start without TLS.*listens on 127\.1/s);
     },
   );
 

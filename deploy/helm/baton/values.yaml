@@ -12,8 +12,11 @@ image:
 serviceName: ""
 
 tls:
-  # A Secret with tls.crt and tls.key for the name of the Service. Without it, connections are not encrypted.
+  # A Secret with tls.crt and tls.key for the name of the Service.
   secretName: ""
+  # true: install without that Secret, as in a service mesh. Baton then sends API keys unencrypted, and also the passwords of brokers
+  # and channels that have no TLS.
+  allowUnencrypted: false
   # Key of the CA's certificate in that Secret. Empty: workers trust the public CAs.
   caKey: ca.crt
 
@@ -56,7 +59,7 @@ worker:
   slots: 10
   # How long running jobs can continue when their pod stops. Then they start again on another worker.
   drainSeconds: 300
-  # More options of `baton worker`, such as ["--tasks", "tasks.ts"].
+  # More options of `baton worker`, such as ["--tasks", "tasks.ts"]. With --tasks, the built-in tasks need --built-in.
   args: []
   env: {}
   resources:

@@ -125,6 +125,7 @@ export async function aServer(
       BATON_HTTP_PORT: "0",
       BATON_GRPC_PORT: "0",
       BATON_CHANNEL_ADDRESSES: "local",
+      BATON_SECRETS_KEY: "ab".repeat(32),
       ...settings,
     }),
     logger: pino({ level: "silent" }),

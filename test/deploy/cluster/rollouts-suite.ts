@@ -111,6 +111,7 @@ export function describeRollouts(installation: () => Installation): void {
       };
       const values = machine.write("other.json", {
         image: { repository: "registry.example.com/baton" },
+        tls: { allowUnencrypted: true },
         server: role,
         worker: { ...role, queues: ["other"] },
       });

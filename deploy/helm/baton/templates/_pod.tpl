@@ -29,6 +29,11 @@ A Deployment with its disruption budget and its PodMonitor. The dict also has `o
 {{- $values := get $all .role }}
 {{- $own := .own }}
 {{- $env := dict "BATON_METRICS_HOST" "0.0.0.0" "BATON_ADDRESS" (printf "%s:9000" (include "baton.service" .root)) }}
+{{- if $all.tls.allowUnencrypted }}
+  {{- $_ := set $env "BATON_ALLOW_UNENCRYPTED" "true" }}
+{{- else if not $all.tls.secretName }}
+  {{- fail "API keys would cross the network unencrypted. Set tls.secretName, or tls.allowUnencrypted=true if a service mesh or a private network protects the connections." }}
+{{- end }}
 {{- if $all.config }}
   {{- $_ := set $env "BATON_CONFIG_FILE" "/etc/baton/config/baton.yaml" }}
 {{- end }}

@@ -20,6 +20,9 @@ container:
     {{- with $values.queues }}
     - {{ printf "--queues=%s" (join "," .) | quote }}
     {{- end }}
+    {{- if $values.containers.images }}
+    - --built-in
+    {{- end }}
     {{- range $values.args }}
     - {{ quote . }}
     {{- end }}

@@ -4,8 +4,9 @@ import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 
 import { aDirectory } from "../../test/a-directory.ts";
-import { checkCluster, checkTls, refuseLoneServer } from "./check-setup.ts";
+import { checkCluster, checkTls, refuseLoneServer, refusePlainAddress } from "./check-setup.ts";
 import { loadConfig } from "./load-config.ts";
+import { refuseUnencryptedCredentials } from "./unencrypted.ts";
 
 type Texts = Readonly<Record<string, string>>;
 
@@ -62,6 +63,7 @@ describe("an address without TLS", () => {
     [{ BATON_HOST: "0.0.0.0", BATON_PUBLIC_URL: "https://jobs.example.com" }, false],
     [{ BATON_HOST: "0.0.0.0", BATON_TRUSTED_PROXIES: "10.0.0.0/8" }, false],
     [{ BATON_HOST: "0.0.0.0", BATON_TLS_CERT_FILE: "a", BATON_TLS_KEY_FILE: "b" }, false],
+    [{ BATON_HOST: "0.0.0.0", BATON_ALLOW_UNENCRYPTED: "true" }, false],
     [{ BATON_HOST: "::1" }, false],
     [{}, false],
   ];
@@ -70,6 +72,48 @@ describe("an address without TLS", () => {
       const findings = checkTls(configOf(t, { ...PRODUCTION, ...environment }));
 
       assert.equal(findings.length, isReported ? 1 : 0);
+    });
+  }
+
+  it("stops a server only in production", (t) => {
+    const open = { ...PRODUCTION, BATON_HOST: "0.0.0.0" };
+
+    refusePlainAddress(configOf(t, { ...open, CONDUCTOR_PROFILE: "staging" }));
+
+    assert.throws(() => refusePlainAddress(configOf(t, open)), /BATON_ALLOW_UNENCRYPTED=true/);
+  });
+});
+
+describe("the password of a broker", () => {
+  const kafka = { BATON_KAFKA_USERNAME: "u", BATON_KAFKA_PASSWORD: "hidden" };
+  const refused: readonly Texts[] = [
+    { ...kafka, BATON_KAFKA_BROKERS: "localhost:9092,kafka:9092" },
+    { BATON_AMQP_URL: "amqp://u:hidden@rabbit" },
+    { BATON_NATS_URL: "nats://hidden@localhost,nats://nats" },
+  ];
+  for (const environment of refused) {
+    it(`needs consent with ${JSON.stringify(environment)}`, (t) => {
+      const consent = { ...environment, BATON_ALLOW_UNENCRYPTED: "true" };
+
+      refuseUnencryptedCredentials(configOf(t, consent));
+
+      assert.throws(() => refuseUnencryptedCredentials(configOf(t, environment)), {
+        message: /^(?!.*hidden).*BATON_ALLOW_UNENCRYPTED=true/,
+      });
+    });
+  }
+
+  const accepted: readonly Texts[] = [
+    { ...kafka, BATON_KAFKA_BROKERS: "kafka:9092", BATON_KAFKA_TLS: "true" },
+    { ...kafka, BATON_KAFKA_BROKERS: "127.0.0.1:9092" },
+    { BATON_AMQP_URL: "amqps://u:hidden@rabbit" },
+    { BATON_AMQP_URL: "amqp://u:hidden@[::1]" },
+    { BATON_NATS_URL: "tls://hidden@nats" },
+    { BATON_NATS_URL: "nats://nats" },
+  ];
+  for (const environment of accepted) {
+    it(`needs no consent with ${JSON.stringify(environment)}`, (t) => {
+      assert.doesNotThrow(() => refuseUnencryptedCredentials(configOf(t, environment)));
     });
   }
 });

@@ -4,7 +4,10 @@ import type { Finding } from "../base/finding.ts";
 import { isLoopback, type Config } from "./config.ts";
 
 type JoinConfig = Pick<Config, "profile" | "databaseUrl" | "compatibility">;
-type AddressConfig = Pick<Config, "host" | "tls" | "trustedProxies" | "publicUrl">;
+type AddressConfig = Pick<
+  Config,
+  "host" | "tls" | "trustedProxies" | "publicUrl" | "allowsUnencrypted"
+>;
 
 /**
  * Servers join through their database. Without `DATABASE_URL`, each one would keep jobs of its own, and fire every schedule once more.
@@ -40,22 +43,34 @@ export function checkCluster(
   ];
 }
 
+/** @throws AppError invalid_config: production would receive API keys without TLS */
+export function refusePlainAddress(config: AddressConfig & Pick<Config, "profile">): void {
+  const [finding] = config.profile === "production" ? checkTls(config) : [];
+  if (finding === undefined) return;
+  throw new AppError(
+    "invalid_config",
+    `Production does not start without TLS. ${finding.message} ${finding.remedy}`,
+  );
+}
+
 /** A trusted proxy, or a public URL with https, shows that something in front of the server terminates TLS. */
 export function checkTls({
   host,
   tls,
   trustedProxies,
   publicUrl,
+  allowsUnencrypted,
 }: AddressConfig): readonly Finding[] {
   const hasProxy = trustedProxies !== undefined || /^https:/i.test(publicUrl ?? "");
-  if (tls !== undefined || hasProxy || isLoopback(host)) return [];
+  if (tls !== undefined || hasProxy || allowsUnencrypted || isLoopback(host)) return [];
   return [
     {
       severity: "warning",
       check: "tls",
       message: `This server listens on ${host} without TLS, so API keys, inputs and results cross the network unencrypted.`,
       remedy:
-        "Set BATON_TLS_CERT_FILE and BATON_TLS_KEY_FILE. If a proxy terminates TLS, name it in BATON_TRUSTED_PROXIES, or set BATON_PUBLIC_URL to its https address.",
+        "Set BATON_TLS_CERT_FILE and BATON_TLS_KEY_FILE. If a proxy terminates TLS, name it in BATON_TRUSTED_PROXIES, or set BATON_PUBLIC_URL to its https address. " +
+        "If a service mesh or a private network protects the connections, set BATON_ALLOW_UNENCRYPTED=true.",
     },
   ];
 }

@@ -136,6 +136,8 @@ export interface Config extends SharedConfig {
   /** Absent: no Kafka. */
   readonly kafka: KafkaSettings | undefined;
   readonly amqpUrl: string | undefined;
+  /** Whether credentials may travel to and from other machines without TLS. */
+  readonly allowsUnencrypted: boolean;
   readonly nats: NatsSettings | undefined;
   readonly published: PublishingSettings;
   /** `database`, `stdout` or the path of a file. Absent: there is no audit log. */
@@ -261,6 +263,7 @@ export function readConfig(
       isTls: settings.BATON_KAFKA_TLS === "true",
     },
     amqpUrl: settings.BATON_AMQP_URL,
+    allowsUnencrypted: settings.BATON_ALLOW_UNENCRYPTED === "true",
     nats: settings.BATON_NATS_URL && {
       urls: settings.BATON_NATS_URL,
       group: settings.BATON_NATS_GROUP,

@@ -245,6 +245,9 @@ const SETTINGS = {
   BATON_ALLOW_UNAUTHENTICATED: offByDefault.describe(
     "true allows a BATON_HOST that other machines can reach without access control. Everyone who reaches it has full access.",
   ),
+  BATON_ALLOW_UNENCRYPTED: offByDefault.describe(
+    "true lets credentials cross the network without TLS: API keys in production, and those of brokers, channels and trace collectors. For a service mesh or a private network.",
+  ),
   BATON_ALLOWED_HOSTS: commaList
     .refine(
       (names) => names.every((name) => /^(\*|[\w.-]+)$/.test(name) || isIPv6(name)),

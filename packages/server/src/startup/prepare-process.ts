@@ -5,9 +5,10 @@ import { socketFolder } from "../api/grpc/workers/private-door.ts";
 import { requireFreePorts } from "../api/ports.ts";
 import { ServerTls } from "../api/server-tls.ts";
 import { AppError } from "../base/errors.ts";
-import { checkTls, refuseLoneServer } from "../config/check-setup.ts";
+import { checkTls, refuseLoneServer, refusePlainAddress } from "../config/check-setup.ts";
 import type { TlsFiles } from "../config/config.ts";
 import type { Profile } from "../config/settings.ts";
+import { refuseUnencryptedCredentials } from "../config/unencrypted.ts";
 import { startTracing, type Tracing } from "../telemetry/tracing.ts";
 import type { Startup } from "./startup.ts";
 
@@ -23,9 +24,11 @@ export async function prepareProcess({
   shutdown,
   sockets,
 }: Startup): Promise<Prepared> {
+  refuseUnencryptedCredentials(config);
   // An embedded server has no address, and the variables of its application are not meant for it.
   if (sockets === undefined) {
     refuseLoneServer(config);
+    refusePlainAddress(config);
     await requireFreePorts(config);
     for (const { check, message, remedy } of checkTls(config))
       logger.warn({ check }, `${message} ${remedy}`);

@@ -4,6 +4,7 @@ import type { Logger } from "pino";
 
 import { AppError } from "../base/errors.ts";
 import type { Config } from "../config/config.ts";
+import { maySendUnencrypted } from "../config/unencrypted.ts";
 import { incidentNote } from "../engine/risks/store/risk.ts";
 import { kafkaPlugin, type KafkaParts } from "../kafka/kafka-plugin.ts";
 import { channelPlugin } from "../notifications/channels/channel-plugin.ts";
@@ -23,7 +24,7 @@ export async function startServerPlugins(
     incidentNote(kafkaParts().db, { kind: "publish_unroutable", subjects: [address] });
   const own = [
     ...more,
-    channelPlugin(config.channelAddresses ?? "private"),
+    channelPlugin(config.channelAddresses ?? "private", (host) => maySendUnencrypted(config, host)),
     ...(config.kafka ? [kafkaPlugin(config.kafka, kafkaParts)] : []),
     ...(config.amqpUrl === undefined ? [] : [amqpPlugin(config.amqpUrl, onUnroutable)]),
     ...(config.nats ? [natsPlugin(config.nats)] : []),

@@ -2,6 +2,8 @@
  * Reads OpenTelemetry's variables, and `OTEL_TRACE_ENABLED`. By its specification of SDK variables an empty one is absent, words
  * may have any case, and a wrong value gives a warning and the default: tracing never stops a start.
  */
+import { maySendUnencrypted } from "../config/unencrypted.ts";
+
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 const PROTOCOLS = ["http/protobuf", "grpc"] as const;
@@ -51,12 +53,29 @@ export function readOtelSettings(
   if (choice("OTEL_TRACES_EXPORTER", ["otlp", "none"]) === "none") return undefined;
 
   const protocol = choice(otlp("PROTOCOL"), PROTOCOLS);
-  const isSecure =
-    choice(otlp("INSECURE"), ["true", "false"]) === "false" ||
-    text(otlp("CERTIFICATE")) !== undefined;
   const address = endpoint ?? (protocol === "grpc" ? "localhost:4317" : "localhost:4318");
-  // Other schedulers write a bare `host:port`.
+  const hasHeaders = text(otlp("HEADERS")) !== undefined;
+  const isInsecure = isTrue(otlp("INSECURE"));
+  // Other schedulers write a bare `host:port` for a collector without TLS, although OpenTelemetry's default is TLS. Headers usually have
+  // a key, and port 443 is for TLS, so those cases follow OpenTelemetry.
+  const isSecureByDefault = endpoint !== undefined && (hasHeaders || /:443(?:\/|$)/.test(endpoint));
+  const isSecure =
+    text(otlp("CERTIFICATE")) !== undefined ||
+    (text(otlp("INSECURE")) === undefined ? isSecureByDefault : !isInsecure);
   const base = address.includes("://") ? address : `${isSecure ? "https" : "http"}://${address}`;
+  const target = URL.parse(base);
+  const allowsUnencrypted = isInsecure || text("BATON_ALLOW_UNENCRYPTED") === "true";
+  if (
+    target?.protocol === "http:" &&
+    (hasHeaders || target.password !== "") &&
+    !maySendUnencrypted({ allowsUnencrypted }, target.hostname)
+  ) {
+    onWarning(
+      `Tracing is off, because the credentials for ${target.host} would travel unencrypted. ` +
+        "Use an https endpoint, or set OTEL_EXPORTER_OTLP_INSECURE=true.",
+    );
+    return undefined;
+  }
   const isWhole = protocol === "grpc" || otlp("ENDPOINT").includes("TRACES");
   const url = isWhole ? base : `${base.replace(/\/$/, "")}/v1/traces`;
 

@@ -3,20 +3,25 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { describe, it } from "node:test";
 
+import { pino } from "pino";
+
 import type { Operations } from "../../src/app/operations.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
 import { readSecretKeys, type SecretKey } from "../../src/engine/secrets/domain/sealed-secret.ts";
 import type { NewSecret } from "../../src/engine/secrets/transactions/secrets.ts";
-import type { Channel } from "../../src/notifications/domain/channel.ts";
+import { channelPlugin } from "../../src/notifications/channels/channel-plugin.ts";
+import { checkChannel, type Channel } from "../../src/notifications/domain/channel.ts";
 import { testMessage, type Send } from "../../src/notifications/domain/notification.ts";
 import { openChannel } from "../../src/notifications/domain/sealed-channel.ts";
-import { channelList } from "../../src/notifications/store/channel.ts";
+import { channelList, definitionReplace } from "../../src/notifications/store/channel.ts";
 import {
   notificationInsert,
   notificationLease,
 } from "../../src/notifications/store/notification.ts";
 import { applyChannels } from "../../src/notifications/transactions/apply-channels.ts";
+import { moduleOptionsOf } from "../../src/plugins/module-options.ts";
+import { startPlugins } from "../../src/plugins/start-plugins.ts";
 import { anEngine, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { present } from "../engine/a-job.ts";
@@ -67,11 +72,19 @@ interface Bench {
   readonly stored: () => Promise<string>;
 }
 
+/** As a server of release 0.5 without a key stores them. */
+async function storeInClear(db: Database): Promise<void> {
+  const channels = CHANNELS.map((one) => checkChannel(one, "channel", new Map())).flatMap((one) =>
+    one.kind === "channel" ? one.channel : [],
+  );
+  await db.transaction((tx) => definitionReplace(tx, 1, "channels", channels));
+}
+
 /** Starts a server with a key on a database whose channels are stored in clear. */
 async function start(cleanup: Parameters<typeof anEngine>[1], send: Send = quote): Promise<Bench> {
   const db = await aDatabase(cleanup);
   const stored = async (): Promise<string> => JSON.stringify(await channelList(db, 1));
-  await applyChannels(db, 1, { channels: CHANNELS, rules: [] }, []);
+  await storeInClear(db);
   assert.match(await stored(), /hidden/);
   const keys = { now: OLD_KEYS };
   const engine = await anEngine(db, cleanup, { send, secretKeys: async () => keys.now });
@@ -85,7 +98,7 @@ describe("the credentials of channels", () => {
   it("are encrypted at a start, kept when a listed channel is applied, and follow a key rotation", async () => {
     const { db, operations, keys, stored } = await start(cleanup);
     const plain = await aDatabase(cleanup);
-    await applyChannels(plain, 1, { channels: CHANNELS, rules: [] }, []);
+    await storeInClear(plain);
 
     await operations.channelApply(await operations.channelList());
     assert.doesNotMatch(await stored(), /hidden/);
@@ -94,6 +107,35 @@ describe("the credentials of channels", () => {
 
     const opened = (await channelList(db, 1)).map((one) => openChannel(NEW_KEYS, 1, one));
     assert.deepEqual(opened, await channelList(plain, 1));
+  });
+
+  it("are not stored by a server without a key", async () => {
+    const db = await aDatabase(cleanup);
+
+    for (const channel of CHANNELS) {
+      await assert.rejects(applyChannels(db, 1, { channels: [channel], rules: [] }, []), {
+        code: "secret_key_missing",
+      });
+    }
+
+    assert.deepEqual(await channelList(db, 1), []);
+  });
+
+  it("are neither accepted nor sent for a host that may not get them without TLS", async (t) => {
+    const receiver = await aReceiver(t);
+    const plugin = channelPlugin("local", () => false);
+    const plugins = await startPlugins([plugin], [], pino({ level: "silent" }));
+    const { send, channelKinds } = moduleOptionsOf(plugins.all);
+    const db = await aDatabase(cleanup);
+    const chat = { name: "chat", kind: "slack", url: receiver.url } as const;
+
+    for (const channel of [chat, { ...CHANNELS[2], security: "none" }, CHANNELS[3]]) {
+      const wanted = { channels: [channel], rules: [] };
+      await assert.rejects(applyChannels(db, 1, wanted, OLD_KEYS, channelKinds), /UNENCRYPTED/);
+    }
+    const results = await send(chat, randomUUID(), MESSAGE, t.signal);
+
+    assert.match(JSON.stringify(results), /BATON_ALLOW_UNENCRYPTED/);
   });
 
   it("are not shown to viewers, also when a receiver quotes them", async () => {

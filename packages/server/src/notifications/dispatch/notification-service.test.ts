@@ -7,13 +7,14 @@ import { aSchedule, aScheduler, type Scheduler } from "../../../test/schedules/a
 import { until } from "../../../test/until.ts";
 import type { Database } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
-import { NO_SECRET_KEYS } from "../../engine/secrets/transactions/secrets.ts";
+import { readSecretKeys } from "../../engine/secrets/domain/sealed-secret.ts";
 import type { NotificationMessage } from "../domain/notification.ts";
 import { taskLate } from "../store/expectation.ts";
 import { applyChannels } from "../transactions/apply-channels.ts";
 import { NotificationService } from "./notification-service.ts";
 
 const CHAT = { name: "chat", kind: "slack", url: "https://example.com/hook" };
+const KEYS = readSecretKeys("ab".repeat(32)) ?? [];
 const NOW = "2026-03-02T08:30:00Z";
 
 interface Bench extends Scheduler {
@@ -33,11 +34,11 @@ async function start(t: TestContext, rule: object, channel: object = {}): Promis
       channels: [{ ...CHAT, ...channel }],
       rules: [{ name: "r", channels: ["chat"], groupMs: 0, repeatMs: 60_000, ...rule }],
     },
-    [],
+    KEYS,
   );
   const sent: NotificationMessage[] = [];
   const service = new NotificationService({
-    secretKeys: NO_SECRET_KEYS,
+    secretKeys: async () => KEYS,
     db,
     send: async (_channel, _id, message) => {
       sent.push(message);

@@ -93,6 +93,21 @@ export function channelView(channel: Channel, mayChange: boolean): ChannelView {
   return { name: channel.name, kind: channel.kind, ...Object.fromEntries(shown) };
 }
 
+/** Whether a channel can have a password, a token or a signing key. Every URL counts, because it can have a token anywhere. */
+export function mayHaveCredentials(channel: Channel): boolean {
+  if ("shown" in channel) return Object.keys(channel.secrets).length > 0;
+  return channel.kind !== "email" || channel.password !== undefined;
+}
+
+/** The host to which a channel sends a credential without TLS, if it does. A webhook sends only a signature, and not its key. */
+export function unencryptedHostOf(channel: BuiltInChannel): string | undefined {
+  if (channel.kind === "webhook") return undefined;
+  if (channel.kind === "email")
+    return channel.security === "none" && channel.password !== undefined ? channel.host : undefined;
+  const url = URL.parse(channel.url);
+  return url?.protocol === "http:" ? url.hostname : undefined;
+}
+
 /** The texts of a channel that can be credentials. */
 export function channelCredentials(channel: Channel): readonly string[] {
   const url = "url" in channel ? URL.parse(channel.url) : null;

@@ -7,7 +7,13 @@ import type { Database } from "../../db/db.ts";
 import type { Db } from "../../db/sql.ts";
 import type { SecretKey } from "../../engine/secrets/domain/sealed-secret.ts";
 import { incidentClear, incidentNote } from "../../engine/risks/store/risk.ts";
-import { checkChannel, memberOf, type Channel, type ChannelKinds } from "../domain/channel.ts";
+import {
+  checkChannel,
+  fieldsOf,
+  memberOf,
+  type Channel,
+  type ChannelKinds,
+} from "../domain/channel.ts";
 import { checkNotificationRule, type NotificationRule } from "../domain/notification-rule.ts";
 import {
   channelList,
@@ -105,6 +111,13 @@ function readWanted(
   const rules = checkedRules.flatMap((one) => (one.kind === "rule" ? one.rule : []));
   const problems = [
     ...checkedChannels.flatMap((one) => (one.kind === "problems" ? one.problems : [])),
+    // A built-in kind has a rule that follows the server's settings: where credentials may go without TLS.
+    ...checkedChannels.flatMap((one, index) =>
+      one.kind === "channel" && !("shown" in one.channel)
+        ? (kinds?.get(one.channel.kind)?.problemsOf(fieldsOf(one.channel), `channels[${index}]`) ??
+          [])
+        : [],
+    ),
     ...doubles("channels", channels),
     ...checkedRules.flatMap((one) => (one.kind === "problems" ? one.problems : [])),
     ...doubles("rules", rules),

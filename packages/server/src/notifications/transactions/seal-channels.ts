@@ -1,4 +1,7 @@
-/** Channels are stored encrypted, unless the server has no key. Those of schema 0075, and of such a server, are encrypted afterwards. */
+/**
+ * Channels are stored encrypted. A server without a key accepts only channels without credentials. Channels that are stored in clear are
+ * encrypted when a server with a key starts.
+ */
 import { randomBytes } from "node:crypto";
 
 import { AppError } from "../../base/errors.ts";
@@ -6,16 +9,25 @@ import type { Db } from "../../db/db.ts";
 import { isolate } from "../../db/isolate.ts";
 import { NONCE_BYTES, type SecretKey } from "../../engine/secrets/domain/sealed-secret.ts";
 import { quarantineNote } from "../../engine/background/store/quarantine.ts";
-import type { Channel } from "../domain/channel.ts";
+import { mayHaveCredentials, type Channel } from "../domain/channel.ts";
 import { NOTIFICATION_LOOP } from "../domain/notification.ts";
 import { openChannel, sealChannel, type StoredChannel } from "../domain/sealed-channel.ts";
 import { channelListUnfit, channelReseal, type ChannelRow } from "../store/channel.ts";
 
 export type ToStored = (namespaceId: number, channel: Channel) => StoredChannel;
 
+/** The returned function throws `secret_key_missing`. */
 export function storedForm([key]: readonly SecretKey[]): ToStored {
-  return (namespaceId, channel) =>
-    key === undefined ? channel : sealChannel(key, namespaceId, channel, randomBytes(NONCE_BYTES));
+  return (namespaceId, channel) => {
+    if (key !== undefined) return sealChannel(key, namespaceId, channel, randomBytes(NONCE_BYTES));
+    if (!mayHaveCredentials(channel)) return channel;
+    throw new AppError(
+      "secret_key_missing",
+      `Cannot store channel ${JSON.stringify(channel.name)}: this server has no key to encrypt its credentials. ` +
+        "Set BATON_SECRETS_KEY to the output of `openssl rand -hex 32`, on all servers.",
+      { name: channel.name },
+    );
+  };
 }
 
 /**
