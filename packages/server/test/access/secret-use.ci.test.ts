@@ -50,6 +50,16 @@ describe("a secret", () => {
     });
   }
 
+  it("cannot be named by the definition that such a key sends with a run", async () => {
+    const starter = await keyWith("runs:start");
+    const definition = { name: "own", steps: { read: { task: "jq", input: "${secret.key}" } } };
+
+    await assert.rejects(starter.runStart({ definition, input: "null" }), {
+      code: "permission_denied",
+      message: /own definition refers to a secret/,
+    });
+  });
+
   it("reaches your own task from such a key, and a built-in task from a worker's key", async () => {
     const worker = await aPlayedWorker(engine, { tasks: [{ name: "charge" }, { name: "echo" }] });
     const submitter = await keyWith("jobs:submit");

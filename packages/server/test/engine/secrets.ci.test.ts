@@ -183,7 +183,7 @@ describe("a secret", () => {
       await assert.rejects(client.enqueue("next-page", `$${key}`), /cannot follow a dollar/);
       const one = await client.enqueue("next-page", `Bearer ${key}`);
       const bulk = await client.enqueueMany("next-page", [key]);
-      return [one.id, ...bulk.ids];
+      return [one, ...bulk].map(({ id }) => id);
     };
     await aWorker(task({ name: "first-page", maxAttempts: 1, run }));
 

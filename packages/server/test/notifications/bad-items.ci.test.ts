@@ -32,6 +32,7 @@ async function start(t: TestContext): Promise<Bench> {
   const db = await aDatabase(cleanup);
   const sent: NotificationMessage[] = [];
   const engine = await anEngine(db, cleanup, {
+    secretKeys: async () => KEYS,
     send: async (_channel, _id, message) => {
       sent.push(message);
       return [{ kind: "delivered" }];

@@ -6,7 +6,7 @@
 import { AppError } from "../../../base/errors.ts";
 import { show } from "../../../base/names.ts";
 import { isPermitted, type Caller, type Permission } from "../../../base/scope.ts";
-import { secretNames } from "../../../base/secret-text.ts";
+import { mayNameSecrets, secretNames } from "../../../base/secret-text.ts";
 import { STATUS_TASK } from "./check-spec.ts";
 import { EVENT_TASK } from "./new-job.ts";
 
@@ -51,10 +51,29 @@ export function exposesSecret({ task, input = "" }: StoredJob): boolean {
 /** Why a caller may not submit or define these jobs, or undefined if it may. */
 export function secretUseRefusal(caller: Caller, jobs: readonly StoredJob[]): AppError | undefined {
   const job = jobs.find(exposesSecret);
-  if (job === undefined || READERS.some((one) => isPermitted(caller, one))) return undefined;
+  if (job === undefined || isReader(caller)) return undefined;
   return new AppError(
     "permission_denied",
     `Cannot give a secret to the built-in task ${show(job.task)}, which would let this caller read the secret. Use a task of your own, ` +
       `or start a workflow whose step has the reference, or use a key with one of ${READERS.join(", ")}.`,
   );
+}
+
+/**
+ * The same for a run that brings its own definition, which needs only `runs:start`. Its steps can choose their tasks from data, so every
+ * reference counts, also in Conductor's spelling.
+ */
+export function inlineSecretRefusal(caller: Caller, definition: unknown): AppError | undefined {
+  if (isReader(caller)) return undefined;
+  const text = JSON.stringify(definition ?? null);
+  if (!mayNameSecrets(text) && !text.includes("workflow.secrets.")) return undefined;
+  return new AppError(
+    "permission_denied",
+    "Cannot start a run whose own definition refers to a secret, which could let this caller read the secret. Start a stored workflow, " +
+      `or use a key with one of ${READERS.join(", ")}.`,
+  );
+}
+
+function isReader(caller: Caller): boolean {
+  return READERS.some((permission) => isPermitted(caller, permission));
 }

@@ -15,6 +15,7 @@ import { validTraceParent } from "../../../base/trace-parent.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { checkRunOptions } from "../../../engine/jobs/domain/check-spec.ts";
 import { numberedSpecs, repeatedKey } from "../../../engine/jobs/domain/new-job.ts";
+import { inlineSecretRefusal } from "../../../engine/jobs/domain/secret-use.ts";
 import {
   entryIdOf,
   settleRequest,
@@ -188,6 +189,9 @@ async function prepareRuns(
   const finding = requests.map(async ({ spec: request, index }) => {
     try {
       refuse(repeatedKey(keys, request, index) ?? checkRequest(request));
+      const refusal =
+        "definition" in request ? inlineSecretRefusal(context.caller, request.definition) : undefined;
+      if (refusal !== undefined) throw refusal;
       await requireValues(db, context, [request.input]);
       const program = presumed ?? (await programOfCall(request));
       const { programs } = context.runs;
