@@ -42,8 +42,8 @@ interface StoredJob {
 export function exposesSecret({ task, input = "" }: StoredJob): boolean {
   if (!BUILT_IN_TASKS.has(task)) return false;
   // `\u0024{secret.a}` names no secret as it stands, but would once a plugin or a template has parsed the input and written it again.
-  const plain = input.replaceAll(/\\u00([2-7][\da-f])/gi, (_, code: string) =>
-    String.fromCodePoint(Number.parseInt(code, 16)),
+  const plain = input.replaceAll(/\\\\|\\u00([2-7][\da-f])/gi, (whole, code?: string) =>
+    code === undefined ? whole : String.fromCodePoint(Number.parseInt(code, 16)),
   );
   return secretNames(input).length > 0 || secretNames(plain).length > 0;
 }
