@@ -160,6 +160,40 @@ describe("the audit log", () => {
     }
   });
 
+  it("tells the end of a drain from a drain", async () => {
+    await administrator.serverDrain("test-server", false);
+
+    const [record] = await recorded("serverUndrain");
+
+    assert.deepEqual([record?.object, record?.result], ["test-server", "ok"]);
+  });
+
+  it("names each channel that a save has changed, and has a failed test as failed", async () => {
+    // The server itself refuses what is posted to it.
+    const origin = await app.listen({ host: "127.0.0.1", port: 0 });
+    const hook = (name: string, route = "none") => ({
+      ...{ name, kind: "webhook", secret: `whsec_${"a".repeat(32)}` },
+      url: `${origin}/api/v1/${route}`,
+    });
+    const save = (...channels: object[]) => administrator.channelApply({ channels, rules: [] });
+    await save(hook("kept"), hook("moved"), hook("gone"));
+    await save(hook("kept"), hook("moved", "elsewhere"));
+    await administrator.channelTest("kept");
+
+    const [test] = await recorded("channelTest");
+    const saves = await recorded("channelApply");
+
+    assert.deepEqual([test?.object, test?.result], ["kept", "failed"]);
+    assert.deepEqual(saves.map(({ object }) => object ?? "").toSorted(), [
+      "gone (channel created)",
+      "gone (channel deleted)",
+      "kept (channel created)",
+      "moved (channel changed)",
+      "moved (channel created)",
+    ]);
+    assert.equal((await administrator.auditList({ filter: { object: "gone" } })).items.length, 2);
+  });
+
   it("can be searched whatever the names in it", async () => {
     const caller = { name: "a\0b", permissions: "all" as const, namespaces: new Set(["default"]) };
     const operations = await engine.entrance.enterAs(caller);

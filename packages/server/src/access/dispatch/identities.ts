@@ -98,6 +98,8 @@ export class Identities {
   readonly #endings = new Map<string, AbortController>();
   #roles: ReadonlyMap<string, RoleView> = rolesByName([], []);
   #rolesText = "";
+  /** Numbers the reads of the roles: the last one that has begun, and the last one that was applied. */
+  readonly #rolesRead = { begun: 0, applied: 0 };
   #rolesChange = new AbortController();
   #usesWrittenAtMs = 0;
 
@@ -105,8 +107,9 @@ export class Identities {
     this.#options = options;
   }
 
-  /** All roles by name. */
-  get roles(): ReadonlyMap<string, RoleView> {
+  /** All roles by name, as the database has them now: another server may just have saved one. */
+  async readRoles(): Promise<ReadonlyMap<string, RoleView>> {
+    await withRetry(this.#options.db, () => this.#refreshRoles());
     return this.#roles;
   }
 
@@ -220,14 +223,18 @@ export class Identities {
   }
 
   async #refreshRoles(): Promise<void> {
+    const number = (this.#rolesRead.begun += 1);
     const stored = await roleList(this.#options.db);
+    // A slow read must not bring back the roles that a later one has replaced.
+    if (number < this.#rolesRead.applied) return;
+    this.#rolesRead.applied = number;
     const fromFile = this.#options.fileRoles?.() ?? [];
     const text = JSON.stringify([stored, fromFile]);
     if (text === this.#rolesText) return;
     this.#rolesText = text;
     const own = stored.map(({ name, permissions, description }) => ({
       name,
-      permissions: permissions.flatMap(permissionsNamed),
+      permissions: [...new Set(permissions.flatMap(permissionsNamed))],
       description: description ?? undefined,
       isBuiltIn: false,
     }));
@@ -243,7 +250,12 @@ export class Identities {
     const asked = this.#asked.get(shown);
     if (asked !== undefined) return asked;
     const answer = this.#find(shown, facts)
-      .then((known) => this.#remember(shown, known))
+      .then(async (known) => {
+        // Another server may just have saved one of its roles. If the database is unreachable, the roles that were last read apply.
+        if (known.identity.roles.some((role) => this.#roles.get(role)?.isBuiltIn !== true))
+          await this.#refreshRoles().catch(() => undefined);
+        return this.#remember(shown, known);
+      })
       .finally(() => this.#asked.delete(shown));
     this.#asked.set(shown, answer);
     return answer;

@@ -82,7 +82,7 @@ export const CREDENTIALS = {
       refuse(checkName("name", request.name));
       checkGrant(request);
       checkCount("expiresInMs", request.expiresInMs, KEY_MS_MAX);
-      refuseExcess(caller, request, requireRoles(request.roles, identities.roles));
+      refuseExcess(caller, request, requireRoles(request.roles, await identities.readRoles()));
       refuseOtherHomes(request.namespaces?.map(elsewhere) ?? []);
       await refuseLongerLife(db, caller, request.expiresInMs);
       if ((await withRetry(db, () => keyCount(db))) >= KEYS_MAX) {

@@ -32,7 +32,7 @@ export const ROLES = {
     object: "none",
     payloads: "none",
     run: async ({ identities }: AccessContext): Promise<readonly RoleView[]> => [
-      ...identities.roles.values(),
+      ...(await identities.readRoles()).values(),
     ],
   }),
   /** Creates or replaces. @throws AppError invalid_argument, permission_denied, resource_exhausted */
@@ -40,7 +40,7 @@ export const ROLES = {
     ...CHANGES,
     object: itsName,
     run: async ({ db, caller, identities }: AccessContext, role: NewRole): Promise<RoleView> => {
-      const permissions = checkRole(role, identities.roles);
+      const permissions = checkRole(role, await identities.readRoles());
       refuseExcess(caller, { roles: [] }, permissions);
       const { name, description } = role;
       await withRetry(db, () =>
@@ -55,8 +55,9 @@ export const ROLES = {
     ...CHANGES,
     object: itself,
     run: async ({ db, caller, identities }: AccessContext, name: string) => {
-      const role = identities.roles.get(name);
-      if (role === undefined) throw roleNotFound(name, identities.roles);
+      const known = await identities.readRoles();
+      const role = known.get(name);
+      if (role === undefined) throw roleNotFound(name, known);
       if (role.isBuiltIn) throw invalidRole(`The role ${JSON.stringify(name)} is built in.`);
       if (role.isFromFile === true) throw fromFile(name);
       refuseExcess(caller, { roles: [] }, role.permissions);

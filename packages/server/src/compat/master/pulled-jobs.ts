@@ -75,9 +75,11 @@ export class PulledJobs {
     }
   }
 
-  /** @throws AppError wrong_home: a heartbeat must not succeed while the worker's leases run out at its home */
-  #heldBy({ homeRefusal }: Operations, worker: PullingWorker): Iterable<AttemptRef> {
-    if (homeRefusal !== undefined) throw homeRefusal;
+  /** @throws AppError wrong_home: a heartbeat must not succeed while the worker's leases run out at its home; permission_denied */
+  #heldBy(operations: Operations, worker: PullingWorker): Iterable<AttemptRef> {
+    const refusal =
+      operations.homeRefusal ?? operations.refusalOf(["workerConnect"], worker.worker);
+    if (refusal !== undefined) throw refusal;
     return this.#held.get(keyOf(worker))?.values() ?? [];
   }
 
