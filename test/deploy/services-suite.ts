@@ -120,7 +120,7 @@ export function describeServices(podman: () => Podman): void {
           server.container,
           `${command} --address baton:9000 --ca-file /etc/baton/tls/ca.crt`,
         );
-      const key = await admin("keys create workers --role worker");
+      const key = await admin("keys create workers --role app-worker@baton");
       const settings = documentedBlock("deploying.md", "WORKER_KEY").replace("WORKER_KEY", key);
       write("worker.env", `${settings}WORKER_OPTIONS=--queues night --metrics-host 0.0.0.0\n`);
       const worker = await start("baton-worker.service");

@@ -16,6 +16,7 @@ import { anEngine, aPlayedWorker, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
+import { SECRET_KEYS } from "./calls/doors.ts";
 
 const SECRET = "nobody may read this in the audit log";
 
@@ -27,7 +28,8 @@ describe("the audit log", () => {
   let app: FastifyInstance;
   before(async () => {
     db = await aDatabase(cleanup);
-    engine = await anEngine(db, cleanup, { access: {}, audit: "database" });
+    const options = { access: {}, audit: "database", secretKeys: SECRET_KEYS };
+    engine = await anEngine(db, cleanup, options);
     administrator = engine.operations;
     app = createHttpApp({
       compat: COMPATIBILITY_APIS,

@@ -117,6 +117,7 @@ const BUILT_IN: readonly Omit<RoleView, "isBuiltIn">[] = [
       "runs:read",
       "tasks:change",
       "workflows:change",
+      "schedules:read",
       "schedules:change",
       "app_events:change",
       "jobs:submit",
