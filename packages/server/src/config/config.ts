@@ -107,6 +107,8 @@ export interface Config extends SharedConfig {
   readonly trustedProxies: readonly string[] | undefined;
   /** Absent: callers need no identity. */
   readonly access: AccessConfig | undefined;
+  /** Whether a server without access control also serves requests that a proxy forwards, or that name a public host. */
+  readonly allowsUnauthenticated: boolean;
   /** Address at which browsers reach this server, ending with a slash. Absent: that of their requests. */
   readonly publicUrl: string | undefined;
   /** Absent: HTTP and gRPC are not encrypted. */
@@ -231,6 +233,7 @@ export function readConfig(
     ],
     trustedProxies: settings.BATON_TRUSTED_PROXIES,
     access,
+    allowsUnauthenticated: settings.BATON_ALLOW_UNAUTHENTICATED === "true",
     publicUrl: settings.BATON_PUBLIC_URL,
     tls,
     secrets: { keys: settings.BATON_SECRETS_KEY, keyFile: settings.BATON_SECRETS_KEY_FILE },
@@ -307,6 +310,7 @@ function accessOf(settings: Values): AccessConfig | undefined {
 
 function claimRulesOf(settings: Values): ClaimRules {
   return {
+    nameClaim: settings.BATON_JWT_NAME_CLAIM,
     rolesClaims: settings.BATON_JWT_ROLES_CLAIM,
     namespacesClaim: settings.BATON_JWT_NAMESPACES_CLAIM,
     namespaces: settings.BATON_JWT_NAMESPACES,
@@ -318,6 +322,13 @@ function tokenRulesOf(settings: Values): TokenRules | undefined {
   const keyFile = settings.BATON_JWT_KEY_FILE;
   const keysUrl = settings.BATON_JWT_KEYS_URL;
   if ((secret ?? keyFile ?? keysUrl) === undefined) return undefined;
+  if ((keyFile ?? keysUrl) !== undefined && settings.BATON_JWT_ISSUER === undefined) {
+    throw new AppError(
+      "invalid_config",
+      `${keysUrl === undefined ? "BATON_JWT_KEY_FILE" : "BATON_JWT_KEYS_URL"} needs BATON_JWT_ISSUER, because a provider can sign the ` +
+        "tokens of all its tenants with the same keys. Set it to the claim iss of your tokens, which `baton tokens inspect` shows.",
+    );
+  }
   return {
     secret,
     keyFile,

@@ -164,7 +164,7 @@ const SETTINGS = {
     .enum(["on", "off"])
     .optional()
     .describe(
-      "on: callers need an API key or a token, see docs/access.md. off: everyone who reaches the server has full access. Default: off in the profile development, otherwise on.",
+      "on: callers need an API key or a token, see docs/access.md. off: direct requests on loopback have full access. Default: off in the profile development, otherwise on.",
     ),
   BATON_ADMIN_KEY: z.string().min(32, "must have at least 32 characters").optional().meta({
     description:
@@ -193,7 +193,7 @@ const SETTINGS = {
   }),
   BATON_JWT_KEYS_URL: httpUrl.optional().describe("JWKS URL of your identity provider."),
   BATON_JWT_ISSUER: optionalText.meta({
-    description: "Required issuer (iss) of tokens. Default: any.",
+    description: "Required issuer (iss) of tokens. BATON_JWT_KEY_FILE and BATON_JWT_KEYS_URL need it.",
     otherKeys: ["security.jwt.issuer"],
   }),
   BATON_JWT_AUDIENCE: someText.default("baton").meta({
@@ -203,6 +203,9 @@ const SETTINGS = {
   BATON_JWT_TOLERANCE_MS: whole(0, 600_000)
     .default(30_000)
     .describe("Allowed clock skew between the identity provider and Baton."),
+  BATON_JWT_NAME_CLAIM: optionalText.describe(
+    "The claim that names a caller. Your provider must keep it unique. Default: preferred_username, a verified email, sub or client_id; a name then belongs to the first subject that uses it.",
+  ),
   BATON_JWT_ROLES_CLAIM: nameList
     .default(["roles"])
     .describe("Claims that name the roles, separated by commas. For Keycloak: realm_access.roles."),
@@ -243,7 +246,7 @@ const SETTINGS = {
     .default(AUDIT_DAYS_DEFAULT)
     .describe("Number of days to keep the audit log in the database."),
   BATON_ALLOW_UNAUTHENTICATED: offByDefault.describe(
-    "true allows a BATON_HOST that other machines can reach without access control. Everyone who reaches it has full access.",
+    "Without access control, true allows forwarded requests, public host names, and a BATON_HOST that other machines can reach. Everyone who reaches the server has full access.",
   ),
   BATON_ALLOW_UNENCRYPTED: offByDefault.describe(
     "true lets credentials cross the network without TLS: API keys in production, and those of brokers, channels and trace collectors. For a service mesh or a private network.",

@@ -60,6 +60,8 @@ export async function startInstallationDatabases(
       BATON_HOMES_DATABASE_URL: url,
       BATON_PUBLIC_URL: `http://127.0.0.1:${plan.proxy?.httpPort}/${name === FIRST ? "" : `at/${name}/`}`,
       BATON_TRUSTED_PROXIES: "127.0.0.1",
+      // Every request passes the cluster's own proxy, which listens only on loopback.
+      BATON_ALLOW_UNAUTHENTICATED: "true",
       BATON_NAMESPACE: namespaceOf(name),
     }),
   };

@@ -8,6 +8,7 @@ import type { FastifyInstance } from "fastify";
 import { CallTally } from "../api/call-tally.ts";
 import { certifiedEntrance } from "../api/certified-entrance.ts";
 import type { CompatibilityApis } from "../api/compatibility.ts";
+import { directEntrance } from "../api/direct-entrance.ts";
 import { createGrpcServer } from "../api/grpc/server.ts";
 import { workerStream } from "../api/grpc/workers/worker-stream.ts";
 import type { FreePort } from "../api/http/startup-listener.ts";
@@ -60,7 +61,9 @@ export async function startApis(
 ): Promise<Ports> {
   const limited = limitedEntrance(engine.entrance, callLimit);
   const proxies = config.trustedProxies && new TrustedProxies(config.trustedProxies);
-  const proxied = proxies === undefined ? limited : proxiedEntrance(limited, proxies);
+  const isDirectOnly = config.access === undefined && !config.allowsUnauthenticated;
+  const guarded = isDirectOnly ? directEntrance(limited) : limited;
+  const proxied = proxies === undefined ? guarded : proxiedEntrance(guarded, proxies);
   const certified = tls === undefined ? proxied : certifiedEntrance(proxied, tls);
   const entrance = sockets === undefined ? certified : localEntrance(limited);
   const calls = new CallTally();

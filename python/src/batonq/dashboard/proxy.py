@@ -25,7 +25,10 @@ _LAST_STREAM_SECONDS = 1
 # The application's cookies and credentials stay with it. Webhooks have headers of any name.
 _WITHHELD = re.compile(
     "authorization|content-length|cookie|expect|forwarded|host|origin|proxy-.*|x-api-key"
-    "|x-authorization|x-forwarded-.*"
+    "|x-authorization|x-forwarded.*"
+    # A separate server without access control refuses requests with the headers of proxies.
+    "|forwarded-.*|via|x-original-forwarded.*|(?:.*-)?(?:client|connecting|real)-ip"
+    "|x-envoy-.*|tailscale-.*"
 )
 _HOP_BY_HOP = {"connection", "keep-alive", "te", "trailer", "transfer-encoding", "upgrade"}
 # Not Basic, which a browser adds for the application's own login.

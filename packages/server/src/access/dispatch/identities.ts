@@ -31,6 +31,8 @@ export interface ConnectionFacts {
   readonly peer?: string | undefined;
   /** `X-Forwarded-For`, which any caller can make up. */
   readonly forwardedFor?: string | undefined;
+  /** Looks for a sign that the request has passed a proxy or a tunnel, see api/direct-entrance.ts. */
+  readonly forwardingSign?: (() => string | undefined) | undefined;
   /** A read with at most a session cookie, by which a browser finds out that it has to sign in. */
   readonly isBrowsing?: boolean | undefined;
 }

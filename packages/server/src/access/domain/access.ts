@@ -30,6 +30,8 @@ export type IdentityView = View<typeof Identity>;
 
 /** What the claims of an identity provider give. */
 export interface ClaimRules {
+  /** The claim that names a caller, which the operator knows to be unique. Absent: see claims.ts. */
+  readonly nameClaim?: string | undefined;
   /** Claims that name roles, such as `roles` or `realm_access.roles`. */
   readonly rolesClaims: readonly string[];
   readonly namespacesClaim: string;

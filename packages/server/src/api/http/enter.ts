@@ -6,6 +6,7 @@ import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import { requireSupportedSdk } from "../../base/sdk-release.ts";
 import { credentialHeaderOf } from "../credential-header.ts";
+import { forwardingSignOf } from "../direct-entrance.ts";
 import type { HttpApp } from "./app.ts";
 import { sessionOf } from "./session-cookie.ts";
 
@@ -37,6 +38,7 @@ export function factsOf(request: FastifyRequest): ConnectionFacts {
     address: ip,
     peer: `${socket.remoteAddress}:${socket.remotePort}`,
     forwardedFor: headers["x-forwarded-for"]?.toString(),
+    forwardingSign: () => forwardingSignOf(headers, headers.host),
     isBrowsing: authorization === undefined && request.method === "GET",
   };
 }

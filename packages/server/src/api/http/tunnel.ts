@@ -31,7 +31,7 @@ export function acceptTunnels(
     upgrades.handleUpgrade(request, outer, head, (webSocket) => {
       outer.off("close", drop);
       carry(far, webSocket);
-      const port = tunnelledPort(remotePort, request.headers["x-forwarded-for"]?.toString());
+      const port = tunnelledPort(remotePort, request.headers);
       serve(
         Object.defineProperties(near, {
           remoteAddress: { value: remoteAddress },

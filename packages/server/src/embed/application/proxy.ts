@@ -6,12 +6,17 @@ import { Readable } from "node:stream";
 import { SDK, withCredential } from "@baton/sdk/internal";
 
 import { reasonOf } from "../../base/error-reason.ts";
+import { FORWARDING_HEADER } from "../../base/forwarding-header.ts";
 import { ANONYMOUS_AUTHORIZATION } from "../../base/scope.ts";
 import type { PublicRoute } from "./mount-paths.ts";
 
-/** The application's cookies and credentials stay with it. The rest passes, because webhooks have headers of any name. */
-const WITHHELD =
-  /^(?::.*|authorization|cookie|expect|forwarded|host|origin|proxy-.*|x-api-key|x-authorization|x-forwarded-.*)$/;
+/**
+ * The application's cookies and credentials stay with it. So do the headers of its proxies, for which a separate server without access
+ * control would refuse the request. The rest passes, because webhooks have headers of any name.
+ */
+const WITHHELD = new RegExp(
+  `^(?::.*|authorization|cookie|expect|host|origin|proxy-.*|x-api-key|x-authorization|x-forwarded-.*)$|${FORWARDING_HEADER.source}`,
+);
 const HOP_BY_HOP = /^(?:connection|keep-alive|te|trailer|transfer-encoding|upgrade)$/;
 /** Not Basic, which a browser adds for the application's own login. */
 const TOKEN = /^(?:bearer +)?\S+$/i;

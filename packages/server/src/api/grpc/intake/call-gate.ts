@@ -120,7 +120,7 @@ class GatedCall extends ServerInterceptingCall {
 
   async #admit(metadata: Metadata, listener: Listener): Promise<void> {
     const { path } = this.#method;
-    const call = { metadata, getPeer: () => this.getPeer() };
+    const call = { metadata, getPeer: () => this.getPeer(), getHost: () => this.getHost() };
     const startMs = performance.now();
     try {
       if (!PUBLIC_PATH.test(path)) {
