@@ -19,7 +19,7 @@ const large = task({ name: "large", run: (bytes: number) => "x".repeat(bytes) })
 /** A server, nginx with this part of its `http` block, and a worker behind it. */
 async function behindNginx(t: TestContext, block: string) {
   const stage = aStage(t);
-  const { client, address } = await aSite(stage);
+  const { client, address } = await aSite(stage, { BATON_ALLOW_UNAUTHENTICATED: "true" });
   const proxy = `127.0.0.1:${(await freePorts(1)).join()}`;
   const local = block
     .replace("listen 9000", `listen ${proxy}`)

@@ -208,6 +208,7 @@ roles list
 KEY=id keys create ada --role reader --only-namespaces default --only-tasks copy --expires-in 1d
 keys list
 keys revoke $KEY
+sessions list
 roles delete reader
 `;
 

@@ -123,7 +123,7 @@ async function checkLongError(stage: Stage, address: string): Promise<void> {
 
 it("the manual's file for nginx passes a long error", { skip }, async (t) => {
   const stage = aStage(t);
-  const { address } = await aSite(stage);
+  const { address } = await aSite(stage, { BATON_ALLOW_UNAUTHENTICATED: "true" });
   const proxy = `127.0.0.1:${(await freePorts(1)).join()}`;
   const [block = ""] = await documentedBlocks();
   await aNginx(
@@ -138,7 +138,7 @@ for (const name of ["nginx", "haproxy"] as const)
   describe(`the generated file for ${name}`, { skip }, () => {
     it("passes a long error, and a reload ends the old process but no job", async (t) => {
       const stage = aStage(t);
-      const { server, client } = await aSite(stage);
+      const { server, client } = await aSite(stage, { BATON_ALLOW_UNAUTHENTICATED: "true" });
       const plan = await aPlan(new URL(server.origin).host, server.address);
       const proxy = await aProxy(stage, name, plan);
       await checkLongError(stage, plan.grpc.address);

@@ -212,6 +212,11 @@ const routes = [
   }),
   createRoute({
     getParentRoute,
+    path: "/sessions",
+    component: lazy(() => import("./screens/access/sessions.tsx"), "Sessions"),
+  }),
+  createRoute({
+    getParentRoute,
     path: "/secrets",
     component: lazy(() => import("./screens/access/secrets.tsx"), "Secrets"),
   }),

@@ -825,6 +825,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
         "/ui/search": "What are you looking for?",
         "/ui/calendars": "No calendars yet",
         "/ui/keys": "No API keys yet",
+        "/ui/sessions": "No open sessions",
         "/ui/secrets": "No secrets yet",
         "/ui/channels": "No channels yet",
       };

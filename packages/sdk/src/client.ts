@@ -1,4 +1,4 @@
-import type { ApiKeys, IdentityView, Roles } from "./access/access.ts";
+import type { ApiKeys, IdentityView, Roles, Sessions } from "./access/access.ts";
 import type { Audit } from "./access/audit.ts";
 import type { JsonOf } from "./base/json-type.ts";
 import type { WorkerLogger } from "./base/logger.ts";
@@ -243,6 +243,7 @@ export interface Client {
   readonly workflows: Workflows;
   readonly runs: Runs;
   readonly keys: ApiKeys;
+  readonly sessions: Sessions;
   readonly roles: Roles;
   /** For browsers. */
   readonly tokens: RunTokens;

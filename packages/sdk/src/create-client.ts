@@ -1,6 +1,12 @@
 import assert from "node:assert/strict";
 
-import { makeKeys, makeRoles, toIdentity, type IdentityView } from "./access/access.ts";
+import {
+  makeKeys,
+  makeRoles,
+  makeSessions,
+  toIdentity,
+  type IdentityView,
+} from "./access/access.ts";
 import { makeAudit } from "./access/audit.ts";
 import { makeAppEvents, makeEmit } from "./app-events/app-events.ts";
 import { lacksDefinition } from "./base/errors.ts";
@@ -208,6 +214,7 @@ export class BatonClient implements Client {
   readonly workflows: Client["workflows"];
   readonly runs: Client["runs"];
   readonly keys: Client["keys"];
+  readonly sessions: Client["sessions"];
   readonly roles: Client["roles"];
   readonly tokens: Client["tokens"];
   readonly audit: Client["audit"];
@@ -299,6 +306,7 @@ export class BatonClient implements Client {
     this.workflows = makeWorkflows(calls);
     this.runs = makeRuns(calls, this.#once);
     this.keys = makeKeys(calls);
+    this.sessions = makeSessions(calls);
     this.roles = makeRoles(calls);
     this.tokens = makeRunTokens((runId, request) =>
       this.#ask(this.#services.runs.createToken, { runId, ...request }),

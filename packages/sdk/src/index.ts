@@ -7,6 +7,8 @@ export type {
   IdentityView,
   Roles,
   RoleView,
+  Sessions,
+  SessionView,
 } from "./access/access.ts";
 export type {
   Audit,

@@ -14,6 +14,11 @@ export const identity = queryOptions({
   refetchInterval: ASK_MS,
 });
 
+/** With access control, a caller without a role has no permission either. */
+export function hasAccessControl({ roles, permissions }: Identity): boolean {
+  return roles.length > 0 || permissions.length === 0;
+}
+
 /** What remains of its permissions for a key that is restricted to tasks. */
 const WITHIN_TASKS = /^(jobs|tasks|payloads):/;
 

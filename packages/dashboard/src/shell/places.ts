@@ -118,6 +118,14 @@ export const PLACES = [
     needs: ["access:read"],
   },
   {
+    to: "/sessions",
+    name: "Sessions",
+    icon: Settings,
+    key: "n",
+    under: "/settings",
+    needs: ["access:read"],
+  },
+  {
     to: "/secrets",
     name: "Secrets",
     icon: Settings,

@@ -3,8 +3,8 @@ import { queryOptions, useMutation, useQuery } from "@tanstack/react-query";
 import { LogOut } from "lucide-react";
 import { useEffect, useState, type ReactNode } from "react";
 
-import { addressOf, call, get, NAMESPACE, Refusal } from "../api/client.ts";
-import { identity } from "../api/identity.ts";
+import { addressOf, call, get, NAMESPACE, PAGES, Refusal } from "../api/client.ts";
+import { hasAccessControl, identity } from "../api/identity.ts";
 import { Button, buttonClass } from "../parts/button.tsx";
 import { Fault } from "../parts/note.tsx";
 import { Mark } from "./mark.tsx";
@@ -14,6 +14,18 @@ const ways = queryOptions({
   queryKey: ["ways to sign in"],
   queryFn: ({ signal }) => get<{ hasSingleSignOn: boolean }>("session/ways", { signal }),
 });
+
+const opened = new URL(window.location.href);
+/** Why the server has sent the browser back from a single sign-on. */
+const FAILURE = opened.searchParams.get("signInError");
+const FAILURES = new Map([
+  ["unavailable", "The identity provider does not answer. Try again later."],
+  ["claim_omitted", "You are in too many groups for your token. Tell an administrator."],
+]);
+if (FAILURE !== null) {
+  opened.searchParams.delete("signInError");
+  window.history.replaceState(window.history.state, "", opened);
+}
 
 /** Shows the screens, in a namespace of the user, unless the server asks who calls and does not know. */
 export function SignedIn({ children }: { readonly children: ReactNode }) {
@@ -39,11 +51,17 @@ export function SignedIn({ children }: { readonly children: ReactNode }) {
 function SignIn() {
   const [apiKey, setApiKey] = useState("");
   const { data } = useQuery(ways);
+  const page = window.location.href.slice(PAGES.href.length);
+  const failure =
+    FAILURE === null
+      ? null
+      : new Error(FAILURES.get(FAILURE) ?? "The sign-in failed or was cancelled. Try again.");
   const signIn = useMutation({
     mutationFn: () => call("POST", "session", { body: JSON.stringify({ apiKey: apiKey.trim() }) }),
     // Everything that was refused is asked for again, the stream of changes included.
     onSuccess: () => window.location.reload(),
   });
+  const error = signIn.error ?? failure;
   return (
     <main className={styles.place}>
       <title>Sign in · Baton</title>
@@ -58,7 +76,7 @@ function SignIn() {
           <Mark /> Sign in to Baton
         </h1>
         {data?.hasSingleSignOn === true && (
-          <a className={buttonClass("main")} href={addressOf("session/begin").href}>
+          <a className={buttonClass("main")} href={addressOf("session/begin", { page }).href}>
             Sign in with your organization
           </a>
         )}
@@ -78,7 +96,7 @@ function SignIn() {
         <p>
           An administrator creates keys under Settings, or with <code>baton keys create</code>.
         </p>
-        {signIn.error !== null && <Fault error={signIn.error} title="You are not signed in" />}
+        {error !== null && <Fault error={error} title="You are not signed in" />}
       </form>
     </main>
   );
@@ -91,13 +109,13 @@ export function SignOut() {
     mutationFn: () => call("DELETE", "session"),
     onSettled: () => window.location.reload(),
   });
-  if (data === undefined || data.roles.length === 0) return null;
+  if (data === undefined || !hasAccessControl(data)) return null;
   return (
     <button
       type="button"
       className={styles.signOut}
       onClick={() => signOut.mutate()}
-      title={`Sign out ${data.name} (${data.roles.join(", ")})`}
+      title={`Sign out ${data.name} (${data.roles.join(", ") || "no role"})`}
     >
       <span>{data.name}</span>
       <LogOut size={16} aria-hidden="true" />

@@ -1,4 +1,4 @@
-/** The part of the client that is about identities, API keys and roles. */
+/** The part of the client that is about identities, API keys, sessions and roles. */
 import { BatonError } from "../base/errors.ts";
 import { checkOptionNames, optionNames } from "../base/option-names.ts";
 import { toView, type View } from "../base/view.ts";
@@ -35,14 +35,36 @@ export interface CreatedApiKey {
 
 export interface ApiKeyView extends Grant, Omit<View<wire.Key>, keyof Grant> {}
 
+/** A sign-in to the dashboard, or a short-lived token. */
+export interface SessionView extends Grant, Omit<View<wire.Session>, keyof Grant> {}
+
 export interface RoleView extends View<wire.Role, "description"> {}
 
 export interface ApiKeys {
-  /** Newest first, revoked ones included. */
-  list(): Promise<readonly ApiKeyView[]>;
+  /** Newest first, revoked ones included. @param filter `createdWith`: only the keys that a revocation of this key would end too */
+  list(filter?: { readonly createdWith?: string | undefined }): Promise<readonly ApiKeyView[]>;
   /** @throws BatonError invalid_argument (an unknown option), role_not_found, permission_denied (more rights than this client has) */
   create(request: ApiKeyRequest): Promise<CreatedApiKey>;
-  /** Workers and watchers that use it are disconnected within seconds. @throws BatonError key_not_found */
+  /**
+   * Also revokes the keys that were created with it, and returns their ids. Workers and watchers that use them are disconnected within seconds.
+   *
+   * @throws BatonError key_not_found, invalid_argument, change_refused (see `force`)
+   */
+  revoke(
+    id: string,
+    options?: {
+      /** Ids of created keys that stay valid, with the keys that those have created. @default none */
+      readonly keep?: readonly string[] | "all" | undefined;
+      /** Revokes although that ends the last administrator, this client's own key, or keys whose origin is uncertain. */
+      readonly force?: boolean | undefined;
+    },
+  ): Promise<readonly string[]>;
+}
+
+export interface Sessions {
+  /** Open sign-ins and short-lived tokens, newest first, at most 1,000. */
+  list(filter?: { readonly name?: string | undefined }): Promise<readonly SessionView[]>;
+  /** Ends it on all servers within seconds. @throws BatonError key_not_found */
   revoke(id: string): Promise<void>;
 }
 
@@ -70,8 +92,11 @@ const KEY_READ_ONLY_NAMES = ["id", "createdBy", "createdAt", "revokedAt", "lastU
 
 export function makeKeys({ services: { access }, ask, once }: Calls): ApiKeys {
   return {
-    list: async () =>
-      (await ask(access.listKeys, {})).keys.map((key) => ({ ...key, ...toGrant(key) })),
+    list: async (filter = {}) => {
+      checkOptionNames(filter, ["createdWith"]);
+      const { keys } = await ask(access.listKeys, { createdWith: filter.createdWith });
+      return keys.map((key) => ({ ...key, ...toGrant(key) }));
+    },
     create: async (request) => {
       checkOptionNames(request, KEY_NAMES, KEY_READ_ONLY_NAMES);
       for (const field of ["namespaces", "tasks"] as const) {
@@ -90,7 +115,23 @@ export function makeKeys({ services: { access }, ask, once }: Calls): ApiKeys {
       });
       return { id, key };
     },
-    revoke: async (id) => void (await ask(access.revokeKey, { id })),
+    revoke: async (id, options = {}) => {
+      checkOptionNames(options, ["keep", "force"]);
+      const { keep = [], force = false } = options;
+      const request = { id, keep: typeof keep === "string" ? [keep] : [...keep], force };
+      return (await ask(access.revokeKey, request)).createdKeyIds;
+    },
+  };
+}
+
+export function makeSessions({ services: { access }, ask }: Calls): Sessions {
+  return {
+    list: async (filter = {}) => {
+      checkOptionNames(filter, ["name"]);
+      const { sessions } = await ask(access.listSessions, { name: filter.name });
+      return sessions.map((session) => ({ ...toView(session), ...toGrant(session) }));
+    },
+    revoke: async (id) => void (await ask(access.revokeSession, { id })),
   };
 }
 

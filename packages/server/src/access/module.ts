@@ -19,6 +19,7 @@ import { CREDENTIALS } from "./operations/credentials.ts";
 import { NAMESPACES } from "./operations/namespaces.ts";
 import { ROLES } from "./operations/roles.ts";
 import { credentialPrune } from "./store/credential.ts";
+import { tokenNamePrune } from "./store/token-name.ts";
 
 /** What a server that is killed may not have written of its audit log. */
 const AUDIT_WRITE_MS = 500;
@@ -87,5 +88,6 @@ export async function accessModule(
 
 const pruneAccess: Prune = (db, retention) => ({
   credential: () => untilDone((limit) => credentialPrune(db, historyDays(retention), limit)),
+  token_name: () => untilDone((limit) => tokenNamePrune(db, limit)),
   ...dropPartitions(db, retention.auditDays ?? AUDIT_DAYS_DEFAULT, "audit"),
 });

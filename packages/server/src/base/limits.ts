@@ -159,6 +159,8 @@ export const KEY_MS_MAX = 10 * 365 * DAY_MS;
 export const SESSION_MS_MAX = 12 * HOUR_MS;
 /** Open ones of one API key: programs use a session until it ends. */
 export const SESSIONS_PER_KEY_MAX = 1_000;
+/** The newest ones; a name narrows the list. */
+export const SESSIONS_LISTED_MAX = 1_000;
 /** Roles, namespaces or tasks that one key names. */
 export const GRANTED_NAMES_MAX = 100;
 /** How long the audit log is kept. */

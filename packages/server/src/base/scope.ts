@@ -52,6 +52,9 @@ export interface Caller {
   readonly namespaces?: ReadonlySet<string> | undefined;
   /** Absent: all. */
   readonly tasks?: ReadonlySet<string> | undefined;
+  /** The claims `iss` and `sub` of the token or the single sign-on that it stems from. */
+  readonly issuer?: string | undefined;
+  readonly subject?: string | undefined;
   /** Id of the API key or session that it shows. */
   readonly credentialId?: string | undefined;
   /** When its token expires, in Unix time. Absent: its key knows, or it does not expire. */

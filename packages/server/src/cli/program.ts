@@ -86,6 +86,7 @@ const GROUPS: Readonly<Record<string, Commands>> = {
   Access: {
     login: () => import("./commands/access/login.ts"),
     keys: () => import("./commands/access/keys.ts"),
+    sessions: () => import("./commands/access/sessions.ts"),
     tokens: () => import("./commands/access/tokens.ts"),
     roles: () => import("./commands/access/roles.ts"),
     namespaces: () => import("./commands/access/namespaces.ts"),

@@ -1,8 +1,8 @@
 /** Makes and checks JSON Web Tokens by the settings of a server, without one. */
 import { SignJWT } from "jose";
 
-import type { TokenIdentity } from "../access/dispatch/identities.ts";
 import { tokenVerifier } from "../access/dispatch/verify-token.ts";
+import type { TokenIdentity } from "../access/domain/access.ts";
 import { AppError } from "../base/errors.ts";
 import type { Config } from "./config.ts";
 

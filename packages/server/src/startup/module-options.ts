@@ -68,6 +68,12 @@ export async function moduleOptions(
       verifyToken:
         config.access.tokens &&
         (await import("../access/dispatch/verify-token.ts")).tokenVerifier(config.access.tokens),
+      provider:
+        config.access.singleSignOn &&
+        new (await import("../access/dispatch/single-sign-on.ts")).SingleSignOn(
+          config.access.singleSignOn,
+          config.access.claims,
+        ),
       fileRoles: () => live().fileRoles,
     },
     version: VERSION,

@@ -199,6 +199,7 @@ for (const [name, { configOf, argumentsOf }] of Object.entries(PROXY_PROGRAMS)) 
           const url = `${isTls ? "https" : "http"}://localhost:${httpPort}`;
           const { clientOf, ...servers } = await twoInstallations(cleanup, (one) => ({
             BATON_PUBLIC_URL: `${url}/at/${one}/`,
+            BATON_ALLOW_UNAUTHENTICATED: "true",
             ...(isTls && { BATON_TLS_CERT_FILE: file, BATON_TLS_KEY_FILE: file }),
           }));
           const tls = isTls ? { caFile: file, serverName: "localhost" } : undefined;

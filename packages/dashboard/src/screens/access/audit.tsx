@@ -64,6 +64,7 @@ interface AuditRowProps {
 
 function AuditRow({ entry, filter }: AuditRowProps) {
   const { at, caller, address, operation, object, namespace, result, count } = entry;
+  const { issuer, subject } = entry;
   const only = (name: keyof AuditFilter, value: string | null) =>
     value !== null && (
       <Link to="/audit" search={{ ...filter, [name]: value }}>
@@ -77,6 +78,9 @@ function AuditRow({ entry, filter }: AuditRowProps) {
       </td>
       <td>
         {only("caller", caller) || "unknown"}
+        {subject !== null && (
+          <div className={table.faint}>{visibleText(`${subject} ${issuer ?? ""}`)}</div>
+        )}
         {address !== null && <div className={table.faint}>{visibleText(address)}</div>}
       </td>
       <td>{only("operation", operation)}</td>
@@ -100,6 +104,7 @@ const ACTIONS = new Map([
   ["sessionEnd", "sign out"],
   ["serverUndrain", "end drain of server"],
   ["channelApply", "save channels"],
+  ["sessionRevoke", "end session"],
   ["holdSet", "pause"],
   ["holdLift", "resume"],
   ["bulkCancel", "cancel many jobs"],

@@ -1,8 +1,8 @@
 import { useQuery } from "@tanstack/react-query";
-import { Plus } from "lucide-react";
+import { Plus, Trash2 } from "lucide-react";
 import { useState, type ReactNode } from "react";
 
-import { call, parse } from "../../api/client.ts";
+import { call, get, parse, Refusal } from "../../api/client.ts";
 import { useIdentity } from "../../api/identity.ts";
 import { list } from "../../api/queries.ts";
 import type { Key, Role } from "../../gen/api.ts";
@@ -10,9 +10,9 @@ import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { Copy } from "../../parts/copy.tsx";
 import { Choices, Dialog, Field } from "../../parts/dialog.tsx";
-import { DeleteButton, FormDialog, namesIn } from "../../parts/form-dialog.tsx";
+import { FormDialog, namesIn } from "../../parts/form-dialog.tsx";
 import { ListTable } from "../../parts/list-table.tsx";
-import { Empty } from "../../parts/note.tsx";
+import { Empty, Fault } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
@@ -25,6 +25,7 @@ export function Keys() {
   const { data, error } = useQuery(list<Key>("keys"));
   const [isCreating, setCreating] = useState(false);
   const [made, setMade] = useState<string>();
+  const [revoking, setRevoking] = useState<Key>();
   if (data === undefined) return <Unread title="API keys" error={error} />;
   return (
     <Page
@@ -45,20 +46,23 @@ export function Keys() {
           rows={data}
           keyOf={({ id }) => id}
           columns={COLUMNS}
-          actions={({ id, name, revokedAt }) =>
-            revokedAt === null && (
-              <DeleteButton
-                verb="Revoke"
-                name={name}
+          actions={(key) =>
+            key.revokedAt === null && (
+              <Button
                 needs="access:change"
-                consequence="Within seconds, calls with this key are refused, and workers that use it are disconnected."
-                onDelete={() => call("DELETE", `keys/${encodeURIComponent(id)}`)}
-              />
+                look="quiet"
+                aria-label={`Revoke ${visibleText(key.name)}`}
+                onClick={() => setRevoking(key)}
+              >
+                <Trash2 size={14} aria-hidden="true" />
+                Revoke
+              </Button>
             )
           }
         />
       )}
       {isCreating && <NewKey onMade={setMade} onClose={() => setCreating(false)} />}
+      {revoking && <Revoke revoked={revoking} onClose={() => setRevoking(undefined)} />}
       {made !== undefined && (
         <Dialog title="Copy the key now" onClose={() => setMade(undefined)}>
           <div className={dialog.fields}>
@@ -114,6 +118,54 @@ const COLUMNS: Readonly<Record<string, (key: Key) => ReactNode>> = {
       </>
     ),
 };
+
+function Revoke({ revoked, onClose }: { readonly revoked: Key; readonly onClose: () => void }) {
+  const { id, name } = revoked;
+  const { data, error } = useQuery({
+    queryKey: ["keys", "created with", id],
+    queryFn: ({ signal }) =>
+      get<{ readonly items: readonly Key[] }>("keys", { query: { createdWith: id }, signal }),
+    gcTime: 0,
+  });
+  const isOwnName = useIdentity()?.name === name;
+  const [kept, setKept] = useState<readonly string[]>([]);
+  const [isRefused, setRefused] = useState(false);
+  const [forced, setForced] = useState<readonly string[]>([]);
+  const created = new Map(data?.items.map((key) => [`${visibleText(key.name)} ${key.id}`, key.id]));
+  const revoke = async () => {
+    const keep = kept.flatMap((label) => created.get(label) ?? []).join(",") || undefined;
+    const query = { keep, force: String(forced.length > 0) };
+    await call("DELETE", `keys/${encodeURIComponent(id)}`, { query }).catch((fault: unknown) => {
+      if (fault instanceof Refusal && fault.code === "change_refused") setRefused(true);
+      throw fault;
+    });
+  };
+  return (
+    <FormDialog
+      title={`Revoke ${visibleText(name)}?`}
+      action="Revoke"
+      isDanger
+      isIncomplete={data === undefined}
+      onSubmit={revoke}
+      onClose={onClose}
+    >
+      <p>
+        Within seconds, calls with this key are refused, and workers that use it are disconnected.
+        {isOwnName && " You are signed in under its name, so this may sign you out."}
+      </p>
+      {error !== null && <Fault error={error} title="Cannot list the keys that it has created" />}
+      {created.size > 0 && (
+        <>
+          <p>The keys that were created with it are revoked too, unless you keep them.</p>
+          <Choices label="Keep" names={[...created.keys()]} chosen={kept} onChange={setKept} />
+        </>
+      )}
+      {isRefused && (
+        <Choices label="Force" names={["Revoke anyway"]} chosen={forced} onChange={setForced} />
+      )}
+    </FormDialog>
+  );
+}
 
 function NewKey({
   onMade,

@@ -1,6 +1,6 @@
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
-import { identity } from "../../api/identity.ts";
+import { hasAccessControl, identity } from "../../api/identity.ts";
 import { settings } from "../../api/queries.ts";
 import { numberText } from "../../parts/count-text.ts";
 import { Page, Section } from "../../parts/page.tsx";
@@ -93,9 +93,13 @@ function You() {
     <Section title="You">
       <dl className={styles.card}>
         <Fact name="Signed in as">
-          {roles.length === 0 ? "everyone: access control is off" : name}
+          {hasAccessControl(data) ? name : "everyone: access control is off"}
         </Fact>
-        {roles.length > 0 && <Fact name="Roles">{roles.join(", ")}</Fact>}
+        {hasAccessControl(data) && (
+          <Fact name="Roles">
+            {roles.join(", ") || "You have no role. Ask an administrator for one."}
+          </Fact>
+        )}
         {namespaces !== null && <Fact name="Namespaces">{namespaces.join(", ")}</Fact>}
         {tasks !== null && <Fact name="Tasks">{tasks.join(", ")}</Fact>}
       </dl>

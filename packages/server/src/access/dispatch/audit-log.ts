@@ -42,10 +42,11 @@ export class AuditLog {
     );
   }
 
-  add({ name, credentialId, address }: Caller, call: AuditedCall): void {
+  add({ name, issuer, subject, credentialId, address }: Caller, call: AuditedCall): void {
     const at = new Date().toISOString();
     const object = call.object && storableText(call.object);
-    this.#pending.push({ at, caller: storableText(name), credentialId, address, ...call, object });
+    const who = { caller: storableText(name), issuer, subject, credentialId, address };
+    this.#pending.push({ at, ...who, ...call, object });
   }
 
   /** A caller whom this server does not know. */

@@ -12,12 +12,15 @@ import {
   permissionsNamed,
   permissionsOf,
   rolesByName,
-  type Grant,
+  type NamedGrant,
   type RoleView,
+  type TokenIdentity,
 } from "../domain/access.ts";
 import { isCredentialText, isSameSecret, readCredentialText } from "../domain/credential-text.ts";
 import { credentialEnded, credentialGet, credentialUsed } from "../store/credential.ts";
 import { roleList } from "../store/role.ts";
+import { claimName } from "../transactions/claim-name.ts";
+import { renewSession, type Provider } from "./renew-session.ts";
 
 /** What a connection tells of its caller. Doors gather it; {@link Identities.identify} decides. */
 export interface ConnectionFacts {
@@ -25,6 +28,8 @@ export interface ConnectionFacts {
   readonly authorization?: string | undefined;
   /** Of a client certificate that was verified. Counts when there is no `authorization`. */
   readonly certificate?: NamedGrant | undefined;
+  /** Of a person who has just signed in at the OpenID provider. Counts before all else. */
+  readonly signedIn?: TokenIdentity | undefined;
   /** Address of the other side, without its port. */
   readonly address?: string | undefined;
   /** The same with its port, which names the connection. */
@@ -37,19 +42,9 @@ export interface ConnectionFacts {
   readonly isBrowsing?: boolean | undefined;
 }
 
-/** An identity, and what it is given. */
-export interface NamedGrant extends Grant {
-  readonly name: string;
-}
-
-/** What a token says, once it is verified. */
-export interface TokenIdentity extends NamedGrant {
-  /** Unix time. */
-  readonly expiresAtMs: number | undefined;
-}
-
 export interface TokenVerifier {
-  (token: string): Promise<TokenIdentity>;
+  /** @param wasAccepted the token is checked again, so its signing key cannot be a new one */
+  (token: string, wasAccepted?: boolean): Promise<TokenIdentity>;
   /** Changes when the trusted signing keys do. */
   readonly keysTag: () => Promise<string>;
 }
@@ -58,6 +53,8 @@ export interface IdentitiesOptions {
   readonly db: Database;
   /** Checks tokens that other systems have signed. @throws AppError unauthenticated. Absent: none are accepted. */
   readonly verifyToken?: TokenVerifier | undefined;
+  /** Renews single sign-ons. Absent: they end with their tokens. */
+  readonly provider?: Provider | undefined;
   /** API keys with all permissions that are not in the database. */
   readonly administratorKeys?: readonly string[] | undefined;
   /** Those of the policy file, as it is now. @default none */
@@ -115,12 +112,20 @@ export class Identities {
     return this.#roles;
   }
 
+  /** Whether the settings have a key that no call can revoke. */
+  get hasAdministratorKey(): boolean {
+    return (this.#options.administratorKeys ?? []).length > 0;
+  }
+
   /**
    * Who calls. At once when the same was asked before.
    *
    * @throws AppError unauthenticated, unavailable
    */
   identify(facts: ConnectionFacts): Caller | Promise<Caller> {
+    const { signedIn, address } = facts;
+    if (signedIn !== undefined)
+      return this.#knownByToken(signedIn).then((known) => this.#callerOf(known, address));
     const shown = shownBy(facts);
     const known = shown === undefined ? undefined : this.#known.get(shown);
     if (known !== undefined) return this.#callerOf(known, facts.address);
@@ -146,15 +151,15 @@ export class Identities {
     const { db } = this.#options;
     await this.#refreshRoles();
     const kept = [...this.#known.values()];
+    for (const one of kept) {
+      if (one.expiresAtMs === undefined || one.expiresAtMs > Date.now()) continue;
+      // A single sign-on is renewed by its next call, so its streams should connect again.
+      this.#forget(one, one.credentialId === undefined ? expired("The token") : changed());
+    }
     const ids = [...kept.flatMap((one) => one.credentialId ?? []), ...this.#endings.keys()];
     if (ids.length > 0) {
       for (const { id, isExpired } of await credentialEnded(db, ids)) {
         this.end(id, isExpired ? expired("The API key") : revoked());
-      }
-    }
-    for (const one of kept) {
-      if (one.expiresAtMs !== undefined && one.expiresAtMs <= Date.now()) {
-        this.#forget(one, expired("The token"));
       }
     }
     const nowMs = performance.now();
@@ -169,12 +174,14 @@ export class Identities {
    */
   async recheckTokensOnce(): Promise<void> {
     const { verifyToken } = this.#options;
-    const tokens = [...this.#known].filter(([, known]) => known.expiresAtMs !== undefined);
+    const tokens = [...this.#known].filter(
+      ([, known]) => known.expiresAtMs !== undefined && known.credentialId === undefined,
+    );
     if (verifyToken === undefined || tokens.length === 0) return;
     const keysTag = await verifyToken.keysTag();
     const recheck = async ([token, known]: readonly [string, Known]): Promise<void> => {
       try {
-        await verifyToken(token);
+        await verifyToken(token, true);
       } catch (error) {
         if (!(error instanceof AppError)) throw error;
         if (error.code === "unauthenticated") this.#forget(known, error);
@@ -271,20 +278,33 @@ export class Identities {
     }
     if (isCredentialText(shown)) return this.#findCredential(shown);
     if (verifyToken === undefined) throw unknown();
-    const { expiresAtMs, ...identity } = await verifyToken(shown);
-    return knownAs(identity, { expiresAtMs });
+    return this.#knownByToken(await verifyToken(shown));
+  }
+
+  async #knownByToken(identity: TokenIdentity): Promise<Known> {
+    const name = await claimName(this.#options.db, identity);
+    return knownAs({ ...identity, name }, { expiresAtMs: identity.expiresAtMs });
   }
 
   async #findCredential(text: string): Promise<Known> {
-    const { db } = this.#options;
+    const { db, provider } = this.#options;
     const given = readCredentialText(text);
     if (given === undefined) throw unknown();
-    const stored = await withRetry(db, () => credentialGet(db, given.id));
-    if (stored === undefined || !stored.secretHash.equals(given.secretHash)) throw unknown();
+    const found = await withRetry(db, () => credentialGet(db, given.id));
+    if (found === undefined || !found.secretHash.equals(given.secretHash)) throw unknown();
+    const stored =
+      found.state === "renewable" && provider !== undefined
+        ? await renewSession(db, provider, { ...found, text })
+        : found;
+    if (stored === undefined) throw unknown();
     if (stored.state === "revoked") throw revoked();
-    if (stored.state === "expired") throw expired("The API key");
-    const { id, name, roles, namespaces, tasks } = stored;
-    return knownAs({ name, roles, namespaces, tasks }, { credentialId: id });
+    if (stored.state !== "valid")
+      throw expired(stored.kind === "key" ? "The API key" : "The session");
+    const { id, name, issuer, subject, roles, namespaces, tasks, renewsInMs } = stored;
+    // Another server may renew the session with fewer rights, before this one has seen it expire.
+    const expiresAtMs = renewsInMs === undefined ? undefined : Date.now() + renewsInMs;
+    const identity = { name, issuer, subject, roles, namespaces, tasks };
+    return knownAs(identity, { credentialId: id, expiresAtMs });
   }
 
   #remember(shown: string, known: Known): Known {
@@ -303,9 +323,11 @@ export class Identities {
     known.isUsed = true;
     const kept = known.callers.get(address);
     if (kept !== undefined) return kept;
-    const { name, roles, namespaces, tasks } = known.identity;
+    const { name, issuer, subject, roles, namespaces, tasks } = known.identity;
     const caller: Caller = {
       name,
+      issuer,
+      subject,
       roles,
       permissions: permissionsOf(roles, this.#roles),
       namespaces: namespaces && new Set(namespaces),

@@ -18,20 +18,25 @@ import {
   randomNonce,
   randomPKCECodeVerifier,
   randomState,
+  refreshTokenGrant,
   ResponseBodyError,
   WWWAuthenticateChallengeError,
 } from "openid-client";
-import { decodeJwt } from "jose";
+import { decodeJwt, type JWTPayload } from "jose";
 import { z } from "zod";
 
 import { cutText } from "../../base/cut-text.ts";
 import { AppError } from "../../base/errors.ts";
-import type { ClaimRules, SingleSignOnConfig } from "../domain/access.ts";
+import type { ClaimRules, SignIn, SingleSignOnConfig } from "../domain/access.ts";
 import { identityOf } from "./claims.ts";
-import type { TokenIdentity } from "./identities.ts";
 
 /** What the browser keeps between the two halves. */
 const Begun = z.object({ state: z.string(), nonce: z.string(), verifier: z.string() });
+
+type Tokens = Awaited<ReturnType<typeof refreshTokenGrant>>;
+
+/** A token that seems to have expired on arrival, because the clocks differ, must still serve the request that has renewed it. */
+const TOKEN_MS_MIN = 1_000;
 
 export interface BegunSignIn {
   /** Where to send the browser. */
@@ -69,39 +74,98 @@ export class SingleSignOn {
    * @param answer the address to which the provider sent the browser back
    * @throws AppError unauthenticated, unavailable
    */
-  async end(answer: URL, begun: string | undefined): Promise<TokenIdentity> {
+  async end(answer: URL, begun: string | undefined): Promise<SignIn> {
     const provider = await this.#discover();
     const { state, nonce, verifier } = read(begun);
     try {
-      const grant = (from: Configuration) =>
+      const tokens = await this.#grant(provider, (from) =>
         authorizationCodeGrant(from, answer, {
           expectedState: state,
           expectedNonce: nonce,
           pkceCodeVerifier: verifier,
           idTokenExpected: true,
-        });
-      const tokens = await grant(provider).catch(async (error: unknown) => {
-        if (!this.#mayNeedPost(provider, error)) throw error;
-        const posting = connect({ ...this.#config, clientAuth: "client_secret_post" });
-        const granted = await grant(await posting);
-        this.#provider = posting;
-        return granted;
-      });
-      // Keycloak tells roles in the access token alone. Both came from the provider itself, over its own connection.
-      const claims = { ...claimsIn(tokens.access_token), ...tokens.claims() };
-      const identity = identityOf(claims, this.#rules);
-      if (provider.serverMetadata().userinfo_endpoint === undefined) return identity;
-      return await fetchUserInfo(provider, tokens.access_token, claims.sub ?? "").then(
-        (info) => identityOf({ ...info, ...claims }, this.#rules),
-        (error: unknown) => {
-          // Some providers issue access tokens that UserInfo never takes. An outage, though, could hide a claim that restricts.
-          const isRefused = [401, 403].includes(responseOf(error)?.status ?? 0);
-          if (isRefused && identity.roles.length > 0) return identity;
-          throw error;
-        },
+        }),
       );
+      return await this.#signInOf(provider, tokens);
     } catch (error) {
+      if (error instanceof AppError) throw error;
       throw failed("Authentication with the identity provider failed.", await reasonOf(error));
+    }
+  }
+
+  /**
+   * Asks the provider whether a person may stay signed in, and with which rights.
+   *
+   * @returns undefined when the provider does not confirm the person
+   * @throws AppError unauthenticated when the provider does not answer. The dashboard then offers to sign in with an API key.
+   */
+  async renew(
+    refreshToken: string,
+    issuer: string | undefined,
+    subject: string | undefined,
+  ): Promise<SignIn | undefined> {
+    try {
+      const provider = await this.#discover();
+      // The settings may name another provider by now, which must not get this token.
+      if (provider.serverMetadata().issuer !== issuer) return undefined;
+      const tokens = await this.#grant(provider, (from) => refreshTokenGrant(from, refreshToken));
+      // Without a new ID token, a role that the person has lost could go unnoticed.
+      const claims = tokens.claims();
+      if (claims === undefined || claims.sub !== subject) return undefined;
+      const { identity, refreshToken: next } = await this.#signInOf(provider, tokens);
+      return { identity, refreshToken: next ?? refreshToken };
+    } catch (error) {
+      const status = error instanceof ResponseBodyError ? error.status : responseOf(error)?.status;
+      const isRefused =
+        error instanceof AppError
+          ? error.code === "unauthenticated"
+          : [400, 401, 403].includes(status ?? 0);
+      if (isRefused) return undefined;
+      throw new AppError(
+        "unauthenticated",
+        "The session has expired, and the identity provider does not answer. Try again later.",
+        { reason: "expired" },
+        { cause: await reasonOf(error) },
+      );
+    }
+  }
+
+  async #grant(
+    provider: Configuration,
+    grant: (from: Configuration) => Promise<Tokens>,
+  ): Promise<Tokens> {
+    try {
+      return await grant(provider);
+    } catch (error) {
+      if (!this.#mayNeedPost(provider, error)) throw error;
+      const posting = connect({ ...this.#config, clientAuth: "client_secret_post" });
+      const granted = await grant(await posting);
+      this.#provider = posting;
+      return granted;
+    }
+  }
+
+  /** The sign-in lasts until the first of its tokens expires. */
+  async #signInOf(provider: Configuration, tokens: Tokens): Promise<SignIn> {
+    const accessEndMs = Date.now() + (tokens.expires_in ?? Infinity) * 1_000;
+    // Keycloak tells roles in the access token alone. Both came from the provider itself, over its own connection.
+    const claims = { ...claimsIn(tokens.access_token), ...tokens.claims() };
+    const info = await this.#userInfo(provider, tokens.access_token, claims);
+    const identity = identityOf({ ...info, ...claims }, this.#rules);
+    const endMs = Math.min(identity.expiresAtMs, accessEndMs);
+    const expiresAtMs = Math.max(endMs, Date.now() + TOKEN_MS_MIN);
+    return { identity: { ...identity, expiresAtMs }, refreshToken: tokens.refresh_token };
+  }
+
+  async #userInfo(provider: Configuration, token: string, claims: JWTPayload): Promise<object> {
+    if (provider.serverMetadata().userinfo_endpoint === undefined) return {};
+    try {
+      return await fetchUserInfo(provider, token, claims.sub ?? "");
+    } catch (error) {
+      // Some providers issue access tokens that UserInfo never takes. An outage, though, could hide a claim that restricts.
+      const isRefused = [401, 403].includes(responseOf(error)?.status ?? 0);
+      if (isRefused && identityOf(claims, this.#rules).roles.length > 0) return {};
+      throw error;
     }
   }
 

@@ -70,6 +70,9 @@ describe("tokenVerifier", () => {
   it("takes a token that is signed with the shared secret", async () => {
     assert.deepEqual(await tokenVerifier(RULES)(await sign(SECRET, "HS256")), {
       name: "42",
+      isNameUnique: true,
+      issuer: ISSUER,
+      subject: "42",
       roles: ["viewer"],
       namespaces: ["default"],
       expiresAtMs: (NOW + HOUR) * 1_000 + RULES.toleranceMs,
@@ -90,6 +93,32 @@ describe("tokenVerifier", () => {
       [name, roles, namespaces],
       ["ada", ["viewer", "operators", "admin"], ["billing"]],
     );
+  });
+
+  for (const [claims, nameClaim, name] of [
+    [{ client_id: "back-office" }, undefined, "42"],
+    [{ sub: undefined, client_id: "back-office" }, undefined, "back-office"],
+    [{ email: "cfo@example.com" }, undefined, "42"],
+    [{ email: "cfo@example.com", email_verified: false }, "email", "42"],
+    [{ email: "cfo@example.com", email_verified: true }, undefined, "cfo@example.com"],
+    [{ preferred_username: "ada", upn: "ada@example.com" }, "upn", "ada@example.com"],
+  ] as const) {
+    it(`names ${JSON.stringify(claims)} ${name} with the name claim ${nameClaim}`, async () => {
+      const verify = tokenVerifier({ ...RULES, nameClaim });
+
+      assert.equal((await verify(await sign(SECRET, "HS256", claims))).name, name);
+    });
+  }
+
+  it("refuses a token whose groups were left out, if it needs them", async () => {
+    for (const claims of [{ _claim_names: { groups: "src1" } }, { hasgroups: true }]) {
+      const token = await sign(SECRET, "HS256", claims);
+
+      assert.deepEqual((await tokenVerifier(RULES)(token)).roles, ["viewer"]);
+      for (const rules of [{ namespacesClaim: "groups" }, { rolesClaims: ["roles", "groups"] }]) {
+        await assert.rejects(tokenVerifier({ ...RULES, ...rules })(token), wrong("claim_omitted"));
+      }
+    }
   });
 
   it("splits only scopes at blanks, so a group cannot spell a role", async () => {
@@ -132,6 +161,9 @@ describe("tokenVerifier", () => {
       verify(await sign(stranger.privateKey, "RS256", {}, "old")),
       wrong("wrong_signature"),
     );
+    await assert.rejects(verify(await sign(stranger.privateKey, "RS256", {}, "new")), {
+      code: "unavailable",
+    });
     server.close();
   });
 
@@ -163,6 +195,7 @@ describe("tokenVerifier", () => {
         "wrong_signature",
         async () => signedWithPublicKey(),
       ],
+      "one that names no one": ["no_subject", () => sign(SECRET, "HS256", { sub: undefined })],
       "what is no token": ["unknown", async () => "a.b.c"],
       "a text that is too long": ["unknown", async () => "x".repeat(100_000)],
     };

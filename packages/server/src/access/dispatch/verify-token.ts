@@ -22,9 +22,9 @@ import { z } from "zod";
 import { reasonOf } from "../../base/error-reason.ts";
 import { AppError } from "../../base/errors.ts";
 import { hashText } from "../../base/hash-text.ts";
-import type { TokenRules } from "../domain/access.ts";
+import type { TokenIdentity, TokenRules } from "../domain/access.ts";
 import { identityOf } from "./claims.ts";
-import type { TokenIdentity, TokenVerifier } from "./identities.ts";
+import type { TokenVerifier } from "./identities.ts";
 
 const SECRET_ALGORITHMS = ["HS256", "HS384", "HS512"];
 const KEY_ALGORITHMS = [
@@ -40,7 +40,6 @@ type Attempt = (token: string, options: JWTVerifyOptions) => Promise<JWTPayload>
 /** @returns a function that throws AppError unauthenticated, unavailable (the provider's keys cannot be read) */
 export function tokenVerifier(rules: TokenRules): TokenVerifier {
   const provider = rules.keysUrl === undefined ? undefined : keysAt(rules.keysUrl);
-  const remote = provider === undefined ? [] : [withKeySet(provider)];
   const secret: readonly Attempt[] =
     rules.secret === undefined ? [] : [withKey(new TextEncoder().encode(rules.secret))];
   const options: JWTVerifyOptions = {
@@ -49,14 +48,22 @@ export function tokenVerifier(rules: TokenRules): TokenVerifier {
     clockTolerance: rules.toleranceMs / 1_000,
     requiredClaims: ["exp"],
   };
-  const verify = async (token: string): Promise<TokenIdentity> => {
+  const verify = async (token: string, wasAccepted = false): Promise<TokenIdentity> => {
+    // The key of a token that was accepted before is not new: if the provider's set lacks it, it has been removed.
+    const remote =
+      provider === undefined ? [] : [withKeySet(wasAccepted ? provider : awaitingKeys(provider))];
     const isShared = SECRET_ALGORITHMS.includes(algorithmOf(token));
     const attempts = isShared ? secret : [...(await fromFile(rules.keyFile)), ...remote];
     const algorithms = isShared ? SECRET_ALGORITHMS : KEY_ALGORITHMS;
     const claims = await firstOf(attempts, token, { ...options, algorithms });
     refuseFuture(claims, rules.toleranceMs);
-    const { expiresAtMs = 0, ...identity } = identityOf(claims, rules);
-    return { ...identity, expiresAtMs: expiresAtMs + rules.toleranceMs };
+    const identity = identityOf(claims, rules);
+    return {
+      ...identity,
+      // As with `baton tokens create`, the operator names the subject of a token with the shared secret.
+      isNameUnique: identity.isNameUnique || (isShared && identity.name === identity.subject),
+      expiresAtMs: identity.expiresAtMs + rules.toleranceMs,
+    };
   };
   // Keys that cannot be read are not reported here: each new token is refused with that reason.
   const keysTag = async (): Promise<string> => {
@@ -79,6 +86,25 @@ function algorithmOf(token: string): string {
 
 function keysAt(url: string): RemoteJWKSet {
   return createRemoteJWKSet(new URL(url), { timeoutDuration: KEYS_URL_MS_MAX });
+}
+
+/**
+ * jose does not fetch a key set again within 30 seconds. A provider may start to use a new key in that time, and a worker whose valid
+ * token was called forged would give up.
+ */
+function awaitingKeys(provider: RemoteJWKSet): JWTVerifyGetKey {
+  return async (header, token) => {
+    const { coolingDown } = provider;
+    try {
+      return await provider(header, token);
+    } catch (error) {
+      if (!coolingDown || !(error instanceof errors.JWKSNoMatchingKey)) throw error;
+      throw new AppError(
+        "unavailable",
+        "The token is signed with a key that this server does not know yet. Try again: it asks the identity provider within 30 seconds.",
+      );
+    }
+  };
 }
 
 /** Tries one key after the other: a file can hold the old and the new one. */

@@ -10,6 +10,10 @@ const GrantFields = {
   namespaces: optional(names),
   tasks: optional(names),
 };
+const SubjectFields = {
+  issuer: optional(Type.String({ description: "The claim iss of a token or single sign-on." })),
+  subject: optional(Type.String({ description: "Its claim sub." })),
+};
 const permissions = Type.Array(Type.Enum(PERMISSIONS, { type: "string" }));
 
 export const Identity = resource(
@@ -32,6 +36,19 @@ export const Key = resource(
   },
   { $id: "Key", description: "An API key without its secret part." },
 );
+export const Session = resource(
+  {
+    id: Type.String(),
+    name: Type.String(),
+    ...GrantFields,
+    ...SubjectFields,
+    openedBy: optional(Type.String({ description: "Id of the key or session that opened it." })),
+    createdAt: instant(),
+    expiresAt: instant("It ends earlier if its identity provider does not renew it."),
+    lastUsedAt: optional(instant("Exact to a minute.")),
+  },
+  { $id: "Session", description: "A sign-in to the dashboard, or a short-lived token." },
+);
 export const Role = resource(
   {
     name: Type.String(),
@@ -46,6 +63,7 @@ export const AuditEntry = resource(
   {
     at: Type.String({ format: "date-time" }),
     caller: optional(Type.String()),
+    ...SubjectFields,
     credentialId: optional(Type.String()),
     address: optional(Type.String()),
     namespace: optional(Type.String()),

@@ -2,7 +2,7 @@
 import { checkName, type SpecProblem } from "../../base/names.ts";
 import type { View } from "../../base/schema.ts";
 import { PERMISSIONS, type Caller, type Permission } from "../../base/scope.ts";
-import type { Identity, Key, Role } from "./access-view.ts";
+import type { Identity, Key, Role, Session } from "./access-view.ts";
 
 /** What an identity is given: by its API key, its token, or its certificate. */
 export interface Grant {
@@ -13,12 +13,32 @@ export interface Grant {
   readonly tasks?: readonly string[] | undefined;
 }
 
+/** An identity, and what it is given. */
+export interface NamedGrant extends Grant, Pick<Caller, "name" | "issuer" | "subject"> {}
+
+/** What a token says, once it is verified. */
+export interface TokenIdentity extends NamedGrant {
+  /** Whether the operator has chosen the name, or its claim. Any other name may be that of two people. */
+  readonly isNameUnique: boolean;
+  /** Unix time. */
+  readonly expiresAtMs: number;
+}
+
+/** What an OpenID provider says of a person who signs in, or whose sign-in it renews. */
+export interface SignIn {
+  readonly identity: TokenIdentity;
+  /** Absent: the provider does not renew it. */
+  readonly refreshToken: string | undefined;
+}
+
 export interface RoleView extends View<typeof Role> {
   /** Whether the policy file has it: then no call can change it. */
   readonly isFromFile?: boolean | undefined;
 }
 
 export type KeyView = View<typeof Key>;
+
+export type SessionView = View<typeof Session>;
 
 export interface KeyRequest extends Grant {
   readonly name: string;

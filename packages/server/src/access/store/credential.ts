@@ -1,23 +1,31 @@
 /** Statements about API keys and sessions. Their secret parts are kept as hashes only. */
 import type { Db } from "../../db/db.ts";
 import { queryViews, sql, type Statement } from "../../db/sql.ts";
-import type { Grant, KeyView } from "../domain/access.ts";
+import type { KeyView, NamedGrant } from "../domain/access.ts";
+import type { KeyOrigin } from "../domain/revocation.ts";
 
-export interface NewCredential extends Grant {
+export interface NewCredential extends NamedGrant {
   readonly id: string;
   readonly kind: "key" | "session";
-  readonly name: string;
   readonly secretHash: Buffer;
   readonly createdBy: string;
   readonly expiresInMs: number | undefined;
   /** Of a session: it ends with this one. */
   readonly openedBy?: string | undefined;
+  /** Of a key: the key that its creator has used. */
+  readonly createdWith?: string | undefined;
+  /** Of a single sign-on: its sealed refresh token, and for how long that may renew it. */
+  readonly renewal?: Buffer | undefined;
+  readonly renewableForMs?: number | undefined;
 }
 
 /** What is needed to check one. */
 export interface StoredCredential
-  extends Grant, Pick<NewCredential, "id" | "kind" | "name" | "secretHash"> {
-  readonly state: "valid" | "revoked" | "expired";
+  extends NamedGrant, Pick<NewCredential, "id" | "kind" | "secretHash"> {
+  /** `renewable`: it has expired, but its identity provider may confirm it again. */
+  readonly state: "valid" | "revoked" | "expired" | "renewable";
+  /** Of a session with a refresh token: the time until its provider must confirm it. */
+  readonly renewsInMs: number | undefined;
 }
 
 /**
@@ -28,12 +36,14 @@ export interface StoredCredential
 export async function credentialInsert(db: Db, given: NewCredential): Promise<boolean> {
   const { openedBy = null } = given;
   const rows = await db.query(sql`
-    insert into baton.credential (id, kind, name, secret_hash, roles, namespaces, tasks, created_by, expires_at, opened_by)
+    insert into baton.credential (id, kind, name, secret_hash, roles, namespaces, tasks, created_by, expires_at, opened_by,
+                                  issuer, subject, created_with, has_origin, renewal, renewable_until)
     select ${given.id}, ${given.kind}, ${given.name}, ${given.secretHash}, ${given.roles}::text[],
            ${given.namespaces ?? null}::text[], ${given.tasks ?? null}::text[], ${given.createdBy},
            least(baton.clock() + ${given.expiresInMs ?? null}::bigint * interval '1 millisecond',
                  (select expires_at from baton.credential where id = ${openedBy})),
-           ${openedBy}
+           ${openedBy}, ${given.issuer ?? null}::text, ${given.subject ?? null}::text, ${given.createdWith ?? null}::text, true,
+           ${given.renewal ?? null}::bytea, baton.clock() + ${given.renewableForMs ?? null}::bigint * interval '1 millisecond'
      where ${openedBy}::text is null
         or exists (select from baton.credential
                     where id = ${openedBy} and revoked_at is null
@@ -65,8 +75,10 @@ export async function credentialGet(db: Db, id: string): Promise<StoredCredentia
     db,
     sql`
     ${withLineOf([id])}
-    select id, kind, name, secret_hash as "secretHash", roles, namespaces, tasks,
+    select id, kind, name, secret_hash as "secretHash", roles, namespaces, tasks, issuer, subject,
+           case when renewal is not null then ceil(extract(epoch from expires_at - baton.clock()) * 1000)::float8 end as "renewsInMs",
            case when id in (select id from revoked) then 'revoked'
+                when expires_at <= baton.clock() and renewable_until > baton.clock() then 'renewable'
                 when expires_at <= baton.clock() then 'expired'
                 else 'valid' end as state
       from baton.credential
@@ -82,6 +94,14 @@ export async function keyRemainingMs(db: Db, id: string): Promise<number | undef
     ${withLineOf([id])}
     select floor(extract(epoch from expires_at - baton.clock()) * 1000)::float8 as ms from line where kind = 'key'`);
   return row?.ms ?? undefined;
+}
+
+/** Id of the API key that a credential is or stems from, if there is one. */
+export async function keyOfCredential(db: Db, id: string): Promise<string | undefined> {
+  const [row] = await db.query<{ id: string }>(sql`
+    ${withLineOf([id])}
+    select id from line where kind = 'key'`);
+  return row?.id;
 }
 
 /** Time until a key or session expires; undefined if it does not. */
@@ -105,6 +125,18 @@ export function keyList(db: Db, limit: number): Promise<readonly KeyView[]> {
   return queryViews(db, statement);
 }
 
+/** All API keys with their origins, oldest first. Their number is bounded. */
+export function keyOriginList(db: Db): Promise<readonly KeyOrigin[]> {
+  const statement = sql`
+    select id, name, roles, namespaces, tasks, created_by as "createdBy", created_with as "createdWith",
+           has_origin as "hasOrigin", least(revoked_at, expires_at) as "endsAt", created_at as "createdAt",
+           revoked_at is null and (expires_at is null or expires_at > baton.clock()) as "isValid"
+      from baton.credential
+     where kind = 'key'
+     order by created_at, id`;
+  return queryViews(db, statement);
+}
+
 export async function keyCount(db: Db): Promise<number> {
   const [row] = await db.query<{ count: number }>(
     sql`select count(*) as count from baton.credential where kind = 'key'`,
@@ -121,15 +153,15 @@ export async function sessionCount(db: Db, openedBy: string): Promise<number> {
   return row?.count ?? 0;
 }
 
-/** Ends a credential and the sessions below it, at any depth. @returns the ids of those that this call ended */
-export async function credentialRevoke(db: Db, id: string): Promise<readonly string[]> {
+/** Ends credentials and the sessions below them, at any depth. @returns the ids of those that this call ended */
+export async function credentialRevoke(db: Db, ids: readonly string[]): Promise<readonly string[]> {
   const rows = await db.query<{ id: string }>(sql`
     with recursive ended as (
-           select ${id}::text as id
+           select id from unnest(${ids}::text[]) as given (id)
            union
            select below.id from ended join baton.credential as below on below.opened_by = ended.id)
     update baton.credential
-       set revoked_at = baton.clock()
+       set revoked_at = baton.clock(), renewal = null
      where id in (select id from ended) and revoked_at is null
     returning id`);
   return rows.map((row) => row.id);

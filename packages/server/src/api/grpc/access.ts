@@ -8,14 +8,22 @@ import { serve } from "./serve.ts";
 export function accessMethods(context: MethodContext): readonly Method[] {
   return serve(context, AccessServiceDefinition, {
     whoAmI: (_request, operations) => operations.whoAmI(),
-    listKeys: async (_request, operations) => ({ keys: await operations.keyList() }),
+    listKeys: async ({ createdWith }, operations) => ({
+      keys: await operations.keyList(createdWith),
+    }),
     createKey: ({ namespaces, tasks, ...key }, operations) =>
       operations.keyCreate({
         ...key,
         namespaces: presentNames(namespaces),
         tasks: presentNames(tasks),
       }),
-    revokeKey: ({ id }, operations) => operations.keyRevoke(id),
+    revokeKey: async ({ id, keep, force }, operations) => ({
+      createdKeyIds: await operations.keyRevoke(id, { keep, force }),
+    }),
+    listSessions: async ({ name }, operations) => ({
+      sessions: await operations.sessionList(name),
+    }),
+    revokeSession: ({ id }, operations) => operations.sessionRevoke(id),
     listRoles: async (_request, operations) => ({ roles: await operations.roleList() }),
     putRole: (role, operations) =>
       operations.rolePut({ ...role, description: presentText(role.description) }),

@@ -18,7 +18,7 @@ import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from "@bufbuild/pr
 
 import { SearchPage } from "../../app/domain/search-view.ts";
 import { Diagnosis, Loop } from "../../engine/risks/domain/health-view.ts";
-import { AuditEntry, Identity, Key, Role } from "../../access/domain/access-view.ts";
+import { AuditEntry, Identity, Key, Role, Session } from "../../access/domain/access-view.ts";
 import { DeploymentList } from "../../app/domain/deployments/deployment-view.ts";
 import { ExplanationSchema } from "../../app/domain/explanation.ts";
 import { REFERS_TO, type SchemaNode } from "../../base/schema.ts";
@@ -90,6 +90,7 @@ const SCHEMAS_BY_MESSAGE: Readonly<Record<string, object>> = {
   Schedule: ScheduleStatus,
   Secret,
   Server,
+  Session,
   StepDetails,
   TaskDefinition: Task,
   Tick: TickEntry,

@@ -58,6 +58,7 @@ import { appEventRoutes } from "../rest/app-events/app-events.ts";
 import { workerRoutes } from "../rest/workers.ts";
 import { workflowRoutes } from "../rest/workflows.ts";
 import type { ServerTls } from "../server-tls.ts";
+import type { TrustedProxies } from "../trusted-proxies.ts";
 import { createHostCheck } from "./allowed-hosts.ts";
 import type { HttpApp } from "./app.ts";
 import { approvalPage } from "./approval-page.ts";
@@ -101,6 +102,8 @@ export interface HttpAppOptions extends SessionOptions, SettingsOptions {
   readonly logger?: FastifyBaseLogger | undefined;
   /** Names that the server answers to besides the loopback ones. @default none */
   readonly allowedHosts?: readonly string[] | undefined;
+  /** Absent: no forwarded header is believed. */
+  readonly proxies?: TrustedProxies | undefined;
   /** Event streams and waits for results at a time. @default WATCHERS_PER_SERVER_MAX */
   readonly longRequestsMax?: number | undefined;
   /** @default PROCESS_BUDGET */

@@ -226,11 +226,19 @@ function fullOperations(): Operations {
         ...{ namespaces: ["n"], tasks: ["t"], expiresAt: AT, revokedAt: AT, lastUsedAt: AT },
       },
     ],
+    sessionList: async () => [
+      { id: "a", name: "n", roles: ["viewer"], createdAt: AT, expiresAt: AT },
+      {
+        ...{ id: "a", name: "n", roles: ["viewer"], createdAt: AT, expiresAt: AT, lastUsedAt: AT },
+        ...{ namespaces: ["n"], tasks: ["t"], issuer: "i", subject: "s", openedBy: "b" },
+      },
+    ],
     auditList: async () => ({
       items: [
         { at: AT.toISOString(), operation: "authenticate", result: "unauthenticated", count: 2 },
         {
           ...{ at: AT.toISOString(), operation: "queuePause", result: "ok", caller: "c" },
+          ...{ issuer: "i", subject: "s" },
           ...{ credentialId: "i", address: "a", namespace: "n", object: "q" },
         },
       ],

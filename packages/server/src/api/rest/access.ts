@@ -1,7 +1,7 @@
-/** Identities, API keys and roles. */
+/** Identities, API keys, sessions and roles. */
 import { Type } from "@fastify/type-provider-typebox";
 
-import { Identity, Key, Role } from "../../access/domain/access-view.ts";
+import { Identity, Key, Role, Session } from "../../access/domain/access-view.ts";
 import { optional } from "../../base/schema.ts";
 import type { HttpApp } from "../http/app.ts";
 import { listOf, viewOf, withoutNulls } from "../http/view-json.ts";
@@ -19,6 +19,7 @@ export function accessRoutes(app: HttpApp): void {
     handler: ({ operations }) => operations.whoAmI(),
   });
   keyRoutes(app);
+  openSessionRoutes(app);
   roleRoutes(app);
 }
 
@@ -27,8 +28,16 @@ function keyRoutes(app: HttpApp): void {
   route("GET /keys", {
     operationId: "listKeys",
     summary: "API keys, newest first",
-    response: { 200: listOf(Key) },
-    handler: async (request) => ({ items: await request.operations.keyList() }),
+    query: {
+      createdWith: Type.Optional(
+        Type.String({ description: "Id of a key: only the keys that its revocation would end." }),
+      ),
+    },
+    isQueryOpen: true,
+    response: { 200: listOf(Key), ...refusals(404) },
+    handler: async ({ query, operations }) => ({
+      items: await operations.keyList(query.createdWith),
+    }),
   });
 
   route("POST /keys", {
@@ -55,10 +64,41 @@ function keyRoutes(app: HttpApp): void {
 
   route("DELETE /keys/:id", {
     operationId: "revokeKey",
-    summary: "Revokes an API key",
-    description: "Its open connections are closed within seconds, on all servers.",
+    summary: "Revokes an API key, and the keys that were created with it",
+    description: "Their open connections are closed within seconds, on all servers.",
+    query: {
+      keep: Type.Optional(
+        Type.String({
+          description: "Ids of created keys that stay valid, separated by commas, or all.",
+        }),
+      ),
+      force: Type.Optional(
+        Type.Boolean({ description: "Also revokes the last administrator, for example." }),
+      ),
+    },
+    response: { 204: Type.Null(), ...refusals(400, 404, 409) },
+    handler: async ({ params, query, operations }) => {
+      await operations.keyRevoke(params.id, { keep: query.keep?.split(","), force: query.force });
+    },
+  });
+}
+
+function openSessionRoutes(app: HttpApp): void {
+  const route = routesOf(app, "access");
+  route("GET /sessions", {
+    operationId: "listSessions",
+    summary: "Open sign-ins and short-lived tokens, newest first",
+    description: "At most 1,000.",
+    query: { name: Type.Optional(Type.String({ description: "Only those of this identity." })) },
+    response: { 200: listOf(Session), ...refusals(400) },
+    handler: async ({ query, operations }) => ({ items: await operations.sessionList(query.name) }),
+  });
+
+  route("DELETE /sessions/:id", {
+    operationId: "revokeSession",
+    summary: "Ends a sign-in or a short-lived token",
     response: { 204: Type.Null(), ...refusals(404) },
-    handler: (request) => request.operations.keyRevoke(request.params.id),
+    handler: ({ params, operations }) => operations.sessionRevoke(params.id),
   });
 }
 

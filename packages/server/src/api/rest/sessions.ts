@@ -1,6 +1,6 @@
 /** Signing in and out, and short-lived tokens for programs. Callers of these routes show a key in the body. */
 import { Type } from "@fastify/type-provider-typebox";
-import type { FastifyRequest } from "fastify";
+import type { FastifyReply, FastifyRequest } from "fastify";
 
 import type { SingleSignOn } from "../../access/dispatch/single-sign-on.ts";
 import { Identity } from "../../access/domain/access-view.ts";
@@ -13,19 +13,18 @@ import type { HttpApp } from "../http/app.ts";
 import { factsOf } from "../http/enter.ts";
 import { begunOf, setBegun, setSession } from "../http/session-cookie.ts";
 import { viewOf } from "../http/view-json.ts";
-import type { TrustedProxies } from "../trusted-proxies.ts";
 import { refusals } from "./refusals.ts";
 import { closed, routesOf } from "./route.ts";
 
 const TOKEN_MS_DEFAULT = 3_600_000;
+/** Of the page to which a sign-in returns. A cookie holds about 4,000 bytes. */
+const PAGE_BYTES_MAX = 2_000;
 
 export interface SessionOptions {
   /** Absent: people sign in with API keys only. */
   readonly singleSignOn?: SingleSignOn | undefined;
   /** Address at which browsers reach this server, ending with a slash. @default that of the request */
   readonly publicUrl?: string | undefined;
-  /** Absent: no forwarded header is believed. */
-  readonly proxies?: TrustedProxies | undefined;
 }
 
 export function sessionRoutes(app: HttpApp, entrance: Entrance, options: SessionOptions): void {
@@ -75,7 +74,7 @@ function signInRoutes(app: HttpApp, enterWith: EnterWith): void {
 
 /** For the dashboard: not part of the API. */
 function singleSignOnRoutes(app: HttpApp, entrance: Entrance, options: SessionOptions): void {
-  const { singleSignOn, publicUrl, proxies } = options;
+  const { singleSignOn, publicUrl } = options;
   const hide = { schema: { hide: true } };
   const addressOf = (request: FastifyRequest, path: string): URL =>
     new URL(path, publicUrl ?? `${request.protocol}://${request.host}/`);
@@ -83,38 +82,50 @@ function singleSignOnRoutes(app: HttpApp, entrance: Entrance, options: SessionOp
   app.get("/session/ways", hide, async () => ({ hasSingleSignOn: singleSignOn !== undefined }));
   if (singleSignOn === undefined) return;
 
+  /** @param page below `ui/`. Appended as text, so that it cannot name another site. */
+  const pageAddress = (request: FastifyRequest, page: string): URL =>
+    new URL(`${addressOf(request, "ui/").href}${page}`);
+  /** The operator needs to know why a sign-in failed. A person gets the sign-in form again, and a program the error. */
+  const failure = (reply: FastifyReply, page: string, error: unknown): FastifyReply => {
+    if (!(error instanceof AppError)) throw error;
+    const { request } = reply;
+    request.log.warn({ cause: error.cause ?? error.message }, "single sign-on failed");
+    if (request.headers.accept?.includes("text/html") !== true) throw error;
+    const form = pageAddress(request, page);
+    const isOmitted = error.details["reason"] === "claim_omitted";
+    form.searchParams.set("signInError", isOmitted ? "claim_omitted" : error.code);
+    return reply.redirect(form.href);
+  };
+
   app.get("/session/begin", hide, async (request, reply) => {
     const callback = addressOf(request, "api/v1/session/callback");
-    const { url, begun } = await singleSignOn.begin(callback).catch(logged(request));
-    setBegun(callback, reply, begun);
-    return reply.redirect(url.href);
+    const asked = new URL(request.url, callback).searchParams.get("page") ?? "";
+    const page = Buffer.byteLength(asked) > PAGE_BYTES_MAX ? "" : asked;
+    try {
+      const { url, begun } = await singleSignOn.begin(callback);
+      setBegun(callback, reply, `${begun}.${Buffer.from(page).toString("base64url")}`);
+      return reply.redirect(url.href);
+    } catch (error) {
+      return failure(reply, page, error);
+    }
   });
 
   app.get("/session/callback", hide, async (request, reply) => {
     const answer = addressOf(request, "api/v1/session/callback");
     answer.search = new URL(request.url, answer).search;
-    const { name, roles, namespaces } = await singleSignOn
-      .end(answer, begunOf(request))
-      .catch(logged(request));
-    const operations = await entrance.enterAs({
-      name,
-      roles,
-      permissions: new Set(),
-      namespaces: namespaces && new Set(namespaces),
-      address: proxies?.clientOf(request.ip, factsOf(request).forwardedFor) ?? request.ip,
-    });
-    const session = await operations.sessionOpen(SESSION_MS_MAX);
-    setSession(request, reply, session, answer.protocol === "https:");
-    return reply.redirect(addressOf(request, "ui/").href);
+    const [begun, encodedPage = ""] = begunOf(request)?.split(".") ?? [];
+    const page = Buffer.from(encodedPage, "base64url").toString();
+    try {
+      const { identity, refreshToken } = await singleSignOn.end(answer, begun);
+      const from = { ...factsOf(request), signedIn: identity };
+      const operations = await entrance.enter({ namespace: undefined, from });
+      const session = await operations.sessionOpen(SESSION_MS_MAX, refreshToken);
+      setSession(request, reply, session, answer.protocol === "https:");
+    } catch (error) {
+      return failure(reply, page, error);
+    }
+    return reply.redirect(pageAddress(request, page).href);
   });
-}
-
-/** The browser is told that a sign-in failed; the operator needs to know why. */
-function logged({ log }: FastifyRequest): (error: unknown) => never {
-  return (error) => {
-    if (error instanceof AppError) log.warn({ cause: error.cause }, "single sign-on failed");
-    throw error;
-  };
 }
 
 function tokenRoute(app: HttpApp, enterWith: EnterWith): void {

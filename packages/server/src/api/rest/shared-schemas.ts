@@ -1,6 +1,6 @@
 import type { TSchema } from "@fastify/type-provider-typebox";
 
-import { AuditEntry, Identity, Key, Role } from "../../access/domain/access-view.ts";
+import { AuditEntry, Identity, Key, Role, Session } from "../../access/domain/access-view.ts";
 import {
   DeclarationOverride,
   DeploymentList,
@@ -134,6 +134,7 @@ export const SHARED_SCHEMAS: readonly TSchema[] = [
   Queue,
   Refusal,
   Role,
+  Session,
   Schedule,
   ScheduleBody,
   SchedulePage,

@@ -5,6 +5,7 @@ import {
   ListAuditRequest,
   NamespaceServiceService,
   Quota,
+  RevokeKeyRequest,
 } from "@baton/sdk/contract";
 
 import { joinInstallations } from "../../../src/homes/transactions/join.ts";
@@ -50,11 +51,13 @@ export const ACCESS_CASES = {
   keyRevoke: {
     same: [
       rest("DELETE /api/v1/keys/{id}", { param: () => "none" }),
-      rpc(AccessServiceService.revokeKey, () => ({ id: "none" })),
+      rpc(AccessServiceService.revokeKey, () => RevokeKeyRequest.fromPartial({ id: "none" })),
     ].map(refused),
     others: [
       rest("DELETE /api/v1/keys/{id}", { param: made }),
-      rpc(AccessServiceService.revokeKey, (theirs) => ({ id: made(theirs) })),
+      rpc(AccessServiceService.revokeKey, (theirs) =>
+        RevokeKeyRequest.fromPartial({ id: made(theirs) }),
+      ),
     ],
     renew: async ({ operations }) => ({ ids: { made: (await operations.keyCreate(NEW_KEY)).id } }),
   },
@@ -66,6 +69,22 @@ export const ACCESS_CASES = {
     others: [withOwnKey("POST /api/v1/token", (key) => ({ client_secret: key }))],
   },
   sessionEnd: { same: [rest("DELETE /api/v1/session")] },
+  sessionList: {
+    same: [rest("GET /api/v1/sessions"), rpc(AccessServiceService.listSessions, nothing)],
+  },
+  sessionRevoke: {
+    same: [
+      rest("DELETE /api/v1/sessions/{id}", { param: () => "none" }),
+      rpc(AccessServiceService.revokeSession, () => ({ id: "none" })),
+    ].map(refused),
+    others: [
+      rest("DELETE /api/v1/sessions/{id}", { param: made }),
+      rpc(AccessServiceService.revokeSession, (theirs) => ({ id: made(theirs) })),
+    ],
+    renew: async ({ operations }) => ({
+      ids: { made: present((await operations.sessionOpen(undefined)).token.split("_")[1]) },
+    }),
+  },
   namespaceList: {
     same: [rest("GET /api/v1/namespaces"), rpc(NamespaceServiceService.list, nothing)],
   },

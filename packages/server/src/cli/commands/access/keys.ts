@@ -1,13 +1,14 @@
-import type { ApiKeyView } from "@baton/sdk";
+import { createInterface } from "node:readline/promises";
+
+import { BatonError, type ApiKeyView, type Client } from "@baton/sdk";
 import { Command } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { parseDuration, parseList } from "../../input/option-values.ts";
-import { note, writeJson, writeLine } from "../../output/output.ts";
-import type { Column } from "../../output/table.ts";
+import { note, writeJson, writeLine, writeView } from "../../output/output.ts";
+import { tableText, type Column } from "../../output/table.ts";
 import { printable } from "../../output/terminal.ts";
 import { agoText } from "../../output/time-text.ts";
-import { tableCommand } from "../../resource-commands.ts";
 
 /** `baton keys` */
 export function createCommand(): Command {
@@ -19,11 +20,19 @@ export function createCommand(): Command {
 }
 
 function listCommand(): Command {
-  return tableCommand("list", "Lists API keys.", {
-    read: (client) => client.keys.list(),
-    columns: COLUMNS,
-    none: "No API keys. Make one: baton keys create NAME",
-  });
+  return clientCommand("list", "Lists API keys.")
+    .option("--created-with <id>", "only the keys that a revocation of this key would end too")
+    .action(async (flags: ClientFlags & { readonly createdWith?: string }) => {
+      const { createdWith } = flags;
+      const items = await useClient(flags, (client) => client.keys.list({ createdWith }));
+      if (flags.json) return writeView({ items });
+      if (items.length > 0) return writeLine(tableText(COLUMNS, items));
+      return note(
+        createdWith === undefined
+          ? "No API keys. Make one: baton keys create NAME"
+          : "No valid key was created with it.",
+      );
+    });
 }
 
 interface CreateFlags extends ClientFlags {
@@ -60,17 +69,51 @@ function createKeyCommand(): Command {
     });
 }
 
+interface RevokeFlags extends ClientFlags {
+  readonly keep?: readonly string[];
+  readonly force?: true;
+}
+
 function revokeCommand(): Command {
   return clientCommand(
     "revoke",
-    "Revokes an API key. Workers and watchers that use it are disconnected.",
+    "Revokes an API key, and the keys that were created with it. Workers and watchers that use them are disconnected.",
   )
     .argument("<id>", "id of the key, see: baton keys")
-    .action(async (id: string, flags: ClientFlags) => {
-      await useClient(flags, (client) => client.keys.revoke(id));
-      if (flags.json) return writeJson({ id });
+    .option("--keep <ids>", "created keys that stay valid, separated by commas, or all", parseList)
+    .option("--force", "do not ask, and revoke even the last administrator")
+    .action(async (id: string, flags: RevokeFlags) => {
+      const { keep, force } = flags;
+      const isUndecided = process.stdin.isTTY && (keep ?? force) === undefined;
+      const createdKeyIds = await useClient(flags, async (client) =>
+        isUndecided && !(await isConfirmed(client, id))
+          ? undefined
+          : client.keys.revoke(id, { keep, force }),
+      );
+      if (createdKeyIds === undefined)
+        return note("Nothing was changed. Name the keys that should stay valid with --keep.");
+      if (flags.json) return writeJson({ id, createdKeyIds });
       note(`API key ${printable(id)} is revoked.`);
+      if (createdKeyIds.length > 0)
+        note(`So are the keys that were created with it: ${createdKeyIds.join(", ")}`);
     });
+}
+
+/** Shows the keys that would end with this one, and asks if there are any. */
+async function isConfirmed(client: Client, id: string): Promise<boolean> {
+  const created = await client.keys.list({ createdWith: id }).catch((error: unknown) => {
+    if (!(error instanceof BatonError) || error.code !== "permission_denied") throw error;
+    return undefined;
+  });
+  if (created?.length === 0) return true;
+  note(created ? tableText(COLUMNS, created) : "You may not list the keys that it has created.");
+  const terminal = createInterface({ input: process.stdin, output: process.stderr });
+  try {
+    const answer = await terminal.question("Revoke it, and the keys that it has created? [y/N] ");
+    return /^y(es)?$/i.test(answer.trim());
+  } finally {
+    terminal.close();
+  }
 }
 
 const COLUMNS: readonly Column<ApiKeyView>[] = [

@@ -23,7 +23,10 @@ const CONTENT_SETTINGS = [
   ...["BATON_CONFIG_FILE", "BATON_JWT_SECRET", "BATON_JWT_ISSUER", "BATON_JWT_AUDIENCE"],
   ...["BATON_JWT_ROLES_CLAIM", "BATON_JWT_NAMESPACES_CLAIM"],
 ];
-const CHECK_SETTINGS = ["BATON_JWT_KEY_FILE", "BATON_JWT_KEYS_URL", "BATON_JWT_NAMESPACES"];
+const CHECK_SETTINGS = [
+  ...["BATON_JWT_KEY_FILE", "BATON_JWT_KEYS_URL"],
+  ...["BATON_JWT_NAME_CLAIM", "BATON_JWT_NAMESPACES"],
+];
 
 interface Flags extends SettingFlags {
   readonly json?: true;
@@ -89,12 +92,7 @@ function verifyCommand(): Command {
   return withSettingOptions(command, [...CONTENT_SETTINGS, ...CHECK_SETTINGS]).action(
     async (flags: Flags) => {
       const config = configOf(flags);
-      const {
-        name,
-        roles,
-        namespaces,
-        expiresAtMs = 0,
-      } = await checkToken(config, await readToken());
+      const { name, roles, namespaces, expiresAtMs } = await checkToken(config, await readToken());
       const expiresAt = new Date(expiresAtMs);
       if (flags.json) {
         return writeJson({ name, roles, namespaces: namespaces ?? null, expiresAt });
