@@ -320,6 +320,10 @@ describe("with access control", () => {
         ...form,
         authorization: `Basic ${Buffer.from(`x:${key}`).toString("base64")}`,
       }),
+      await post("grant_type=client_credentials&resource=https%3A%2F%2Fbaton.example.com", {
+        ...form,
+        authorization: `Basic ${btoa(`x:${key.replaceAll("_", "%5F")}`)}`,
+      }),
       await post(JSON.stringify({ client_secret: key }), { "content-type": "application/json" }),
     ].map((answer) => answer.json<{ access_token: string; expires_in: number }>());
 

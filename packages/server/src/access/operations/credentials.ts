@@ -139,6 +139,8 @@ export const CREDENTIALS = {
       choices?: RevocationChoices,
     ): Promise<readonly string[]> => {
       const { keep = [], force = false } = choices ?? {};
+      const roles = await identities.readRoles();
+      const { hasAdministratorKey } = identities;
       const revoke = async (tx: Db, ownKeyId: string | undefined) => {
         const { keys, root } = await originsFor(tx, caller, id);
         const stray = strayIn(keep, keysCreatedWith(keys, root));
@@ -147,7 +149,6 @@ export const CREDENTIALS = {
           refuse({ field: "keep", message });
         }
         const created = keysCreatedWith(keys, root, keep);
-        const { roles, hasAdministratorKey } = identities;
         const facts = { keys, root, created, caller, ownKeyId, roles, hasAdministratorKey };
         const objections = force ? [] : objectionsTo(facts);
         if (objections.length > 0) {

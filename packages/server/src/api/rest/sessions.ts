@@ -1,4 +1,6 @@
 /** Signing in and out, and short-lived tokens for programs. Callers of these routes show a key in the body. */
+import { unescape as percentDecoded } from "node:querystring";
+
 import { Type } from "@fastify/type-provider-typebox";
 import type { FastifyReply, FastifyRequest } from "fastify";
 
@@ -140,8 +142,8 @@ function tokenRoute(app: HttpApp, enterWith: EnterWith): void {
     summary: "Exchanges an API key for a short-lived token",
     description:
       "Client credentials of OAuth 2.0 (RFC 6749, section 4.4), as JSON or as a form. The key is the client_secret, or the " +
-      "password of basic authentication.",
-    body: closed({
+      "password of basic authentication. Other parameters are ignored.",
+    body: Type.Object({
       grant_type: optional(Type.String({ pattern: "^client_credentials$" })),
       client_id: optional(Type.String({ description: "Any text." })),
       client_secret: optional(Type.String({ description: "The API key." })),
@@ -157,8 +159,16 @@ function tokenRoute(app: HttpApp, enterWith: EnterWith): void {
       ...refusals(400, 401, 429),
     },
     handler: async (request) => {
-      const key = request.body.client_secret ?? passwordOf(request.headers.authorization);
-      const operations = await enterWith(request, key);
+      const secret = request.body.client_secret ?? undefined;
+      const password = secret === undefined ? passwordOf(request.headers.authorization) : undefined;
+      // Clients of OAuth form-encode the password (RFC 6749 §2.3.1). curl does not, and BATON_ADMIN_KEY may contain `+` or `%`.
+      const decoded = password && percentDecoded(password.replaceAll("+", " "));
+      const enter = async (key: string | undefined): Promise<Operations> => enterWith(request, key);
+      const operations = await enter(secret ?? decoded).catch((error: unknown) => {
+        const isUnknown = error instanceof AppError && error.details["reason"] === "unknown";
+        if (!isUnknown || decoded === password) throw error;
+        return enter(password);
+      });
       const { token, durationMs } = await operations.sessionOpen(TOKEN_MS_DEFAULT);
       const expiresIn = Math.floor(durationMs / 1_000);
       return { access_token: token, token_type: "Bearer", expires_in: expiresIn };
