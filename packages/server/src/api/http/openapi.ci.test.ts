@@ -581,8 +581,9 @@ describe("the OpenAPI document", () => {
   it("is true about bodies: every route that has one refuses an unknown property", async () => {
     const app = anHttpApp();
     const document = (await app.inject("/api/v1/openapi.json")).json<Document>();
+    // OAuth 2.0 requires the token route to ignore them.
     const withBody = (await operations()).filter(
-      ([, , { requestBody }]) => requestBody !== undefined,
+      ([path, , { requestBody }]) => requestBody !== undefined && path !== "/api/v1/token",
     );
     assert.ok(withBody.length >= 28);
 
@@ -627,6 +628,7 @@ describe("the OpenAPI document", () => {
 
     // Releases in which these had no query ignored every parameter.
     const open = new Set([
+      "/api/v1/keys",
       "/api/v1/runs/x",
       "/api/v1/runs/x/events",
       "/api/v1/app-events/x/x/retry",
