@@ -1,7 +1,12 @@
 /** The durable functions of the upgrade tests, one for each place to halt. Runs as a copy inside a release too. */
+import * as sdk from "@baton/sdk";
 import { Fatal, workflow, type StepContext, type WorkflowContext } from "@baton/sdk";
 
 import { perform, step } from "./tasks-program.ts";
+
+/** Releases before 0.3 have only the older form, `workflow({ run })`. */
+const isDurable = process.env["BATON_TEST_FORM"] === "durable";
+const define: typeof sdk.durable = Reflect.get(sdk, isDurable ? "durable" : "workflow");
 
 /** As in upgrade.ts, which a release cannot load. */
 const LATER_MS = 20 * 60_000;
@@ -24,7 +29,7 @@ function stepsOf(of: string, ctx: WorkflowContext) {
 
 type Main = (ctx: WorkflowContext, steps: ReturnType<typeof stepsOf>) => Promise<unknown>;
 
-const child = workflow({
+const child = define({
   name: "function-child",
   run: async (of: string, ctx) => [
     await stepsOf(of, ctx).act("first", "halt"),
@@ -85,12 +90,13 @@ const MAINS: Readonly<Record<string, Main>> = {
     try {
       await ctx.sleep("main", "30d");
     } finally {
-      await act("clean", "halt");
+      const clean = () => act("clean", "halt");
+      await (isDurable ? ctx.cleanup(clean) : clean());
     }
   },
 };
 
-const continued = workflow({
+const continued = define({
   name: "function-continued",
   run: async (of: string, ctx) => {
     if (ctx.run.generation > 1) return stepsOf(of, ctx).act("main", "halt");
@@ -99,19 +105,8 @@ const continued = workflow({
   },
 });
 
-/** Goes through every kind of step that needs no caller, without a halt. */
-const busy = workflow({
-  name: "function-busy",
-  run: async (of: string, ctx) => {
-    const { act, undoable } = stepsOf(of, ctx);
-    await undoable("f1", "wrong");
-    await Promise.all([ctx.call("call", step, { of, value: "f2" }), ctx.sleep("pause", 10)]);
-    return [await act("f3"), await ctx.waitFor("paid")];
-  },
-});
-
 const halting = Object.entries(MAINS).map(([name, main]) =>
-  workflow({
+  define({
     name: `function-${name}`,
     run: async (of: string, ctx) => {
       const steps = stepsOf(of, ctx);
@@ -123,4 +118,11 @@ const halting = Object.entries(MAINS).map(([name, main]) =>
   }),
 );
 
-export default [child, graph, continued, busy, ...halting];
+/** The histories of the older form that `durable` cannot continue, and that need a worker of 0.5. */
+const OTHERS =
+  /-(failure|race|compensation|compensating-call|failed-compensation|cancel-in-finally)$/;
+const wanted = process.env["BATON_TEST_FUNCTIONS"];
+
+export default [child, graph, continued, ...halting].filter(
+  ({ name }) => wanted === "all" || OTHERS.test(name) === (wanted === "others"),
+);

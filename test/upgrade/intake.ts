@@ -16,9 +16,9 @@ export async function leaveIntake(site: Site): Promise<readonly Work[]> {
   );
 }
 
-async function leaveOutbox({ stage, release, server, client, calls }: Site): Promise<Work> {
+async function leaveOutbox({ stage, sdk, server, client, calls }: Site): Promise<Work> {
   const pool = aPool(stage, await anEmptyDatabaseConnection(stage));
-  const outbox = release.sdk.createOutbox(pool);
+  const outbox = sdk().createOutbox(pool);
   await outbox.install();
   const tx = await pool.connect();
   await tx.query("begin");
@@ -33,7 +33,7 @@ async function leaveOutbox({ stage, release, server, client, calls }: Site): Pro
     finish: async () => {
       const stop = new AbortController();
       const options = { address: server.address, apiKey: ADMIN_KEY, signal: stop.signal };
-      const relay = outbox.relay(options);
+      const relay = sdk().createOutbox(pool).relay(options);
       await eventually("an empty outbox", async () => (await outbox.list()).length === 0);
       stop.abort();
       await relay;

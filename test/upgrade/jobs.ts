@@ -16,6 +16,8 @@ interface JobCase {
   readonly resume?: (site: Site, job: JobHandle) => Promise<unknown>;
   /** @default 1 */
   readonly attemptCount?: number;
+  /** Without a call that was killed. @default attemptCount */
+  readonly callCount?: number;
 }
 
 const CASES: Readonly<Record<string, JobCase>> = {
@@ -24,7 +26,7 @@ const CASES: Readonly<Record<string, JobCase>> = {
     options: { tags: ["a", "b"], priority: 7 },
     at: ["succeeded", 1],
   },
-  "a running job": { value: "halt", at: ["running", 1] },
+  "a running job": { value: "halt", at: ["running", 1], attemptCount: 2, callCount: 1 },
   "a delayed job": { value: "ü€😀", options: { delayMs: LATER_MS }, at: ["scheduled", 0] },
   "a job between retries": {
     value: "fail",
@@ -66,7 +68,7 @@ export async function readJob(job: JobHandle): Promise<unknown> {
 }
 
 async function leaveJob(site: Site, name: string, one: JobCase): Promise<Work> {
-  const { value, options, at, resume, attemptCount = 1 } = one;
+  const { value, options, at, resume, attemptCount = 1, callCount = attemptCount } = one;
   const submit = () =>
     site.client.enqueue("step", { of: name, value }, { ...options, idempotencyKey: name });
   const job = await submit();
@@ -84,7 +86,7 @@ async function leaveJob(site: Site, name: string, one: JobCase): Promise<Work> {
       assert.equal((await submit()).id, job.id, "its idempotency key holds");
       assert.deepEqual(
         [(await job.get()).attempt, site.calls(name).length],
-        [attemptCount, attemptCount],
+        [attemptCount, callCount],
       );
     },
   };

@@ -48,9 +48,9 @@ export async function beginStories(
 }
 
 /** `embedBaton` of a tree. */
-export async function embed(stage: Stage, tree: string, databaseUrl: string) {
+export async function embed(stage: Stage, tree: string, databaseUrl: string, serversMax?: number) {
   const { embedBaton }: typeof Server = await import(entryOf(tree, "@baton/server"));
-  const baton = await embedBaton({ databaseUrl, logger, ...WAIT });
+  const baton = await embedBaton({ databaseUrl, serversMax, logger, ...WAIT });
   stage.after(() => baton.stop());
   return baton;
 }

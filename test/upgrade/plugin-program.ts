@@ -1,4 +1,4 @@
-/** A plugin of the upgrade tests. It is always the copy inside the release, with that release's SDK. */
+/** A plugin of the upgrade tests. Runs as a copy inside a release too. */
 import { definePlugin, ruleKind } from "@baton/sdk";
 import { z } from "zod";
 

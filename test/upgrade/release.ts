@@ -31,6 +31,8 @@ type Environment = Readonly<Record<string, string>>;
 export interface Server {
   readonly address: string;
   readonly origin: string;
+  /** Its present process. */
+  program(): RunningProgram;
   stop(): Promise<unknown>;
   /** Stops it, and starts the server of another tree with the same ports and settings. */
   replace(tree: string, settings?: Environment): Promise<void>;
@@ -53,6 +55,7 @@ export class Release {
   /** Typed as today's, of which it has a part. */
   readonly sdk: typeof Sdk;
   readonly #stage: Stage;
+  readonly #voided = new Set<number | undefined>();
 
   static async build(stage: Stage, commit: ReleaseCommit): Promise<Release> {
     const directory = await releaseTree(commit);
@@ -87,6 +90,7 @@ export class Release {
     return {
       address: `127.0.0.1:${grpcPort}`,
       origin: `http://127.0.0.1:${httpPort}`,
+      program: () => program,
       stop: () => program.end("SIGTERM"),
       replace: async (tree, more) => {
         await program.end("SIGTERM");
@@ -95,20 +99,21 @@ export class Release {
     };
   }
 
-  /** `baton worker` with tasks-program.ts, and a lease that outlasts a restart of the server on a busy machine. */
+  /** `baton worker`, by default with tasks-program.ts, and with a lease that outlasts a restart of the server on a busy machine. */
   worker(environment: Environment, ...args: readonly string[]): RunningProgram {
     return this.workerOf(this.directory, environment, ...args);
   }
 
   /** The same with the SDK of another tree. */
   workerOf(tree: string, environment: Environment, ...args: readonly string[]): RunningProgram {
-    const tasks = programIn(tree, "tasks-program.ts");
-    const flags = [`--tasks=${tasks}`, "--no-built-in", "--slots=100", `--lease-ms=${WAIT_MS}`];
+    const flags = ["--no-built-in", "--slots=100", `--lease-ms=${WAIT_MS}`];
+    if (!args.some((one) => one.startsWith("--tasks=")))
+      flags.push(`--tasks=${programIn(tree, "tasks-program.ts")}`);
     return this.#start(tree, ["worker", ...flags, ...args], environment);
   }
 
-  client(options: Sdk.ClientOptions): Sdk.Client {
-    const client = this.sdk.createClient({
+  client(options: Sdk.ClientOptions, sdk = this.sdk): Sdk.Client {
+    const client = sdk.createClient({
       ...WAIT,
       connectTimeoutMs: WAIT_MS,
       logger: SILENT,
@@ -119,10 +124,19 @@ export class Release {
   }
 
   /** Runs `baton … --json`. @returns what it prints */
-  async command(environment: Environment, ...args: readonly string[]): Promise<unknown> {
+  command(environment: Environment, ...args: readonly string[]): Promise<unknown> {
+    return this.commandOf(this.directory, environment, ...args);
+  }
+
+  /** The same with the command of another tree. */
+  async commandOf(
+    tree: string,
+    environment: Environment,
+    ...args: readonly string[]
+  ): Promise<unknown> {
     const { stdout } = await promisify(execFile)(
       process.execPath,
-      ["--conditions=source", commandOf(this.directory), ...args, "--json"],
+      ["--conditions=source", commandOf(tree), ...args, "--json"],
       { cwd: this.directory, env: { ...this.#cache, ...environment }, timeout: WAIT_MS },
     );
     return JSON.parse(stdout);
@@ -132,7 +146,14 @@ export class Release {
   calls(): readonly Call[] {
     const lines = readFileSync(path.join(this.folder, "calls.jsonl"), "utf8").split("\n");
     const calls: readonly Call[] = JSON.parse(`[${lines.slice(0, -1).join()}]`);
-    return calls;
+    return calls
+      .filter(({ haltedIn }) => !this.#voided.has(haltedIn))
+      .map(({ haltedIn: _pid, ...call }) => call);
+  }
+
+  /** Leaves the halted calls of a killed worker out of {@link calls}. They have had no effect, and their jobs run again. */
+  voidHaltedCalls({ pid }: RunningProgram): void {
+    this.#voided.add(pid);
   }
 
   /** What its processes have logged so far. */

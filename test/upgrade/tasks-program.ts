@@ -11,21 +11,28 @@ export interface Call {
   readonly value: unknown;
   /** The idempotency key of a function's step. */
   readonly key?: string;
+  /** The process that has made the call, while its handler is halted. */
+  readonly haltedIn?: number;
 }
 
 const POLL_MS = 100;
 /** Shared by the workers of one test, whichever tree they run in. */
 const FOLDER = process.env["BATON_TEST_FOLDER"] ?? "";
+/** A worker that drains lets its halted handlers return. */
+let isDraining = false;
+process.once("SIGTERM", () => (isDraining = true));
 const mayProceed = (): boolean => existsSync(path.join(FOLDER, "proceed"));
 
 /** Records a call and returns its value. Until the test proceeds, "halt" blocks, "fail" fails and "fatal" fails for good. */
 export async function perform(call: Call, signal: AbortSignal): Promise<{ value: unknown }> {
   const { value } = call;
-  appendFileSync(path.join(FOLDER, "calls.jsonl"), `${JSON.stringify(call)}\n`);
+  const line = JSON.stringify({ ...call, ...(value === "halt" && { haltedIn: process.pid }) });
+  appendFileSync(path.join(FOLDER, "calls.jsonl"), `${line}\n`);
   if (value === "slow") await sleep(POLL_MS);
   if (value === "fail" && !mayProceed()) throw new Error("not yet");
   if (value === "fatal" && !mayProceed()) throw new Fatal("not yet");
-  if (value === "halt") while (!mayProceed()) await sleep(POLL_MS, undefined, { signal });
+  if (value === "halt")
+    while (!mayProceed() && !isDraining) await sleep(POLL_MS, undefined, { signal });
   return { value };
 }
 

@@ -1,17 +1,19 @@
-/** The course of an upgrade test: a release leaves work unfinished, and today's server finishes it for the release's clients. */
+/** The course of an upgrade test: a release leaves work unfinished, and today's server, workers and clients finish it. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import path from "node:path";
 import type { TestContext } from "node:test";
 
+import * as today from "@baton/sdk";
 import type { Client, Run } from "@baton/sdk";
 import pg from "pg";
 
 import { anEmptyDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
-import type { ReleaseCommit } from "../../scripts/revisions.ts";
+import { isAtLeast, LAST_RELEASE, type ReleaseCommit } from "../../scripts/revisions.ts";
 import { aStage, type Stage } from "../stage.ts";
 import { until } from "../until.ts";
+import { releaseTree } from "./release-tree.ts";
 import { programIn, Release, TODAY, WAIT_MS, type Server } from "./release.ts";
 
 /** A delay that ends only when the test moves the clock, after the upgrade. */
@@ -33,8 +35,9 @@ export interface Site {
   readonly stage: Stage;
   readonly release: Release;
   readonly server: Server;
+  /** These three are the release's until the work is continued, and today's from then on. */
   readonly client: Client;
-  /** The release's command. */
+  readonly sdk: () => typeof today;
   readonly baton: (...args: readonly string[]) => Promise<unknown>;
   /** The values with which the task was called for a job or run. */
   readonly calls: (of: string) => readonly unknown[];
@@ -53,9 +56,9 @@ type Fill = (site: Site) => Promise<readonly Work[]>;
 
 interface Upgrade {
   readonly commit: ReleaseCommit;
-  readonly settings?: (release: Release) => Readonly<Record<string, string>>;
-  /** Files of this folder that the worker loads beside tasks-program.ts. */
-  readonly programs?: readonly string[];
+  readonly settings?: (tree: string) => Readonly<Record<string, string>>;
+  /** Whether a second worker runs functions-program.ts. */
+  readonly hasFunctions?: boolean;
   readonly fill?: Fill;
   /** This work has twins, which a server of the release finishes. */
   readonly twinned?: Fill;
@@ -63,23 +66,24 @@ interface Upgrade {
 
 export async function testUpgrade(t: TestContext, upgrade: Upgrade): Promise<void> {
   const stage = aStage(t);
-  const [{ site, proceed, isConnected }, twins] = await Promise.all([
+  const [{ site, proceed, stopWorkers, takeOver }, twins] = await Promise.all([
     openSite(stage, upgrade),
     finishTwins(stage, upgrade),
   ]);
   const twinned = (await upgrade.twinned?.(site)) ?? [];
   const works = [...((await upgrade.fill?.(site)) ?? []), ...twinned];
+  await stopWorkers();
   const before: unknown[] = [];
   for (const work of works) before.push(await work.read());
 
-  await site.server.replace(TODAY);
-  await eventually("the worker to reconnect", isConnected);
+  await site.server.replace(TODAY, upgrade.settings?.(TODAY));
 
   for (const [index, work] of works.entries()) {
     await t.test(`keeps ${work.name}`, async () =>
       assert.deepEqual(await work.read(), before[index]),
     );
   }
+  await takeOver();
   await proceed();
   for (const work of works) {
     await t.test(`continues ${work.name}`, async () => {
@@ -97,30 +101,74 @@ export async function testRelease(t: TestContext, commit: ReleaseCommit): Promis
   );
 }
 
-async function openSite(stage: Stage, { commit, settings, programs = [] }: Upgrade) {
+async function openSite(stage: Stage, { commit, settings, hasFunctions = false }: Upgrade) {
   const release = await Release.build(stage, commit);
   const database = await anEmptyDatabaseConnection(stage);
-  const own = { DATABASE_URL: databaseUrl(database), ...settings?.(release) };
+  const own = { DATABASE_URL: databaseUrl(database), ...settings?.(release.directory) };
   const server = await release.server(own);
   const environment = { BATON_ADDRESS: server.address, BATON_API_KEY: ADMIN_KEY };
-  const files = programs.map((name) => `--tasks=${programIn(release.directory, name)}`);
-  release.worker(environment, "--queues=default,paused,limited", ...files);
-  const client = release.client({ address: server.address, apiKey: ADMIN_KEY });
-  const isConnected = async () =>
-    (await client.workers()).some(
-      ({ state, tasks }) => state === "active" && tasks.includes("step"),
+  const startTasks = (tree: string) =>
+    release.workerOf(tree, environment, "--queues=default,paused,limited");
+  const startFunctions = (tree: string, BATON_TEST_FUNCTIONS = "all") =>
+    release.workerOf(
+      tree,
+      {
+        ...environment,
+        BATON_TEST_FUNCTIONS,
+        BATON_TEST_FORM: isDurable || tree === TODAY ? "durable" : "workflow",
+      },
+      `--tasks=${programIn(tree, "functions-program.ts")}`,
     );
-  await eventually("the worker", isConnected);
+  const isDurable = isAtLeast(commit, "5405dd86");
+  const tasks = startTasks(release.directory);
+  const functions = hasFunctions ? startFunctions(release.directory) : undefined;
+  const connect = (sdk: typeof today) =>
+    release.client({ address: server.address, apiKey: ADMIN_KEY }, sdk);
+  let inUse = { tree: release.directory, sdk: release.sdk, client: connect(release.sdk) };
+  await eventually("the worker", async () =>
+    (await inUse.client.workers()).some(
+      (one) => one.state === "active" && one.tasks.includes("step"),
+    ),
+  );
   const site: Site = {
-    ...{ stage, release, server, client },
-    baton: (...args) => release.command(environment, ...args),
+    ...{ stage, release, server },
+    client: following(() => inUse.client),
+    sdk: () => inUse.sdk,
+    baton: (...args) => release.commandOf(inUse.tree, environment, ...args),
     calls: (of) => release.calls().flatMap((call) => (call.of === of ? [call.value] : [])),
+  };
+  /** Functions are drained, as the procedure says. The worker of the tasks is killed, so that the database has running jobs too. */
+  const stopWorkers = async (): Promise<void> => {
+    await tasks.end("SIGKILL");
+    await functions?.end("SIGTERM");
+  };
+  const takeOver = async (): Promise<void> => {
+    inUse = { tree: TODAY, sdk: today, client: connect(today) };
+    release.voidHaltedCalls(tasks);
+    // The long lease of the killed worker has kept its jobs as they were while they were compared.
+    await query(database, `update baton.worker set lease_ms = 1000 where pid = ${tasks.pid}`);
+    startTasks(TODAY);
+    if (!hasFunctions) return;
+    startFunctions(TODAY, isDurable ? "all" : "ordinary");
+    if (!isDurable) startFunctions(await releaseTree(LAST_RELEASE.commit), "others");
   };
   const proceed = async (): Promise<void> => {
     release.proceed();
     await skipDelays(database);
   };
-  return { site, proceed, isConnected };
+  return { site, proceed, stopWorkers, takeOver };
+}
+
+/** Stands for whichever object is current at a call, also in the parts that a caller has taken from it before, such as `client.runs`. */
+function following<Target extends object>(current: () => Target): Target {
+  return new Proxy<Target>(Object.create(null), {
+    get(_first, name) {
+      const member = (): unknown => Reflect.get(current(), name);
+      if (typeof member() === "function")
+        return (...args: unknown[]): unknown => Reflect.apply(Object(member()), current(), args);
+      return member() instanceof Object ? following((): object => Object(member())) : member();
+    },
+  });
 }
 
 /** The outcomes of the twinned work, by name, on a server that is not upgraded. */
@@ -162,12 +210,18 @@ export async function aWebServer({ stage }: Site): Promise<string> {
   return `http://127.0.0.1:${address.port}/`;
 }
 
-async function skipDelays(database: pg.ClientConfig): Promise<void> {
+function skipDelays(database: pg.ClientConfig): Promise<void> {
+  return query(
+    database,
+    `create or replace function baton.clock() returns timestamptz language sql stable parallel safe
+       as $$ select now() + interval '${LATER_MS} ms' $$`,
+  );
+}
+
+async function query(database: pg.ClientConfig, text: string): Promise<void> {
   const client = new pg.Client(database);
   await client.connect();
-  await client.query(`
-    create or replace function baton.clock() returns timestamptz language sql stable parallel safe
-      as $$ select now() + interval '${LATER_MS} ms' $$`);
+  await client.query(text);
   await client.end();
 }
 
@@ -187,7 +241,7 @@ async function upgradeEmbedded(release: Release, commit: ReleaseCommit): Promise
   });
 
   await server.replace(TODAY);
-  release.worker({ BATON_ADDRESS: server.address });
+  release.workerOf(TODAY, { BATON_ADDRESS: server.address });
 
   await job.result({ timeoutMs: WAIT_MS });
   assert.deepEqual(release.calls().at(-1), { of: "embedded", value: "kept whole" });

@@ -16,7 +16,7 @@ const ECHO = {
   output: ["${input}", "${said.output}"],
 };
 
-for (const commit of ["5405dd86", "60945079"] as const) {
+for (const commit of ["5405dd86", "60945079", "1a088bc9"] as const) {
   const skip = await missingHistory(TODAY, commit);
   it(`an upgrade of an embedded server from ${commit}`, { skip }, (t) => upgrade(t, commit));
 }
@@ -44,6 +44,12 @@ async function upgrade(t: TestContext, commit: ReleaseCommit): Promise<void> {
   await tx.query("commit");
   const expected = await finishTwins(old, tree);
   const finish = await begin("open");
+  // A rolling deployment starts the new replica first. With one seat, that replica would forward to the old one.
+  for (const serversMax of [2, 1])
+    await assert.rejects(embed(stage, TODAY, databaseUrl(connection), serversMax), {
+      code: "schema_too_old",
+      message: /embeds Baton, stop all its replicas/,
+    });
   await old.stop();
   await tx.query("commit");
 

@@ -1,20 +1,22 @@
 /** Two installations of the release are upgraded one after the other, while shops in both languages deploy their code in the second. */
 import assert from "node:assert/strict";
-import { it } from "node:test";
+import { it, type TestContext } from "node:test";
 
 import { anEmptyDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
-import { sized } from "../../packages/server/test/seed.ts";
-import { missingHistory } from "../../scripts/revisions.ts";
+import { LAST_RELEASE, missingHistory, type ReleaseCommit } from "../../scripts/revisions.ts";
 import { lacksPython } from "../python-environment.ts";
 import { aStage } from "../stage.ts";
 import { beginRollout, type Language } from "./rollout.ts";
 import { Release, TODAY } from "./release.ts";
 
-const commit = "60945079";
 const LANGUAGES: readonly Language[] = ["TypeScript", "Python"];
-const skip = lacksPython() || (await missingHistory(TODAY, commit));
 
-it(`two installations of ${commit}`, { skip }, async (t) => {
+for (const commit of ["60945079", LAST_RELEASE.commit] as const) {
+  const skip = lacksPython() || (await missingHistory(TODAY, commit));
+  it(`two installations of ${commit}`, { skip }, (t) => upgrade(t, commit));
+}
+
+async function upgrade(t: TestContext, commit: ReleaseCommit): Promise<void> {
   const stage = aStage(t);
   const release = await Release.build(stage, commit);
   const old = release.directory;
@@ -50,19 +52,12 @@ it(`two installations of ${commit}`, { skip }, async (t) => {
     await Promise.all(shops.map((finish) => finish(trees[1])));
   };
 
-  // The four stages below take too long for each CI run, which plays the story once instead.
-  if (sized({ usual: 1, full: 4 }) === 1) {
-    await play("upgrade", [old, TODAY], () => west.replace(TODAY));
-    return;
-  }
-  await t.test("serve the shops on that release", () => play("released", [old, old]));
-  await t.test("serve the release's SDKs across an upgrade of the shops' home", () =>
-    play("home", [old, old], () => west.replace(TODAY)),
+  await t.test("serve today's SDKs after an upgrade of the shops' home", () =>
+    play("home", [old, TODAY], () => west.replace(TODAY)),
   );
-  await t.test("serve the shops across an upgrade of their SDKs and the first installation", () =>
-    play("first", [old, TODAY], () => east.replace(TODAY)),
+  // The workers of 0.4 are refused from here on.
+  const own = commit === LAST_RELEASE.commit ? old : TODAY;
+  await t.test("serve the shops across an upgrade of the first installation", () =>
+    play("first", [own, own], () => east.replace(TODAY)),
   );
-  await t.test("serve shops that began on today's code across a rollback of their home", () =>
-    play("rollback", [TODAY, old], () => west.replace(old)),
-  );
-});
+}

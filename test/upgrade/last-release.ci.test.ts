@@ -1,0 +1,108 @@
+/** The upgrade procedure, with the real servers and SDKs of the last release. */
+import assert from "node:assert/strict";
+import { execFile, spawn } from "node:child_process";
+import { existsSync, readFileSync } from "node:fs";
+import { cp } from "node:fs/promises";
+import path from "node:path";
+import { it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+
+import { anEmptyDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
+import { mustRun } from "../../scripts/gates/run-tool.ts";
+import { LAST_RELEASE, missingHistory } from "../../scripts/revisions.ts";
+import { goCommand, lacksGo } from "../go-environment.ts";
+import { lacksPython, pythonEnvironment } from "../python-environment.ts";
+import { aStage } from "../stage.ts";
+import { programIn, Release, TODAY, WAIT, WAIT_MS } from "./release.ts";
+import { eventually } from "./upgrade.ts";
+
+const { commit } = LAST_RELEASE;
+const skip = lacksPython() || lacksGo() || (await missingHistory(TODAY, commit));
+/** Longer than a worker's default lease of 7 s. */
+const OUTAGE_MS = 10_000;
+
+it(`the upgrade from ${commit}`, { skip }, async (t) => {
+  const stage = aStage(t);
+  const release = await Release.build(stage, commit);
+  const DATABASE_URL = databaseUrl(await anEmptyDatabaseConnection(stage));
+  const settings = { DATABASE_URL, BATON_METRICS_PORT: "off" };
+  const server = await release.server(settings);
+  const holders = await holdersOf(release);
+  const env = {
+    BATON_ADDRESS: server.address,
+    BATON_URL: server.origin,
+    PYTHONPATH: path.join(release.directory, "python/src"),
+  };
+  const options = { cwd: release.folder, env };
+  const started = (): readonly string[] => {
+    const file = path.join(release.folder, "started");
+    return existsSync(file) ? readFileSync(file, "utf8").trim().split("\n").sort() : [];
+  };
+  for (const [program, ...words] of Object.values(holders)) {
+    const worker = spawn(program, [...words, "worker"], { ...options, stdio: "ignore" });
+    stage.after(() => worker.kill("SIGKILL"));
+  }
+  const old = release.client({ address: server.address });
+  const languages = Object.keys(holders).sort();
+  await eventually("the workers", async () => {
+    const tasks = (await old.workers()).flatMap((worker) => worker.tasks);
+    return languages.every((language) => tasks.includes(`hold-${language}`));
+  });
+  const jobs = await Promise.all(
+    languages.map((one) => old.enqueue(`hold-${one}`, one === "python" ? { name: one } : one)),
+  );
+  await eventually("the jobs to start", () => started().length === languages.length);
+
+  await t.test("is refused while a server of that release runs, and changes nothing", async () => {
+    await assert.rejects(release.server(settings, TODAY), /Stop all of them.*kubectl scale/);
+    assert.partialDeepStrictEqual(await release.command(settings, "migrate"), { applied: [] });
+  });
+
+  await server.stop();
+  await sleep(OUTAGE_MS);
+  await server.replace(TODAY);
+
+  await t.test("lets its workers keep their running jobs", async () => {
+    await eventually("the workers to return", async () => {
+      const active = (await old.workers()).filter(({ state }) => state === "active");
+      return languages.every((one) => active.some(({ tasks }) => tasks.includes(`hold-${one}`)));
+    });
+    release.proceed();
+    for (const [index, job] of jobs.entries()) {
+      assert.equal(await job.result(WAIT), `held ${languages[index]}`);
+      assert.equal((await job.get()).attempt, 1);
+    }
+    assert.deepEqual(started(), languages);
+  });
+  for (const [language, [program, ...words]] of Object.entries(holders))
+    await t.test(`serves its client and worker in ${language}`, async () => {
+      const run = promisify(execFile);
+      const { stdout } = await run(program, [...words, "client"], { ...options, timeout: WAIT_MS });
+      assert.equal(stdout.trim(), "held client");
+    });
+  await t.test("shuts its servers out", () =>
+    assert.rejects(release.server(settings), /0300-offline-one-release.*Start that version/),
+  );
+});
+
+/** By language, the words that run the program with the release's SDK. */
+async function holdersOf({ directory, folder }: Release) {
+  const module = path.join(directory, "go");
+  const binary = path.join(folder, "holder");
+  await cp(programIn(TODAY, "holders/holder.go"), path.join(module, "holder/main.go"));
+  await mustRun(
+    TODAY,
+    [goCommand(), "build", "-buildvcs=false", "-trimpath", "-o", binary, "./holder"],
+    {
+      directory: module,
+      timeoutMs: 5 * WAIT_MS,
+    },
+  );
+  const script = programIn(directory, "holders/holder.ts");
+  return {
+    typescript: [process.execPath, "--conditions=source", script],
+    python: [pythonEnvironment(), programIn(directory, "holders/holder.py")],
+    go: [binary],
+  } satisfies Record<string, readonly [string, ...string[]]>;
+}
