@@ -238,8 +238,8 @@ export function sampleFiles(webhookUrl: string): Readonly<Record<string, string 
       ],
       rules: [{ name: "lost", events: ["worker_lost"], channels: ["ops"] }],
     },
-    "function.mjs": `import { workflow } from "${import.meta.resolve("@baton/sdk")}";
-      export default workflow({ name: "code", run: async () => 1 });`,
+    "function.mjs": `import { durable } from "${import.meta.resolve("@baton/sdk")}";
+      export default durable({ name: "code", run: async () => 1 });`,
     "order.json": {
       name: "order",
       steps: {

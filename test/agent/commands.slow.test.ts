@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 
-import { createWorker, workflow } from "@baton/sdk";
+import { createWorker, durable } from "@baton/sdk";
 import { durableApproval, durableModel, durableTools } from "@baton/sdk/ai";
 import { isStepCount, streamText } from "ai";
 
@@ -26,7 +26,7 @@ test("an agent repeats no finished call after a failure, a cancel and retries", 
   });
   const large = "x".repeat(1_500_000);
   const work = t.mock.fn(() => large);
-  const agent = workflow({
+  const agent = durable({
     name: "agent",
     run: async (prompt: string, ctx) =>
       streamText({

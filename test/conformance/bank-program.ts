@@ -7,5 +7,4 @@ import {
 const directory = process.env["BANK_DIRECTORY"] ?? "";
 
 export const transfer = transferTask(directory);
-export const order = orderFunction(directory, false);
-export const strictOrder = orderFunction(directory, true);
+export const order = orderFunction(directory);

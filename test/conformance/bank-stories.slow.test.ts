@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { asDurable, generatePlan } from "../../packages/server/src/torture/effects/order-plan.ts";
+import { generatePlan } from "../../packages/server/src/torture/effects/order-plan.ts";
 import { randomOf } from "../../packages/server/src/torture/random.ts";
 import { Story } from "../../packages/server/test/functions/effect-story.ts";
 import { SEED, sized } from "../../packages/server/test/seed.ts";
@@ -13,11 +13,9 @@ const CASES = Number(process.env["BATON_TEST_CASES"] || sized({ usual: 125, full
 const EVENTS = ["succeeded", "failed", "cancelled", "retried", "resolved", "paused", "kill"];
 
 describe("generated functions keep the bank's books right", { skip: lacksPython() }, () => {
-  for (const [name, isMixed, isDurable] of [
-    ["with durable in Python, with task groups and cancelled waits", false, true],
-    ["with durable, when each new worker has the other SDK", true, true],
-    ["with workflow in Python, with task groups and cancelled waits", false, false],
-    ["with workflow, when each new worker has the other SDK", true, false],
+  for (const [name, isMixed] of [
+    ["in Python, with task groups and cancelled waits", false],
+    ["when each new worker has the other SDK", true],
   ] as const) {
     it(name, { timeout: 120_000 + 500 * CASES }, async (t) => {
       const python = new PythonSimulator(t);
@@ -28,17 +26,12 @@ describe("generated functions keep the bank's books right", { skip: lacksPython(
         let turn = number;
         const draw = (count: number) => Math.floor(random() * count);
         const generated = generatePlan(draw, draw(2) === 1);
-        const story = await new Story(
-          draw,
-          isDurable ? asDurable(draw, generated) : generated,
-          undefined,
-          (plan, teller) => {
-            python.kill();
-            return isMixed && (turn += 1) % 2 === 0
-              ? undefined
-              : python.worker({ plan, cancelsTasks: !isMixed }, teller);
-          },
-        ).play();
+        const story = await new Story(draw, generated, (plan, teller) => {
+          python.kill();
+          return isMixed && (turn += 1) % 2 === 0
+            ? undefined
+            : python.worker({ plan, cancelsTasks: !isMixed }, teller);
+        }).play();
         for (const event of story.events) unseen.delete(event);
         if (story.faults.length > 0)
           reports.push(`${story.report()}\nSeed ${SEED}, story ${number}.`);

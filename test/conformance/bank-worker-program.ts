@@ -7,7 +7,7 @@ import {
 } from "../../packages/server/src/torture/effects/bank-files.ts";
 
 const [address, directory = ""] = process.argv.slice(2);
-const workflows = (["durable", true, false] as const).map((form) => orderFunction(directory, form));
+const workflows = [orderFunction(directory)];
 // Most orders fail on purpose.
 const logger = { debug() {}, info() {}, warn() {}, error() {} };
 

@@ -4,10 +4,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 
-import {
-  driveOrders,
-  type OrderOptions,
-} from "../../packages/server/src/torture/effects/order-runs.ts";
+import { driveOrders } from "../../packages/server/src/torture/effects/order-runs.ts";
 import { Failures } from "../../packages/server/src/torture/failures.ts";
 import { aDirectory } from "../../packages/server/test/a-directory.ts";
 import { aServer, startCli } from "../../packages/server/test/cli.ts";
@@ -71,7 +68,7 @@ describe("generated functions in real workers of both SDKs", { skip: lacksPython
   }
 
   const options = { timeout: 2 * STUCK_MS, skip: lacksRuntime() };
-  it(`keep them right in each form on ${RUNTIME}`, options, async (t) => {
+  it(`keep them right on ${RUNTIME}`, options, async (t) => {
     const directory = aDirectory(t);
     const [command, ...words] = runtimeCommand("bank-worker-program.ts");
     const start = () =>
@@ -80,13 +77,13 @@ describe("generated functions in real workers of both SDKs", { skip: lacksPython
         stdio: ["pipe", "ignore", "inherit"],
       });
 
-    await checkBooks(t, start, { directory, tag: RUNTIME, hasDurable: true });
+    await checkBooks(t, start, { directory, tag: RUNTIME });
   });
 
   async function checkBooks(
     t: TestContext,
     start: (number: number) => ChildProcess,
-    orders: Pick<OrderOptions, "directory" | "tag" | "hasDurable">,
+    orders: { readonly directory: string; readonly tag: string },
   ): Promise<void> {
     let [worker, killCount] = [start(0), 0];
     t.after(() => worker.kill("SIGKILL"));

@@ -20,12 +20,7 @@ from batonq import (
 TRANSFER_TASK = "bank-transfer"
 LATE_S = 0.2
 SLEEP_S = 0.3
-
-
-def order_name(plan):
-    if plan.get("isDurable"):
-        return "bank-durable-order"
-    return "bank-strict-order" if plan["isStrict"] else "bank-order"
+ORDER_FUNCTION = "bank-order"
 
 
 async def transfer(teller, request, attempt):
@@ -124,8 +119,6 @@ class Place:
                     await ctx.race(name, {"bid": self.next_signal(), "close": close})
                 ).value:
                     self.read(bid)
-            case "poll":
-                await self.poll(name)
             case "race":
                 await self.race(one, name)
             case "all" | "settled" as kind:
@@ -136,11 +129,8 @@ class Place:
             case "lock":
                 await self.lock(name, one["body"])
             case "child":
-                form = {
-                    key: self.plan[key] for key in ("isStrict", "isDurable") if key in self.plan
-                }
-                plan = {**form, "generations": [one["body"]]}
-                child = WorkflowName(order_name(plan))
+                plan = {"generations": [one["body"]]}
+                child = WorkflowName(ORDER_FUNCTION)
                 await ctx.call(name, child, {"order": self.order, "plan": plan})
             case "note":
                 len((await ctx.step(name, lambda: {"text": "note"}))["text"])
@@ -161,7 +151,7 @@ class Place:
         try:
             await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
         finally:
-            for wait in waits if self.cancels_tasks else ():
+            for wait in waits:
                 wait.cancel()
         if signal := next(wait for wait in waits if wait.done()).result():
             self.read(signal)
@@ -191,14 +181,14 @@ class Place:
             self.ctx.publish(self.channel, signal.payload)
             signal.reply(signal.payload)
             signal = signal.payload
-        elif self.plan.get("isDurable"):
+        else:
             # It must see a reaction to a signal that comes beside other branches.
             self.ctx.publish(self.channel, signal)
         self.beliefs["read"][self.channel].append(signal)
 
     async def pay_by_clerk(self, kind, name):
         clerk = {"order": self.order, "plan": {**self.plan, "generations": []}, "isClerk": True}
-        to = Key(order_name(self.plan), f"{self.order} {name}", True, clerk)
+        to = Key(ORDER_FUNCTION, f"{self.order} {name}", True, clerk)
         if kind == "ask":
             await self.ctx.ask(name, to, "pay", name)
         else:
@@ -217,14 +207,13 @@ class Place:
             return {"settled": True}
 
         async def pay():
-            if is_durable and undo and not payment.get("isIdempotent"):
+            if undo and not payment.get("isIdempotent"):
                 self.teller.book({"kind": "once", "key": current_step().idempotency_key})
             return await move()
 
-        is_durable = self.plan.get("isDurable")
         undo = {
             "result": lambda receipt: move(receipt["key"]),
-            "key": UndoByKey(settle if is_durable else move),
+            "key": UndoByKey(settle),
             "known key": UndoByKey(move),
             "call": UndoByCall(TRANSFER_TASK, lambda receipt: {**request, "of": receipt["key"]}),
         }.get(payment["undo"])
@@ -238,26 +227,18 @@ class Place:
 
     async def race(self, one, name):
         ctx, payment = self.ctx, one.get("pay")
-        if (
-            self.plan.get("isDurable")
-            and self.cancels_tasks
-            and not payment
-            and name[-1] in "02468"
-        ):
+        if self.cancels_tasks and not payment and name[-1] in "02468":
             return await self.poll(name)
 
         def start():
             return self.charge(payment) if payment else self.next_signal()
-
-        async def helper():
-            return await start()
 
         async def nested():
             branches = {"first": start(), "never": ctx.sleep(f"{name} never", "1d")}
             return (await ctx.race(f"{name} inner", branches)).value
 
         forms = {"bare": start, "function": lambda: start, "nested": nested}
-        first = forms.get(one["form"], lambda: asyncio.create_task(helper()))()
+        first = forms[one["form"]]()
         late = ctx.sleep(f"{name} deadline", 0.02 if payment else SLEEP_S)
         winner, value = await ctx.race(name, {"first": first, "late": late})
         if payment:

@@ -7,9 +7,9 @@ import sys
 import threading
 from pathlib import Path
 
-from bank_order import LATE_S, TRANSFER_TASK, order_name, run_order, transfer
+from bank_order import LATE_S, ORDER_FUNCTION, TRANSFER_TASK, run_order, transfer
 
-from batonq import Worker, current_job, durable, task, workflow
+from batonq import Worker, current_job, durable, task
 
 
 class BankFile:
@@ -42,9 +42,6 @@ async def order(ctx, given, /):
 if __name__ == "__main__":
     # Its input ends with the process of the test.
     threading.Thread(target=lambda: (os.read(0, 1), os._exit(1)), daemon=True).start()
-    orders = [
-        workflow(order, name=order_name({"isStrict": strict}), strict=strict)
-        for strict in (False, True)
-    ]
-    orders.append(durable(order, name=order_name({"isDurable": True})))
-    Worker([transfer_task, *orders], address=sys.argv[1], slots=100).run()
+    Worker(
+        [transfer_task, durable(order, name=ORDER_FUNCTION)], address=sys.argv[1], slots=100
+    ).run()

@@ -97,7 +97,7 @@ export class Machine {
       isCodeChanged: (step) => history.hasOtherCode(codeVersion, !isCodeChanged, step) === true,
     });
     this.scheduler = new Scheduler(this.replay, {
-      ...{ rules: "durable", codeVersion: undefined, keyOf: () => "" },
+      ...{ codeVersion: undefined, keyOf: () => "" },
       intentOf: (step) => this.lifecycle.intentOf(step),
     });
   }

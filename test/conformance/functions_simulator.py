@@ -13,7 +13,7 @@ import histories_functions
 from bank_order import run_order
 from shop_function import Shop
 
-from batonq import Cancelled, LeaseLost, durable, workflow
+from batonq import Cancelled, LeaseLost, durable
 from batonq.functions.host import _hosts, activate
 from batonq.gen.wire import Checkpoint, CheckpointAck
 from batonq.worker.outcome import Ended
@@ -40,11 +40,7 @@ class SimulatedWorker(asyncio.SelectorEventLoop):
 
         if plan:
             changes = {"renamed": plan.get("renamed"), "removed": plan.get("removed")}
-            self.function = (
-                durable(order, **changes)
-                if plan.get("isDurable")
-                else workflow(order, strict=plan.get("isStrict", False), **changes)
-            )
+            self.function = durable(order, **changes)
         else:
             self.function = getattr(histories_functions, event["sample"])
 

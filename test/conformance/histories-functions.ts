@@ -1,5 +1,5 @@
 /** Functions with steps of every kind, whose twins are in histories_functions.py. Steps return their idempotency keys. */
-import { Fatal, RetryAfter, Snooze, workflow, type StepContext, type Workflow } from "@baton/sdk";
+import { durable, Fatal, RetryAfter, Snooze, type StepContext, type Workflow } from "@baton/sdk";
 
 const key = (step: StepContext) => step.idempotencyKey;
 const undo = (_result: unknown, step: StepContext) => key(step);
@@ -13,7 +13,7 @@ function flaky({ attempt }: StepContext): number {
 }
 
 export const SAMPLES: readonly Workflow[] = [
-  workflow({
+  durable({
     name: "steps",
     renamed: { old: "new" },
     run: async (_input: null, ctx) => [
@@ -29,7 +29,7 @@ export const SAMPLES: readonly Workflow[] = [
       (await ctx.uuid()).length,
     ],
   }),
-  workflow({
+  durable({
     name: "calls",
     async run(given: string | null, ctx) {
       if (given !== null) return given;
@@ -41,7 +41,7 @@ export const SAMPLES: readonly Workflow[] = [
       return [child, await Promise.all([branch("a"), branch("b")])];
     },
   }),
-  workflow({
+  durable({
     name: "waits",
     async run(_input: null, ctx) {
       await ctx.sleep("until", new Date(5_000));
@@ -53,7 +53,7 @@ export const SAMPLES: readonly Workflow[] = [
       return [first.winner, first.value, second.winner, late, by];
     },
   }),
-  workflow({
+  durable({
     name: "messages",
     async run(given: number | null, ctx) {
       if (given === null) return ctx.continueAsNew(10);
@@ -76,18 +76,25 @@ export const SAMPLES: readonly Workflow[] = [
       return total;
     },
   }),
-  workflow({
+  durable({
     name: "saga",
     async run(_input: null, ctx) {
-      await ctx.step("a", key, { compensate: (result, step) => [result, key(step)] });
+      await ctx.step("a", key, {
+        idempotent: true,
+        compensate: (result, step) => [result, key(step)],
+      });
       await ctx.call("b", "echo", 1, { compensate: { call: "echo", input: (result) => [result] } });
       await ctx
-        .step("c", flaky, { maxAttempts: 2, compensate: { byKey: (given) => given } })
+        .step("c", flaky, {
+          maxAttempts: 2,
+          idempotent: true,
+          compensate: { byKey: (given) => given },
+        })
         .catch(() => undefined);
       await Promise.all([ctx.sleep("open", "1d"), ctx.step("d", decline)]);
     },
   }),
-  workflow({
+  durable({
     name: "losers",
     async run(_input: null, ctx) {
       const paid = ctx.waitFor("never", { timeout: "1m" });
@@ -99,12 +106,11 @@ export const SAMPLES: readonly Workflow[] = [
       });
     },
   }),
-  workflow({
+  durable({
     name: "stopped",
-    strict: true,
     async run(_input: null, ctx) {
       try {
-        await ctx.step("a", key, { compensate: undo });
+        await ctx.step("a", key, { idempotent: true, compensate: undo });
         await ctx.waitFor("cancel");
       } finally {
         await ctx.cleanup(() => ctx.step("unlock", key));

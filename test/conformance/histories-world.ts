@@ -85,14 +85,20 @@ export class SampleWorld implements World {
     const { id = "", job, idempotencyKey } = started;
     if (job.task === "echo") return [JSON.parse(job.input), idempotencyKey];
     let isLost = false;
-    const checkpoint: Activation["checkpoint"] = async (revision, records) => {
+    const checkpoint: Activation["checkpoint"] = async (
+      revision,
+      records,
+      _isIdle,
+      _awaitsCall,
+      planRequest,
+    ) => {
       // Permits end with their worker, so a limited step needs one worker for two records.
       const last = this.#losesWorkers
         ? records.findIndex((one) => !one.limits && !one.release)
         : -1;
       isLost = last >= 0;
       const taken = isLost ? records.slice(0, last + 1) : records;
-      const ack = run.checkpoint(id, revision, taken, false);
+      const ack = run.checkpoint(id, revision, taken, false, planRequest);
       for (const one of taken) this.#note(run, one);
       if (isLost || ack === undefined) throw new LeaseLost("stale");
       return ack;

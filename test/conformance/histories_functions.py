@@ -14,7 +14,7 @@ from batonq import (
     UndoByKey,
     WorkflowName,
     current_step,
-    workflow,
+    durable,
 )
 
 
@@ -37,7 +37,7 @@ def flaky():
     return attempt
 
 
-@workflow(renamed={"old": "new"})
+@durable(renamed={"old": "new"})
 async def steps(ctx):
     return [
         await ctx.step("poll", key),
@@ -53,7 +53,7 @@ async def steps(ctx):
     ]
 
 
-@workflow
+@durable
 async def calls(ctx, given=None, /):
     if given:
         return given
@@ -65,7 +65,7 @@ async def calls(ctx, given=None, /):
     return [child, await asyncio.gather(branch("a"), branch("b"))]
 
 
-@workflow
+@durable
 async def waits(ctx):
     await ctx.sleep("until", datetime.fromtimestamp(5, timezone.utc))
     close = ctx.sleep("close", "1h")
@@ -76,7 +76,7 @@ async def waits(ctx):
     return [*first, second.winner, late, approval.by]
 
 
-@workflow
+@durable
 async def messages(ctx, total=None, /):
     if total is None:
         await ctx.continue_as_new(10)
@@ -92,16 +92,18 @@ async def messages(ctx, total=None, /):
     return total
 
 
-@workflow
+@durable
 async def saga(ctx):
-    await ctx.step("a", key, compensate=lambda result: [result, key()])
+    await ctx.step("a", key, idempotent=True, compensate=lambda result: [result, key()])
     await ctx.call("b", "echo", 1, compensate=UndoByCall("echo", lambda result: [result]))
     with suppress(StepFailed):
-        await ctx.step("c", flaky, max_attempts=2, compensate=UndoByKey(lambda given: given))
+        await ctx.step(
+            "c", flaky, max_attempts=2, idempotent=True, compensate=UndoByKey(lambda given: given)
+        )
     await asyncio.gather(ctx.sleep("open", "1d"), ctx.step("d", decline))
 
 
-@workflow
+@durable
 async def losers(ctx):
     paid = ctx.wait_for("never", timeout="1m")
     await ctx.step("mail", key)
@@ -109,10 +111,10 @@ async def losers(ctx):
     await ctx.race("race", {"paid": paid, "step": step, "branch": lambda: ctx.sleep("b", "1h")})
 
 
-@workflow(strict=True)
+@durable
 async def stopped(ctx):
     try:
-        await ctx.step("a", key, compensate=key)
+        await ctx.step("a", key, idempotent=True, compensate=key)
         await ctx.wait_for("cancel")
     finally:
         await ctx.cleanup(lambda: ctx.step("unlock", key))

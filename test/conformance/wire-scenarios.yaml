@@ -336,30 +336,6 @@
   starts: [a 1]
   exitCode: 0
 
-- name: with a deadline, returns the jobs of a server that knows none, and fails
-  needs: worker lifetimes
-  worker: { run: { until: 10m } }
-  steps:
-    - welcome: { features: deadlines }
-    - jobs: [{ jobId: a, timeoutMs: 60000, input: { wait: obey } }]
-    - started: a 1
-    - cut: true
-    - welcome: {}
-    - jobs: [{ jobId: b }]
-    - outcomes: [{ jobId: b, kind: snoozed, isUnstarted: true }]
-    - before: { drain: {} }
-    - release: a
-    - outcomes: [{ jobId: a, kind: succeeded }]
-  starts: [a 1]
-  exitCode: 1
-
-- name: with a deadline, fails if its first server knows none
-  needs: worker lifetimes
-  worker: { run: { until: 10m } }
-  steps: [{ welcome: {} }, { next: { drain: {} } }]
-  starts: []
-  exitCode: 1
-
 # After graphile/worker#185 and PostHog/posthog#19363, where an outage has ended the work silently.
 - name: fails at its deadline if no server has answered
   needs: worker lifetimes

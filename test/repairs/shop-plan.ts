@@ -21,7 +21,6 @@ export type Statement =
   | { readonly kind: "catch" | "finally"; readonly body: readonly Statement[]; readonly act: Act };
 
 export interface ShopPlan {
-  readonly isDurable: boolean;
   readonly body: readonly Statement[];
   readonly wanted: readonly string[];
   readonly version: string;
@@ -71,7 +70,7 @@ export function generateShop(draw: Draw): ShopPlan {
     ...body,
     ...maybe(() => needed("mail")),
   ];
-  return { isDurable: draw(4) > 0, body, wanted, version: "1", newNames: {} };
+  return { body, wanted, version: "1", newNames: {} };
 }
 
 export function withRenames(draw: Draw, plan: ShopPlan): ShopPlan {

@@ -1,5 +1,5 @@
 /** One order under outages, cancels, kills and deployments. Its operator retries it, and answers questions from the services' books. */
-import { durable, workflow, type Task, type WorkflowContext } from "@baton/sdk";
+import { durable, type Task, type WorkflowContext } from "@baton/sdk";
 
 import { activationOf } from "../../packages/sdk/src/worker/checkpoints.ts";
 import { extrasOf } from "../../packages/sdk/src/workflows/workflow-builder.ts";
@@ -54,7 +54,7 @@ function inTypeScript(plan: ShopPlan, network: Network): Pick<Task, "run"> {
   const { renamed, removed, version } = plan;
   const run = (_: unknown, ctx: WorkflowContext) => runShop(ctx, plan, network);
   const options = { name: "f", renamed, removed, run };
-  const { task } = extrasOf(plan.isDurable ? durable(options) : workflow(options)).function ?? {};
+  const { task } = extrasOf(durable(options)).function ?? {};
   return {
     async run(input, context) {
       Object.assign(activationOf(context) ?? {}, { codeVersionOf: () => version });
@@ -76,19 +76,14 @@ class ShopStory {
     this.#draw = draw;
     this.#first = this.#plan = generateShop(draw);
     const business = (this.#business = new Business(this.#plan.wanted));
-    business.log.push(this.#plan.isDurable ? "durable" : "workflow");
-    this.#site = new MemorySite(
-      { generations: [], isStrict: false },
-      draw,
-      undefined,
-      (_, teller) =>
-        makeWorker(this.#plan, {
-          ...teller,
-          request(request) {
-            const response = business.serve(request);
-            return teller.delay().then(() => response);
-          },
-        }),
+    this.#site = new MemorySite({ generations: [] }, draw, (_, teller) =>
+      makeWorker(this.#plan, {
+        ...teller,
+        request(request) {
+          const response = business.serve(request);
+          return teller.delay().then(() => response);
+        },
+      }),
     );
   }
 

@@ -23,7 +23,7 @@ const worker = createWorker({
   slots: input.slots,
   ...(input.leaseMs !== undefined && { leaseMs: input.leaseMs }),
   tasks: [loadTask(journal), modelTask(journal, input.journals), transferTask(input.journals)],
-  workflows: ([false, true, "durable"] as const).map((form) => orderFunction(input.journals, form)),
+  workflows: [orderFunction(input.journals)],
   logger: {
     debug: (message, fields) => tell("debug", message, fields),
     info: (message, fields) => tell("info", message, fields),

@@ -81,7 +81,6 @@ test("workflows do what the reference does while their servers and workers are k
       driveModelRuns(driving),
       // Their signals and cancels can come too late.
       driveOrders({
-        hasDurable: true,
         ...driving,
         failures: new Failures(),
         concurrency: RUNS_AT_ONCE / 4,

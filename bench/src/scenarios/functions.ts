@@ -3,9 +3,15 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
-import { createClient, createWorker, task, type Client, type WorkflowContext } from "@baton/sdk";
+import {
+  createClient,
+  createWorker,
+  durable,
+  task,
+  type Client,
+  type WorkflowContext,
+} from "@baton/sdk";
 
-import { durable } from "../durable.ts";
 import type { Scenario, Turn } from "../scenario.ts";
 import { BATON_SYSTEM } from "../systems/baton.ts";
 

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import {
   createClient,
   createWorker,
+  durable,
   task,
   type Client,
   type StepDefinition,
@@ -10,7 +11,6 @@ import {
   type WorkflowDefinition,
 } from "@baton/sdk";
 
-import { durable } from "../durable.ts";
 import { TUNED } from "../systems/baton.ts";
 import {
   runShape,

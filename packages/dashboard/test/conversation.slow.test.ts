@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { before, describe, it } from "node:test";
 
-import { aesCodec, createClient, createWorker, task, workflow } from "@baton/sdk";
+import { aesCodec, createClient, createWorker, durable, task } from "@baton/sdk";
 import { durableChat } from "@baton/sdk/ai";
 import type { Locator, Page } from "playwright-core";
 import { z } from "zod";
@@ -38,7 +38,7 @@ const shows = (within: Locator, hasText: string | RegExp): Promise<void> =>
 
 describe("a conversation in the dashboard", { skip: whyNoBrowser() }, () => {
   const cleanup = suiteCleanup();
-  const forged = workflow({
+  const forged = durable({
     name: "forged",
     run: (_input, ctx) =>
       ctx.step("write", async (step) => {
@@ -136,7 +136,7 @@ describe("a conversation in the dashboard", { skip: whyNoBrowser() }, () => {
   it("says that it is encrypted", async (test) => {
     const codec = aesCodec(`key-1:${randomBytes(32).toString("base64")}`);
     const options = { address: site.address, apiKey: site.apiKey, codec };
-    const secret = workflow({
+    const secret = durable({
       name: "secret",
       run: (_input, ctx) =>
         ctx.step("write", (step) => step.stream("chat:turns").write({ turn: "1-1" })),

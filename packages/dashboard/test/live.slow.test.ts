@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { json } from "node:stream/consumers";
 import { before, describe, it } from "node:test";
 
-import { aesCodec, createClient, createWorker, task, workflow } from "@baton/sdk";
+import { aesCodec, createClient, createWorker, durable, task } from "@baton/sdk";
 import type { Page } from "playwright-core";
 
 import { suiteCleanup } from "../../server/test/suite.ts";
@@ -28,7 +28,7 @@ describe("live work in the dashboard", { skip: whyNoBrowser() }, () => {
     },
   });
   const measure = task({ name: "measure", run: ({ text }: { text: string }) => text.length });
-  const chat = workflow({
+  const chat = durable({
     name: "chat",
     async run(_input, ctx) {
       await ctx.publish("topic", "refund");

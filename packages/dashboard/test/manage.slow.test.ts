@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { createWorker, task, workflow } from "@baton/sdk";
+import { createWorker, durable, task } from "@baton/sdk";
 import type { Locator, Page } from "playwright-core";
 
 import { suiteCleanup } from "../../server/test/suite.ts";
@@ -374,7 +374,7 @@ describe("managing in the dashboard", { skip: whyNoBrowser() }, () => {
 
   it("lists a limit that steps wait for", async (test) => {
     const limit = { name: "bank", key: "eu", rate: { count: 1, perMs: 3_600_000 } };
-    const pay = workflow({
+    const pay = durable({
       name: "limited",
       run: (_input: null, ctx) =>
         Promise.all(["a", "b", "c"].map((name) => ctx.step(name, () => null, { limit }))),

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { before, describe, it } from "node:test";
 
-import { createWorker, Fatal, task, workflow, type Worker, type WorkflowContext } from "@baton/sdk";
+import { createWorker, durable, Fatal, task, type Worker, type WorkflowContext } from "@baton/sdk";
 import type { Page } from "playwright-core";
 
 import { suiteCleanup } from "../../server/test/suite.ts";
@@ -24,7 +24,7 @@ const buggy = (payment: Payment): number => payment.total.cents;
 const fixed = (payment: Payment): number => payment.cents;
 
 function anOrder(centsOf: typeof fixed) {
-  return workflow({
+  return durable({
     name: "order",
     run: async (_input: unknown, ctx) => {
       await ctx.step("quote", () => ({ quoteId: "q_Zebra", terms: "x ".repeat(60_000) }));
@@ -125,7 +125,7 @@ describe("on call", { skip: whyNoBrowser() }, () => {
         await ctx.step(step, () => null);
         await ctx.waitFor("go");
       };
-      const workflows = [workflow({ name: "renamed", run })];
+      const workflows = [durable({ name: "renamed", run })];
       const started = createWorker({ address: site.address, apiKey: site.apiKey, workflows });
       test.after(() => started.stop());
       await started.start();
@@ -197,7 +197,7 @@ describe("on call", { skip: whyNoBrowser() }, () => {
   it("asks about a charge in doubt before it retries one run, or many", async (test) => {
     let chargeCount = 0;
     const charge = () => Promise.reject(new Error(`Response ${(chargeCount += 1)} was lost.`));
-    const pay = workflow({
+    const pay = durable({
       name: "pay",
       run: (_: unknown, ctx) => ctx.step("charge", charge, { idempotent: false }),
     });
@@ -229,7 +229,7 @@ describe("on call", { skip: whyNoBrowser() }, () => {
 
   it("shows the question that an answer raises", async (test) => {
     const keys: string[] = [];
-    const order = workflow({
+    const order = durable({
       name: "keyed-order",
       run: async (_: unknown, ctx) => {
         const key = await ctx.uuid("key");
@@ -261,7 +261,7 @@ describe("on call", { skip: whyNoBrowser() }, () => {
 
   it("asks before a retry of many runs repeats a finished step", async (test) => {
     let wireCount = 0;
-    const payOut = workflow({
+    const payOut = durable({
       name: "pay-out",
       run: async (_: unknown, ctx) => {
         await ctx.step("reserve", () => null, { compensate: () => null });

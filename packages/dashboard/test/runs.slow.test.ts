@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
 
 import { AxeBuilder } from "@axe-core/playwright";
-import { createWorker, task, workflow } from "@baton/sdk";
+import { createWorker, durable, task } from "@baton/sdk";
 import type { Browser, Page } from "playwright-core";
 
 import { ensureDashboard } from "../../../scripts/launch/dashboard.mjs";
@@ -24,7 +24,7 @@ const charge = task({
   },
 });
 
-const refund = workflow({
+const refund = durable({
   name: "refund",
   async run(_input, ctx) {
     const order = await ctx.step("look up", () => ({ cents: 500 }));
@@ -152,7 +152,7 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
   });
 
   it("shows the code versions of a worker and of a pinned run, which misses that worker", async (test) => {
-    const pinned = workflow({
+    const pinned = durable({
       name: "pinned",
       pin: true,
       run: (_input, ctx) => ctx.approval("go"),

@@ -279,10 +279,7 @@ export type { FunctionCheck } from "./workflows/workflow-views.ts";
 export type {
   DurableOptions,
   DurableSettings,
-  FunctionSettings,
-  PlainFunctionOptions,
   SchemaDurableOptions,
-  SchemaFunctionOptions,
 } from "./functions/define-function.ts";
 export { durable } from "./workflows/durable.ts";
 export type { FatalErrors } from "./jobs/fatal-errors.ts";

@@ -45,6 +45,7 @@ export {
   isUnsettled,
   LOST_RESULTS,
   owedCompensations,
+  stepsNotRun,
   unresolvedSteps,
 } from "./portable/step-effects.ts";
 export { COUNTED_REPAIRS, RUN_REPAIRS, STEP_REPAIRS } from "./portable/repair-kinds.ts";

@@ -20,7 +20,7 @@ import {
   type Script,
 } from "../../../examples/agent/scripted-model.ts";
 import type { WorkflowContext } from "../src/functions/workflow-context.ts";
-import { workflow } from "../src/workflows/workflow-builder.ts";
+import { durable } from "../src/workflows/durable.ts";
 
 type Ask = (model: LanguageModel, tools?: ToolSet) => Promise<readonly ModelMessage[]>;
 const [prompt, stopWhen] = ["Hello", isStepCount(50)];
@@ -65,7 +65,6 @@ export function toolsOf(work: (n: number) => unknown) {
   return { work: tool({ inputSchema, execute: ({ n }) => work(n) }) };
 }
 
-/** It is not strict, so only the wrappers keep it from swallowing a stop. */
 export function anAgent<Output>(run: (ctx: WorkflowContext) => Promise<Output>) {
-  return workflow({ name: "agent", run: (_input: null, ctx) => run(ctx) });
+  return durable({ name: "agent", run: (_input: null, ctx) => run(ctx) });
 }

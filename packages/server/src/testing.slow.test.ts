@@ -6,7 +6,7 @@ import os from "node:os";
 import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 
-import { createClient, task, workflow } from "@baton/sdk";
+import { createClient, durable, task } from "@baton/sdk";
 
 import { until } from "../../../test/until.ts";
 import { standIns, startBaton } from "./testing.ts";
@@ -45,7 +45,7 @@ describe("startBaton", () => {
 
   it("passes the sleeps of functions and graphs in sequence, and no more than it is told", async () => {
     const sent: string[] = [];
-    const drip = workflow({
+    const drip = durable({
       name: "drip",
       async run(_input, ctx) {
         for (const day of [1, 2, 3]) {

@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { describe, it, type TestContext } from "node:test";
 
-import { createClient, createWorker, task, workflow } from "@baton/sdk";
+import { createClient, createWorker, durable, task } from "@baton/sdk";
 import { Client, credentials, Metadata, Server, ServerCredentials } from "@grpc/grpc-js";
 import { trace } from "@opentelemetry/api";
 import { pino } from "pino";
@@ -58,7 +58,7 @@ describe("tracing", () => {
         stepSpans.push(String(Reflect.get(trace.getActiveSpan() ?? {}, "name")));
         if (attempt === 1) throw new Error("the bank is closed");
       };
-      const durable = workflow({
+      const traced = durable({
         name: "durable",
         run: async (_input: null, ctx) => {
           await ctx.step("pay", pay, { retry: { baseMs: 1 } });
@@ -68,7 +68,7 @@ describe("tracing", () => {
       const worker = createWorker({
         address,
         tasks: [parent, child, failing],
-        workflows: [durable],
+        workflows: [traced],
       });
       const client = createClient({ address });
       await worker.start();
@@ -97,7 +97,7 @@ describe("tracing", () => {
       });
       plain.close();
       await client.job(otherId).result();
-      await (await client.runs.start(durable, null)).result();
+      await (await client.runs.start(traced, null)).result();
       await client.secrets.set("key", "tangerine");
       await assert.rejects((await client.enqueue(failing, "${secret.key}")).result());
       client.close();

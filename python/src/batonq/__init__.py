@@ -67,7 +67,6 @@ if TYPE_CHECKING:
     from .functions.context import ReceivedMessage as ReceivedMessage
     from .functions.context import WorkflowContext as WorkflowContext
     from .functions.decorators import durable as durable
-    from .functions.decorators import workflow as workflow
     from .functions.failures import StepFailed as StepFailed
     from .functions.program import RaceResult as RaceResult
     from .functions.specs import StepLimit as StepLimit
@@ -112,7 +111,7 @@ else:
         "failure_hook": "FailureHookOptions JobFailure",
         "functions.attempt": "current_step",
         "functions.context": "Approval ReceivedMessage WorkflowContext",
-        "functions.decorators": "durable workflow",
+        "functions.decorators": "durable",
         "functions.failures": "StepFailed",
         "functions.program": "RaceResult",
         "functions.specs": "StepLimit UndoByCall UndoByKey WorkflowName",
@@ -129,6 +128,9 @@ else:
     __all__ = sorted(_MODULES)
 
     def __getattr__(name: str) -> object:
+        if name == "workflow":
+            # After an AttributeError, `from batonq import workflow` would not show this message.
+            raise ImportError("batonq has no @workflow. Define the function with @durable.")
         if name not in _MODULES:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
         value = globals()[name] = getattr(import_module(f".{_MODULES[name]}", __name__), name)

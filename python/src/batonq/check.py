@@ -210,7 +210,8 @@ def _check_run(workflow: Workflow[..., Any], run: dict[str, Any], history: Histo
             pass
         mismatch = program.replay.mismatch or program.departure
         warnings = () if mismatch else _undo_warnings(program.replay)
-        return RunCheck(workflow.name, info.id, mismatch, warnings)
+        reason = mismatch and program.lifecycle.explained(mismatch)
+        return RunCheck(workflow.name, info.id, reason, warnings)
     finally:
         program.loop.drop()
 

@@ -7,7 +7,7 @@ from types import ModuleType
 from typing import Any
 
 _SOURCE_CHARACTERS_MAX = 256
-_DECORATORS = ("task", "durable", "workflow")
+_DECORATORS = ("task", "durable")
 
 
 def members_of(module: ModuleType | None) -> Iterator[Any]:

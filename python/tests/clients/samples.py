@@ -5,7 +5,7 @@ from decimal import Decimal
 
 from pydantic import BaseModel
 
-from batonq import current_job, task, workflow
+from batonq import current_job, durable, task
 
 
 class Receipt(BaseModel):
@@ -38,7 +38,7 @@ def dictate() -> None:
         raise ValueError("once more")
 
 
-@workflow
+@durable
 async def account(ctx, balance: int) -> int:
     while True:
         message = await ctx.receive("deposit")
@@ -49,7 +49,7 @@ async def account(ctx, balance: int) -> int:
         await message.reply(balance)
 
 
-@workflow
+@durable
 async def payout(ctx) -> Decimal:
     await ctx.approval("check")
     return await ctx.wait_for("amount", returns=Decimal)

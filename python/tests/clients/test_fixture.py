@@ -2,13 +2,13 @@ from datetime import datetime, timedelta, timezone
 
 import pytest
 
-from batonq import workflow
+from batonq import durable
 from batonq.testing import TemporaryServer
 
 from .samples import echo
 
 
-@workflow
+@durable
 async def trial(ctx) -> str:
     for _ in range(3):
         await ctx.sleep("wait", "10d")

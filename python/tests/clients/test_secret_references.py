@@ -14,9 +14,9 @@ from batonq import (
     RunFailedError,
     StepFailed,
     UndoByCall,
+    durable,
     secret,
     task,
-    workflow,
 )
 from batonq.client.http.driver import block
 from batonq.client.http.transport import Request
@@ -81,11 +81,11 @@ def test_the_calls_of_a_function_fill_only_secret_and_no_tag_is_stored(baton):
     def fail():
         raise Fatal(secret("key"))
 
-    @workflow
+    @durable
     async def child(ctx, texts: list[str]):
         await ctx.call("take", take.prepare(texts, "none"))
 
-    @workflow
+    @durable
     async def calling(ctx, texts: list[str]):
         texts.append(await ctx.step("read", secret, "key"))
         try:

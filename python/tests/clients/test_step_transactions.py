@@ -5,7 +5,7 @@ from contextlib import asynccontextmanager, contextmanager, suppress
 
 import pytest
 
-from batonq import Fatal, RunFailedError, current_step, workflow
+from batonq import Fatal, RunFailedError, current_step, durable
 from batonq.outbox import OUTBOX_SQL
 
 psycopg = pytest.importorskip("psycopg")
@@ -17,7 +17,7 @@ def play(baton, database):
     """Runs a transaction and its compensation, and returns the run's error and the ledger."""
 
     def play(begin, book, **options):
-        @workflow
+        @durable
         async def order(ctx):
             await ctx.transaction(
                 "book", begin, book, 5, compensate=book, retry={"base": 0}, **options

@@ -4,7 +4,7 @@ import urllib.request
 
 import pytest
 
-from batonq import workflow
+from batonq import durable
 
 
 class Runs:
@@ -14,7 +14,7 @@ class Runs:
         self._baton = baton
 
     def start(self, function, *args, beside=(), **options):
-        made = workflow(function, **options)
+        made = durable(function, **options)
         self._baton.worker([made, *beside], lease="2m")
         return made.start(*args)
 

@@ -39,7 +39,7 @@ class Machine:
         self.replay = Replay(history, cursor)
         code = case.get("codeVersion"), not case.get("isCodeChanged")
         self.lifecycle = Lifecycle(self.replay, lambda step="": history.has_other_code(*code, step))
-        run = Scheduling("durable", None, self.lifecycle.intent_of, lambda _: "")
+        run = Scheduling(None, self.lifecycle.intent_of, lambda _: "")
         self.scheduler = Scheduler(self.replay, run)
 
     def record_of(self, line):

@@ -7,17 +7,7 @@ from functools import partial
 
 import pytest
 
-from batonq import (
-    BatonError,
-    Cancelled,
-    Fatal,
-    StepFailed,
-    UndoByKey,
-    current_step,
-    durable,
-    task,
-    workflow,
-)
+from batonq import BatonError, Cancelled, Fatal, StepFailed, UndoByKey, current_step, durable, task
 from batonq.testing import MemoryRun
 
 needs_groups = pytest.mark.skipif(sys.version_info < (3, 11), reason="needs TaskGroup")
@@ -61,8 +51,8 @@ def test_an_added_step_pauses_the_run_until_it_is_declared():
     assert (run.result(), effects) == (7, ["charge"])
 
 
-def locking(form, effects, is_faulty):
-    @form
+def locking(effects, is_faulty):
+    @durable
     async def order(ctx):
         await ctx.step("charge", int, compensate=lambda _: effects.append("refund"))
         lock = await ctx.step("lock", dict)
@@ -77,14 +67,13 @@ def locking(form, effects, is_faulty):
     return order
 
 
-@pytest.mark.parametrize("form", [durable, workflow])
-def test_a_faulty_deployment_pauses_before_its_cleanup(form):
+def test_a_faulty_deployment_pauses_before_its_cleanup():
     effects = []
-    run = MemoryRun(locking(form, effects, False).prepare())
-    run.deploy(locking(form, effects, True))
+    run = MemoryRun(locking(effects, False).prepare())
+    run.deploy(locking(effects, True))
     run.signal("go")
     assert (run.state, effects) == ("paused", [])
-    run.deploy(locking(form, effects, False))
+    run.deploy(locking(effects, False))
 
     assert (run.state, effects) == ("succeeded", ["ship", "unlock"])
 
@@ -128,23 +117,6 @@ def test_a_faulty_task_pauses_before_its_group_cancels_the_others():
     assert (run.state, names(run, "waiting")) == ("paused", ["nap"])
 
 
-@pytest.mark.parametrize(
-    ("first", "then", "state"), [(workflow, durable, "running"), (durable, workflow, "paused")]
-)
-def test_a_run_keeps_the_rules_under_which_it_began(first, then, state):
-    async def before(ctx):
-        await ctx.wait_for("go")
-
-    async def after(ctx):
-        await ctx.step("added", int)
-        await ctx.wait_for("go")
-
-    run = MemoryRun(first(before).prepare())
-    run.deploy(then(after))
-
-    assert run.state == state
-
-
 def lost(*_):
     raise ConnectionError("no answer")
 
@@ -153,7 +125,7 @@ def lost(*_):
     ("error", "options", "attempts", "unresolved"),
     [
         (ConnectionError(), {}, 1, ["charge"]),
-        (ConnectionError(), {"idempotent": True}, 4, ["charge"]),
+        (ConnectionError(), {"idempotent": True}, 11, ["charge"]),
         (Declined(), {"fatal": Declined}, 1, []),
         (Declined(), {"fatal": [KeyError, Declined]}, 1, []),
         (Declined(), {"fatal": lambda error: True}, 1, []),
@@ -369,11 +341,6 @@ def test_is_replaying_is_false_only_the_first_time():
     assert seen == [False, True, True, True]
 
 
-def test_strict_is_no_option():
-    with pytest.raises(BatonError, match="always strict"):
-        durable(strict=True)
-
-
 def old_path(ctx):
     return False
 
@@ -387,20 +354,19 @@ def retired(ctx):
 
 
 @pytest.mark.parametrize(
-    ("form", "codes", "state", "booked", "reason"),
+    ("codes", "state", "booked", "reason"),
     [
-        (durable, [patch, old_path], "paused", ["early"], 'removed=["(patch) early"]'),
-        (durable, [patch, retired], "succeeded", ["early"], ""),
-        (durable, [old_path, patch, retired], "paused", [], 'old path of ctx.patched("early")'),
-        (durable, [old_path, patch, old_path], "succeeded", ["late"], ""),
-        (workflow, [patch, old_path], "succeeded", ["early", "late"], ""),
+        ([patch, old_path], "paused", ["early"], 'removed=["(patch) early"]'),
+        ([patch, retired], "succeeded", ["early"], ""),
+        ([old_path, patch, retired], "paused", [], 'old path of ctx.patched("early")'),
+        ([old_path, patch, old_path], "succeeded", ["late"], ""),
     ],
 )
-def test_code_that_ignores_a_patch_must_take_its_recorded_path(form, codes, state, booked, reason):
+def test_code_that_ignores_a_patch_must_take_its_recorded_path(codes, state, booked, reason):
     book = []
 
     def version(is_early):
-        @form(removed=["(patch) early"] if is_early is retired else [])
+        @durable(removed=["(patch) early"] if is_early is retired else [])
         async def order(ctx):
             early = is_early(ctx)
             await ctx.step("open", lambda: early and book.append("early"))
@@ -450,16 +416,16 @@ def test_a_refusal_after_a_lost_response_blocks_the_key():
 
 
 @pytest.mark.parametrize(
-    ("form", "times_out", "unresolved"),
-    [(durable, True, ["charge"]), (durable, False, []), (workflow, True, ["charge"])],
+    ("times_out", "unresolved"),
+    [(True, ["charge"]), (False, [])],
 )
-def test_a_refusal_settles_no_attempt_that_has_timed_out(form, times_out, unresolved):
+def test_a_refusal_settles_no_attempt_that_has_timed_out(times_out, unresolved):
     async def charge():
         if current_step().attempt > 1 or current_step().name == "charge.recover":
             raise Fatal("no")
         await asyncio.Event().wait() if times_out else lost()
 
-    @form
+    @durable
     async def order(ctx):
         timeout = "50ms" if times_out else "1h"
         await ctx.step("charge", charge, compensate=print, idempotent=True, timeout=timeout)
@@ -484,7 +450,6 @@ def test_an_async_predicate_of_fatal_errors_is_refused(fatal):
         task(fatal=fatal)(lost)
 
 
-@pytest.mark.parametrize("form", [durable, workflow])
 @pytest.mark.parametrize(
     ("first", "then", "changes", "state", "expected"),
     [
@@ -496,11 +461,11 @@ def test_an_async_predicate_of_fatal_errors_is_refused(fatal):
         ("pay=fee go pay=rent", "x=fee go pay=rent", {"renamed": {"pay": "x"}}, "paused", "fee"),
     ],
 )
-def test_a_record_passes_to_no_other_step_of_its_name(form, first, then, changes, state, expected):
+def test_a_record_passes_to_no_other_step_of_its_name(first, then, changes, state, expected):
     paid = []
 
     def version(script, **declared):
-        @form(**declared)
+        @durable(**declared)
         async def order(ctx):
             for name, _, what in (word.partition("=") for word in script.split()):
                 await (ctx.step(name, paid.append, what) if what else ctx.wait_for(name))

@@ -10,7 +10,7 @@ from decimal import Decimal
 
 import pytest
 
-from batonq import Client, JobFailedError, Worker, durable, task, workflow
+from batonq import Client, JobFailedError, Worker, durable, task
 from batonq.check import check_runs
 
 CODEC = "k:" + base64.b64encode(bytes(32)).decode()
@@ -76,23 +76,6 @@ def test_a_fatal_error_of_a_task_or_worker_gets_no_retry(baton):
             job.result(120)
 
 
-def test_a_step_that_the_older_form_adds_to_the_past_gives_a_warning(baton, runs):
-    added = []
-
-    @workflow
-    async def order(ctx):
-        for name in added:
-            await ctx.step(name, int)
-        await ctx.wait_for("go")
-
-    baton.worker([order])
-    runs.suspended(run := order.start(), "signal:go")
-    added.append("note")
-    run.signal("go")
-
-    assert "has added the step note" in runs.end(run).warnings[0]
-
-
 def test_check_fails_for_code_that_would_pause_a_run_and_runs_no_step(runs, tmp_path, monkeypatch):
     def check(step):
         (tmp_path / "shop.py").write_text(f"{SHOP}\nSTEP, CHECKS = {step!r}, True")
@@ -131,14 +114,9 @@ def test_check_shows_the_changes_of_tasks_and_fails_for_a_rename(baton, tmp_path
         assert status == 0 and 'removed: task "send"' in text
 
 
-@pytest.mark.parametrize(
-    ("package", "outcome"), [("batonq", (0, "notice")), ("batonq.v2", (1, "danger"))]
-)
-def test_check_reports_jobs_that_a_changed_queue_or_schema_would_harm(
-    baton, tmp_path, package, outcome
-):
+def test_check_reports_jobs_that_a_changed_queue_or_schema_would_harm(baton, tmp_path):
     def code(queue, fields):
-        return f"from {package} import task\n@task(queue={queue!r})\ndef send({fields}): 0"
+        return f"from batonq import task\n@task(queue={queue!r})\ndef send({fields}): 0"
 
     def check(text, *flags):
         (tmp_path / "shop.py").write_text(text)
@@ -151,9 +129,9 @@ def test_check_reports_jobs_that_a_changed_queue_or_schema_would_harm(
         shop["send"].using(client=Client(), delay="1h").enqueue("a")
 
     status, text = check(code("email", "to: str, locale: str"))
-    assert status == outcome[0]
-    assert f"{outcome[1]}: The new workers would not take" in text
-    assert f"{outcome[1]}: The new input schema" in text
+    assert status == 1
+    assert "danger: The new workers would not take" in text
+    assert "danger: The new input schema" in text
     status, text = check(code("email", "to: str"), "--queues", "mail,email")
     assert status == 0 and "strand" not in text
 
@@ -192,13 +170,12 @@ def test_check_leaves_out_pinned_runs(baton, runs):
     assert check_runs([version("payment")]) == []
 
 
-@pytest.mark.parametrize("form", [durable, workflow])
-def test_a_worker_wakes_the_runs_that_wait_in_a_removed_step(baton, runs, form):
-    @form
+def test_a_worker_wakes_the_runs_that_wait_in_a_removed_step(baton, runs):
+    @durable
     async def order(ctx):
         await ctx.approval("review 7")
 
-    @form(name="order", removed=["review *"])
+    @durable(name="order", removed=["review *"])
     async def changed(ctx):
         return "shipped"
 

@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager, suppress
 
 import pytest
 
-from batonq import Fatal, current_step, workflow
+from batonq import Fatal, current_step, durable
 
 needs_groups = pytest.mark.skipif(sys.version_info < (3, 11), reason="needs TaskGroup")
 
@@ -149,7 +149,7 @@ def test_a_cancel_unwinds_tasks_that_wait_for_no_step(runs):
         _background = ctx.wait_for("item"), asyncio.create_task(consume("task"))
         await consume("main")
 
-    run = runs.start(order, strict=True)
+    run = runs.start(order)
     runs.suspended(run, "signal:item")
     run.cancel()
 
@@ -203,7 +203,7 @@ MISTAKES = [
 
 
 def test_what_cannot_work_fails_the_run_with_advice(baton, runs):
-    @workflow
+    @durable
     async def mistaken(ctx, number: int):
         await MISTAKES[number][0](ctx)
 

@@ -9,12 +9,12 @@ from contextlib import suppress
 
 import pytest
 
-from batonq import BatonError, Fatal, Worker, current_job, current_step, task, workflow
+from batonq import BatonError, Fatal, Worker, current_job, current_step, durable, task
 
 ORDERS = """
-from batonq import workflow
+from batonq import durable
 
-@workflow
+@durable
 async def order(ctx):
     pass
 """
@@ -62,7 +62,7 @@ def test_the_option_wins_over_the_environment_and_that_over_the_sources(project,
 
 @pytest.mark.parametrize("given", ["", "a" * 129, "a\nb"])
 def test_a_wrong_code_version_is_refused(given):
-    @workflow
+    @durable
     async def order(ctx):
         pass
 
@@ -77,7 +77,7 @@ def deployed(runs):
     def deploy(version):
         refunds, fields = [], {}
 
-        @workflow
+        @durable
         async def order(ctx):
             await ctx.step("charge", lambda: "receipt", compensate=refunds.append)
             await ctx.wait_for("go")
@@ -112,7 +112,7 @@ def test_a_bug_after_a_deployment_pauses_the_run_until_the_next(baton, deployed)
 
 def test_a_pinned_run_waits_for_its_code_version(runs):
     def deployment(version):
-        @workflow(pin=True)
+        @durable(pin=True)
         async def pinned(ctx):
             first = await ctx.step("charge", lambda: version)
             await ctx.wait_for("go")
@@ -132,8 +132,7 @@ def test_a_pinned_run_waits_for_its_code_version(runs):
             assert run.result(120) == ["1", "1"]
 
 
-@pytest.mark.parametrize(("strict", "sent"), [(False, ["call", "step"]), (True, [])])
-def test_a_raise_lets_open_work_finish_unless_the_function_is_strict(runs, strict, sent):
+def test_a_raise_lets_open_work_finish(runs):
     done, begun, released = [], threading.Semaphore(0), threading.Event()
 
     def send(kind: str) -> None:
@@ -158,16 +157,15 @@ def test_a_raise_lets_open_work_finish_unless_the_function_is_strict(runs, stric
         call = ctx.call("call", mail.prepare("call"))
         await asyncio.gather(branch(), call, ctx.step("charge", decline))
 
-    run = runs.start(order, beside=[mail], strict=strict)
-    if not strict:
-        runs.until(run, lambda view: any(one.state == "failed" for one in view.steps))
-        # Long enough for a stop to arrive, if there were one.
-        with suppress(BatonError):
-            run.result(1)
-        released.set()
+    run = runs.start(order, beside=[mail])
+    runs.until(run, lambda view: any(one.state == "failed" for one in view.steps))
+    # Long enough for a stop to arrive, if there were one.
+    with suppress(BatonError):
+        run.result(1)
+    released.set()
 
     assert runs.end(run).error.code == "declined"
-    assert sorted(done) == sent
+    assert sorted(done) == ["call", "step"]
 
 
 def test_a_worker_with_slots_runs_no_more_functions_than_that(baton):
@@ -177,7 +175,7 @@ def test_a_worker_with_slots_runs_no_more_functions_than_that(baton):
         holders.add(run)
         counts.append(len(holders))
 
-    @workflow
+    @durable
     async def visit(ctx, run: int) -> None:
         await ctx.step("take", take, run)
         for step in range(3):

@@ -1,6 +1,5 @@
 """Types, threads, streams and errors of steps."""
 
-import threading
 from contextvars import ContextVar
 from datetime import date
 from decimal import Decimal
@@ -12,13 +11,10 @@ from batonq import (
     StepFailed,
     StreamChunk,
     StreamReset,
-    UndoByCall,
-    UndoByKey,
     current_step,
+    durable,
     task,
-    workflow,
 )
-from batonq.functions.legacy.late_results import LateResults
 
 
 class Receipt(BaseModel):
@@ -33,7 +29,7 @@ def charge(amount: str) -> "Receipt":
 def test_results_have_their_types_at_first_and_in_replay(runs):
     seen, remote = [], task(charge)
 
-    @workflow
+    @durable
     async def child(ctx, receipt: Receipt) -> tuple[Receipt, int]:
         return receipt, 1
 
@@ -44,7 +40,7 @@ def test_results_have_their_types_at_first_and_in_replay(runs):
             await ctx.step("returns", lambda: receipt, returns=Receipt),
             await ctx.call("task", remote.prepare("1.10")),
             await ctx.call("child", child.prepare(receipt)),
-            await ctx.step("untyped", lambda: (1, 2)),
+            await ctx.step("untyped", lambda: [1, 2]),
         ]
         seen.append(results)
         return await ctx.wait_for("go", returns=Receipt)
@@ -77,30 +73,6 @@ def test_a_recorded_result_of_another_type_pauses_the_run(runs):
     assert "result of charge does not fit" in runs.view(run)["pause"]["reason"]
 
 
-def test_a_thread_that_outlives_its_timeout_is_undone_with_its_late_result(runs):
-    effects, may_end = [], threading.Event()
-
-    def slow() -> Receipt:
-        may_end.wait()
-        effects.append(type(current_step().stop_reason).__name__)
-        return charge("3")
-
-    @task
-    def refund(amount: Decimal):
-        effects.append(amount)
-
-    async def order(ctx):
-        undo = UndoByCall(refund, lambda receipt: refund.prepare(receipt.amount))
-        await ctx.step("slow", slow, timeout="10ms", max_attempts=1, compensate=undo)
-
-    run = runs.start(order, beside=[refund])
-    runs.until(run, lambda view: view.steps[-1].name == "slow.recover")
-    may_end.set()
-
-    assert runs.end(run).error.code == "timed_out"
-    assert effects == ["TimedOut", Decimal(3)]
-
-
 def test_a_step_and_its_compensation_see_the_context_variables_of_their_creator(runs):
     tenant, seen = ContextVar("tenant"), []
 
@@ -126,7 +98,7 @@ def test_a_failure_keeps_its_python_line(runs):
         try:
             await ctx.step("divide", divide, max_attempts=1)
         except StepFailed as failure:
-            return failure.step, failure.code, "return 1 / 0" in failure.stack
+            return [failure.step, failure.code, "return 1 / 0" in failure.stack]
 
     assert runs.start(order).result(120) == ["divide", "ZeroDivisionError", True]
 
@@ -160,25 +132,3 @@ def test_more_waits_than_the_server_takes_at_once_and_large_results(runs):
         return len(text)
 
     assert runs.start(order).result(120) == 3_000_000
-
-
-def test_an_undo_by_key_waits_once_for_the_attempt_that_has_timed_out(runs, monkeypatch):
-    effects, release, result_of = [], threading.Event(), LateResults.result_of
-
-    def wait(late, key):
-        effects.append("wait")
-        release.set()
-        return result_of(late, key)
-
-    def slow():
-        release.wait(120)
-        effects.append("charge")
-
-    async def order(ctx):
-        refund = UndoByKey(lambda key: effects.append("refund"))
-        await ctx.step("charge", slow, timeout="50ms", max_attempts=1, compensate=refund)
-
-    monkeypatch.setattr(LateResults, "result_of", wait)
-    end = runs.end(runs.start(order))
-
-    assert (end.error.code, effects) == ("timed_out", ["wait", "charge", "refund"])

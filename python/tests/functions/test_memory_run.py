@@ -6,7 +6,7 @@ from datetime import datetime, timezone
 
 import pytest
 
-from batonq import BatonError, Fatal, Snooze, current_step, durable, task, workflow
+from batonq import BatonError, Snooze, current_step, durable, task
 from batonq.testing import MemoryRun
 
 
@@ -117,35 +117,6 @@ def test_a_function_that_is_not_deterministic_is_refused(code):
 
     with pytest.raises(BatonError, match="not deterministic"):
         MemoryRun(drifting.prepare())
-
-
-def older(added=None):
-    def decline():
-        raise Fatal("no")
-
-    @workflow
-    async def order(ctx):
-        if added == "check" and (await ctx.step("fraud", dict))["verdict"] != "ok":
-            raise Fatal("fraud")
-        try:
-            await ctx.step("charge", decline)
-        except Exception:
-            if added == "note":
-                await ctx.step("note", int)
-            await ctx.step("apologise", int)
-        await ctx.wait_for("go")
-
-    return order
-
-
-@pytest.mark.parametrize(
-    ("added", "reason"), [("check", "depends on the result"), ("note", "has reacted to an error")]
-)
-def test_the_older_form_pauses_for_a_step_that_it_cannot_add(added, reason):
-    run = MemoryRun(older().prepare())
-    run.deploy(older(added))
-
-    assert run.state == "paused" and reason in run.error.message
 
 
 def test_a_pinned_run_keeps_its_code_until_it_continues_as_new():

@@ -3,10 +3,10 @@ from contextlib import suppress
 
 import pytest
 
-from batonq import Fatal, StepFailed, durable, task, v2
+from batonq import Fatal, StepFailed, durable, task
 
 
-def test_a_caught_failure_frees_its_key_while_the_run_waits(baton):
+def test_a_caught_failure_can_free_its_key_while_the_run_waits(baton):
     has_failed = threading.Event()
 
     @task(limits=[{"ordered": True}])
@@ -19,7 +19,7 @@ def test_a_caught_failure_frees_its_key_while_the_run_waits(baton):
     @durable(name="charges")
     async def charges(ctx, /):
         with suppress(StepFailed):
-            await ctx.call("fee", book, "fee")
+            await ctx.call("fee", book, "fee", key_on_failure="release")
         await ctx.wait_for("never")
 
     baton.worker([book, charges])
@@ -61,12 +61,12 @@ def test_a_caught_failure_with_release_frees_its_key_during_further_work(baton):
     assert booked == ["stranger"]
 
 
-@pytest.mark.parametrize(("define", "declared"), [(durable, "keep"), (v2.durable, None)])
-def test_a_key_waits_for_a_run_that_tries_again(baton, define, declared):
+@pytest.mark.parametrize("declared", ["keep", None])
+def test_a_key_waits_for_a_run_that_tries_again(baton, declared):
     booked, has_failed = [], threading.Event()
     book = an_account(booked, has_failed)
 
-    @define(name="charges")
+    @durable(name="charges")
     async def charges(ctx, /):
         try:
             await ctx.call("fee", book, "fee", key_on_failure=declared)

@@ -6,13 +6,13 @@ from contextlib import suppress
 import anyio
 import pytest
 
-from batonq import Fatal, StepFailed, durable, workflow
+from batonq import Fatal, StepFailed, durable
 from batonq.functions.loop import ReplayLoop
 from batonq.testing import MemoryRun
 
 
-def start(code, form=durable):
-    @form
+def start(code):
+    @durable
     async def order(ctx):
         return await code(ctx)
 
@@ -91,8 +91,7 @@ def test_a_semaphore_outside_of_the_function_fails_its_run_with_the_right_form()
     assert run.state == "failed" and "inside the function" in run.error.message
 
 
-@pytest.mark.parametrize("form", [durable, workflow])
-def test_a_cancel_scope_of_anyio_cancels_steps_and_lets_cleanup_finish(form):
+def test_a_cancel_scope_of_anyio_cancels_steps_and_lets_cleanup_finish():
     async def order(ctx):
         seen = []
 
@@ -117,7 +116,7 @@ def test_a_cancel_scope_of_anyio_cancels_steps_and_lets_cleanup_finish(form):
             await ctx.cleanup(lambda: ctx.step("last", int))
         return [*seen, scope.cancelled_caught]
 
-    run = start(order, form)
+    run = start(order)
     run.signal("stop", 1)
     run.signal("clean")
 

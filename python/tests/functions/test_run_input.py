@@ -23,7 +23,7 @@ from pydantic import (
     create_model,
 )
 
-from batonq import RunCall, durable, workflow
+from batonq import RunCall, durable
 from batonq.testing import MemoryRun
 
 
@@ -48,7 +48,7 @@ class Payment(BaseModel, extra="allow"):
     rest: tuple[Kind, Point, dict[int, bytes], Path, HttpUrl, RootModel[list[int]]] | None = None
 
 
-def seen_in_replays(form, annotation, given):
+def seen_in_replays(annotation, given):
     seen = []
 
     async def order(ctx, value, /):
@@ -56,27 +56,25 @@ def seen_in_replays(form, annotation, given):
         await ctx.wait_for("go")
 
     order.__annotations__["value"] = annotation
-    run = MemoryRun(RunCall(form(order), given, {}))
+    run = MemoryRun(RunCall(durable(order), given, {}))
     if run.state == "running":
         run.signal("go")
     return run, seen
 
 
-@pytest.mark.parametrize("form", [durable, workflow])
-def test_computed_defaults_and_types_stay(form):
+def test_computed_defaults_and_types_stay():
     rest = ["card", [1], {"1": "YQ=="}, "/a", "https://example.com/", [1]]
     given = {"euros": 5, "lines": [{"price": "1.10"}], "rest": rest, "$class": 1}
 
-    run, seen = seen_in_replays(form, Payment, given)
+    run, seen = seen_in_replays(Payment, given)
 
     assert run.state == "succeeded" and all(one == seen[0] for one in seen)
     assert (seen[-1].cents, seen[-1].lines[0].price) == (500, Decimal("1.10"))
     assert seen[-1].rest[:2] == (Kind.CARD, Point(1))
 
 
-@pytest.mark.parametrize("form", [durable, workflow])
-def test_a_set_has_the_same_order_in_every_process(form):
-    _, seen = seen_in_replays(form, set[str], list("qwertyuiop"))
+def test_a_set_has_the_same_order_in_every_process():
+    _, seen = seen_in_replays(set[str], list("qwertyuiop"))
 
     assert {"".join(one) for one in seen} == {"eiopqrtuwy"}
 
@@ -86,7 +84,7 @@ def test_no_validator_runs_again():
     at = datetime.now(timezone.utc) + timedelta(days=1)
     checked = Annotated[datetime, AfterValidator(lambda at: calls.append(at) or at)]
 
-    _, seen = seen_in_replays(durable, checked, at.isoformat())
+    _, seen = seen_in_replays(checked, at.isoformat())
 
     assert (calls, seen[-1]) == ([at], at)
 
@@ -99,7 +97,7 @@ def test_a_deployment_changes_neither_a_default_nor_the_class_of_a_local_model()
         @durable
         async def order(ctx, given: Order, fee: int = default):
             await ctx.wait_for("go")
-            return isinstance(given, Order), fee
+            return [isinstance(given, Order), fee]
 
         return order
 
@@ -115,7 +113,7 @@ def test_a_deployment_changes_neither_a_default_nor_the_class_of_a_local_model()
     [(int, "x", "valid integer"), (dict[str, SecretStr], {"pin": "1"}, "input.pin is a SecretStr")],
 )
 def test_an_input_that_cannot_be_kept_fails_the_run_before_any_step(annotation, given, message):
-    run, seen = seen_in_replays(durable, annotation, given)
+    run, seen = seen_in_replays(annotation, given)
 
     assert (run.error.code, seen) == ("invalid_input", []) and message in run.error.message
 
@@ -167,16 +165,15 @@ def after(kind, validator):
     ],
 )
 def test_the_function_gets_what_validation_has_made(annotation, given, read, expected):
-    run, seen = seen_in_replays(durable, annotation, given)
+    run, seen = seen_in_replays(annotation, given)
 
     assert (run.error, read(seen[0]), read(seen[-1])) == (None, expected, expected)
 
 
-@pytest.mark.parametrize("form", [durable, workflow])
-def test_a_recorded_input_keeps_attributes_that_are_no_fields(form):
+def test_a_recorded_input_keeps_attributes_that_are_no_fields():
     given = [{"prices": [1, 2]}, {"seat": "first"}, ["a"]]
 
-    _, seen = seen_in_replays(form, tuple[Cart, Ticket, set[str]], given)
+    _, seen = seen_in_replays(tuple[Cart, Ticket, set[str]], given)
 
     assert {(cart.total, ticket._reference) for cart, ticket, _ in seen} == {
         (3, seen[0][1]._reference)
@@ -190,14 +187,14 @@ def test_a_time_zone_that_has_no_name_is_refused():
 
     local = after(datetime, lambda at: at.replace(tzinfo=Seasonal()))
 
-    run, _ = seen_in_replays(durable, local, "2031-03-29T08:00:00")
+    run, _ = seen_in_replays(local, "2031-03-29T08:00:00")
 
     assert run.error.code == "invalid_input"
 
 
 @pytest.mark.parametrize("kind", [set, frozenset])
 def test_what_is_derived_from_a_set_has_its_order(kind):
-    _, [letters, *_] = seen_in_replays(durable, kind[str], list("qwertyuiop"))
+    _, [letters, *_] = seen_in_replays(kind[str], list("qwertyuiop"))
 
     derived = [letters.copy(), letters - {"a"}, kind("e") | letters, letters.union("e")]
 
@@ -206,7 +203,7 @@ def test_what_is_derived_from_a_set_has_its_order(kind):
 
 
 def test_a_set_pops_in_its_order():
-    _, [letters, *_] = seen_in_replays(durable, set[str], list("qwertyuiop"))
+    _, [letters, *_] = seen_in_replays(set[str], list("qwertyuiop"))
 
     assert "".join(letters.pop() for _ in range(10)) == "eiopqrtuwy"
 
@@ -305,8 +302,7 @@ def test_the_same_types_fit_after_a_deployment(annotation, given):
     assert (run.state, run.error) == ("running", None)
 
 
-@pytest.mark.parametrize("form", [durable, workflow])
-def test_a_run_goes_on_when_its_input_has_expired(form):
+def test_a_run_goes_on_when_its_input_has_expired():
     today = [1]
 
     def require_open(day):
@@ -317,7 +313,7 @@ def test_a_run_goes_on_when_its_input_has_expired(form):
     class Offer(BaseModel):
         last_day: Annotated[int, AfterValidator(require_open)]
 
-    @form
+    @durable
     async def order(ctx, offer: Offer):
         await ctx.wait_for("go")
         return offer.last_day

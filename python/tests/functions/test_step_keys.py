@@ -3,7 +3,7 @@ from pathlib import Path
 
 import pytest
 
-from batonq import Fatal, current_job, current_step, durable, task, v2
+from batonq import Fatal, current_job, current_step, durable, task
 from batonq.functions.core.step_keys import format_key, is_short_key
 
 SHARED = json.loads((Path(__file__).parents[3] / "test/conformance/step-keys.json").read_bytes())
@@ -18,8 +18,7 @@ def test_a_key_is_the_same_in_each_sdk(case):
     assert is_short_key(case["short"]) == (case["short"] != case["long"])
 
 
-@pytest.mark.parametrize(("define", "is_short"), [(durable, False), (v2.durable, True)])
-def test_steps_get_short_keys_only_with_the_current_defaults(baton, define, is_short):
+def test_steps_get_short_keys(baton):
     keys = []
 
     @task(name="resize")
@@ -29,7 +28,7 @@ def test_steps_get_short_keys_only_with_the_current_defaults(baton, define, is_s
     def note(*_: object) -> None:
         keys.append(current_step().idempotency_key)
 
-    @define(name="album")
+    @durable(name="album")
     async def album(ctx, /):
         await ctx.sleep("first", 0.001)
         await ctx.step("写真", note, compensate=note)
@@ -43,7 +42,7 @@ def test_steps_get_short_keys_only_with_the_current_defaults(baton, define, is_s
         run.result(60)
 
     assert keys == [
-        format_key(f"{run.id}:1", 0, "写真", may_be_short=is_short),
-        format_key(f"{run.id}:1", 0, "Łódź", may_be_short=is_short),
-        format_key(f"{run.id}:1", 0, "写真.compensate", may_be_short=is_short),
+        format_key(f"{run.id}:1", 0, "写真", may_be_short=True),
+        format_key(f"{run.id}:1", 0, "Łódź", may_be_short=True),
+        format_key(f"{run.id}:1", 0, "写真.compensate", may_be_short=True),
     ]

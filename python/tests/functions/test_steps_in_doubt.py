@@ -8,7 +8,7 @@ from functools import partial
 
 import pytest
 
-from batonq import Decision, Fatal, RetryAfter, current_step, durable, task, v2, workflow
+from batonq import Decision, Fatal, RetryAfter, current_step, durable, task
 from batonq.testing import MemoryRun
 
 
@@ -16,7 +16,7 @@ class Declined(Exception):
     pass
 
 
-def an_order(answers, form=durable, **options):
+def an_order(answers, **options):
     """Each attempt of its charge takes the next answer. With None, it never ends."""
 
     async def charge():
@@ -25,14 +25,14 @@ def an_order(answers, form=durable, **options):
             raise answer
         return answer or await asyncio.Event().wait()
 
-    @form
+    @durable
     async def order(ctx):
         await ctx.step("charge", charge, **{"compensate": print, "retry": {"base": 0}, **options})
 
     return order
 
 
-def test_the_older_form_repeats_an_idempotent_step_under_its_key_to_undo_it():
+def test_an_idempotent_step_is_repeated_under_its_key_to_undo_it():
     keys, refunds = [], []
 
     def charge():
@@ -41,7 +41,7 @@ def test_the_older_form_repeats_an_idempotent_step_under_its_key_to_undo_it():
             raise ConnectionError
         return "receipt"
 
-    @workflow
+    @durable
     async def order(ctx):
         await ctx.step("charge", charge, compensate=refunds.append, idempotent=True, max_attempts=1)
 
@@ -51,23 +51,21 @@ def test_the_older_form_repeats_an_idempotent_step_under_its_key_to_undo_it():
 
 
 @pytest.mark.skipif(sys.version_info < (3, 11), reason="needs ExceptionGroup")
-@pytest.mark.parametrize("form", [durable, workflow])
 @pytest.mark.parametrize(
     ("other", "unresolved"), [(ConnectionError(), ["charge"]), (Declined(), []), (Fatal("no"), [])]
 )
-def test_a_group_had_no_effect_only_if_all_its_members_are_fatal(form, other, unresolved):
+def test_a_group_had_no_effect_only_if_all_its_members_are_fatal(other, unresolved):
     group = builtins.ExceptionGroup("cards", [Fatal("no", code="declined"), other])
 
-    run = MemoryRun(an_order([group], form, fatal=Declined).prepare())
+    run = MemoryRun(an_order([group], fatal=Declined).prepare())
 
     assert (run.error.code, run.unresolved) == ("declined", unresolved)
 
 
-@pytest.mark.parametrize("form", [durable, workflow])
 @pytest.mark.parametrize("attempts", [1, 2])
-def test_no_refusal_settles_an_attempt_that_has_timed_out(baton, runs, form, attempts):
+def test_no_refusal_settles_an_attempt_that_has_timed_out(baton, runs, attempts):
     answers = [None, Fatal("in progress"), Fatal("in progress")]
-    order = an_order(answers, form, idempotent=True, timeout="50ms", max_attempts=attempts)
+    order = an_order(answers, idempotent=True, timeout="50ms", max_attempts=attempts)
     baton.worker([order])
 
     assert [one.reason for one in runs.end(order.start()).unresolved] == ["in_doubt"]
@@ -159,7 +157,7 @@ def test_a_loop_over_another_list_pauses_before_it_reuses_a_key(baton, runs):
         if paid.setdefault(current_step().idempotency_key, payee) == payee == "ann":
             raise ConnectionError("The response was lost.")
 
-    @v2.durable(name="payroll")
+    @durable(name="payroll")
     async def payroll(ctx, /):
         for payee in await ctx.step("list", unpaid):
             await ctx.step("pay", partial(pay, payee), max_attempts=1)

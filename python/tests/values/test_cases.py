@@ -28,7 +28,7 @@ from pydantic import (
 )
 from typing_extensions import TypedDict
 
-from batonq import BatonError, durable, secret, task, workflow
+from batonq import BatonError, durable, secret, task
 from batonq.functions.results import result_type
 from batonq.json_text import to_json
 from batonq.marks import MARK, read_marked
@@ -214,7 +214,7 @@ def test_a_function_computes_with_what_its_steps_and_calls_return(baton):
     def price():
         return Decimal("19.99")
 
-    @workflow
+    @durable
     async def order(ctx) -> str:
         verdict = await ctx.step("check", check)
         return f"{type(verdict).__name__} {await ctx.call('price', price.prepare()) * 2}"

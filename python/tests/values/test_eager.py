@@ -7,7 +7,7 @@ from uuid import UUID
 
 import pytest
 
-from batonq import BatonError, Client, JobFailedError, current_job, task, workflow
+from batonq import BatonError, Client, JobFailedError, current_job, durable, task
 from batonq.testing import eager
 
 pytestmark = pytest.mark.usefixtures("baton_eager")
@@ -138,7 +138,7 @@ def test_enqueues_many_and_by_name():
 
 
 def test_refuses_what_needs_a_server():
-    @workflow
+    @durable
     async def flow(ctx): ...
 
     job = add.enqueue(1)

@@ -10,7 +10,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from pydantic import BaseModel, Field, SecretStr
 
-from batonq import BatonError, task, workflow
+from batonq import BatonError, durable, task
 
 
 class Colour(enum.Enum):
@@ -106,7 +106,7 @@ def test_a_field_of_a_result_never_turns_into_its_default(baton):
     def price() -> list[Renamed]:
         return [Renamed(cents=5)]
 
-    @workflow
+    @durable
     async def pay(ctx) -> int:
         return (await ctx.step("price", lambda: Hidden(cents=5), returns=Hidden)).cents
 

@@ -2,7 +2,7 @@ from contextlib import nullcontext
 
 import pytest
 
-from batonq import BatonError, JobFailedError, RetryAfter, current_job, durable, task, workflow
+from batonq import BatonError, JobFailedError, RetryAfter, current_job, durable, task
 from batonq.testing import eager
 
 
@@ -24,13 +24,10 @@ def test_only_an_attempt_that_asks_for_it_is_repeated(baton, mode, of_task):
     assert (failure.value.error.code, attempts) == ("in_doubt", [1, 2])
 
 
-@pytest.mark.parametrize("form", [durable, workflow])
 @pytest.mark.parametrize(
     ("of_call", "of_task", "count"), [(False, None, 1), (True, False, 1), (None, None, 3)]
 )
-def test_only_an_explicit_declaration_takes_the_retries_of_a_call(
-    baton, form, of_call, of_task, count
-):
+def test_only_an_explicit_declaration_takes_the_retries_of_a_call(baton, of_call, of_task, count):
     attempts = []
 
     @task(name="pay", idempotent=of_task, max_attempts=3, retry={"base": "1ms"})
@@ -38,7 +35,7 @@ def test_only_an_explicit_declaration_takes_the_retries_of_a_call(
         attempts.append(current_job().attempt)
         raise TimeoutError
 
-    @form
+    @durable
     async def order(ctx) -> None:
         await ctx.call("pay", "pay", {}, idempotent=of_call, compensate=lambda _: None)
 

@@ -7,7 +7,7 @@ from urllib.request import Request, urlopen
 
 import pytest
 
-from batonq import Client, Fatal, RunFailedError, current_step, workflow
+from batonq import Client, Fatal, RunFailedError, current_step, durable
 
 
 def test_lent_slots_never_run_more_steps_at_once_or_any_twice(baton):
@@ -20,7 +20,7 @@ def test_lent_slots_never_run_more_steps_at_once_or_any_twice(baton):
         time.sleep(0.15 if (run % 40 > 37 and step == 2) else 0.001)
         slots.release()
 
-    @workflow
+    @durable
     async def five(ctx, run: int) -> int:
         for step in range(5):
             await ctx.step(f"step {step}", work, run, step, max_attempts=1)
@@ -45,11 +45,11 @@ def test_a_retry_continues_a_child_with_a_large_input(baton, codec):
             raise Fatal("no parcel")
         return given
 
-    @workflow
+    @durable
     async def child(ctx, given: dict) -> dict:
         return await ctx.step("ship", count, "ship", await ctx.step("pay", count, "pay", given))
 
-    @workflow
+    @durable
     async def parent(ctx, given: dict) -> dict:
         return await ctx.call("child", child.prepare(await ctx.step("read", count, "read", given)))
 

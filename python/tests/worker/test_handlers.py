@@ -10,7 +10,7 @@ from datetime import timedelta
 import pytest
 from worker_tasks import until
 
-from batonq import BatonError, Fatal, JobFailedError, Worker, current_job, task, workflow
+from batonq import BatonError, Fatal, JobFailedError, Worker, current_job, durable, task
 
 
 def failure_of(job):
@@ -248,7 +248,7 @@ def test_a_function_enqueues_only_in_its_steps(baton):
     calls = []
     note = task(lambda where: calls.append(where), name="note")
 
-    @workflow
+    @durable
     async def careless(ctx) -> None:
         await ctx.step("fine", lambda: note.enqueue("step").result(60))
         with suppress(Exception):

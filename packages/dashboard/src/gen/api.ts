@@ -1198,8 +1198,8 @@ export type Run = {
   /** The first 1,000 steps whose effects may remain. Undo or dismiss each. */
   readonly unresolved: readonly ({
     readonly step: string;
-    /** in_doubt: it began and has no result. */
-    readonly reason: "in_doubt" | "compensation_failed" | "not_compensated";
+    /** in_doubt: it began and has no result. not_run: a stopped function asked for it outside of ctx.cleanup. */
+    readonly reason: "in_doubt" | "compensation_failed" | "not_compensated" | "not_run";
     readonly idempotencyKey: string | null;
     /** The error of the step or of its compensation. */
     readonly message: string | null;
@@ -1988,7 +1988,7 @@ export type UnresolvedPage = {
   readonly items: readonly ({
     readonly runId: string;
     readonly step: string;
-    readonly reason: "in_doubt" | "compensation_failed" | "not_compensated";
+    readonly reason: "in_doubt" | "compensation_failed" | "not_compensated" | "not_run";
     readonly idempotencyKey: string | null;
     readonly workflow: string;
   })[];

@@ -18,7 +18,6 @@ import { anAgent } from "../../test/agent-fixture.ts";
 import { failureOf } from "../functions/core/failure.ts";
 import { testFunction } from "../functions/testing/test-function.ts";
 import { durable } from "../workflows/durable.ts";
-import { workflow } from "../workflows/workflow-builder.ts";
 import { durableApproval } from "./durable-approval.ts";
 import { durableModel } from "./durable-model.ts";
 import { durableTools } from "./durable-tools.ts";
@@ -63,75 +62,69 @@ describe("a finished turn", () => {
     "a lower stopWhen": [[1, 2, 3, 4], {}, { count: 2 }, true],
   };
   for (const [change, [amounts, before, after, durablePauses = false]] of Object.entries(changes))
-    for (const form of ["workflow", "durable"])
-      it(`of ${form} repeats and forgets no call after ${change}`, async () => {
-        const paid: number[] = [];
-        let remembered = 0;
-        const model = modelOf((prompt) => {
-          const round =
-            (prompt.length - 1 - prompt.findLastIndex(({ role }) => role === "user")) / 2;
-          const isAgain = JSON.stringify(prompt).includes("again");
-          remembered = JSON.stringify(prompt).split("paid back").length - 1;
-          const amount = (isAgain ? [7] : amounts)[round];
-          return amount === undefined ? text("ok") : refundOf(amount, isAgain ? "tip" : "refund");
-        });
-        const version = ({
-          schema = Dollars,
-          name = "refund",
-          above = Infinity,
-          count = 9,
-          rule,
-        }: Version) =>
-          (form === "durable" ? durable : Object(workflow))({
-            name: "chat",
-            async run(_input: null, ctx: Parameters<typeof durableModel>[0]) {
-              const execute = ({ dollars }: { dollars: number }) => (
-                paid.push(dollars),
-                "paid back"
-              );
-              const own = {
-                [name]: tool({ inputSchema: schema, execute }),
-                tip: tool({ inputSchema: Dollars, execute }),
-              };
-              const tools = durableTools(ctx, own, {
-                steps: {
-                  [name]: ({ dollars }: { dollars: number }) => ({ approval: dollars > above }),
-                },
-              });
-              const toolApproval =
-                rule && durableApproval<typeof own, unknown>(ctx, { [name]: rule });
-              for (const messages: ModelMessage[] = []; ;) {
-                messages.push({ role: "user", content: await ctx.waitFor<string>("say") });
-                const settings = {
-                  tools,
-                  messages,
-                  stopWhen: isStepCount(count),
-                  ...(toolApproval && { toolApproval }),
-                };
-                messages.push(
-                  ...(await generateText({ model: durableModel(ctx, model), ...settings }))
-                    .responseMessages,
-                );
-              }
-            },
-          });
-        const run = await testFunction(version(before), null);
-        await run.signal("say", "refund");
-        for (const { name, state } of run.steps)
-          if (state === "waiting" && name.startsWith("a")) await run.reject(name);
-        const earlier = [...paid];
-
-        await run.deploy(version(after));
-        await run.signal("say", "again");
-
-        if (form === "durable" && durablePauses)
-          assert.deepEqual([run.state, paid], ["paused", earlier]);
-        else
-          assert.deepEqual(
-            [run.state, paid, remembered],
-            ["running", [...earlier, 7], earlier.length + 1],
-          );
+    it(`repeats and forgets no call after ${change}`, async () => {
+      const paid: number[] = [];
+      let remembered = 0;
+      const model = modelOf((prompt) => {
+        const round = (prompt.length - 1 - prompt.findLastIndex(({ role }) => role === "user")) / 2;
+        const isAgain = JSON.stringify(prompt).includes("again");
+        remembered = JSON.stringify(prompt).split("paid back").length - 1;
+        const amount = (isAgain ? [7] : amounts)[round];
+        return amount === undefined ? text("ok") : refundOf(amount, isAgain ? "tip" : "refund");
       });
+      const version = ({
+        schema = Dollars,
+        name = "refund",
+        above = Infinity,
+        count = 9,
+        rule,
+      }: Version) =>
+        durable({
+          name: "chat",
+          async run(_input: null, ctx: Parameters<typeof durableModel>[0]) {
+            const execute = ({ dollars }: { dollars: number }) => (paid.push(dollars), "paid back");
+            const own = {
+              [name]: tool({ inputSchema: schema, execute }),
+              tip: tool({ inputSchema: Dollars, execute }),
+            };
+            const tools = durableTools(ctx, own, {
+              steps: {
+                [name]: ({ dollars }: { dollars: number }) => ({ approval: dollars > above }),
+              },
+            });
+            const toolApproval =
+              rule && durableApproval<typeof own, unknown>(ctx, { [name]: rule });
+            for (const messages: ModelMessage[] = []; ;) {
+              messages.push({ role: "user", content: await ctx.waitFor<string>("say") });
+              const settings = {
+                tools,
+                messages,
+                stopWhen: isStepCount(count),
+                ...(toolApproval && { toolApproval }),
+              };
+              messages.push(
+                ...(await generateText({ model: durableModel(ctx, model), ...settings }))
+                  .responseMessages,
+              );
+            }
+          },
+        });
+      const run = await testFunction(version(before), null);
+      await run.signal("say", "refund");
+      for (const { name, state } of run.steps)
+        if (state === "waiting" && name.startsWith("a")) await run.reject(name);
+      const earlier = [...paid];
+
+      await run.deploy(version(after));
+      await run.signal("say", "again");
+
+      if (durablePauses) assert.deepEqual([run.state, paid], ["paused", earlier]);
+      else
+        assert.deepEqual(
+          [run.state, paid, remembered],
+          ["running", [...earlier, 7], earlier.length + 1],
+        );
+    });
 });
 
 describe("the wrappers", () => {

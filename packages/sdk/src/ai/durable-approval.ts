@@ -35,11 +35,8 @@ export function durableApproval<Tools extends ToolSet, Context>(
     // Every call counts: where ids repeat, changed rules must not pass an approval to a later call.
     const name = `allow ${toolStepName(call.toolName, call.toolCallId)}`;
     let step = freeName(ctx, name);
-    const {
-      steps: past,
-      isOver = false,
-      hasGoneOn,
-    } = pastOf(ctx)?.fateOf(call.toolName, call.toolCallId, "allow") ?? {};
+    const { steps: past, isOver = false } =
+      pastOf(ctx)?.fateOf(call.toolName, call.toolCallId, "allow") ?? {};
     // A deployment that makes an earlier call valid or invalid shifts the numbers.
     const isTaken = (one: string): boolean => factsOf(ctx)?.replay.cursor.hasReached(one) === true;
     while (isTaken(step) || isTaken(`${step} in ${ctx.run.generation}`)) step = freeName(ctx, name);
@@ -49,7 +46,7 @@ export function durableApproval<Tools extends ToolSet, Context>(
       const hasPassed = past?.has("") === true || past?.has("approve") === true;
       if (hasPassed && (type === "denied" || type === "user-approval")) return "approved";
       if (type !== "user-approval") return given;
-      if (isOver || (hasGoneOn !== undefined && (await hasGoneOn()))) return "denied";
+      if (isOver) return "denied";
     }
     const refusal = await askApproval(ctx, step, call, { title: reason, ...options }, stream);
     return refusal ? { type: "denied", reason: originalOf(refusal).message } : "approved";

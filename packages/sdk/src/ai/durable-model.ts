@@ -29,7 +29,6 @@ import { modelStepName } from "./step-names.ts";
 import { chunkTimeout, quietReplays } from "./telemetry.ts";
 import { truePrompt } from "./true-prompt.ts";
 import { startTimer } from "../base/timeout.ts";
-import { factsOf } from "../functions/context-facts.ts";
 import { blamers } from "../functions/step-failed.ts";
 import { fromTagged, toTagged } from "../base/tagged-json.ts";
 
@@ -44,17 +43,6 @@ export interface DurableModelOptions extends Omit<FunctionStepOptions<unknown>, 
 
 /** About an hour, at the longest backoff. */
 const WAITS_PER_WARNING = 60;
-
-/** For a look-ahead, whose made-up result the library cannot read, and for a loop that has ended before. */
-const EMPTY: ModelResponse = {
-  content: [],
-  warnings: [],
-  finishReason: { unified: "stop", raw: undefined },
-  usage: {
-    inputTokens: { total: 0, noCache: 0, cacheRead: 0, cacheWrite: 0 },
-    outputTokens: { total: 0, text: 0, reasoning: 0 },
-  },
-};
 
 /** By the timestamp of a response, which the library's error for an unreadable output has too. */
 const stepsByTime = new WeakMap<object, string>();
@@ -81,7 +69,6 @@ export function durableModel(
   async function respond(request: ModelRequest, isStreamed: boolean): Promise<ModelResponse> {
     const chunkMs = chunkTimeout.getStore();
     const hasOtherSpan = isReported("chat");
-    if (mayBeOver(ctx, request) && (await isOver(ctx))) return EMPTY;
     const name = freeName(ctx, ownName ?? modelStepName(ctx.run.id, request));
     const attempt = async (step: StepContext): Promise<unknown> => {
       const silence = new AbortController();
@@ -137,7 +124,6 @@ export function durableModel(
     const recorded: unknown = await ctx.step(name, attempt, stepOptions);
     if (recorded === undefined)
       throw new Fatal(`Step ${name} was skipped, so the model has no response.`);
-    if (typeof recorded === "function") return EMPTY;
     const response: ModelResponse = trusted(fromTagged(recorded));
     stepsByTime.set(response.response?.timestamp ?? {}, name);
     pastOf(ctx)?.delivered(name, response);
@@ -169,25 +155,6 @@ export function durableModel(
         }),
       ),
   };
-}
-
-/** The library goes on after a recorded round that no model call has followed. `durable` pauses for that by itself. */
-function mayBeOver(ctx: object, { prompt }: ModelRequest): boolean {
-  const { role, content } = prompt.at(-1) ?? {};
-  const past = pastOf(ctx);
-  if (role !== "tool" || past?.replay.isReplaying !== true || factsOf(ctx)?.isDurable === true)
-    return false;
-  const ids = new Set([content].flat().map((part): unknown => memberAt(part, "toolCallId")));
-  const round = past.rounds.findLast(({ calls }) =>
-    calls.some(({ part }) => ids.has(part.toolCallId)),
-  );
-  return round !== undefined && round.next === undefined;
-}
-
-/** Whether the function has done something else here, as under a lower `stopWhen`. The call may also have been lost with its worker. */
-async function isOver(ctx: object): Promise<boolean> {
-  const past = pastOf(ctx);
-  return past !== undefined && past.leavesOut(past.reactionsTo(past.replay.after));
 }
 
 /** Leaves out both HTTP bodies, which can repeat the conversation. Adds what the library would otherwise generate in each replay. */

@@ -124,18 +124,9 @@ function durableTool(
     const { approval = tool.needsApproval, inline = false, ...stepOptions } = given;
     if (inline) checkOptionNames(given, ["approval", "inline"]);
     const hasOtherSpan = isReported("execute_tool");
-    const {
-      steps: past,
-      isOver = false,
-      hasGoneOn,
-    } = pastOf(ctx)?.fateOf(toolName, toolCallId, "run") ?? {};
+    const { steps: past, isOver = false } = pastOf(ctx)?.fateOf(toolName, toolCallId, "run") ?? {};
     const [wasAsked, hasRun] = [past?.has("approve"), past?.has("")];
-    if (
-      !inline &&
-      wasAsked !== true &&
-      hasRun !== true &&
-      (isOver || (hasGoneOn !== undefined && (await hasGoneOn())))
-    )
+    if (!inline && wasAsked !== true && hasRun !== true && isOver)
       return new StepFailed(toolName, wireError("Error", NOT_RUN), true);
     const name = freeName(ctx, toolStepName(toolName, toolCallId));
     const isSettled = hasRun === true || isOver;

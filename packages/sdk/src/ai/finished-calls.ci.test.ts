@@ -11,7 +11,6 @@ import { anAgent } from "../../test/agent-fixture.ts";
 import { testFunction } from "../functions/testing/test-function.ts";
 import type { WorkflowContext } from "../functions/workflow-context.ts";
 import { durable } from "../workflows/durable.ts";
-import { workflow } from "../workflows/workflow-builder.ts";
 import { durableApproval } from "./durable-approval.ts";
 import { durableModel } from "./durable-model.ts";
 import { durableTools } from "./durable-tools.ts";
@@ -96,7 +95,7 @@ it(
             (draw(2) === 0 ? old[name] : undefined) ?? pick(all),
           ]),
         );
-      const [idsRepeat, isDurable, before] = [draw(2) === 0, draw(4) === 0, aVersion()];
+      const [idsRepeat, before] = [draw(2) === 0, aVersion()];
       const after = draw(6) === 0 ? before : aVersion(before);
       const first = Array.from({ length: 1 + draw(3) }, () =>
         Array.from({ length: 1 + draw(2) }, (_, index) => {
@@ -111,7 +110,7 @@ it(
       const model = modelOf({ first, again: [[aCall("tip", "call_0", 99)]] });
       const sent: number[] = [];
       const code = (version: Version) =>
-        (isDurable ? durable : Object(workflow))({
+        durable({
           name: "chat",
           run: (_: null, ctx: WorkflowContext) => converse(ctx, model, sent, version),
         });
@@ -129,7 +128,7 @@ it(
       const prompt = JSON.stringify(model.doGenerateCalls.at(-1)?.prompt);
       const hidden = earlier.filter((one) => !prompt.includes(`sent ${one}.`));
       const isRight =
-        isDurable && run.state === "paused"
+        run.state === "paused"
           ? sent.length === 0 && after !== before
           : String(sent) === "99" && hidden.length === 0;
       const steps = run.steps.map(({ name }) => name).join();
@@ -140,7 +139,6 @@ it(
         faults.push(
           JSON.stringify({
             number,
-            isDurable,
             before,
             after,
             calls,

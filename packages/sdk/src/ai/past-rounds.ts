@@ -6,7 +6,6 @@ import { fromTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
 import { factsOf } from "../functions/context-facts.ts";
 import { baseOf } from "../functions/core/cursor.ts";
-import { isMarker } from "../functions/core/fold-record.ts";
 import type { RecordedStep } from "../functions/core/history.ts";
 import type { Replay } from "../functions/core/replay.ts";
 import type { ModelResponse } from "./model-interface.ts";
@@ -26,8 +25,6 @@ interface Fate {
   readonly steps: ReadonlyMap<string, RecordedStep>;
   /** Another model call has followed, so without a step it has not run. */
   readonly isOver: boolean;
-  /** Whether the function has gone on without it in another way. Absent: no. */
-  readonly hasGoneOn?: (() => Promise<boolean>) | undefined;
 }
 
 export interface Round {
@@ -40,12 +37,11 @@ export interface Round {
 }
 
 const NAME = /^(?:(approve|allow) )?(\S+ (\S+))( #\d+)?(?: in \d+)?( request| response| details)?$/;
-const WAITS: ReadonlySet<string> = new Set(["signal", "sleep", "approval"]);
 const pasts = new WeakMap<object, Past>();
 
 export function pastOf(ctx: object): Past | undefined {
-  const { replay, isDurable = false } = factsOf(ctx) ?? {};
-  if (replay !== undefined && !pasts.has(ctx)) pasts.set(ctx, new Past(replay, isDurable));
+  const { replay } = factsOf(ctx) ?? {};
+  if (replay !== undefined && !pasts.has(ctx)) pasts.set(ctx, new Past(replay));
   return pasts.get(ctx);
 }
 
@@ -78,10 +74,9 @@ class Past {
   readonly #byCall = new Map<string, Round>();
   /** By round and name, how many calls the library has made. */
   readonly #runs = new Map<string, number>();
-  readonly #isDurable: boolean;
 
-  constructor(replay: Replay, isDurable: boolean) {
-    [this.replay, this.#isDurable] = [replay, isDurable];
+  constructor(replay: Replay) {
+    this.replay = replay;
   }
 
   /** Call it with each response that the library gets. */
@@ -160,43 +155,10 @@ class Past {
       round.calls.filter((call) => nameOf(call) === name).length > 1 ||
       new Set(own.map(({ kind }) => kind)).size < own.length;
     if (hasTwin && mine.length > 0) return undefined;
-    const signs = this.#signsOfEnd(round, toolCallId, purpose).filter(
-      (one) => !cursor.hasReached(one.name),
-    );
     return {
       steps: new Map(mine.map(({ kind, step }) => [kind, step])),
       isOver: round.next !== undefined && !cursor.hasReached(round.next.name),
-      hasGoneOn: signs.length > 0 ? () => this.leavesOut(signs) : undefined,
     };
-  }
-
-  /** Whether the function does not create all of these recorded steps here. */
-  async leavesOut(steps: readonly RecordedStep[]): Promise<boolean> {
-    // After the function's other branches have reacted, and before the runtime goes on.
-    await new Promise((resolve) => process.nextTick(resolve));
-    return steps.some(({ name }) => !isMarker(name) && !this.replay.cursor.hasReached(name));
-  }
-
-  /** Steps that the function would not have if the call had only been lost with its worker. `durable` pauses for them by itself. */
-  #signsOfEnd(
-    { steps, calls }: Round,
-    toolCallId: string,
-    purpose: "allow" | "run",
-  ): readonly RecordedStep[] {
-    if (this.#isDurable) return [];
-    const last = steps.reduce((a, b) => (b.number > a.number ? b : a));
-    const later = [...this.reactionsTo(last.number)];
-    if (steps.length === 1 && purpose === "run") return later;
-    const repaired = calls.flatMap((call) =>
-      call.part.toolCallId === toolCallId ? (call.repaired ?? []) : [],
-    );
-    // An inline tool follows its approval, and a callback can follow the end of another call. Only the function goes on to wait.
-    if (partsOf(last).kind !== "" && last.state === "succeeded") return repaired;
-    for (const one of later) {
-      if (WAITS.has(one.kind) || one.name.startsWith("model ")) return [...repaired, one];
-      later.push(...this.reactionsTo(one.number));
-    }
-    return repaired;
   }
 
   /** Whether an earlier round has the step, and the library has left it out in this replay. */

@@ -37,7 +37,7 @@ async function runWithKills(agent: Workflow, server: MemoryHistory): Promise<Act
       },
     },
     { id: "run", generation: 1, input: null },
-    { isOriginal: false, mismatchDelayMs: 0 },
+    { isOriginal: false },
   );
   return execution.activate().catch((error: unknown) => {
     if (error !== KILL) throw error;
@@ -110,7 +110,7 @@ for (const [way, ask] of Object.entries(ASK)) {
 
       const run = await testFunction(agent, null);
 
-      assert.deepEqual([run.state, requests.length], ["failed", 1 + 3]);
+      assert.deepEqual([run.state, requests.length], ["failed", 1 + 10]);
       assert.match(run.error?.message ?? "", /Service Unavailable/);
     });
   });
@@ -146,21 +146,6 @@ describe("parallel agents", () => {
       assert.deepEqual([await run.result(), requests.length], [["C", "A", "B"], 3]);
     });
   }
-});
-
-it("a deployment can add a model call to a run's past", async (t) => {
-  const { model, requests } = await aModel(t, calling());
-  const agent = (isNew: boolean) =>
-    anAgent(async (ctx) => {
-      if (isNew) await ASK.streamText(durableModel(ctx, model));
-      return ctx.waitFor("go");
-    });
-  const run = await testFunction(agent(false), null);
-
-  await run.deploy(agent(true));
-  await run.signal("go");
-
-  assert.deepEqual([run.state, requests.length], ["succeeded", 1]);
 });
 
 it("a prompt can have the current time, and that of a named model can change freely", async (t) => {

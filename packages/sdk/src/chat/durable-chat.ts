@@ -70,7 +70,7 @@ export function durableChat<Tools extends ToolSet, Context = unknown>(
     limit,
     ...settings
   } = readOptions(own, OWN_OPTIONS);
-  codeStep(() => undefined, { maxAttempts, retry, limit }, true);
+  codeStep(() => undefined, { maxAttempts, retry, limit });
   if (prepare === undefined) {
     if (agent.model === undefined) refuse("durableChat needs a model");
     checkOptionNames(agent.steps ?? {}, Object.keys(agent.tools ?? {}));

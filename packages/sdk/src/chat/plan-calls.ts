@@ -157,7 +157,7 @@ export async function planCall(
   checkOptionNames(given, ["maxAttempts", "retry", "timeout", "timeoutMs", "limit", "limits"]);
   const options = given.timeout === undefined ? { timeoutMs: TOOL_TIMEOUT_MS, ...given } : given;
   // Here, where a bad option fails only this turn.
-  codeStep(() => undefined, { ...options, idempotent, fatal }, true);
+  codeStep(() => undefined, { ...options, idempotent, fatal });
   const isWhole = tool !== undefined && untaggable("input", part.input) === undefined;
   const schemaHash = isWhole ? await schemaHashOf(tool) : undefined;
   const runs = {

@@ -2,7 +2,7 @@
 import type { FunctionCheck } from "../workflows/workflow-views.ts";
 import { baseOf, PATCH } from "./core/cursor.ts";
 import { isMarker } from "./core/fold-record.ts";
-import type { Program } from "./program.ts";
+import type { DurableProgram } from "./durable-program.ts";
 import type { Waiter } from "./waiter.ts";
 
 /** How long a check lets the code await something that is no step, such as an import. */
@@ -10,26 +10,25 @@ export const STRAY_MS = 5_000;
 
 /** @param program has not started @param lingerMs see `ExecutionHost` @returns why a worker would pause the run */
 export async function mismatchOf(
-  program: Program,
+  program: DurableProgram,
   waiter: Waiter,
   lingerMs: number,
 ): Promise<string | undefined> {
   const waitMs = (): number =>
     program.end ? 0 : program.awaitsOther ? STRAY_MS : program.departure ? lingerMs : 0;
   do for (let next = program.advance(); next !== undefined; next = program.advance()) await next;
-  while ((waitMs() > 0 && (await waiter.wait(waitMs()))) || (await program.unblock?.()));
+  while ((waitMs() > 0 && (await waiter.wait(waitMs()))) || (await program.unblock()));
   const { mismatch, cursor } = program.replay;
   const missed = program.end === undefined ? cursor.firstMissed?.name : undefined;
-  const stalled =
-    program.rules === "durable" && missed
-      ? `The code awaits something that is no step before the recorded step ${missed}.`
-      : undefined;
+  const stalled = missed
+    ? `The code awaits something that is no step before the recorded step ${missed}.`
+    : undefined;
   return mismatch ?? program.departure ?? stalled;
 }
 
 export async function checkFunction(
   runId: string,
-  program: Program,
+  program: DurableProgram,
   waiter: Waiter,
 ): Promise<FunctionCheck> {
   // A check goes through many runs.
@@ -38,21 +37,20 @@ export async function checkFunction(
   const next = [...open.values()].filter(
     ({ name, cancellation }) => !cancellation && !isMarker(name) && !history.steps.has(name),
   );
-  const warnings =
-    mismatch === undefined
-      ? [...undoWarnings(program), ...((await program.warnings?.()) ?? [])]
-      : [];
-  program.abandon?.();
+  const warnings = mismatch === undefined ? [...undoWarnings(program)] : [];
+  program.abandon();
   return {
     runId,
-    mismatch,
+    mismatch: mismatch && program.lifecycle.explained(mismatch),
     newSteps: next.map(({ name }) => name),
     unusedSteps: cursor.unused.map(({ name }) => name),
     ...(warnings.length > 0 && { warnings }),
   };
 }
 
-function undoWarnings({ replay: { changedUndos, cursor, history } }: Program): ReadonlySet<string> {
+function undoWarnings({
+  replay: { changedUndos, cursor, history },
+}: DurableProgram): ReadonlySet<string> {
   // A chat marks its tools in doubt, which have never had a compensation.
   const changed = [...changedUndos].filter((name) => !history.steps.has(`${PATCH}doubt ${name}`));
   const removed = cursor.unused.filter(

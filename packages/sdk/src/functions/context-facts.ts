@@ -4,7 +4,6 @@ import type { Replay } from "./core/replay.ts";
 
 export interface ContextFacts {
   readonly replay: Replay;
-  readonly isDurable: boolean;
   /** Each gets the result of the function, and can throw. */
   readonly resultChecks: ((result: unknown) => void)[];
 }

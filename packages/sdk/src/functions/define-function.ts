@@ -15,7 +15,7 @@ import type { WORKFLOW, Workflow } from "../workflows/typed-workflow.ts";
 import type { WorkflowDefinition } from "../workflows/workflow-definition.ts";
 import { stableSchemaOf } from "../workflows/workflow-input.ts";
 import { checkRun, functionTask } from "./function-task.ts";
-import { loadLegacy, type DurableFunction } from "./open-program.ts";
+import type { DurableFunction } from "./open-program.ts";
 import type { WorkflowContext } from "./workflow-context.ts";
 
 /** Job options apply to the jobs that run the function. Their cancel grace is 1 hour by default. */
@@ -34,25 +34,11 @@ export interface DurableSettings
   readonly removed?: readonly string[] | undefined;
 }
 
-export interface SchemaDurableOptions<Schema extends StandardSchemaV1, Output>
-  extends DurableSettings, Pick<SchemaFunctionOptions<Schema, Output>, "run"> {
-  /** Any Standard Schema v1 validator. It runs once, and the run keeps the value that it gives. */
-  readonly input: Schema;
-}
-
-export type DurableOptions<Input, Output> = Omit<PlainFunctionOptions<Input, Output>, "strict">;
-
-/** Of the older form, `workflow({ run })`. */
-export interface FunctionSettings extends DurableSettings {
-  /** After a stop, only steps inside `ctx.cleanup` start, and all others reject with `Cancelled`. Recommended. @default false */
-  readonly strict?: boolean | undefined;
-}
-
-export interface SchemaFunctionOptions<
+export interface SchemaDurableOptions<
   Schema extends StandardSchemaV1,
   Output,
-> extends FunctionSettings {
-  /** Any Standard Schema v1 validator. It runs before each replay, so it must always give the same value. */
+> extends DurableSettings {
+  /** Any Standard Schema v1 validator. It runs once, and the run keeps the value that it gives. */
   readonly input: Schema;
   readonly run: (
     input: StandardSchemaV1.InferOutput<Schema>,
@@ -60,12 +46,12 @@ export interface SchemaFunctionOptions<
   ) => Promise<Output>;
 }
 
-export interface PlainFunctionOptions<Input, Output> extends FunctionSettings {
+export interface DurableOptions<Input, Output> extends DurableSettings {
   readonly input?: undefined;
   readonly run: (input: Input, ctx: WorkflowContext<NoInfer<Input>>) => Promise<Output>;
 }
 
-export interface LooseFunctionOptions extends FunctionSettings {
+export interface LooseFunctionOptions extends DurableSettings {
   readonly input?: StandardSchemaV1 | undefined;
   run(this: void, input: unknown, ctx: WorkflowContext<unknown>): unknown;
 }
@@ -83,7 +69,7 @@ const OPTION_NAMES = optionNames<LooseFunctionOptions>({
   ...{ name: true, input: true, run: true },
   ...DEFINITION_FIELDS,
   ...JOB_ROWS,
-  ...{ strict: true, renamed: true, removed: true, abortOnLeaseExpiry: true },
+  ...{ renamed: true, removed: true, abortOnLeaseExpiry: true },
   ...{ on: true, cancelOn: true, signalOn: true },
 });
 
@@ -94,17 +80,13 @@ const NAME_CHARACTERS_MAX = 119;
 const CANCEL_GRACE_MS = 3_600_000;
 
 /** @throws BatonError invalid_argument */
-export function defineFunction(
-  given: LooseFunctionOptions,
-  form: "durable" | "workflow",
-): {
+export function defineFunction(given: LooseFunctionOptions): {
   readonly definition: WorkflowDefinition;
   readonly extras: Workflow[typeof WORKFLOW];
 } {
   const {
     input: schema,
     run,
-    strict: isStrict = false,
     renamed = {},
     removed = [],
     abortOnLeaseExpiry,
@@ -116,24 +98,18 @@ export function defineFunction(
       `the name of a function must be 1 to ${NAME_CHARACTERS_MAX} characters, got ${shown(name)}`,
     );
   if (typeof run !== "function")
-    refuse(`${form} "${name}" needs a function run(input, ctx), got ${shown(run)}`);
+    refuse(`durable "${name}" needs a function run(input, ctx), got ${shown(run)}`);
   if (schema !== undefined && !isStandardSchema(schema))
     refuse(
       `input of workflow "${name}" must be a Standard Schema (zod 4, valibot, arktype …), got ${shown(schema)}`,
     );
-  if (typeof isStrict !== "boolean") refuse(`strict must be true or false, got ${shown(isStrict)}`);
   if (!Array.isArray(removed) || !removed.every(isName))
     refuse(`removed must be a list of names of steps, got ${shown(removed)}`);
   if (!areRenames(renamed))
     refuse(
       `renamed must be like { "old name": "new name" } or { "old *": "new *" }, with each name once, got ${shown(renamed)}`,
     );
-  if (form === "durable" && given.strict !== undefined)
-    refuse("durable has no option strict: its stops are always strict");
-  // Now, before a deployment can replace the files of this process.
-  if (form === "workflow") loadLegacy().catch(() => undefined);
-  const rules = form === "durable" ? form : isStrict ? "strict" : "lenient";
-  const code: DurableFunction = { name, schema, run, rules, renamed, removed };
+  const code: DurableFunction = { name, schema, run, renamed, removed };
   const ofJobs = { cancelGraceMs: CANCEL_GRACE_MS, ...pickOptions(JOB_ROWS, settings) };
   const task = functionTask(code, {
     ...pickOptions(optionsAt("task"), ofJobs),

@@ -16,17 +16,16 @@ import type { Step, StepSpec } from "./core/step.ts";
 import type { FunctionEnd } from "./core/undoing.ts";
 import { keyOf } from "./core/step-keys.ts";
 import { currentScope } from "./program.ts";
-import type { Branches, FunctionBody, Program, ProgramOptions, Steps } from "./program.ts";
+import type { Branches, FunctionBody, ProgramOptions, Steps } from "./program.ts";
 import { PromisedStep } from "./promised-step.ts";
 import { race, RACE_FORM } from "./race.ts";
 import { errorOf, stepsBehind } from "./step-failed.ts";
 import { watchRejections, type Rejections } from "./unhandled-rejections.ts";
 
-export class DurableProgram implements Program, Steps {
-  readonly rules = "durable";
-  readonly isDurable = true;
+export class DurableProgram implements Steps {
   readonly replay: Replay<PromisedStep>;
   readonly lifecycle: Lifecycle<PromisedStep>;
+  /** It needs the server's plan. */
   planRequest: PlanRequest | undefined;
   readonly #body: FunctionBody;
   readonly #options: ProgramOptions;
@@ -49,7 +48,8 @@ export class DurableProgram implements Program, Steps {
     this.#pending = new PendingSteps(body.identity, () => (this.replay.after = -1));
     const isCodeChanged = (step?: string): boolean => options.isCodeChanged(step) === true;
     const isSameCode = (): boolean => options.isCodeChanged() === false;
-    this.lifecycle = new Lifecycle(this.replay, { isCodeChanged, isSameCode, undo: options.undo });
+    const [{ undo }, { isOlder }] = [options, history];
+    this.lifecycle = new Lifecycle(this.replay, { isCodeChanged, isSameCode, undo, isOlder });
   }
 
   get end(): FunctionEnd | undefined {
@@ -64,10 +64,12 @@ export class DurableProgram implements Program, Steps {
     return this.isSharing ? { warning: SHARED_ADVICE, ...end } : end;
   }
 
+  /** Other runs may wait for what it holds, so it must not be kept. */
   get isSharing(): boolean {
     return this.#pending.isSharing;
   }
 
+  /** Why the run must pause, unless the code still moves. */
   get departure(): string | undefined {
     return this.lifecycle.departure;
   }
@@ -76,6 +78,7 @@ export class DurableProgram implements Program, Steps {
     return this.lifecycle.isEnding;
   }
 
+  /** Steps have failed, and the code has received each failure and goes on. */
   get hasCaught(): boolean {
     return this.#hasRejected && this.#rejections.size === 0 && this.lifecycle.hasSeenFailures;
   }
@@ -84,6 +87,7 @@ export class DurableProgram implements Program, Steps {
     return this.lifecycle.awaitsOther;
   }
 
+  /** Does the next thing. @returns when the code has reacted; undefined if only steps can go on */
   advance(): Promise<unknown> | undefined {
     if (this.#isPoisoned) return undefined;
     if (this.#rejections.size > 0)
@@ -104,17 +108,19 @@ export class DurableProgram implements Program, Steps {
     this.lifecycle.planned(plan);
   }
 
-  /** Pauses the run, so that the time which has passed decides no result. */
+  /** It has awaited something that is no step for too long. Pauses the run, so that the time which has passed decides no result. */
   stall(message: string): void {
     if (this.isEnding && this.replay.cursor.firstMissed === undefined)
       this.#end({ kind: "returned", value: undefined });
     else this.replay.reject(message);
   }
 
+  /** It will never go on. @param messageBytes what its messages take in memory */
   abandon(messageBytes = 0): void {
     this.#pending.abandon(Math.max(messageBytes, this.replay.history.bytes));
   }
 
+  /** Frees what abandoned replays hold, if it may wait for that. @param isAll also of other functions @returns whether it has moved */
   async unblock(isAll = false): Promise<boolean> {
     const { cursor, unrecorded } = this.replay;
     const isBehind = cursor.firstMissed !== undefined && unrecorded.size === 0 && !this.#hasEnded;
@@ -156,8 +162,9 @@ export class DurableProgram implements Program, Steps {
     const isExempt =
       lifecycle.stopReason !== undefined || currentScope.getStore()?.isCleanUp === true;
     return () => {
-      if (lifecycle.stopReason !== undefined && !isExempt)
-        throw this.#watched(new Cancelled(lifecycle.stopReason));
+      if (lifecycle.stopReason === undefined || isExempt) return;
+      lifecycle.unwinds();
+      throw this.#watched(new Cancelled(lifecycle.stopReason));
     };
   }
 

@@ -7,7 +7,6 @@ import { z } from "zod";
 
 import { Fatal, RateLimited } from "../jobs/control-errors.ts";
 import { durable } from "../workflows/durable.ts";
-import { workflow } from "../workflows/workflow-builder.ts";
 import type { DurableSettings } from "./define-function.ts";
 import { testFunction } from "./testing/test-function.ts";
 import type { FunctionStepOptions, WorkflowContext } from "./workflow-context.ts";
@@ -118,26 +117,66 @@ describe("changed code", () => {
 
     assert.deepEqual([run.state, effects], ["paused", ["unlock"]]);
   });
+});
 
-  for (const [first, second, ran] of [
-    ["lenient", "durable", ["delete"]],
-    ["strict", "durable", []],
-    ["durable", "lenient", []],
-  ] as const)
-    it(`keeps the stops of a ${first} run under ${second} code`, async () => {
-      const effects: string[] = [];
-      const code: Code = (ctx) =>
-        ctx.waitFor("renewed").catch(() => ctx.step("delete", () => effects.push("delete")));
-      const inForm = (form: string) =>
-        form === "durable"
-          ? made(code)
-          : workflow({ name: "f", strict: form === "strict", run: (_input, ctx) => code(ctx) });
-      const run = await testFunction(inForm(first), null);
+describe("after a cancel, the steps that a function asks for while it unwinds", () => {
+  const act = (ctx: WorkflowContext, name: string) => ctx.step(name, () => 0);
+  const cleanUp = (ctx: WorkflowContext) => ctx.cleanup(() => act(ctx, "log"));
+  /** It succeeds in spite of the cancel. */
+  const stubborn = (ctx: WorkflowContext) => ctx.step("busy", () => void cancel());
+  let cancel: () => unknown;
 
-      await run.deploy(inForm(second));
-      await run.cancel();
+  const cases: Record<string, [Code, string[]]> = {
+    "are listed from finally": [
+      (ctx) => ctx.waitFor("a").finally(() => act(ctx, "destroy")),
+      ["destroy"],
+    ],
+    "are listed behind clean-up": [
+      (ctx) => ctx.waitFor("a").finally(() => cleanUp(ctx).then(() => act(ctx, "destroy"))),
+      ["destroy"],
+    ],
+    "are listed if the stop has come during clean-up": [
+      (ctx) => ctx.cleanup(() => stubborn(ctx)).finally(() => act(ctx, "destroy")),
+      ["destroy"],
+    ],
+    "are listed if the code awaits the cancelled step later": [
+      async (ctx) => {
+        const wait = ctx.waitFor("a");
+        await stubborn(ctx);
+        await wait.finally(() => act(ctx, "destroy"));
+      },
+      ["destroy"],
+    ],
+    "are listed once from a loop that catches everything": [
+      async (ctx) => {
+        await ctx.waitFor("a").catch(() => 0);
+        for (;;) await act(ctx, "retry").catch(() => 0);
+      },
+      ["retry"],
+    ],
+    "do not include its ordinary next step": [
+      (ctx) =>
+        stubborn(ctx)
+          .then(() => act(ctx, "ship"))
+          .finally(() => act(ctx, "destroy")),
+      ["destroy"],
+    ],
+    "do not include the next step of another branch": [
+      (ctx) => Promise.allSettled([ctx.waitFor("a"), stubborn(ctx).then(() => act(ctx, "ship"))]),
+      [],
+    ],
+    "do not include clean-up": [(ctx) => ctx.waitFor("a").finally(() => cleanUp(ctx)), []],
+  };
+  for (const [title, [code, listed]] of Object.entries(cases))
+    it(title, async () => {
+      const run = await start((ctx) => ctx.waitFor("go").then(() => code(ctx)));
+      let cancelled: Promise<void> | undefined;
+      cancel = () => (cancelled ??= run.cancel());
 
-      assert.deepEqual([run.state, effects], ["cancelled", ran]);
+      await run.signal("go");
+      await cancel();
+
+      assert.deepEqual([run.state, run.unresolved], ["cancelled", listed]);
     });
 });
 
@@ -263,10 +302,8 @@ it("durable tells a replay from the first time", async () => {
   assert.deepEqual(firsts, ["a", "b"]);
 });
 
-it("durable survives an async callback that nothing awaits, and never loads the runtime of the older form", () => {
+it("durable survives an async callback that nothing awaits", () => {
   const program = `
-    import { registerHooks } from "node:module";
-    registerHooks({ load: (url, context, next) => (/functions\\/legacy/.test(url) && console.log(url), next(url, context)) });
     const [{ durable, Fatal }, { testFunction }] = [await import("@baton/sdk"), await import("@baton/sdk/testing")];
     const run = async (_, ctx) => [1].forEach(async () => await ctx.step("mail", () => Promise.reject(new Fatal("no"))));
     console.log((await testFunction(durable({ name: "f", run }), null)).error.message);`;

@@ -16,7 +16,8 @@ import { keyOwner, StepKeys } from "./core/step-keys.ts";
 import { permitRelease } from "./core/step-permits.ts";
 import { isReceive, type Step } from "./core/step.ts";
 import type { FunctionEnd } from "./core/undoing.ts";
-import type { Program, ProgramOptions } from "./program.ts";
+import type { DurableProgram } from "./durable-program.ts";
+import type { ProgramOptions } from "./program.ts";
 import { OVERDUE_MS_MAX } from "../base/limits.ts";
 import { StepAttempt } from "./step-attempt.ts";
 import { neededMs } from "./core/needed-time.ts";
@@ -63,7 +64,7 @@ export interface ExecutionOptions extends Pick<ProgramOptions, "keyPrefix" | "wa
 }
 
 export class Execution {
-  readonly program: Program;
+  readonly program: DurableProgram;
   readonly scheduler: Scheduler;
   readonly keys: StepKeys;
   /** Of the current job. */
@@ -75,19 +76,15 @@ export class Execution {
   #nextStep: NextStep | undefined;
   #suspendedAt: number | undefined;
 
-  constructor(host: ExecutionHost, program: Program, options: ExecutionOptions) {
+  constructor(host: ExecutionHost, program: DurableProgram, options: ExecutionOptions) {
     [this.host, this.program, this.#options, this.#isHeld] = [
       host,
       program,
       options,
       options.isHeld,
     ];
-    this.keys = new StepKeys(program.replay, {
-      prefix: options.keyPrefix,
-      mayMark: program.rules === "durable",
-    });
+    this.keys = new StepKeys(program.replay, options.keyPrefix);
     this.scheduler = new Scheduler(program.replay, {
-      rules: program.rules,
       codeVersion: options.codeVersion,
       intentOf: (step) => this.#intentOf(step),
       keyOf: (step) => this.keys.of(step),
@@ -138,12 +135,7 @@ export class Execution {
     for (;;) {
       const value = await mismatchOf(program, this.#options.waiter, host.lingerMs);
       if (value !== undefined) return { kind: "mismatch", value };
-      if (
-        program.rules !== "durable" ||
-        program.end !== undefined ||
-        program.isEnding ||
-        !program.awaitsOther
-      )
+      if (program.end !== undefined || program.isEnding || !program.awaitsOther)
         return { kind: "fits" };
       // The code fits its records, but then awaits something that is no step. That may be why the run is paused. If the probe resumed it
       // now, it would stall and pause again for ever, and look healthy for most of that time.
@@ -173,7 +165,7 @@ export class Execution {
       else if (program.awaitsOther) {
         if (!(await this.#waitForCode())) program.stall(STALLED);
       } else if (host.lingerMs === 0 || !(await waiter.wait(host.lingerMs))) {
-        if (program.departure !== undefined && (await program.unblock?.())) continue;
+        if (program.departure !== undefined && (await program.unblock())) continue;
         this.#suspendedAt = performance.now();
         if (program.departure !== undefined) return { kind: "mismatch", value: program.departure };
         const { revision } = program.replay.history;
@@ -189,7 +181,7 @@ export class Execution {
 
   #schedule(): readonly StepCommand[] {
     this.#nextStep = undefined;
-    return this.scheduler.schedule();
+    return this.program.lifecycle.isAdopting ? [] : this.scheduler.schedule();
   }
 
   /** The deadline counts before any record of the step: one that is recorded as running and does not run would be in doubt. */
@@ -210,7 +202,7 @@ export class Execution {
   async #waitForCode(isStopped = (): boolean => false): Promise<boolean> {
     for (let ms = STRAY_MS; ms <= STALL_MS && !isStopped(); ms += STRAY_MS) {
       if (await this.#options.waiter.wait(STRAY_MS)) return true;
-      if (await this.program.unblock?.(ms >= STALL_MS / 2)) return true;
+      if (await this.program.unblock(ms >= STALL_MS / 2)) return true;
     }
     return false;
   }
@@ -242,11 +234,9 @@ export class Execution {
       hasTimedOut: timedOut.has(keyOwner(step)),
       attempt: state === "running" ? attempts : attempts + 1,
       idempotencyKey: this.keys.of(step),
-      keepResult: (result) => program.keepResult?.(step, result),
       onEnd: (record) => {
         this.#attempts.delete(step);
         if (hasPermits) scheduler.note(permitRelease(step, attempts, attempt.closesLimitsMs));
-        if (!this.#hasLease()) attempt.keepResult();
         // A step that was aborted for an expired lease is repeated by the next job, like one whose worker has stopped.
         this.#isHeld ||= attempt.isVoid;
         scheduler.attempted(step, record);
@@ -310,7 +300,7 @@ export class Execution {
       this.#isHeld ||= ack.isHeld;
       hasMore = ack.hasMore;
       this.#perform(scheduler.acknowledged(ack, this.#hasLease()));
-      if (planRequest !== undefined) program.planned?.(ack.plan);
+      if (planRequest !== undefined) program.planned(ack.plan);
     }
   }
 }

@@ -47,7 +47,6 @@ const KEPT_BYTES_MAX = 64 * 1024 * 1024;
 const KEPT_STEPS_MIN = 50;
 /** Unfinished runs of which a function remembers that it has begun them. */
 const BEGUN_MAX = 10_000;
-const MISMATCH_DELAY_MS = 1_000;
 const TOO_LARGE_SNOOZE_MS = 60_000;
 
 const codes = new WeakMap<Task, DurableFunction>();
@@ -88,7 +87,7 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
       earlier?.execution ??
       (await newExecution(code, host, { ...given, id: runId, revision }, { isOriginal }));
     execution.host = host;
-    const { rules, replay } = execution.program;
+    const { lifecycle, replay } = execution.program;
     const own = (): Kept => ({ execution, messageBytes: messages.bytes });
     const isClean = revision !== undefined || (job.attempt === 1 && given.isClean === true);
     const end = await (
@@ -106,8 +105,12 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
       cache.keep(key, own());
     else abandon(own());
     if (end.kind === "failed") throw fatalOf(end.error);
-    const accept = end.kind === "mismatch" ? replay.offers.get(end.value) : undefined;
-    return { ...end, rules, ...(accept && { accept }), ...(endsClean && { isClean: true }) };
+    // The server plans repairs by the rules, and a worker of 0.5 can still go on with a history that has no record of `durable`.
+    const rules = replay.history.isOlder ? undefined : "durable";
+    if (end.kind !== "mismatch") return { ...end, rules, ...(endsClean && { isClean: true }) };
+    const offer = replay.offers.get(end.value);
+    const accept = offer && { ...offer, text: lifecycle.explained(offer.text) };
+    return { ...end, value: lifecycle.explained(end.value), rules, accept };
   };
   const run = async (given: JobInput | null, context: HandlerContext): Promise<unknown> => {
     const messages = new MessageMemory();
@@ -159,7 +162,7 @@ export async function newExecution(
     [history.revision, hasMore, isHeld] = [ack.revision, ack.hasMore, isHeld || ack.isHeld];
   }
   const program = await openProgram(code, run, history, {
-    ...{ waiter, undo: run.undo, mismatchDelayMs: MISMATCH_DELAY_MS + host.lingerMs },
+    ...{ waiter, undo: run.undo },
     isCodeChanged: (step) => history.hasOtherCode(codeVersion, isOriginal, step),
     logOf: () => execution.host.log,
     ...more,
@@ -183,7 +186,7 @@ export async function checkRun(
 ): Promise<FunctionCheck> {
   const [history, waiter] = [new History(), new Waiter()];
   for (const record of records) history.add(record);
-  const options = { waiter, isCodeChanged: () => true, mismatchDelayMs: 100 };
+  const options = { waiter, isCodeChanged: () => true };
   try {
     return await checkFunction(run.id, await openProgram(code, run, history, options), waiter);
   } catch (error) {
@@ -207,7 +210,7 @@ interface Kept {
 }
 
 function abandon(kept: Kept | undefined): void {
-  kept?.execution.program.abandon?.(kept.messageBytes);
+  kept?.execution.program.abandon(kept.messageBytes);
 }
 
 class KeptExecutions {

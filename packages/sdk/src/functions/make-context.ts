@@ -46,7 +46,7 @@ export function makeContext(
   logOf: (() => TaskLog) | undefined,
   workflow: string,
 ): WorkflowContext<unknown> {
-  const { replay, isDurable } = steps;
+  const { replay } = steps;
   const create = (name: string, spec: Unnamed): Promise<never> =>
     steps.create({ name: checkedName(name), ...spec });
   // A retry can hand a value back.
@@ -78,7 +78,7 @@ export function makeContext(
     log: withoutReplay(steps, logOf),
     step: (name: string, run: StepCode["run"], options?: StepOptions) => {
       requireFunction(`step ${name}`, run);
-      const spec = codeStep(run, options, isDurable);
+      const spec = codeStep(run, options);
       if (spec.isIdempotent === false && options?.idempotent === undefined)
         warnOfUnusedAttempts(workflow, name, options?.maxAttempts);
       return create(name, spec);
@@ -99,16 +99,16 @@ export function makeContext(
                 await undoOnce(source, key, own, (result, tx) =>
                   compensate(trusted(result), trusted(tx), own),
                 );
-                return isDurable ? { settled: true } : undefined;
+                return { settled: true };
               },
             },
           },
-          false,
+          { isRepeatable: true },
         ),
       );
     },
     call: (name: string, target: Target, input?: unknown, options: CallOptions = {}) =>
-      create(name, callStep(target, input, options, isDurable)),
+      create(name, callStep(target, input, options)),
     sleep: (name, until) => {
       const wait = waitOf(name, until);
       const forMs = "forMs" in wait ? wait.forMs : Date.parse(wait.until) - Date.now();
@@ -142,12 +142,7 @@ export function makeContext(
       throwIfStopped();
       return result;
     },
-    patched: (name) =>
-      replay.cursor.isPatched(
-        checkedName(name),
-        replay.after,
-        isDurable && replay.cursor.firstMissed !== undefined,
-      ),
+    patched: (name) => replay.cursor.isPatched(checkedName(name), replay.after),
     now: (name = "now") =>
       create(name, {
         kind: "now",

@@ -5,7 +5,6 @@ import { StepRecord } from "../gen/baton/v1/function.ts";
 import { Fatal } from "../jobs/control-errors.ts";
 import { durable } from "../workflows/durable.ts";
 import { WORKFLOW } from "../workflows/typed-workflow.ts";
-import { workflow } from "../workflows/workflow-builder.ts";
 import { checkRun, codeOf } from "./function-task.ts";
 import { testFunction } from "./testing/test-function.ts";
 import type { WorkflowContext } from "./workflow-context.ts";
@@ -27,14 +26,9 @@ describe("a step that fails after its function has returned", () => {
   };
   for (const [name, code] of Object.entries(forms))
     it(`does not fail the run if ${name} handles it`, async () => {
-      const older = workflow({ name: "f", run: (_input, ctx) => code(ctx) });
+      const run = await testFunction(made(code), null);
 
-      const runs = [await testFunction(made(code), null), await testFunction(older, null)];
-
-      assert.deepEqual(
-        runs.map(({ state }) => state),
-        ["succeeded", "succeeded"],
-      );
+      assert.equal(run.state, "succeeded");
     });
 });
 

@@ -7,6 +7,7 @@ import { invalidInput, validate } from "../base/schema.ts";
 import { fromTagged, toTagged, untaggable } from "../base/tagged-json.ts";
 import { Fatal } from "../jobs/control-errors.ts";
 import { parseTrusted } from "../jobs/from-wire.ts";
+import { messageOf } from "../worker/job-error.ts";
 import { asRefusedInput } from "../worker/refused-input.ts";
 import { INPUT } from "./core/fold-record.ts";
 import { posting } from "./core/step.ts";
@@ -14,7 +15,7 @@ import { asCleanUp, type Steps } from "./program.ts";
 import { failureOf, fatalOf } from "./core/failure.ts";
 import type { History } from "./core/history.ts";
 
-export interface RunInput {
+interface RunInput {
   readonly workflow: string;
   readonly schema: StandardSchemaV1 | undefined;
   /** JSON, as the run was started with it. */
@@ -22,7 +23,7 @@ export interface RunInput {
 }
 
 /** @throws BatonError invalid_input */
-export async function validated({ workflow, schema, text }: RunInput): Promise<unknown> {
+async function validated({ workflow, schema, text }: RunInput): Promise<unknown> {
   const given = parseTrusted(text, "input");
   const validation = schema && (await validate(schema, given));
   if (validation?.kind === "invalid") throw invalidInput(workflow, validation);
@@ -42,6 +43,7 @@ export async function fixInput(
     fromTagged(
       await asCleanUp(() => steps.create({ name: INPUT, kind: "step", work: posting(json) })),
     );
+  if (history.hasOlderPast) return adoptedInput(history, input);
   if (history.steps.has(INPUT)) return recorded();
   // A repair that has given the run another input discards that record.
   const isNew = history.resets.has(INPUT);
@@ -51,10 +53,62 @@ export async function fixInput(
     if (!isNew && isDeepStrictEqual(value, given())) return given;
     const problem = untaggable("input", value);
     if (problem === undefined) return recorded(JSON.stringify(toTagged(value)));
-    const message = `The input of a run is recorded, but ${problem}. Make that value inside the function.`;
-    throw new Fatal(message, { code: "invalid_input" });
+    throw unrecordable(problem);
   } catch (error) {
     const fatal = fatalOf(failureOf(error));
     throw fatal.code === "invalid_input" ? asRefusedInput(fatal) : fatal;
   }
+}
+
+function unrecordable(problem: string): Fatal {
+  const message = `The input of a run is recorded, but ${problem}. Make that value inside the function.`;
+  return new Fatal(message, { code: "invalid_input" });
+}
+
+/**
+ * The input of a stored run of the older form, see core/adoption.ts. That form has run the validator in each replay, so the adoption runs
+ * it a last time. `(input)` is a plain marker here: as a step, it would have to precede the steps that are recorded already.
+ */
+async function adoptedInput(history: History, input: RunInput): Promise<(steps: Steps) => unknown> {
+  const given = (): unknown => parseTrusted(input.text, "input");
+  const { output } = history.steps.get(INPUT) ?? {};
+  const first = output && ((): unknown => fromTagged(parseTrusted(output, "input")));
+  // A marker that could not be stored has no output, so each replay must validate.
+  const isPlain = !history.steps.has(INPUT) && !history.resets.has(INPUT);
+  if (!history.isOlder && (first ?? isPlain)) return first ?? given;
+  try {
+    const value = await validated(input);
+    if (first !== undefined) {
+      // The older form has taken only the computed defaults from its marker, which cannot be replaced.
+      if (isDeepStrictEqual(withFirstDefaults(value, first(), given()), first())) return first;
+      throw new Error("the validator gives another value than the run has recorded");
+    }
+    if (!history.resets.has(INPUT) && isDeepStrictEqual(value, given())) return given;
+    const problem = untaggable("input", value);
+    if (problem !== undefined) throw unrecordable(problem);
+    const json = JSON.stringify(toTagged(value));
+    return ({ replay }) => {
+      replay.cursor.mark(INPUT, true, JSON.parse(json));
+      return fromTagged(JSON.parse(json));
+    };
+  } catch (error) {
+    // The run has steps, so failing it here would leave them without their compensations.
+    return ({ replay }) => {
+      replay.reject(`The code no longer accepts the input of the run: ${messageOf(error)}`);
+      return new Promise(() => undefined);
+    };
+  }
+}
+
+/** The validated value, with the first values of all members that the caller has omitted. */
+function withFirstDefaults(value: unknown, first: unknown, given: unknown): unknown {
+  if (given === undefined) return first ?? value;
+  if (!isObject(value) || !isObject(first) || !isObject(given)) return value;
+  for (const key of Object.keys(value).filter((one) => Object.hasOwn(first, one)))
+    Reflect.set(value, key, withFirstDefaults(value[key], first[key], given[key]));
+  return value;
+}
+
+function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null;
 }

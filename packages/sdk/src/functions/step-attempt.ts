@@ -34,8 +34,6 @@ export interface AttemptFacts extends Pick<StepContext, "attempt" | "idempotency
   readonly wasInDoubt: boolean;
   /** The code of an earlier attempt may still run. */
   readonly hasTimedOut: boolean;
-  /** Gets the result of an attempt if no record may get it. */
-  readonly keepResult: (result: Promise<unknown>) => void;
   /** Called once. @param record absent: the attempt was aborted, and counts for nothing */
   readonly onEnd: (record: NewStepRecord | undefined) => void;
 }
@@ -53,7 +51,6 @@ export class StepAttempt {
   readonly #facts: AttemptFacts;
   #controller: AbortController | undefined;
   #cancelTimer: (() => void) | undefined;
-  #result: Promise<unknown> | undefined;
   #span: StepSpan | undefined;
   #chunks: ChunkSource | undefined;
   #isOver = false;
@@ -106,16 +103,15 @@ export class StepAttempt {
         : code();
     const work = (): Promise<unknown> =>
       withOutageWaits(this, () => currentScope.run({ step }, call));
-    this.#result = step.context.runInAsyncScope(() => {
+    const result = step.context.runInAsyncScope(() => {
       if (isOfUser) this.#span = startStepSpan(step.name, runId, attempt);
       return this.#span === undefined ? work() : this.#span.run(work);
     });
-    void this.#result.then(returned, threw).then((settlement) => {
+    void result.then(returned, threw).then((settlement) => {
       if (this.#chunks === undefined) return this.#settle(settlement);
-      void afterChunks(this.#chunks, settlement).then((last) => {
-        if (last !== settlement) this.keepResult();
-        this.#settle(last, settlement.kind === "returned");
-      });
+      void afterChunks(this.#chunks, settlement).then((last) =>
+        this.#settle(last, settlement.kind === "returned"),
+      );
     });
   }
 
@@ -165,7 +161,6 @@ export class StepAttempt {
   /** Asks the code to stop. If it succeeds all the same, its result counts. */
   abort(reason: unknown): void {
     (this.#controller ??= new AbortController()).abort(reason);
-    this.keepResult();
   }
 
   record(fields: Parameters<Step["record"]>[0], request?: Buffer): NewStepRecord {
@@ -182,7 +177,6 @@ export class StepAttempt {
     const { isIdempotent, mustSettle, undo } = this.#step.spec;
     const { wasInDoubt, hasTimedOut } = this.#facts;
     if (settlement.kind === "returned") {
-      if (ending.kind !== "succeeded") this.keepResult();
       const isSettled =
         mustSettle !== true || Reflect.get(Object(settlement.value), "settled") === true;
       return this.#end(ending, ending.kind !== "succeeded" || !isSettled || undefined);
@@ -207,11 +201,6 @@ export class StepAttempt {
     // A refusal under a key answers for the earlier attempts that have ended. `byKey` also covers a request that arrives late.
     const mayComeLate = wasInDoubt && (hasTimedOut || undo?.by === "key");
     this.#end(own, isIdempotent === true && !mayComeLate ? false : wasInDoubt || undefined);
-  }
-
-  /** For the compensation, if no record gets it. */
-  keepResult(): void {
-    if (this.#result && this.#step.spec.undo) this.#facts.keepResult(this.#result);
   }
 
   /** The code may go on, and only its limits wait for it. */

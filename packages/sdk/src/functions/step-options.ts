@@ -35,7 +35,7 @@ export type Unnamed = Omit<StepSpec, "name">;
 /** With its number and `.compensate`, a name stays below the server's 200. */
 const NAME = /^(?!\(|.*(?:~\d+|\.compensate)$)[^\p{C}]{1,160}$/u;
 
-const CODE_DEFAULTS = { maxAttempts: 3, timeoutMs: 3_600_000 };
+const CODE_DEFAULTS = { maxAttempts: 10, timeoutMs: 3_600_000 };
 
 const STEP_OPTIONS = optionNames<FunctionStepOptions<never>>({
   maxAttempts: true,
@@ -62,11 +62,11 @@ const LIMIT_OPTIONS = optionNames<StepLimit>({
 });
 const RATE_OPTIONS = ["count", "perMs", "burst", "isWindowed"];
 
-/** @param isDurable with a compensation, it runs again only if it is declared idempotent */
+/** With a compensation, it runs again only if it is declared idempotent. @param isRepeatable it needs no such declaration */
 export function codeStep(
   run: StepCode["run"],
   options: StepOptions | undefined,
-  isDurable: boolean,
+  { isRepeatable = false } = {},
 ): Unnamed {
   if (options === undefined) return { kind: "step", work: { run, ...CODE_DEFAULTS } };
   const { compensate, idempotent, fatal, ...rest } = readOptions(options, STEP_OPTIONS);
@@ -76,18 +76,13 @@ export function codeStep(
     kind: "step",
     work: { ...policy, run, fatal, limits: limitsOf(rest) },
     undo: undoOf(compensate, policy),
-    isIdempotent: idempotentOf(idempotent, isDurable && compensate !== undefined),
+    isIdempotent: idempotentOf(idempotent, !isRepeatable && compensate !== undefined),
   };
 }
 
-export function callStep(
-  target: Target,
-  input: unknown,
-  options: CallOptions,
-  isDurable: boolean,
-): Unnamed {
+export function callStep(target: Target, input: unknown, options: CallOptions): Unnamed {
   const { compensate, idempotent, ...rest } = readOptions(options, CALL_OPTIONS);
-  const isIdempotent = idempotentOf(idempotent, isDurable && compensate !== undefined);
+  const isIdempotent = idempotentOf(idempotent, compensate !== undefined);
   // The false that `compensate` implies leaves a task its retries.
   const isAtMostOnce = isTask(target)
     ? idempotent === false || target.idempotent === false

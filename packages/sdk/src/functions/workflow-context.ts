@@ -205,7 +205,7 @@ export interface FunctionStepOptions<Result, UndoInput = unknown>
   extends Undoable<Result, UndoInput>, Durations<"timeout"> {
   /** Errors that count like `Fatal`: they had no effect, and the step fails at once. */
   readonly fatal?: FatalErrors | undefined;
-  /** Failed attempts until the step fails, 1 to 1,000. A `Fatal` error fails it at once. @default 3 */
+  /** Failed attempts until the step fails, 1 to 1,000. A `Fatal` error fails it at once. @default 10 */
   readonly maxAttempts?: number | undefined;
   /** @default exponential from 1 s to 1 h with full jitter */
   readonly retry?: RetryPolicy | undefined;

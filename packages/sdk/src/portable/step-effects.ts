@@ -101,3 +101,9 @@ export function unresolvedSteps<Step extends StepFacts>(
     return [{ step, reason, undo, recovery }];
   });
 }
+
+/** The steps that a stopped function has asked for in vain while it was unwinding. @param summary the output of the marker `(failure)` */
+export function stepsNotRun(summary = "null"): string[] {
+  const names: unknown = Reflect.get(Object(JSON.parse(summary)), "notRun");
+  return Array.isArray(names) ? names.filter((name) => typeof name === "string") : [];
+}

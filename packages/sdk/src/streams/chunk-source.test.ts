@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { task, workflow } from "@baton/sdk";
+import { durable, task } from "@baton/sdk";
 import fc from "fast-check";
 
 import { testContext, testFunction } from "../testing.ts";
@@ -84,7 +84,7 @@ describe("the chunks of an attempt", () => {
   });
 
   it("are recorded by testFunction, without those of failed attempts", async () => {
-    const flaky = workflow({
+    const flaky = durable({
       name: "flaky",
       run: (_: null, ctx) =>
         ctx.step("say", ({ stream, progress, attempt }) => {

@@ -29,7 +29,6 @@ export function helloOf(
     queues: [...settings.queues],
     slots: settings.slots,
     prefetch: settings.prefetch,
-    knowsRules: true,
     automaticPrefetch: settings.isPrefetchAutomatic ? { lost: [] } : undefined,
     labels: labelsOf(settings),
     codeVersions: codeVersionsOf(settings),

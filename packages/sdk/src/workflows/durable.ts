@@ -34,6 +34,6 @@ export function durable<Input = unknown, Output = unknown>(
   options: DurableOptions<Input, Output>,
 ): Workflow<Input, JsonOf<Output>>;
 export function durable(options: LooseFunctionOptions): Workflow {
-  const { definition, extras } = defineFunction(options, "durable");
+  const { definition, extras } = defineFunction(options);
   return workflowOf(jsonText("workflow", definition), extras);
 }

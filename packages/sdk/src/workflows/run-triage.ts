@@ -25,7 +25,7 @@ export interface Dismissal extends View<wire.Dismissal> {}
 export interface UnresolvedFilter extends RunFilter {
   /** The name of the step. */
   readonly step?: string | undefined;
-  readonly reason?: "in_doubt" | "compensation_failed" | "not_compensated" | undefined;
+  readonly reason?: "in_doubt" | "compensation_failed" | "not_compensated" | "not_run" | undefined;
 }
 
 /** What a server takes in one call. */

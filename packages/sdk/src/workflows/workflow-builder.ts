@@ -5,12 +5,6 @@ import { readDeclared, type EventSettings } from "../app-events/declarations.ts"
 import { BatonError } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import type { JsonOf } from "../base/json-type.ts";
-import {
-  defineFunction,
-  type LooseFunctionOptions,
-  type PlainFunctionOptions,
-  type SchemaFunctionOptions,
-} from "../functions/define-function.ts";
 import { parseTrusted } from "../jobs/from-wire.ts";
 import {
   addSchedule,
@@ -93,21 +87,10 @@ export function workflow<Schema extends StandardSchemaV1, Output = unknown>(
 export function workflow<Input = unknown, Output = unknown>(
   options: PlainWorkflowOptions<Input, Output>,
 ): Workflow<Input, Output>;
-/**
- * The older form of a durable function. New code uses `durable`; docs/older-functions.md shows the way.
- *
- * @throws BatonError invalid_argument: an unknown option, or a bad name
- */
-export function workflow<Schema extends StandardSchemaV1, Output>(
-  options: SchemaFunctionOptions<Schema, Output>,
-): Workflow<StandardSchemaV1.InferInput<Schema>, JsonOf<Output>>;
-export function workflow<Input = unknown, Output = unknown>(
-  options: PlainFunctionOptions<Input, Output>,
-): Workflow<Input, JsonOf<Output>>;
-export function workflow(options: LooseOptions | LooseFunctionOptions): Workflow {
-  if ("steps" in options) return graphOf(options);
-  const { definition, extras } = defineFunction(options, "workflow");
-  return workflowOf(jsonText("workflow", definition), extras);
+export function workflow(options: LooseOptions): Workflow {
+  if (options.steps !== undefined) return graphOf(options);
+  const message = `workflow "${options.name}" needs steps; to define a function with run, use durable({ name, run })`;
+  throw new BatonError("invalid_argument", message);
 }
 
 function graphOf(options: LooseOptions): Workflow {

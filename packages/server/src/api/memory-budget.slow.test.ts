@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { before, describe, it } from "node:test";
 
-import { createClient, createWorker, task, workflow, type Client } from "@baton/sdk";
+import { createClient, createWorker, durable, task, type Client } from "@baton/sdk";
 
 import { startCli } from "../../test/cli.ts";
 import { aDatabaseConnection, databaseUrl } from "../../test/database.ts";
@@ -29,7 +29,7 @@ describe("a server with a heap of 512 MiB", () => {
   const cleanup = suiteCleanup();
   let origin: string;
   let client: Client;
-  const slow = workflow({ name: "slow", run: (_input: unknown, ctx) => ctx.sleep("think", "1h") });
+  const slow = durable({ name: "slow", run: (_input: unknown, ctx) => ctx.sleep("think", "1h") });
   const write = task({
     name: "write",
     run: (_input: null, ctx) => ctx.stream("out").pipe(Array(20).fill("x".repeat(1_000_000))),

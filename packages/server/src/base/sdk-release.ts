@@ -22,3 +22,8 @@ export function requireSupportedSdk(name = ""): void {
     { sdk },
   );
 }
+
+/** Whether an SDK can run the older form of functions, `workflow({ run })` or `@workflow`. @param name as in a worker's `Hello` */
+export function hasOlderForm(name: string): boolean {
+  return /^(?:baton-sdk-js|batonq)\/0\.5\./.test(name);
+}

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import net from "node:net";
 import { before, describe, it, type TestContext } from "node:test";
 
-import { createClient, createWorker, task, workflow } from "@baton/sdk";
+import { createClient, createWorker, durable, task } from "@baton/sdk";
 import pg from "pg";
 
 import { aServer, runCli } from "../../test/cli.ts";
@@ -226,7 +226,7 @@ async function work(t: TestContext, url: string) {
     limits: [{ name: "some", count: 5 }],
     run: (n: number) => ran.push(n),
   });
-  const calls = workflow({ name: "calls", run: (n: number, ctx) => ctx.call("note", note, n) });
+  const calls = durable({ name: "calls", run: (n: number, ctx) => ctx.call("note", note, n) });
   const worker = createWorker({ address, tasks: [note], workflows: [calls] });
   const client = createClient({ address });
   cleanup.after(() => client.close());

@@ -22,7 +22,5 @@ export const model = modelTask(journal, directory);
 export const tick = task({ name: TICK_TASK, run: () => undefined });
 export const paused = loadTask(journal, { name: PAUSED_TASK, queue: PAUSED_TASK });
 export const transfer = transferTask(directory);
-export const order = orderFunction(directory, false);
-export const strictOrder = orderFunction(directory, true);
-export const durableOrder = orderFunction(directory, "durable");
+export const order = orderFunction(directory);
 export const { tasks, workflows } = lawCode({ directory });

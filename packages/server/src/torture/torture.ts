@@ -147,7 +147,6 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
   const generated = driveModelRuns(driving);
   const functions = driveOrders({
     ...driving,
-    hasDurable: true,
     concurrency: Math.ceil(driving.concurrency / 2),
   });
   const scenarios = driveLaws({

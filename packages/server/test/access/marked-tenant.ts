@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { inspect } from "node:util";
 
-import { createWorker, task, workflow } from "@baton/sdk";
+import { createWorker, durable, task } from "@baton/sdk";
 import { opaqueText } from "@baton/sdk/internal";
 
 import { upload } from "../../../sdk/src/values/stored-parts.ts";
@@ -133,7 +133,7 @@ async function haveWorkOfSdk(
       return marker("stepResult");
     },
   });
-  const streaming = workflow({
+  const streaming = durable({
     name: "streaming",
     run: (_input: unknown, ctx) =>
       ctx.step("write", (own) => {

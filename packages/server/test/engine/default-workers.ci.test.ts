@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 
-import { task, workflow } from "@baton/sdk";
+import { durable, task } from "@baton/sdk";
 import fc from "fast-check";
 
 import { SlotLending } from "../../../sdk/src/worker/slot-lending.ts";
@@ -159,7 +159,7 @@ describe("a default worker", () => {
       seen.running -= 1;
     };
     const beside = task({ name: "beside", run: work });
-    const steps = workflow({
+    const steps = durable({
       name: "steps",
       run: async (n: number, ctx) => {
         seen.openMax = Math.max(seen.openMax, open.add(n).size);
@@ -181,7 +181,7 @@ describe("a default worker", () => {
   it("runs one function at a time if its user has set one slot", async (t) => {
     prefetchAlways(t);
     let page = -1;
-    const scrape = workflow({
+    const scrape = durable({
       name: "scrape",
       run: async (n: number, ctx) => {
         await ctx.step("open", () => (page = n));
@@ -200,7 +200,7 @@ describe("a default worker", () => {
     const gate = Promise.withResolvers<void>();
     t.after(() => gate.resolve());
     const ran: string[] = [];
-    const lender = workflow({
+    const lender = durable({
       name: "lender",
       run: async (hangs: boolean, ctx) => {
         if (hangs)

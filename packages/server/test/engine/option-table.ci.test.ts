@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { before, describe, it } from "node:test";
 
-import { createClient, workflow, type Client } from "@baton/sdk";
+import { createClient, durable, type Client } from "@baton/sdk";
 import { JobSpec, StartRunRequest, TaskDefinition } from "@baton/sdk/contract";
 import {
   JOB_OPTIONS,
@@ -143,7 +143,7 @@ describe("the option tables", () => {
     "a function": [
       optionsAt("function"),
       async (options, name) =>
-        jobOfRun(workflow({ name, run: async () => 1, ...options }), `function:${name}`),
+        jobOfRun(durable({ name, run: async () => 1, ...options }), `function:${name}`),
     ],
   };
 

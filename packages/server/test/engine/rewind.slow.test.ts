@@ -5,7 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { before, describe, it } from "node:test";
 
-import { createClient, createWorker, workflow } from "@baton/sdk";
+import { createClient, createWorker, durable } from "@baton/sdk";
 
 import { aTcpProxy } from "../../src/torture/tcp-proxy.ts";
 import { openDatabase } from "../../src/db/db.ts";
@@ -90,7 +90,7 @@ describe("a database that has lost commits under a running server", () => {
   const cleanup = suiteCleanup();
   const ran: string[] = [];
   const gates = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
-  const steps = workflow({
+  const steps = durable({
     name: "steps",
     async run(_: null, ctx) {
       for (const [index, gate] of gates.entries())

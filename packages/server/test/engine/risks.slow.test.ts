@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
 import { describe, it, type TestContext } from "node:test";
 
-import { task, workflow } from "@baton/sdk";
+import { durable, task } from "@baton/sdk";
 
 import { sql } from "../../src/db/sql.ts";
 import { readSecretKeys } from "../../src/engine/secrets/domain/sealed-secret.ts";
@@ -179,7 +179,7 @@ describe("a server with the SDK's workers", () => {
   });
 
   it("reports runs that join each other, and not one that waits for them", async () => {
-    const joiner = workflow({
+    const joiner = durable({
       name: "joiner",
       run: async (_input: null, ctx) => ctx.join("other", await ctx.waitFor<string>("id")),
     });
@@ -207,7 +207,7 @@ describe("a server with the SDK's workers", () => {
 
   it("reports a run that a deployment has paused, and the messages that its end leaves unread", async () => {
     const version = (isNew: boolean) =>
-      workflow({
+      durable({
         name: "changed",
         async run(_input: null, ctx) {
           await (isNew ? ctx.sleep("first", 1) : ctx.step("first", () => 1));

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it, type TestContext } from "node:test";
 
-import { createClient, createWorker, Fatal, secret, task, workflow } from "@baton/sdk";
+import { createClient, createWorker, durable, Fatal, secret, task, workflow } from "@baton/sdk";
 import type { Client, ClientOptions } from "@baton/sdk";
 import { createFetchClient } from "@baton/sdk/fetch";
 import { z } from "zod";
@@ -32,7 +32,7 @@ describe("a client", () => {
   const forward = task({ ...forwarding, name: "forward" });
   const input = { texts: TEXTS, [TEXTS[0] ?? ""]: `Bearer ${secret("key")}` };
   const expected = { texts: TEXTS, [TEXTS[0] ?? ""]: `Bearer ${VALUE}` };
-  const calling = workflow({
+  const calling = durable({
     name: "calling",
     run: async (texts: string[], ctx) => {
       const result = await ctx.step("read", () => secret("key"));

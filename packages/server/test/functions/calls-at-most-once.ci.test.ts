@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { describe, it } from "node:test";
 
-import { durable, RetryAfter, Snooze, task, workflow, type TaskSettings } from "@baton/sdk";
+import { durable, RetryAfter, Snooze, task, type TaskSettings } from "@baton/sdk";
 
 import { aBatchTask, enqueueAll, inputs } from "../batches/a-batch-task.ts";
 import { until } from "../until.ts";
@@ -59,25 +59,24 @@ describe("idempotent: false", () => {
     { ofCall: { compensate }, ofTask: {}, count: 3 },
     { ofCall: {}, ofTask: { idempotent: true }, count: 3 },
   ];
-  for (const form of ["durable", "workflow"])
-    it(`on a call of a ${form} or on its task prevents retries, and nothing else does`, async () => {
-      for (const { ofCall, ofTask, count } of CALLS) {
-        const { made, attempts } = aFailingTask(ofTask);
-        const name = randomUUID();
-        const flow =
-          form === "durable"
-            ? durable({ name, run: (_: null, ctx) => ctx.call("pay", made.name, true, ofCall) })
-            : workflow({ name, run: (_: null, ctx) => ctx.call("pay", made.name, true, ofCall) });
-        await baton.worker({ tasks: [made], workflows: [flow] });
+  it("on a call or on its task prevents retries, and nothing else does", async () => {
+    for (const { ofCall, ofTask, count } of CALLS) {
+      const { made, attempts } = aFailingTask(ofTask);
+      const name = randomUUID();
+      const flow = durable({
+        name,
+        run: (_: null, ctx) => ctx.call("pay", made.name, true, ofCall),
+      });
+      await baton.worker({ tasks: [made], workflows: [flow] });
 
-        const run = await baton.client.runs.wait((await baton.client.runs.start(name)).id);
+      const run = await baton.client.runs.wait((await baton.client.runs.start(name)).id);
 
-        assert.equal(attempts.length, count, JSON.stringify({ ofCall, ofTask }));
-        const { isIdempotent, isInDoubt } = await lastRecord(run.id);
-        assert.deepEqual([isIdempotent, isInDoubt], [count === 1 ? false : undefined, true]);
-        assert.equal(run.steps[1]?.error?.code, "RangeError");
-      }
-    });
+      assert.equal(attempts.length, count, JSON.stringify({ ofCall, ofTask }));
+      const { isIdempotent, isInDoubt } = await lastRecord(run.id);
+      assert.deepEqual([isIdempotent, isInDoubt], [count === 1 ? false : undefined, true]);
+      assert.equal(run.steps[1]?.error?.code, "RangeError");
+    }
+  });
 
   it("on a task is in the record of a call that has succeeded", async () => {
     const { made } = aFailingTask({ idempotent: false });

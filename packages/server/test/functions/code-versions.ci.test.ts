@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { describe, it } from "node:test";
 
-import { workflow, type FunctionSettings, type WorkflowContext } from "@baton/sdk";
+import { durable, type DurableSettings, type WorkflowContext } from "@baton/sdk";
 
 import { until } from "../until.ts";
 import { TestedBaton } from "./a-baton.ts";
@@ -24,11 +24,11 @@ describe("the code version of a run", () => {
     const deploy = (
       codeVersion: string,
       code = usual,
-      settings: Omit<FunctionSettings, "name"> = { pin: true },
+      settings: Omit<DurableSettings, "name"> = { pin: true },
       options: { readonly version?: string; readonly queues?: string[] } = {},
     ) => {
       const run = (input: unknown, ctx: WorkflowContext<unknown>) => code(ctx, codeVersion, input);
-      const workflows = [workflow({ name, ...settings, run })];
+      const workflows = [durable({ name, ...settings, run })];
       return baton.worker({ workflows, codeVersion, ...options });
     };
     const start = async (input: unknown = null) => (await baton.client.runs.start(name, input)).id;

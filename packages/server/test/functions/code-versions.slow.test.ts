@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { describe, it, type TestContext } from "node:test";
 
-import { task, workflow, type FunctionSettings, type WorkflowContext } from "@baton/sdk";
+import { durable, task, type DurableSettings, type WorkflowContext } from "@baton/sdk";
 
 import { LANES_MAX } from "../../src/base/limits.ts";
 import { runCli } from "../cli.ts";
@@ -20,11 +20,11 @@ const order: Code = async (ctx, version) => {
 
 describe("pinned runs in operation", () => {
   const baton = new TestedBaton();
-  const aFunction = (code = order, settings: Omit<FunctionSettings, "name"> = {}) => {
+  const aFunction = (code = order, settings: Omit<DurableSettings, "name"> = {}) => {
     const name = randomUUID();
     const deploy = (codeVersion: string) => {
       const run = (_input: unknown, ctx: WorkflowContext<unknown>) => code(ctx, codeVersion);
-      const workflows = [workflow({ name, pin: true, ...settings, run })];
+      const workflows = [durable({ name, pin: true, ...settings, run })];
       return baton.worker({ workflows, codeVersion, name: `${name}-${codeVersion}` });
     };
     const start = async () => (await baton.client.runs.start(name, null)).id;

@@ -2,8 +2,6 @@
 import * as plans from "../../src/torture/effects/order-plan.ts";
 import type { MemorySite } from "./memory-site.ts";
 
-const UNDECLARED_EDITS = ["note", "check", "sleep", "rename", "return"] as const;
-
 interface Stage {
   readonly site: MemorySite;
   readonly faults: string[];
@@ -37,7 +35,7 @@ export class Deployments {
     const recorded = payments.filter((id) => this.#firstRecord(id) !== undefined);
     const kind = plans.oneOf<plans.Edit>(
       this.#draw,
-      this.#draw(2) === 0 ? plans.DECLARED_EDITS : UNDECLARED_EDITS,
+      this.#draw(2) === 0 ? plans.DECLARED_EDITS : plans.UNDECLARED_EDITS,
     );
     // Before any other payment, these edits would be another program, whose books are others.
     const targets =
@@ -65,7 +63,8 @@ export class Deployments {
     const { kind, id = "" } = this.#edit ?? {};
     const isRolledBack = this.#story.events.includes("rolled back");
     const hasRecord = site.root.records.some(({ name }) => name === id);
-    const hasCause = isRolledBack || (UNDECLARED_EDITS.some((one) => one === kind) && hasRecord);
+    const hasCause =
+      isRolledBack || (plans.UNDECLARED_EDITS.some((one) => one === kind) && hasRecord);
     if (!hasCause || site.root.pause === undefined)
       return void faults.push(`paused without a cause: ${pause}`);
     this.#toggle("paused");
@@ -85,7 +84,7 @@ export class Deployments {
     const { kind } = this.#edit ?? {};
     // The code before a rename declares nothing about the new name.
     const isRenamedBack = kind === "declared rename" && this.#story.site.plan === this.#original;
-    const isUndeclared = isRenamedBack || UNDECLARED_EDITS.some((one) => one === kind);
+    const isUndeclared = isRenamedBack || plans.UNDECLARED_EDITS.some((one) => one === kind);
     if (isUndeclared) this.#toggle("rolled back");
     return isUndeclared;
   }

@@ -4,14 +4,7 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { describe, it } from "node:test";
 
-import {
-  durable,
-  Fatal,
-  task,
-  workflow,
-  type WorkerOptions,
-  type WorkflowContext,
-} from "@baton/sdk";
+import { durable, Fatal, task, type WorkerOptions, type WorkflowContext } from "@baton/sdk";
 import { z } from "zod";
 
 import { until } from "../until.ts";
@@ -90,11 +83,11 @@ describe("durable on a server", () => {
     assert.deepEqual([(await runs.wait(id)).state, effects], ["succeeded", ["charge", "mail"]]);
   });
 
-  it("does not repeat a step of the older form when its rename is rolled back", async () => {
+  it("does not repeat a step when its rename is rolled back", async () => {
     const { runs } = baton.client;
     const [name, keys, begun] = [randomUUID(), new Set<string>(), Promise.withResolvers<void>()];
     const version = (step: string, renamed = {}) =>
-      workflow({
+      durable({
         name,
         renamed,
         run: (_input, ctx) =>

@@ -1,7 +1,7 @@
 /** The module of a worker whose runs hang at their `point`, where the test kills it. Each event is a line in the file `EVENTS`. */
 import { appendFileSync } from "node:fs";
 
-import { Fatal, workflow } from "@baton/sdk";
+import { durable, Fatal } from "@baton/sdk";
 
 import { interpret, stepOfKey, type Statement } from "./generated-functions.ts";
 
@@ -10,7 +10,7 @@ export { child, mixer } from "./generated-functions.ts";
 const { EVENTS = "", HANGS } = process.env;
 
 /** Its failure ends in a promise that it awaits late, or never. */
-export const careless = workflow({
+export const careless = durable({
   name: "careless",
   async run(isAwaited: boolean, ctx) {
     const charging = (async () =>
@@ -21,7 +21,7 @@ export const careless = workflow({
   },
 });
 
-export const generated = workflow({
+export const generated = durable({
   name: "generated",
   run({ program, point }: { program: Statement[]; point: number }, ctx) {
     const note = (event: string) => appendFileSync(EVENTS, `${ctx.run.id} ${event}\n`);

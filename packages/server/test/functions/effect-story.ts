@@ -5,7 +5,7 @@ import { RefusedChange } from "../../src/workflows/runs/domain/decision.ts";
 import { nameInChild } from "../../src/workflows/repair-rules/domain/decisions.ts";
 import { Deployments } from "./deployments.ts";
 import type { MemoryRun } from "./memory-server.ts";
-import { MemorySite, type Foreign, type Sdks } from "./memory-site.ts";
+import { MemorySite, type Foreign } from "./memory-site.ts";
 import { storyReport } from "./story-report.ts";
 import { approvalSignal } from "../../src/workflows/definitions/domain/approval-signal.ts";
 
@@ -22,23 +22,13 @@ export class Story {
   /** All code that has been in force. */
   readonly #deployed = new Set<plans.OrderPlan>();
   readonly #sent = new Map<string, number>();
-  readonly #deployments: Deployments | undefined;
-  #isEdited: boolean;
-  #isHarmful = false;
-  #isEnding = false;
+  readonly #deployments: Deployments;
 
-  constructor(
-    draw: plans.Draw,
-    plan = plans.generatePlan(draw, draw(2) === 1),
-    sdks?: Sdks,
-    foreign?: Foreign,
-  ) {
+  constructor(draw: plans.Draw, plan = plans.generatePlan(draw, draw(2) === 1), foreign?: Foreign) {
     this.#draw = draw;
-    // Another SDK is change enough.
-    this.#isEdited = sdks !== undefined;
     this.#plan = plan;
-    this.site = new MemorySite(plan, draw, sdks, foreign);
-    this.#deployments = plan.isDurable ? new Deployments(this, draw) : undefined;
+    this.site = new MemorySite(plan, draw, foreign);
+    this.#deployments = new Deployments(this, draw);
   }
 
   async play(): Promise<this> {
@@ -52,7 +42,6 @@ export class Story {
       if (site.root.end?.state === "succeeded" || this.faults.length > 0) break;
       site.entries.push({ kind: "retried" });
       if (!this.#retry()) break;
-      this.#isEnding = false;
       await this.#runToEnd(count === 0 ? this.#draw(2) : 0);
     }
     site.deploy();
@@ -99,7 +88,7 @@ export class Story {
     await this.#runToEnd(0);
     const left = root.state.unresolved?.find(({ step }) => step === name);
     if (!hasOutage && left !== undefined && !left.advice?.startsWith("byKey has run")) {
-      if (!isRepeat && this.#deployments?.leaveUndeclared() === true) return this.#undo(true);
+      if (!isRepeat && this.#deployments.leaveUndeclared()) return this.#undo(true);
       this.faults.push(`undo had no effect: ${name}`);
     }
     if (hadSucceeded !== (root.end?.state === "succeeded"))
@@ -119,45 +108,25 @@ export class Story {
       if (turn % 16 === 15) site.runs.forEach((run) => this.#answer(run));
       site.runs.forEach((run) => this.#acceptBypassed(run));
       const { pause } = site.runs.find((run) => run.pause !== undefined) ?? {};
-      if (this.#deployments !== undefined) this.#deployments.watch(pause);
-      else if (pause !== undefined && (this.#isHarmful || this.#hasClosedPast(pause)))
-        this.#rollBack("paused");
-      else if (pause !== undefined && !this.events.includes("paused"))
-        return void faults.push(`paused without a cause: ${pause}`);
+      this.#deployments.watch(pause);
       await site.turn();
     }
-    if (this.#isHarmful && !this.#isEnding) faults.push("deployment rewrote the past");
     if (
-      !this.#isHarmful &&
       // An undo ends the run again with its earlier error.
       this.events.at(-1) !== "resolved" &&
       site.runs.some(({ end }) => /recorded step|no longer/.test(end?.error?.message ?? ""))
     )
       faults.push("mismatch without a cause");
-    site.root.isCutShort ||= this.#isHarmful;
-    if (this.#isHarmful) this.#rollBack("rolled back");
     this.events.push(`${site.root.end?.state}`);
     faults.push(...site.streams.faults);
-    this.#deployments?.ended();
-    if (this.#plan.isDurable && site.root.state.unresolved?.some(({ advice }) => !advice))
+    this.#deployments.ended();
+    if (site.root.state.unresolved?.some(({ advice, reason }) => !advice && reason !== "not_run"))
       faults.push("unresolved without advice");
     for (const { end } of site.runs)
       if (end?.error?.code === "invalid_argument") faults.push(`misuse: ${end.error.message}`);
     faults.push(...audit(site.entries, site.runs.map(endedOrder)));
     if (this.#plan.hasMessages)
       faults.push(...(await auditAnswers(endedOrder(site.root).beliefs, site.root)));
-  }
-
-  /** A step that has reacted to an error lets no added step run before it. */
-  #hasClosedPast(pause: string): boolean {
-    const hasFailed = this.site.root.records.some(({ state }) => state === "failed");
-    return hasFailed && this.site.plan !== this.#plan && pause.includes("reacted to an error");
-  }
-
-  #rollBack(event: string): void {
-    this.events.push(event);
-    this.#isHarmful = false;
-    this.site.deploy(this.#plan);
   }
 
   #incident(): void {
@@ -173,31 +142,9 @@ export class Story {
     ]);
     this.events.push(kind);
     if (kind === "kill") return site.deploy();
-    if (kind === "edit") return this.#deployments ? this.#deployments.change() : this.#edit();
-    this.#isEnding = true;
+    if (kind === "edit") return this.#deployments.change();
     for (let count = this.#draw(2); count >= 0; count -= 1)
       site.root.tell({ kind: "cancelled", reason: "no", isForced: kind === "force" || undefined });
-  }
-
-  /** Harmful edits hit a payment at the top level whose success is recorded. */
-  #edit(): void {
-    const { site } = this;
-    const { records, generation } = site.root;
-    if (this.#isEdited) return site.deploy();
-    this.#isEdited = true;
-    const recorded = (this.#plan.generations[generation - 1] ?? []).filter(
-      ({ kind, id }) =>
-        kind === "pay" && records.findLast(({ name }) => name === id)?.state === "succeeded",
-    );
-    const { id } = recorded[this.#draw(recorded.length + 1)] ?? {};
-    this.#isEnding ||= records.some(({ name }) => name === "(failure)" || name === "(unwind)");
-    this.#isHarmful = id !== undefined && !this.events.includes("retried");
-    const edit = plans.oneOf<plans.Edit>(
-      this.#draw,
-      this.#isHarmful ? plans.HARMFUL_EDITS : plans.HARMLESS_EDITS,
-    );
-    this.events.push(edit);
-    site.deploy(plans.edited(this.#plan, edit, id ?? `s${1 + this.#draw(5)}`));
   }
 
   #answer(run: MemoryRun): void {

@@ -5,7 +5,7 @@ import { inspect } from "node:util";
 
 import fc from "fast-check";
 
-import { asDurable, generatePlan } from "../../src/torture/effects/order-plan.ts";
+import { generatePlan } from "../../src/torture/effects/order-plan.ts";
 import { randomOf } from "../../src/torture/random.ts";
 import { SEED, sized } from "../seed.ts";
 import { Story } from "./effect-story.ts";
@@ -17,37 +17,35 @@ const events = new Set<string>();
 after(() => events.clear());
 
 describe("generated functions under commands, kills and deployments", () => {
-  for (const form of ["durable", "workflow"])
-    it(`keep the bank's books right with ${form}`, { timeout: 120_000 + 100 * CASES }, async () => {
-      // The first draws make the function, and shrink. The seed gives all later ones.
-      const draws = fc.array(fc.noBias(fc.nat(839)), { minLength: 60, maxLength: 60 });
-      const property = fc.asyncProperty(draws, fc.noShrink(fc.nat()), async (first, seed) => {
-        const [rest, random] = [first.toReversed(), randomOf(seed)];
-        const draw = (count: number) => (rest.pop() ?? Math.floor(random() * count)) % count;
-        const plan = generatePlan(draw, draw(2) === 1);
+  it("keep the bank's books right", { timeout: 120_000 + 100 * CASES }, async () => {
+    // The first draws make the function, and shrink. The seed gives all later ones.
+    const draws = fc.array(fc.noBias(fc.nat(839)), { minLength: 60, maxLength: 60 });
+    const property = fc.asyncProperty(draws, fc.noShrink(fc.nat()), async (first, seed) => {
+      const [rest, random] = [first.toReversed(), randomOf(seed)];
+      const draw = (count: number) => (rest.pop() ?? Math.floor(random() * count)) % count;
+      const plan = generatePlan(draw, draw(2) === 1);
 
-        const story = new Story(draw, form === "durable" ? asDurable(draw, plan) : plan);
+      const story = new Story(draw, plan);
 
-        await story.play().catch((error: unknown) => story.faults.push(`threw: ${inspect(error)}`));
+      await story.play().catch((error: unknown) => story.faults.push(`threw: ${inspect(error)}`));
 
-        for (const event of story.events) events.add(`${form} ${event}`);
-        if (story.faults.length > 0) throw new Error(story.report());
-      });
-
-      // `fc.assert` would begin its report with the draws, which tell a reader nothing.
-      const { failed, errorInstance, numRuns } = await fc.check(property, {
-        seed: SEED,
-        numRuns: CASES,
-      });
-
-      const report =
-        errorInstance instanceof Error ? errorInstance.message : inspect(errorInstance);
-      const command = `BATON_TEST_SEED=${SEED} BATON_TEST_CASES=${numRuns} npm test -- functions/effects --name ${form}`;
-      assert.ok(!failed, `${report}\nRepeat it:\n  ${command}`);
-      const wanted = ["succeeded", "failed", "cancelled", "retried", "resolved", "paused", "kill"];
-      assert.deepEqual(
-        wanted.filter((event) => !events.has(`${form} ${event}`)),
-        [],
-      );
+      for (const event of story.events) events.add(event);
+      if (story.faults.length > 0) throw new Error(story.report());
     });
+
+    // `fc.assert` would begin its report with the draws, which tell a reader nothing.
+    const { failed, errorInstance, numRuns } = await fc.check(property, {
+      seed: SEED,
+      numRuns: CASES,
+    });
+
+    const report = errorInstance instanceof Error ? errorInstance.message : inspect(errorInstance);
+    const command = `BATON_TEST_SEED=${SEED} BATON_TEST_CASES=${numRuns} npm test -- functions/effects`;
+    assert.ok(!failed, `${report}\nRepeat it:\n  ${command}`);
+    const wanted = ["succeeded", "failed", "cancelled", "retried", "resolved", "paused", "kill"];
+    assert.deepEqual(
+      wanted.filter((event) => !events.has(event)),
+      [],
+    );
+  });
 });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { describe, it } from "node:test";
 
-import { Fatal, task, workflow } from "@baton/sdk";
+import { durable, Fatal, task } from "@baton/sdk";
 
 import { until } from "../until.ts";
 import { TestedBaton } from "./a-baton.ts";
@@ -24,7 +24,7 @@ describe("a function that calls tasks in sequence", () => {
         return n;
       },
     });
-    const made = workflow({
+    const made = durable({
       name: randomUUID(),
       run: async (_input, ctx) => {
         for (let n = 0; n < count; n += 1) {

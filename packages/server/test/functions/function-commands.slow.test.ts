@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { describe, it } from "node:test";
 
-import { Fatal, task, workflow, type StepContext, type WorkflowContext } from "@baton/sdk";
+import { durable, Fatal, task, type StepContext, type WorkflowContext } from "@baton/sdk";
 
 import { until } from "../until.ts";
 import { TestedBaton } from "./a-baton.ts";
@@ -33,7 +33,7 @@ describe("the run of a durable function", () => {
     return { effects, broken, step, undoable };
   };
   const deploy = async (name: string, code: Code) => {
-    const made = workflow({ name, run: (_input, ctx) => code(ctx) });
+    const made = durable({ name, run: (_input, ctx) => code(ctx) });
     return { made, worker: await baton.worker({ workflows: [made] }) };
   };
   const start = async (code: Code) => {

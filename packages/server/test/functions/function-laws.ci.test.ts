@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { describe, it } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 
-import { Fatal, OUTBOX_SQL, task, workflow, type WorkflowContext } from "@baton/sdk";
+import { durable, Fatal, OUTBOX_SQL, task, type WorkflowContext } from "@baton/sdk";
 import { Kysely, PostgresDialect } from "kysely";
 import type pg from "pg";
 
@@ -17,7 +17,7 @@ describe("a durable function on a server", () => {
     code: (ctx: WorkflowContext) => Promise<unknown>,
     name: string = randomUUID(),
   ) => {
-    const made = workflow({ name, run: (_input, ctx) => code(ctx) });
+    const made = durable({ name, run: (_input, ctx) => code(ctx) });
     const worker = await baton.worker({ workflows: [made] });
     return { made, worker, id: (await baton.client.runs.start(made, null)).id };
   };
@@ -165,7 +165,7 @@ describe("a durable function on a server", () => {
   it("retries a child that has a step in doubt under that step's key, with the child's new input", async () => {
     const seen: [number, string][] = [];
     let count = 0;
-    const child = workflow({
+    const child = durable({
       name: "doubting child",
       run: (n: number, ctx) =>
         ctx.step("charge", (step) => seen.push([n, step.idempotencyKey]) > 1 || lose(), {
@@ -205,12 +205,12 @@ describe("a durable function on a server", () => {
     await endOf(id);
     await worker.drain();
     const fixed = { name: made.name, run: version("pay") };
-    const second = await baton.worker({ workflows: [workflow(fixed)] });
+    const second = await baton.worker({ workflows: [durable(fixed)] });
 
     await baton.client.runs.retry(id);
     await until(async () => keys.size > 1 || (await baton.client.runs.get(id)).pause !== undefined);
     await second.drain();
-    await baton.worker({ workflows: [workflow({ ...fixed, renamed: { charge: "pay" } })] });
+    await baton.worker({ workflows: [durable({ ...fixed, renamed: { charge: "pay" } })] });
 
     assert.deepEqual([await endOf(id), keys.size], [["succeeded", undefined], 1]);
   });
@@ -274,7 +274,7 @@ describe("a durable function on a server", () => {
     await endOf(id);
     await worker.drain();
     await baton.worker({
-      workflows: [workflow({ name: made.name, run: (_input, ctx) => charge(ctx) })],
+      workflows: [durable({ name: made.name, run: (_input, ctx) => charge(ctx) })],
     });
 
     await baton.client.runs.retry(id);
@@ -297,7 +297,7 @@ describe("a durable function on a server", () => {
           await ctx.waitFor("go");
           throw new RangeError("too many items");
         };
-        return baton.worker({ workflows: [workflow({ name, run })], codeVersion });
+        return baton.worker({ workflows: [durable({ name, run })], codeVersion });
       };
       const first = await deploy(versions[0]);
       const { id } = await baton.client.runs.start(name, null);
@@ -354,7 +354,7 @@ describe("a durable function on a server", () => {
   });
 
   it("ends a child that swallows its stop at the parent's second cancel", async () => {
-    const child = workflow({
+    const child = durable({
       name: "stubborn",
       async run(_input, ctx) {
         for (;;) await ctx.sleep("poll", "1m").catch(() => 0);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { Snooze, task, workflow, type HandlerContext } from "@baton/sdk";
+import { durable, Snooze, task, type HandlerContext } from "@baton/sdk";
 import fc from "fast-check";
 
 import { ACTIVATION, activationOf, type Activation } from "../../../sdk/src/worker/checkpoints.ts";
@@ -33,7 +33,7 @@ describe("generated functions", () => {
   const seen = new Set<string>();
   let killCount = 0;
 
-  const generated = workflow({
+  const generated = durable({
     name: "generated",
     run: ({ program }: { program: Statement[]; fault: string }, ctx) => {
       const effect = (key: string): void => {
@@ -115,7 +115,7 @@ describe("generated functions", () => {
 
   it("undo exactly what has succeeded when they are cancelled at any effect, and end as usual after a retry", async () => {
     const cancelled = new Set<string>();
-    const interrupted = workflow({
+    const interrupted = durable({
       name: "interrupted",
       run({ program, point }: { program: Statement[]; point: string }, ctx) {
         const effect = async (key: string) => {

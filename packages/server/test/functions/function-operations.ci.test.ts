@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { workflow } from "@baton/sdk";
+import { durable } from "@baton/sdk";
 
 import type { Caller, Permission } from "../../src/base/scope.ts";
 import type { Statement } from "../../src/db/sql.ts";
@@ -12,7 +12,7 @@ import { TestedBaton } from "./a-baton.ts";
 
 describe("the runs of a durable function", () => {
   const baton = new TestedBaton();
-  const echo = workflow({ name: "echo", run: (input, ctx) => ctx.step("echo", () => input) });
+  const echo = durable({ name: "echo", run: (input, ctx) => ctx.step("echo", () => input) });
 
   it("are debounced, and start with the last input", async () => {
     await baton.worker({ workflows: [echo] });
@@ -26,7 +26,7 @@ describe("the runs of a durable function", () => {
   });
 
   it("wait for their limit while another one sleeps", async () => {
-    const single = workflow({
+    const single = durable({
       name: "single",
       limit: { count: 1 },
       run: (_input, ctx) => ctx.waitFor("go"),
@@ -45,7 +45,7 @@ describe("the runs of a durable function", () => {
 
   it("go on when the worker's stream breaks at every step", async () => {
     const ran: number[] = [];
-    const counting = workflow({
+    const counting = durable({
       name: "counting",
       async run(_input, ctx) {
         for (let n = 1; n <= 5; n += 1) {
@@ -66,7 +66,7 @@ describe("the runs of a durable function", () => {
   });
 
   it("lose their histories only when they are gone", async () => {
-    const waiting = workflow({ name: "kept", run: (_input, ctx) => ctx.sleep("long", "900d") });
+    const waiting = durable({ name: "kept", run: (_input, ctx) => ctx.sleep("long", "900d") });
     await baton.worker({ workflows: [waiting] });
     const live = await baton.client.runs.start(waiting, null);
     await baton.suspendedAt(live.id, "long");

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { describe, it } from "node:test";
 
-import { Cancelled, Fatal, StepFailed, task, workflow, type WorkflowContext } from "@baton/sdk";
+import { Cancelled, durable, Fatal, StepFailed, task, type WorkflowContext } from "@baton/sdk";
 import { z } from "zod";
 
 import { until } from "../until.ts";
@@ -19,7 +19,7 @@ describe("a durable function", () => {
     input: unknown = null,
     settings = {},
   ) => {
-    const made = workflow({
+    const made = durable({
       name: randomUUID(),
       ...settings,
       run: (given, ctx) => run(ctx, given),
@@ -31,7 +31,7 @@ describe("a durable function", () => {
     (await baton.client.runs.wait((await start(run)).id)).error;
 
   it("branches on real values, validates its input, and shows its steps", async () => {
-    const order = workflow({
+    const order = durable({
       name: "order",
       input: z.object({
         express: z.boolean(),
@@ -68,7 +68,7 @@ describe("a durable function", () => {
       name: "inner graph",
       steps: { one: { task: "echo", input: "${input}" } },
     });
-    const middle = workflow({
+    const middle = durable({
       name: "middle",
       run: async (n: number, ctx) =>
         1 + (await ctx.call<number>("inner", { workflow: "inner graph" }, n)),
@@ -116,7 +116,7 @@ describe("a durable function", () => {
   });
 
   it("waits for more calls at once than the server keeps", async () => {
-    const many = workflow({
+    const many = durable({
       name: "many",
       run: (count: number, ctx) =>
         Promise.all(Array.from({ length: count }, (_, n) => ctx.call(`echo ${n}`, "echo many", n))),
@@ -208,9 +208,9 @@ describe("a durable function", () => {
 
   it("can call a function that its worker has only just brought along", async () => {
     const others = Array.from({ length: 12 }, (_, n) =>
-      workflow({ name: `new ${n}`, run: async () => n }),
+      durable({ name: `new ${n}`, run: async () => n }),
     );
-    const parent = workflow({
+    const parent = durable({
       name: "early parent",
       run: (_input, ctx) => ctx.call("child", { workflow: "new 11" }),
     });
@@ -360,7 +360,7 @@ describe("a durable function", () => {
     const ran: string[] = [];
     const gate = Promise.withResolvers<void>();
     const version = (label: string) =>
-      workflow({
+      durable({
         name: "moving",
         async run(_input, ctx) {
           await ctx.step("one", () => gate.promise.then(() => ran.push(`one ${label}`)), {});
@@ -381,7 +381,7 @@ describe("a durable function", () => {
   });
 
   it("runs no code for a job that no run has started", async () => {
-    await baton.worker({ workflows: [workflow({ name: "direct", run: async () => "ran" })] });
+    await baton.worker({ workflows: [durable({ name: "direct", run: async () => "ran" })] });
 
     const job = await baton.client.enqueue("function:direct", {
       input: null,

@@ -1,5 +1,5 @@
 /** Generated durable functions, and what they give as plain JavaScript without Baton. */
-import { Fatal, task, workflow, type WorkflowContext } from "@baton/sdk";
+import { durable, Fatal, task, type WorkflowContext } from "@baton/sdk";
 import fc from "fast-check";
 
 export type Statement =
@@ -105,7 +105,7 @@ export const mixer = task({
   name: "mixer",
   run: ({ value, name }: { value: number; name: string }) => mix(value, name),
 });
-export const child = workflow({
+export const child = durable({
   name: "child",
   run: ({ value, name }: { value: number; name: string }, ctx) =>
     ctx.step("mix", () => mix(value, name)),

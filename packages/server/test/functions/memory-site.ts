@@ -1,19 +1,8 @@
 /** Workers of the real SDK around a `MemoryRun`, on a simulated clock. Draws decide the order of all events. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 
-import {
-  Cancelled,
-  durable,
-  Fatal,
-  LeaseLost,
-  workflow,
-  type HandlerContext,
-  type PlainFunctionOptions,
-  type Task,
-  type Workflow,
-} from "@baton/sdk";
+import { Cancelled, durable, Fatal, LeaseLost, type HandlerContext, type Task } from "@baton/sdk";
 
-import { loadLegacy } from "../../../sdk/src/functions/open-program.ts";
 import { ACTIVATION, type Activation } from "../../../sdk/src/worker/checkpoints.ts";
 import { extrasOf } from "../../../sdk/src/workflows/workflow-builder.ts";
 import type { Entry } from "../../src/torture/effects/bank.ts";
@@ -23,15 +12,10 @@ import type { Ended, StartedJob } from "../../src/workflows/runs/domain/decision
 import { StreamJudge } from "../streams/stream-judge.ts";
 import { BYTES_MAX, MemoryRun, type World } from "./memory-server.ts";
 
-// Otherwise its import would take simulated time.
-await loadLegacy();
-
 const TURN_MS = 10;
 const quiet = () => undefined;
 const log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
 
-type Define = (options: PlainFunctionOptions<order.OrderInput, unknown>) => Workflow;
-export type Sdks = readonly [Define, Define];
 /** Gives a new worker the function of another language; undefined leaves it with TypeScript. */
 export type Foreign = (plan: OrderPlan, teller: order.Teller) => Pick<Task, "run"> | undefined;
 
@@ -46,19 +30,16 @@ export class MemorySite implements World {
   delayedCount = 0;
   plan: OrderPlan;
   readonly #draw: Draw;
-  readonly #define: Sdks[1];
   readonly #foreign: Foreign | undefined;
   #idCount = 0;
   #agenda: { readonly act: () => void; readonly dueMs: number }[] = [];
   #worker;
 
-  /** @param sdks `workflow` of the first worker, and of all later ones */
-  constructor(plan: OrderPlan, draw: Draw, sdks: Sdks = [workflow, workflow], foreign?: Foreign) {
+  constructor(plan: OrderPlan, draw: Draw, foreign?: Foreign) {
     this.#foreign = foreign;
     this.plan = plan;
     this.#draw = draw;
-    this.#define = sdks[1];
-    this.#worker = this.#newWorker(sdks[0]);
+    this.#worker = this.#newWorker();
     this.root = new MemoryRun(this, JSON.stringify({ order: "" }));
     this.root.decide({ kind: "started" });
   }
@@ -104,7 +85,7 @@ export class MemorySite implements World {
     const old = this.#worker;
     old.isAlive = false;
     this.plan = plan;
-    this.#worker = this.#newWorker(this.#define);
+    this.#worker = this.#newWorker();
     for (const lose of old.attempts) this.later(lose);
   }
 
@@ -143,7 +124,7 @@ export class MemorySite implements World {
     const input = JSON.parse(job.input);
     if (job.task === order.TRANSFER_TASK)
       return order.transfer(worker.teller, input, { idempotencyKey, signal });
-    if (this.plan.isStrict && run.state.ending !== undefined)
+    if (run.state.ending !== undefined)
       this.entries.push({ kind: "stopped", scope: `${run.id} ${run.generation}` });
     const scope = `${run.id} ${input.generation}`;
     const isFenced = () => run.state.function?.job?.id === id;
@@ -164,12 +145,12 @@ export class MemorySite implements World {
     return worker.task?.run(input as never, context as unknown as HandlerContext);
   }
 
-  #newWorker(define: Sdks[0]) {
+  #newWorker() {
     const { plan } = this;
     const life = { isAlive: true, attempts: new Set<() => void>() };
     const teller: order.Teller = {
       // So deployments add and remove limits.
-      isLimited: define === workflow && this.#define === workflow && this.#draw(3) === 2,
+      isLimited: this.#draw(3) === 2,
       book: (entry) => void (life.isAlive && this.entries.push(entry)),
       hasOutage: () => this.hasOutage,
       delay: (isLong) =>
@@ -179,9 +160,9 @@ export class MemorySite implements World {
           this.later(arrive, this.nowMs + (isLong ? 3 * order.LATE_MS : 0));
         }),
     };
-    const made = (plan.isDurable ? durable : define)({
+    const made = durable({
       name: "f",
-      ...(plan.isDurable ? { removed: plan.removed } : { strict: plan.isStrict }),
+      removed: plan.removed,
       renamed: plan.renamed,
       run: (input: order.OrderInput, ctx) =>
         order.runOrder(

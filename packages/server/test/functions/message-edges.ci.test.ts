@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { workflow } from "@baton/sdk";
+import { durable } from "@baton/sdk";
 import { testFunction } from "@baton/sdk/testing";
 
 import { runCli } from "../cli.ts";
 import { TestedBaton } from "./a-baton.ts";
 
 /** Publishes as many values as each message says. */
-const publisher = workflow({
+const publisher = durable({
   name: "publisher",
   async run(_input: null, ctx): Promise<never> {
     for (;;) {
@@ -21,7 +21,7 @@ const publisher = workflow({
 });
 
 /** Leaves its wait for a letter behind, unless it is told to read. */
-const reader = workflow({
+const reader = durable({
   name: "reader",
   async run(_input: null, ctx): Promise<string | null> {
     await ctx.step("begin", () => null);
@@ -44,7 +44,7 @@ describe("messages", () => {
 
   it("publish each value after a deployment adds or removes a publish of its name", async () => {
     const version = (showsBusy: boolean) =>
-      workflow({
+      durable({
         name: "status",
         async run(_input: null, ctx): Promise<never> {
           for (;;) {

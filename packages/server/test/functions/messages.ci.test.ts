@@ -6,9 +6,9 @@ import { before, describe, it } from "node:test";
 import {
   createClient,
   createOutbox,
+  durable,
   Fatal,
   StepFailed,
-  workflow,
   type Client,
   type KeyAddress,
   type RunAddress,
@@ -34,7 +34,7 @@ const SETTINGS = { BATON_SECRETS_KEY: "ab".repeat(32) };
 let isBroken = true;
 
 /** Replies with all that it has read. */
-const ledger = workflow({
+const ledger = durable({
   name: "ledger",
   async run(earlier: string[] | null, ctx): Promise<string[]> {
     const texts = earlier ?? [];
@@ -58,7 +58,7 @@ const ledger = workflow({
   },
 });
 
-const caller = workflow({
+const caller = durable({
   name: "caller",
   async run(to: RunAddress, ctx) {
     const sent = await ctx.send("first", to, add("a"));

@@ -1,37 +1,63 @@
-/** A function in the older form ends while one of its steps is open. */
+/** A function ends while one of its steps is open. */
 import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { describe, it } from "node:test";
 
-import { Fatal, task, workflow } from "@baton/sdk";
+import { durable } from "@baton/sdk";
 
 import { until } from "../until.ts";
 import { TestedBaton } from "./a-baton.ts";
 
-describe("a throw beside an open call", () => {
+describe("a step in a plain finally block of a cancelled function", () => {
   const baton = new TestedBaton();
 
-  it("lets the call finish, and warns that strict would cancel it", async (t) => {
-    const warnings = t.mock.method(process, "emitWarning", () => undefined);
-    const texts = () => warnings.mock.calls.map(({ arguments: [text] }) => String(text));
-    const isWarning = (text: string) => /step remind is open.*strict: true/.test(text);
-    const remind = task({ name: "remind", run: () => until(() => texts().some(isWarning)) });
-    const order = workflow({
-      name: "order",
-      run: (_: unknown, ctx) =>
-        Promise.all([
-          ctx.call("remind", remind, null),
-          ctx.step("pay", () => Promise.reject(new Fatal("Declined."))),
-        ]),
+  async function cancelled() {
+    const destroyed: string[] = [];
+    const preview = durable({
+      name: randomUUID(),
+      async run(_: unknown, ctx) {
+        try {
+          await ctx.waitFor("merged");
+        } finally {
+          await ctx.step("destroy", () => destroyed.push("machine"));
+        }
+      },
     });
-    await baton.worker({ tasks: [remind], workflows: [order] });
+    const { runs } = baton.client;
+    await baton.worker({ workflows: [preview] });
+    const { id } = await runs.start(preview, null);
+    await until(async () =>
+      (await runs.get(id)).steps.some(({ name }) => name === "signal:merged"),
+    );
+    await runs.cancel(id);
+    return { ...(await runs.wait(id)), destroyed };
+  }
 
-    const { id } = await baton.client.runs.start(order, null);
+  it("is listed as work for a person, until that is dismissed", async () => {
+    const { id, unresolved, warnings, destroyed } = await cancelled();
 
-    const { state, steps } = await baton.client.runs.wait(id);
-    assert.equal(state, "failed");
-    assert.equal(steps.find(({ name }) => name === "remind")?.state, "succeeded");
-    assert.equal(texts().filter(isWarning).length, 1);
+    assert.deepEqual(destroyed, []);
+    assert.partialDeepStrictEqual(unresolved, [
+      { step: "destroy", reason: "not_run", canUndo: false },
+    ]);
+    assert.match(String(warnings), /ctx\.cleanup.*destroy/);
+    await assert.rejects(baton.client.runs.undo(id, "destroy"), /has not run/);
+    await baton.client.runs.dismiss(id, "destroy");
+    assert.partialDeepStrictEqual(await baton.client.runs.get(id), { state: "cancelled" });
+    assert.deepEqual((await baton.client.runs.get(id)).unresolved, []);
+  });
+
+  it("runs after a retry, also if it was dismissed", async () => {
+    const { id, destroyed } = await cancelled();
+    const { runs } = baton.client;
+    await runs.dismiss(id, "destroy");
+
+    await runs.retry(id);
+    await runs.signal(id, { name: "merged" });
+
+    const { state, unresolved, warnings } = await runs.wait(id);
+    assert.deepEqual([state, unresolved, warnings, destroyed], ["succeeded", [], [], ["machine"]]);
   });
 });
 
@@ -45,7 +71,7 @@ describe("a cancel of an open step", () => {
       await once(signal, "abort");
       signal.throwIfAborted();
     };
-    const order = workflow({
+    const order = durable({
       name: "order",
       run: (_: unknown, ctx) => ctx.step("charge", charge, { compensate: () => undefined }),
     });

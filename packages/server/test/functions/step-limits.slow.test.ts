@@ -5,7 +5,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { createClient, RateLimited, workflow, type StepContext, type StepLimit } from "@baton/sdk";
+import { createClient, durable, RateLimited, type StepContext, type StepLimit } from "@baton/sdk";
 import { testFunction } from "@baton/sdk/testing";
 
 import { randomOf } from "../../src/torture/random.ts";
@@ -21,7 +21,7 @@ const retry = { baseMs: 10, jitter: "none" } as const;
 type Code = (input: number, step: StepContext) => Promise<void> | void;
 
 function limited(limit: StepLimit | undefined, code: Code, name: string = randomUUID()) {
-  return workflow({
+  return durable({
     name,
     async run(input: number, ctx) {
       await ctx.step("work", (step) => code(input, step), {
@@ -67,7 +67,7 @@ describe("limited steps", () => {
   it("stay within their counts across workflows and workers, through retries, timeouts, races and cancels", async () => {
     const gauge = aGauge();
     const workflows = ["first", "second"].map((name) =>
-      workflow({
+      durable({
         name,
         async run(input: number, ctx) {
           const random = randomOf(SEED, input);
@@ -223,7 +223,7 @@ describe("limited steps", () => {
       rate: { count: 9, perMs: 1_000, burst: 9 },
     };
     const holder = limited(limit, holding(seen));
-    const made = workflow({
+    const made = durable({
       name: "curious",
       async run(other: string, ctx) {
         await Promise.all([
@@ -266,7 +266,7 @@ describe("limited steps", () => {
     const seen: number[] = [];
     const limit = { name: "renewed", count: 2 };
     const holder = limited({ ...limit, permits: 2 }, holding(seen));
-    const made = workflow({
+    const made = durable({
       name: "renewing",
       async run(left: number, ctx): Promise<void> {
         await ctx.step("work", () => gauge.use("", 1, 50), { limit });
@@ -302,7 +302,7 @@ describe("limited steps", () => {
 
   it("stay within their count in testFunction", async () => {
     const gauge = aGauge();
-    const made = workflow({
+    const made = durable({
       name: "tested",
       async run(names: string[], ctx) {
         const limit = { count: 2 };

@@ -15,8 +15,6 @@ it("a failing story prints the broken law, the fault and the program first", () 
 
   const report = storyReport({
     plan: {
-      isStrict: true,
-      isDurable: true,
       generations: [[{ kind: "catch", id: "s1", body: [pay] }]],
     },
     edits: [],

@@ -89,15 +89,8 @@ function entryLine(entry: Entry): string {
 }
 
 /** It shows what `runOrder` does with the plan, without the bookkeeping. */
-function planLines({
-  isDurable,
-  isStrict,
-  generations,
-  renamed = {},
-  removed = [],
-}: OrderPlan): string[] {
+function planLines({ generations, renamed = {}, removed = [] }: OrderPlan): string[] {
   const options = [
-    isDurable !== true && isStrict ? "strict stops" : [],
     Object.keys(renamed).length > 0 ? `renamed: ${JSON.stringify(renamed)}` : [],
     removed.length > 0 ? `removed: ${JSON.stringify(removed)}` : [],
   ].flat();
@@ -110,7 +103,7 @@ function planLines({
           "}",
         ),
   );
-  const head = `${isDurable === true ? "durable" : "workflow"}({ async run(input, ctx) {`;
+  const head = "durable({ async run(input, ctx) {";
   return around(head + comment(options.join(", ")), body, "} });");
 }
 
@@ -141,8 +134,6 @@ function statementLines(one: Statement): string[] {
       return [`await ctx.ask(${name}, clerk, pay);`];
     case "send":
       return [`await ctx.join("join ${one.id}", (await ctx.send(${name}, clerk, pay)).runId);`];
-    case "poll":
-      return [`await Promise.race([nextSignal(), ctx.sleep(${name}, 300)]);`];
     case "bids":
       return [
         `const close = ctx.sleep("${one.id} close", 300);`,
@@ -200,9 +191,6 @@ function branchLines({ id, form, pay }: Extract<Statement, { kind: "race" }>): s
   const start = pay === undefined ? "nextSignal()" : paymentCode(pay);
   const first = {
     bare: start,
-    helper: `(async () => ${start})()`,
-    // oxlint-disable-next-line unicorn/no-thenable -- A table that nothing awaits.
-    then: `${start}.then((value) => value)`,
     function: `() => ${start}`,
     nested: `() => ctx.race("${id} inner", { first: ${start}, never: ctx.sleep("${id} never", "1d") })`,
   }[form];

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { Fatal, workflow, type Middleware, type WorkflowContext } from "@baton/sdk";
+import { durable, Fatal, type Middleware, type WorkflowContext } from "@baton/sdk";
 
 import { TestedBaton } from "./a-baton.ts";
 
@@ -37,7 +37,7 @@ const FATES = [
 ];
 
 /** Without a habit, it returns the letters that are left. */
-const reader = workflow({
+const reader = durable({
   name: "reader",
   timeout: "1h",
   async run(input: { habit: string; isOld: boolean } | null, ctx): Promise<unknown> {

@@ -1,5 +1,5 @@
 /** A worker with Prisma that is killed `before` or `after` the commit of its step, and writes that word. */
-import { createWorker, workflow } from "@baton/sdk";
+import { createWorker, durable } from "@baton/sdk";
 import pg from "pg";
 
 import { LIBRARIES } from "./libraries.ts";
@@ -9,7 +9,7 @@ const connection: pg.ClientConfig = JSON.parse(connectionText);
 const prisma = Object((await LIBRARIES["Prisma"]?.(new pg.Pool(connection), connection))?.db);
 const die = (): boolean => process.kill(process.pid, "SIGKILL");
 
-const pay = workflow({
+const pay = durable({
   name: "pay",
   run: (_: null, ctx) =>
     ctx.transaction(

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { before, describe, it } from "node:test";
 
-import { createWorker, workflow } from "@baton/sdk";
+import { createWorker, durable } from "@baton/sdk";
 
 import { suiteCleanup } from "../suite.ts";
 import { anOutbox, logger } from "./an-outbox.ts";
@@ -120,7 +120,7 @@ describe("a transaction of", { skip: lacksLibraries() }, () => {
       it("commits the writes of a step once", async (t) => {
         const mark = randomUUID();
         let tries = 0;
-        const writes = workflow({
+        const writes = durable({
           name: `writes-${mark}`,
           run: (_: null, ctx) =>
             ctx.transaction(

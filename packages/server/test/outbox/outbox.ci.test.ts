@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { afterEach, before, describe, it } from "node:test";
 
-import { createClient, createWorker, task, workflow, type OutboxPool } from "@baton/sdk";
+import { createClient, createWorker, durable, task, type OutboxPool } from "@baton/sdk";
 
 import { runCli, startCli } from "../cli.ts";
 import { anEmptyDatabaseConnection, databaseUrl } from "../database.ts";
@@ -84,7 +84,7 @@ describe("the outbox", () => {
   });
 
   it("sends the signals of a run in order, and each once although its relay dies", async (t) => {
-    const collects = workflow({
+    const collects = durable({
       name: "collects",
       async run(_: null, ctx) {
         const heard = [];

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { before, describe, it, type TestContext } from "node:test";
 
-import { createClient, createWorker, workflow, type WorkflowContext } from "@baton/sdk";
+import { createClient, createWorker, durable, type WorkflowContext } from "@baton/sdk";
 import pg from "pg";
 
 import { aPool } from "../a-pool.ts";
@@ -44,7 +44,7 @@ describe("ctx.transaction", { skip: lacksLibraries() }, () => {
   const takeLedger = async (): Promise<string[]> =>
     (await site.pool.query("delete from ledger returning mark")).rows.map(({ mark }) => mark);
   const start = async (t: TestContext, run: (ctx: WorkflowContext) => Promise<unknown>) => {
-    const own = workflow({ name: `own-${randomUUID()}`, run: (_: null, ctx) => run(ctx) });
+    const own = durable({ name: `own-${randomUUID()}`, run: (_: null, ctx) => run(ctx) });
     const worker = createWorker({ address: site.server.address, logger, workflows: [own] });
     t.after(() => worker.stop());
     await worker.start();
@@ -82,7 +82,7 @@ describe("ctx.transaction", { skip: lacksLibraries() }, () => {
       t.after(() => child.kill("SIGKILL"));
       return child;
     };
-    const run = await site.client.runs.start(workflow({ name: "pay", run: async () => 0 }), null);
+    const run = await site.client.runs.start(durable({ name: "pay", run: async () => 0 }), null);
 
     assert.deepEqual(await once(startWorker("before"), "exit"), [null, "SIGKILL"]);
     assert.deepEqual(await once(startWorker("after"), "exit"), [null, "SIGKILL"]);

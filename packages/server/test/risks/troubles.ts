@@ -1,7 +1,7 @@
 /** How to cause each kind of risk, and what ends it. */
 import { once } from "node:events";
 
-import { durable, task, workflow } from "@baton/sdk";
+import { durable, task } from "@baton/sdk";
 
 import type { RiskKind } from "../../src/engine/risks/domain/risks.ts";
 import { aReceiver } from "../notifications/a-receiver.ts";
@@ -230,7 +230,7 @@ export const TROUBLES: Readonly<Record<RiskKind, readonly Trouble[]>> = {
   ],
   runs_deadlocked: [
     trouble(["runs cancel"], async ({ client: { runs }, deploy, query }) => {
-      const joiner = workflow({
+      const joiner = durable({
         name: "joiner",
         run: async (_input: null, ctx) => ctx.join("other", await ctx.waitFor<string>("id")),
       });
@@ -247,7 +247,7 @@ export const TROUBLES: Readonly<Record<RiskKind, readonly Trouble[]>> = {
   runs_paused: [
     trouble([], async (place) => {
       const code = (isNew: boolean) =>
-        workflow({
+        durable({
           name: "changed",
           async run(_input: null, ctx) {
             await (isNew ? ctx.sleep("first", 1) : ctx.step("first", () => 1));

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { Fatal, stream, task, workflow, type StepContext } from "@baton/sdk";
+import { durable, Fatal, stream, task, type StepContext } from "@baton/sdk";
 import { z } from "zod";
 
 import { TestedBaton } from "../functions/a-baton.ts";
@@ -90,7 +90,7 @@ describe("streams", () => {
   it("keep earlier generations, and void what a rerun or restart discards", async () => {
     let version = "a";
     const tell = task({ name: "tell", run: (text: string, ctx) => ctx.stream("out").write(text) });
-    const turns = workflow({
+    const turns = durable({
       name: "turns",
       run: async (turn: number, ctx) => {
         await ctx.step("own", (step) => step.stream("out").write(`${version}${turn}`));
@@ -117,7 +117,7 @@ describe("streams", () => {
       for (const old of late) await old.stream("out").write("late");
       if (late.push(step) < 3) await new Promise(() => undefined);
     };
-    const slow = workflow({
+    const slow = durable({
       name: "slow",
       run: (_: null, ctx) => ctx.step("slow", code, { retry, timeoutMs: 200 }),
     });
@@ -135,7 +135,7 @@ describe("streams", () => {
       void step.stream("out").write(1);
       return new Promise((resolve) => step.signal.addEventListener("abort", resolve));
     };
-    const long = workflow({ name: "long", run: (_: null, ctx) => ctx.step("work", code) });
+    const long = durable({ name: "long", run: (_: null, ctx) => ctx.step("work", code) });
     await baton.worker({ workflows: [long] });
     const run = await baton.client.runs.start(long, null);
     const events = Array.fromAsync(run.stream("out"));

@@ -1,7 +1,7 @@
 /** The module of a worker whose attempts write, fail and hang as their plan says. Each returns what it has written. */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { task, workflow, type OpenStream } from "@baton/sdk";
+import { durable, task, type OpenStream } from "@baton/sdk";
 
 export interface AttemptPlan {
   /** The stream of each chunk. */
@@ -33,7 +33,7 @@ export const writer = task({
   run: (plan: SourcePlan, ctx) => write(plan, ctx.job.failureCount + 1, ctx.stream),
 });
 
-export const writers = workflow({
+export const writers = durable({
   name: "writers",
   run: (plans: readonly SourcePlan[], ctx) =>
     Promise.all(

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { describe, it } from "node:test";
 
-import { Fatal, RateLimited, RetryAfter, task, workflow, type WorkflowContext } from "@baton/sdk";
+import { durable, Fatal, RateLimited, RetryAfter, task, type WorkflowContext } from "@baton/sdk";
 import { z } from "zod";
 
 import { TestedBaton } from "../functions/a-baton.ts";
@@ -24,7 +24,7 @@ describe("runs on call", () => {
     task({ name: "decline", ...QUICKLY, run: fail(new Error("declined")) }),
   ];
   const aFunction = (name: string, code: Code) =>
-    workflow({ name, run: async (_input: unknown, ctx) => code(ctx) });
+    durable({ name, run: async (_input: unknown, ctx) => code(ctx) });
   const start = async (name: string, code: Code, input: unknown = null) => {
     const made = aFunction(name, code);
     await baton.worker({ tasks, workflows: [made] });
@@ -218,7 +218,7 @@ describe("runs on call", () => {
   it("resumes a run that a stricter input has paused, once fitting code is deployed", async () => {
     const { runs } = baton.client;
     const version = (input: z.ZodType) =>
-      workflow({ name: "deployed", input, run: (_input, ctx) => ctx.waitFor("go") });
+      durable({ name: "deployed", input, run: (_input, ctx) => ctx.waitFor("go") });
     const first = await baton.worker({ workflows: [version(z.object({}))] });
     const run = await runs.start(version(z.object({})), {});
     await baton.suspendedAt(run.id, "signal:go");

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { Fatal, task, workflow } from "@baton/sdk";
+import { durable, Fatal, task } from "@baton/sdk";
 
 import { openDatabase } from "../../src/db/db.ts";
 import { runChildrenRenew } from "../../src/workflows/runs/store/run-retention.ts";
@@ -26,7 +26,7 @@ describe("a child run whose work its parent has repeated or skipped", () => {
     await baton.worker({
       tasks: [task({ name: "charge", run: charge })],
       workflows: [
-        workflow({
+        durable({
           name: "code",
           run: (order: string, ctx) => ctx.step("charge", () => charge(order)),
         }),

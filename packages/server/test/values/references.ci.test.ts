@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createHash, randomUUID } from "node:crypto";
 import { before, describe, it } from "node:test";
 
-import { createClient, createWorker, task, workflow, type ClientOptions } from "@baton/sdk";
+import { createClient, createWorker, durable, task, type ClientOptions } from "@baton/sdk";
 
 import { aServer, type TestServer } from "../cli.ts";
 import { suiteCleanup } from "../suite.ts";
@@ -67,7 +67,7 @@ describe("stored values", () => {
   it("pass through the functions of workers that are restricted to them", async (t) => {
     const { client, options } = await aTeam();
     const thumb = task({ name: "thumb", maxAttempts: 1, run: (text: string) => `${text}t` });
-    const child = workflow({
+    const child = durable({
       name: "child",
       async run(text: string, ctx): Promise<string> {
         if (ctx.run.generation === 2) return text;
@@ -75,7 +75,7 @@ describe("stored values", () => {
         return ctx.continueAsNew(called + (await ctx.waitFor<string>("more")));
       },
     });
-    const parent = workflow({
+    const parent = durable({
       name: "parent",
       run: (text: string, ctx) => ctx.call("child", child, text),
     });

@@ -1,5 +1,5 @@
 /** Work that passes its input on through every kind of payload, and notes what it has seen. */
-import { task, workflow } from "@baton/sdk";
+import { durable, task } from "@baton/sdk";
 
 export const seen: unknown[] = [];
 
@@ -22,7 +22,7 @@ export const GRAPH = {
   output: "${second.output}",
 };
 
-export const mirror = workflow({
+export const mirror = durable({
   name: "mirror",
   async run(input: unknown, ctx) {
     const { payload, reply } = await ctx.receive("show");
@@ -32,7 +32,7 @@ export const mirror = workflow({
   },
 });
 
-export const asking = workflow({
+export const asking = durable({
   name: "asking",
   async run(input: unknown, ctx) {
     const to = { workflow: mirror, key: ctx.run.id };
@@ -45,7 +45,7 @@ export const asking = workflow({
   },
 });
 
-export const relay = workflow({
+export const relay = durable({
   name: "relay",
   async run(input: unknown, ctx): Promise<unknown> {
     if (ctx.run.generation === 1) return ctx.continueAsNew(input);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { before, describe, it } from "node:test";
 
-import { aesCodec, Fatal, workflow } from "@baton/sdk";
+import { aesCodec, durable, Fatal } from "@baton/sdk";
 import { z } from "zod";
 
 import { sql } from "../../src/db/sql.ts";
@@ -39,7 +39,7 @@ describe("a run with opaque values", () => {
   ] as const)
     it(`repeats the finished steps of its child only for another input: ${namespace}`, async () => {
       const effects: string[] = [];
-      const child = workflow({
+      const child = durable({
         name: "child",
         input: z.object({ text: z.string(), currency: z.string().default("EUR") }),
         async run(input, ctx) {
@@ -51,7 +51,7 @@ describe("a run with opaque values", () => {
         },
       });
       const parent = (own: string) =>
-        workflow({
+        durable({
           name: "parent",
           run: async (isFirst: boolean, ctx) =>
             isFirst ? ctx.continueAsNew(false) : ctx.call("child", child, { text: own }),
@@ -82,7 +82,7 @@ describe("a run with opaque values", () => {
 
   it("keeps its compensations when a worker without the key gets its cancel", async () => {
     const effects: string[] = [];
-    const order = workflow({
+    const order = durable({
       name: "order",
       async run(_input, ctx) {
         await ctx.step("charge", () => effects.push("charge"), {
@@ -110,9 +110,9 @@ describe("a run with opaque values", () => {
   });
 
   it("cannot send two encrypted payloads with one message id", async () => {
-    const inbox = workflow({ name: "inbox", run: (_input, ctx) => ctx.waitFor("never") });
+    const inbox = durable({ name: "inbox", run: (_input, ctx) => ctx.waitFor("never") });
     const to = { workflow: "inbox", key: "one", start: {} };
-    const sender = workflow({
+    const sender = durable({
       name: "sender",
       run: (payload: number, ctx) => ctx.send("send", to, { name: "pay", id: "1", payload }),
     });

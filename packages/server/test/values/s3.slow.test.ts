@@ -7,7 +7,7 @@ import path from "node:path";
 import { before, describe, it, type TestContext } from "node:test";
 import { inspect } from "node:util";
 
-import { task, workflow, type Client } from "@baton/sdk";
+import { durable, task, type Client } from "@baton/sdk";
 
 import { lacksCondaPrograms } from "../../../../test/conda-program.ts";
 import { localServer } from "../../../tasks/test/local-server.ts";
@@ -109,7 +109,7 @@ describe("large values in S3", { skip: lacksCondaPrograms("weed") }, () => {
 
   it("pause a run without compensation while an object is overwritten", async (t) => {
     const effects: string[] = [];
-    const order = workflow({
+    const order = durable({
       name: "order",
       async run(_input: unknown, ctx) {
         await ctx.step("charge", () => effects.push("charge"), {

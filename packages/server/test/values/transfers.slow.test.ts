@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { before, describe, it } from "node:test";
 
-import { task, workflow, type StepContext } from "@baton/sdk";
+import { durable, task, type StepContext } from "@baton/sdk";
 
 import { STOP_SLACK_MS } from "../../src/base/limits.ts";
 import { sql } from "../../src/db/sql.ts";
@@ -100,9 +100,9 @@ describe("a slow transfer", () => {
     const work = {
       tasks: [task({ name: "last", run })],
       workflows: [
-        workflow({ name: "step", run: (_input, ctx) => ctx.step("pay", run) }),
-        workflow({ name: "own", run: async () => run() }),
-        workflow({
+        durable({ name: "step", run: (_input, ctx) => ctx.step("pay", run) }),
+        durable({ name: "own", run: async () => run() }),
+        durable({
           name: "chunks",
           run: (_input, ctx) =>
             Promise.all([ctx.step("a", tell), ctx.step("b", tell)]).then(() => LARGE),
@@ -133,7 +133,7 @@ describe("a slow transfer", () => {
     it(`loses no finished step to ${ending} during a slow commit`, async () => {
       const calls: string[] = [];
       const ends = { a: Promise.withResolvers<void>(), b: Promise.withResolvers<void>() };
-      const both = workflow({
+      const both = durable({
         name: ending.replaceAll(" ", "-"),
         cancelGraceMs: GRACE_MS,
         run: (_input, ctx) =>

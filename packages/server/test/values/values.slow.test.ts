@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { before, describe, it } from "node:test";
 
-import { createOutbox, Fatal, OUTBOX_SQL, task, workflow, type Client } from "@baton/sdk";
+import { createOutbox, durable, Fatal, OUTBOX_SQL, task, workflow, type Client } from "@baton/sdk";
 import { createFetchClient } from "@baton/sdk/fetch";
 import fc from "fast-check";
 import { z } from "zod";
@@ -210,7 +210,7 @@ describe("opaque values", () => {
     const huge = "x".repeat(3_100_000);
     const refusal = { message: /BATON_VALUE_BYTES_MAX/ };
     const grow = task({ name: "grow", run: () => huge });
-    const calling = workflow({ name: "calling", run: (_input, ctx) => ctx.call("c", echo, huge) });
+    const calling = durable({ name: "calling", run: (_input, ctx) => ctx.call("c", echo, huge) });
     await server.work({ tasks: [grow], workflows: [calling] });
 
     await assert.rejects(client.enqueue(echo, huge), { code: "payload_too_large", ...refusal });
@@ -257,7 +257,7 @@ describe("opaque values", () => {
       run: () => "ran",
     });
     const value = { tenant: "a", text: LARGE };
-    const calling = workflow({
+    const calling = durable({
       name: "limited",
       run: (_input, ctx) => ctx.call("c", limited, value),
     });
@@ -352,7 +352,7 @@ describe("opaque values", () => {
 
   it("hold work for a worker that lacks their key, without a failure or a compensation", async () => {
     const effects: string[] = [];
-    const order = workflow({
+    const order = durable({
       name: "order",
       async run(_input, ctx) {
         await ctx.step("charge", () => effects.push("charge"), {

@@ -1,5 +1,5 @@
 /** A server with access control, and a worker whose function streams, publishes and replies. */
-import { createClient, createWorker, Fatal, task, workflow } from "@baton/sdk";
+import { createClient, createWorker, durable, Fatal, task } from "@baton/sdk";
 
 import { aServer } from "../cli.ts";
 
@@ -12,7 +12,7 @@ export const double = task({
 });
 
 /** Replies with all that it was told. */
-export const chat = workflow({
+export const chat = durable({
   name: "chat",
   async run(_input: null, ctx) {
     const said: unknown[] = [];

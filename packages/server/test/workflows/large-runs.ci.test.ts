@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { workflow } from "@baton/sdk";
+import { durable } from "@baton/sdk";
 
 import { LargeHistories } from "../../src/workflows/runs/dispatch/large-histories.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
@@ -10,7 +10,7 @@ describe("a run with a large history", () => {
   const baton = new TestedBaton();
 
   it("shows all its steps, or the range that is asked for", async () => {
-    const long = workflow({
+    const long = durable({
       name: "long",
       run: (_input, ctx) =>
         Promise.all(Array.from({ length: 2_100 }, (_, n) => ctx.step(`s${n}`, () => n))),

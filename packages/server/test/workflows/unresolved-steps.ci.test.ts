@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { before, beforeEach, describe, it } from "node:test";
 
-import { task, workflow } from "@baton/sdk";
+import { durable, task } from "@baton/sdk";
 
 import { openDatabase } from "../../src/db/db.ts";
 import { runApart } from "../../src/engine/background/dispatch/run-apart.ts";
@@ -27,7 +27,7 @@ const WORKFLOWS = {
   },
   function: "pay",
 };
-const pay = workflow({
+const pay = durable({
   name: "pay",
   async run(_input, ctx) {
     await ctx.step("charge", () => books.push("charge"), {

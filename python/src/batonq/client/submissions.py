@@ -55,19 +55,17 @@ def take_detour(
     return next(filter(None, (detour(settings, kind, submissions) for detour in DETOURS)), None)
 
 
-def ask_for_exact_result(
-    task: str, options: dict[str, Any], *more_tags: str, is_read: bool = True
-) -> None:
-    """Adds the SDK's own tags. Without room for them, the result may arrive changed.
+def ask_for_exact_result(task: str, options: dict[str, Any], *, is_read: bool = True) -> None:
+    """Adds the SDK's own tag. Without room for it, the result may arrive changed.
 
     That raises `invalid_argument`, unless the result is never read.
     """
-    own, given = (EXACT_TAG, *more_tags), options.get("tags", ())
-    wanted = [*given, *(tag for tag in own if tag not in given)]
+    given = options.get("tags", ())
+    wanted = [*given] if EXACT_TAG in given else [*given, EXACT_TAG]
     if len(wanted) > _TAGS_MAX and is_read:
         refuse(
-            f'a job of task "{task}" should have at most {_TAGS_MAX - len(own)} tags, got '
-            f"{len(given)}. Baton needs room for {' and '.join(own)}, or the result may arrive "
+            f'a job of task "{task}" should have at most {_TAGS_MAX - 1} tags, got '
+            f"{len(given)}. Baton needs room for {EXACT_TAG}, or the result may arrive "
             "with other types or fields than the task has returned. Remove a tag."
         )
     options["tags"] = wanted[: max(_TAGS_MAX, len(given))]

@@ -50,8 +50,6 @@ class AttemptFacts(NamedTuple):
     recorded: Recorded
     #: The code of an earlier attempt under its key may still run.
     has_timed_out: bool
-    #: Gets the attempt if no record may get its result.
-    keep_result: Callable[[asyncio.Task[tuple[Any, ...]]], None]
     on_end: Callable[[Attempt, NewStepRecord | None], None]
 
 
@@ -123,7 +121,6 @@ class Attempt:
         """Asks the code to stop. If it succeeds all the same, its result counts."""
         if self.stopped_by is None:
             self.stopped_by = reason
-            self.keep_result()
             if self._is_cancellable:
                 self._task.cancel(str(reason))
 
@@ -132,11 +129,6 @@ class Attempt:
         if self._is_watched and not self._has_returned:
             self.is_void = True
             self.abort(LeaseLost(LEASE_EXPIRED))
-
-    def keep_result(self) -> None:
-        """For the compensation, if no record gets the result."""
-        if self.step.spec.undo:
-            self._facts.keep_result(self._task)
 
     def record(self, state: str, **fields: Any) -> NewStepRecord:
         """A record of its step, with its number and duration."""
@@ -195,8 +187,6 @@ class Attempt:
             raise
         except BaseException as error:
             self._has_returned = True
-            if result:
-                self.keep_result()
             if tracing.trace_parent():
                 reported = self._timeout.error if self._timeout else error_of(error)
                 tracing.record_failure(reported.code, reported.message, reported.stack)
@@ -274,7 +264,6 @@ class Attempt:
         # Nothing reads the result of a compensation, and its work is done.
         if spec.compensates and not spec.is_recovery:
             return self.record("succeeded", is_in_doubt=doubt)
-        self.keep_result()
         return self.record("failed", error=error, is_in_doubt=True)
 
     def _record_error(self, error: BaseException, has_result: bool) -> NewStepRecord:

@@ -20,13 +20,12 @@ from typing_extensions import TypeVar, TypeVarTuple, Unpack, is_typeddict
 from ..client.submissions import Key
 from ..client.views import SentMessage
 from ..duration import Duration
-from ..errors import BatonError, milliseconds, refuse, shown
+from ..errors import milliseconds, refuse, shown
 from ..gen.options import CallOptions
 from ..json_text import to_json
 from ..options import read_options
 from ..signature import Signature
 from ..tasks import Call, Task
-from ..typed.marking import Level
 from ..typed.messages import nested, require_unambiguous, with_classes
 from ..warn_once import warn_once
 from . import specs
@@ -142,12 +141,11 @@ class WorkflowContext:
 
         The code has `current_step()`, and cannot use `ctx`.
         """
-        options = {} if self._steps.has_made_up_results else options
         work = specs.code_of(code, args, options)
-        result = self._result_type(code, returns)
+        result = result_type_of(code) if returns is None else result_type(returns)
         undo = None if compensate is None else specs.undo_of(compensate, work)
         idempotent = options.get("idempotent")
-        if undo is not None and idempotent is None and self._steps.is_durable:
+        if undo is not None and idempotent is None:
             _warn_of_unused_attempts(code, options.get("max_attempts", 1))
         return self._act(name, Spec("step", work, result, undo), idempotent)
 
@@ -170,14 +168,13 @@ class WorkflowContext:
 
         if not all(map(callable, (begin, code, compensate or code))):
             refuse(f"transaction {name} needs functions, such as engine.begin and its code")
-        result = self._result_type(code, returns)
+        result = result_type_of(code) if returns is None else result_type(returns)
         database = Database(begin, result, is_async=iscoroutinefunction(code))
         work = specs.code_of(database.as_code(database.run, code), args, options)
         # Its table tells whether it has committed, so it needs no declaration to run again.
         spec = Spec("step", work, result, is_idempotent=options.get("idempotent"))
         if compensate:
-            settled = {"settled": True} if self._steps.is_durable else None
-            undo = database.as_code(database.undo, compensate, settled)
+            undo = database.as_code(database.undo, compensate, {"settled": True})
             spec.undo = specs.undo_of(UndoByKey(undo), work)
         return self._create(name, spec)
 
@@ -204,13 +201,12 @@ class WorkflowContext:
             if input is not None:
                 refuse(f"the prepared call {name} has its input, got {shown(input)} too")
             target, input = target.task if isinstance(target, Call) else target.workflow, target
-        text = self._encode(lambda: specs.input_of(target, input))
+        text = specs.input_of(target, input)
         spec = specs.call_of(
             target,
             text,
             options,
             fills_secrets=fill_secrets,
-            is_durable=self._steps.is_durable,
             is_read=True,
             idempotent=idempotent,
             key_on_failure=key_on_failure,
@@ -360,9 +356,7 @@ class WorkflowContext:
     def patched(self, name: str) -> bool:
         """False for a run that older code has taken past this point. A run keeps its answer."""
         self._steps.loop.require_own_code(name)
-        cursor = self._replay.cursor
-        is_past = self._steps.is_durable and cursor.first_missed() is not None
-        return cursor.is_patched(checked_name(name), self._replay.after, is_past=is_past)
+        return self._replay.cursor.is_patched(checked_name(name), self._replay.after)
 
     def now(self, name: str = "now") -> StepFuture[datetime]:
         """The time by the database's clock, in UTC."""
@@ -384,8 +378,7 @@ class WorkflowContext:
         It never returns, so the steps of `finally` blocks do not run.
         """
         self._steps.loop.require_own_code("continue_as_new")
-        level: Level = "mark" if self._steps.is_durable else "omit none"
-        text = self._encode(lambda: to_json("input", self._signature.input_of(args, kwargs, level)))
+        text = to_json("input", self._signature.input_of(args, kwargs, "mark"))
         self._steps.continue_as_new(text)
         return self._steps.loop.create_future()
 
@@ -393,7 +386,7 @@ class WorkflowContext:
         return self._steps.start_step(checked_name(name), spec)
 
     def _act(self, name: str, spec: Spec, idempotent: bool | None) -> StepFuture[Any]:
-        can_be_in_doubt = self._steps.is_durable and spec.undo is not None
+        can_be_in_doubt = spec.undo is not None
         spec.is_idempotent = specs.idempotent_of(idempotent, can_be_in_doubt=can_be_in_doubt)
         return self._create(name, spec)
 
@@ -416,14 +409,9 @@ class WorkflowContext:
         spec.fallback = () if on_timeout is _FAIL else (on_timeout,)
         return self._steps.start_step(f"signal:{signal}", spec)
 
-    def _result_type(self, code: Callable[..., Any], returns: Any) -> ResultType:
-        result = result_type_of(code) if returns is None else result_type(returns)
-        is_narrowed = not self._steps.is_durable and result.shape.is_composed
-        return result._replace(keeps_subclasses=not is_narrowed)
-
     def _payload_type(self, name: str, returns: Any) -> ResultType:
         result = result_type(nested(returns) if is_typeddict(returns) else returns)
-        if self._steps.is_durable and result.shape.is_composed:
+        if result.shape.is_composed:
             require_unambiguous(f"the wait for {name}", result.shape)
         return result
 
@@ -437,22 +425,13 @@ class WorkflowContext:
     def _addressed(self, to: object, timeout: Duration | None, **fields: object) -> Request:
         fields["timeoutMs"] = None if timeout is None else milliseconds("timeout", timeout)
         given = {name: value for name, value in fields.items() if value is not None}
-        return Request(self._encode(lambda: to_json("step", {**specs.address_of(to), **given})))
+        return Request(to_json("step", {**specs.address_of(to), **given}))
 
     def _request(self, **fields: object) -> Request:
-        return Request(self._encode(lambda: to_json("step", fields)))
+        return Request(to_json("step", fields))
 
     def _value(self, name: str, value: object) -> Request:
-        return Request(self._encode(lambda: to_json(name, value)))
-
-    def _encode(self, encode: Callable[[], bytes]) -> bytes:
-        try:
-            return encode()
-        except BatonError:
-            # A look-ahead sends nothing, and its results have no JSON.
-            if self._steps.has_made_up_results:
-                return b"null"
-            raise
+        return Request(to_json(name, value))
 
 
 def _warn_of_unused_attempts(code: object, max_attempts: int) -> None:

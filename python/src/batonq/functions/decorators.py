@@ -1,12 +1,11 @@
-"""`@durable`, and its older form `@workflow`."""
+"""`@durable`."""
 
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Any, Concatenate, Protocol, cast, overload
+from typing import TYPE_CHECKING, Any, Concatenate, Protocol, overload
 
 from typing_extensions import Unpack
 
-from ..errors import refuse
-from .workflow import DurableOptions, P, R, Workflow, WorkflowOptions
+from .workflow import DurableOptions, P, R, Workflow
 
 if TYPE_CHECKING:
     from .context import WorkflowContext
@@ -26,29 +25,8 @@ def durable(
 ) -> Workflow[P, R]: ...
 @overload
 def durable(**options: Unpack[DurableOptions]) -> _Decorator: ...
-def durable(function: Any = None, /, **options: Any) -> Any:
+def durable(function: Any = None, /, **options: Unpack[DurableOptions]) -> Any:
     """Defines a durable function: `@durable`, or `@durable(timeout="1d")`."""
-    if "strict" in options:
-        refuse("@durable has no option strict: its stops are always strict")
-
-    def define(function: Any) -> Workflow[..., Any]:
-        made: Workflow[..., Any] = Workflow(function, cast(WorkflowOptions, options))
-        made._rules, made.is_strict = "durable", True
-        return made
-
-    return define if function is None else define(function)
-
-
-@overload
-def workflow(
-    function: "Callable[Concatenate[WorkflowContext, P], Awaitable[R]]",
-    /,
-    **options: Unpack[WorkflowOptions],
-) -> Workflow[P, R]: ...
-@overload
-def workflow(**options: Unpack[WorkflowOptions]) -> _Decorator: ...
-def workflow(function: Any = None, /, **options: Unpack[WorkflowOptions]) -> Any:
-    """The older form of `durable`. See docs/older-functions.md."""
     if function is None:
         return lambda function: Workflow(function, options)
     return Workflow(function, options)

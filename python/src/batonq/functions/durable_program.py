@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
 from ..errors import BatonError, Cancelled
-from ..gen.wire import PlannedUndo
+from ..gen.wire import PlannedUndo, PlanRequest
 from .compensation import compensation_of, recovery_of
 from .core.cursor import Cursor
 from .core.failure import misuse
@@ -21,9 +21,9 @@ from .core.replay import Replay
 from .core.scheduler import Intent
 from .core.step import ACTIONS, Request, Spec, Step
 from .core.undoing import Compensate, End, Plan, RecordFailure, Recover
-from .failures import SHARED_ADVICE, error_of_step, failure_of, is_of_other_loop, stalled
+from .failures import SHARED_ADVICE, error_of_step, failure_of, is_of_other_loop, is_stop, stalled
 from .loop import BranchTask, ReplayLoop
-from .program import Body, Program, ProgramOptions, RaceResult
+from .program import Body, ProgramOptions, RaceResult
 from .race import race
 from .scope import CLEANUP, OUTERMOST, Scope, current_scope, error_in_flight
 from .step_future import LOST_ADVICE, FutureStep, StepFuture, Use
@@ -62,12 +62,11 @@ class DurableStep(FutureStep):
         return True
 
 
-class DurableProgram(Program):
+class DurableProgram:
     """Also the `Steps` of its context."""
 
-    rules = "durable"
-    is_durable = True
-    has_made_up_results = False
+    #: It needs the server's plan.
+    plan_request: PlanRequest | None = None
     _main: BranchTask
     _stall: BaseException | None = None
     _has_cancelled_tasks = False
@@ -77,7 +76,9 @@ class DurableProgram(Program):
         self.options = options
         self.loop = ReplayLoop(body.seed, self.refuse)  # type: ignore[abstract]
         replay: Replay[DurableStep] = Replay(history, Cursor(history, body.renamed, body.removed))
-        self.lifecycle = Lifecycle(replay, options.is_code_changed, options.undo)
+        self.lifecycle = Lifecycle(
+            replay, options.is_code_changed, options.undo, is_older=history.is_older
+        )
         #: In this turn: the steps of each `asyncio.wait` that has returned, by its callback.
         self.released: dict[int, tuple[object, list[DurableStep]]] = {}
         self._body = body
@@ -88,6 +89,7 @@ class DurableProgram(Program):
 
     @property
     def end(self) -> End | None:
+        """How the job ends, once the function is over."""
         loop, end = self.loop, self.lifecycle.end
         # No deployment has caused this departure, so a pause would never end.
         if loop.is_sharing and self.lifecycle.departure:
@@ -100,6 +102,7 @@ class DurableProgram(Program):
 
     @property
     def departure(self) -> str | None:
+        """Why the run must pause, unless the code still moves."""
         return None if self.loop.is_sharing else self.lifecycle.departure
 
     @property
@@ -108,6 +111,7 @@ class DurableProgram(Program):
 
     @property
     def has_caught(self) -> bool:
+        """Steps have failed, and the code has received each failure and goes on."""
         if not (self._has_raised and self.lifecycle.has_seen_failures):
             return False
         return self.loop.unread_error() is None and not self.loop.forgotten_errors()
@@ -121,6 +125,7 @@ class DurableProgram(Program):
         return self.lifecycle.stop_reason
 
     def advance(self) -> bool:
+        """Does the next thing. Returns False if only steps can go on."""
         command = self.lifecycle.next()
         if isinstance(command, Plan):
             self.plan_request = command.request
@@ -148,6 +153,9 @@ class DurableProgram(Program):
         if self.loop.is_dropped:
             return step
         step.is_cleanup = is_cleanup
+        # A stop also reaches the code through cancelled tasks and groups, and after `ctx.cleanup`.
+        if self.stop_reason and is_stop(error_in_flight(self.loop)):
+            self.lifecycle.unwinds()
         self.lifecycle.created(step, any(branch.is_lost for branch in branches))
         for branch in branches:
             branch.steps.append(step)

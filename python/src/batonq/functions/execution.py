@@ -6,7 +6,6 @@ an execution is only memory: it can be dropped, or catch up with the history lat
 
 import asyncio
 import math
-from functools import partial
 
 from ..errors import Cancelled, LeaseLost
 from ..gen.wire import NewStepRecord
@@ -18,7 +17,7 @@ from .core.step import Code, Step, Value
 from .core.step_keys import StepKeys, key_owner
 from .core.step_permits import permit_release
 from .core.undoing import End
-from .program import Program
+from .durable_program import DurableProgram
 
 #: A step that runs this long is recorded as running, for the timeline.
 _NOTE_S = 1.0
@@ -34,18 +33,17 @@ class Execution:
     def __init__(
         self,
         workflow: str,
-        program: Program,
+        program: DurableProgram,
         activation: Activation,
         is_paused: bool,
     ) -> None:
         self.program = program
         self.replay = program.replay
         self.activation = activation
-        self.keys = StepKeys(self.replay, program.options.key_prefix, program.rules == "durable")
+        self.keys = StepKeys(self.replay, program.options.key_prefix)
         self.scheduler = Scheduler(
             self.replay,
             Scheduling(
-                program.rules,
                 activation.code_version,
                 self._intent_of,
                 self.keys.of,
@@ -101,10 +99,7 @@ class Execution:
             # The function's own code may have taken longer than the lease.
             is_held = is_held or not job.has_lease
             may_start = not is_held and program.end is None
-            if may_start and (late := program.late_attempts()):
-                await late
-                continue
-            if may_start:
+            if may_start and not program.lifecycle.is_adopting:
                 self._unfit.clear()
                 self._perform(scheduler.schedule())
             if scheduler.has_records or (may_start and program.plan_request):
@@ -159,13 +154,12 @@ class Execution:
                 record = step.record("succeeded", attempts=1, output=work.json)
                 self.scheduler.attempted(step, record)
             else:
-                recorded, keep = self.replay.history.of(step.name), self.program.keep_result
+                recorded = self.replay.history.of(step.name)
                 facts = AttemptFacts(
                     self._workflow,
                     self.keys.of(step),
                     recorded,
                     key_owner(step) in self.replay.history.timed_out,
-                    partial(keep, step),
                     self._ended,
                 )
                 attempt = self._attempts[step] = Attempt(command, self.activation, facts)
@@ -177,8 +171,6 @@ class Execution:
         del self._attempts[step]
         if attempt.has_permits:
             self.scheduler.note(permit_release(step, attempt.attempt, attempt.closes_limits_ms))
-        if attempt.is_void or not self.activation.has_lease:
-            attempt.keep_result()
         # The next job repeats an aborted step, like one whose worker has stopped.
         self._is_paused |= attempt.is_void
         self.scheduler.attempted(step, record)

@@ -75,7 +75,7 @@ class _Host:
             workflow, {**given, "revision": revision}, activation, is_original
         )
         execution.activation = activation
-        kind, rules = None, execution.program.rules
+        kind = None
         try:
             if given.get("isProbe"):
                 end = await execution.probe()
@@ -99,7 +99,14 @@ class _Host:
             raise failed(end)
         if ends_clean:
             end = {**end, "isClean": True}
-        return {**end, "rules": rules}
+        if kind == "mismatch":
+            explained = execution.program.lifecycle.explained
+            end = {**end, "value": explained(end["value"])}
+            if offer := end.get("accept"):
+                end["accept"] = {**offer, "text": explained(offer["text"])}
+        # The server plans repairs by the rules, and a worker of 0.5 can still go on with a history
+        # that has no record of `@durable`.
+        return end if execution.replay.history.is_older else {**end, "rules": "durable"}
 
     def _take(self, key: object) -> Execution:
         execution, _ = self._kept.pop(key)

@@ -18,7 +18,6 @@ class ResultType(NamedTuple):
     """None is recorded as no output."""
 
     shape: Shape
-    keeps_subclasses: bool = True
 
     def encode(self, value: object) -> bytes | None:
         """Raises unless the value can be rebuilt."""
@@ -28,7 +27,7 @@ class ResultType(NamedTuple):
                 json.dumps(value)
             except TypeError as error:
                 raise not_json("result", f"{error}; annotate it, or pass returns=") from None
-        text = self.shape.encode("result", value, "omit", keeps_subclasses=self.keeps_subclasses)
+        text = self.shape.encode("result", value, "omit")
         return None if value is None else text
 
     def decode(self, text: bytes | None) -> Any:

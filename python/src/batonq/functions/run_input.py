@@ -34,6 +34,8 @@ from .scope import CLEANUP
 Reader = Callable[[Steps], Awaitable[Any]]
 
 _TAG = "$class"
+#: Stored by the older form around an input that has validators, see `_adopted_input`.
+_FALLBACK = "(fallback)"
 _SCALARS = (type(None), bool, int, str)
 _MAPPINGS = (dict, OrderedDict, Counter, defaultdict)
 _COLLECTIONS: dict[type, Any] = {tuple: tuple, set: OrderedSet, frozenset: OrderedFrozenSet}
@@ -43,19 +45,14 @@ def fix_input(
     history: History, signature: Signature, text: bytes, is_code_changed: Callable[[], object]
 ) -> Reader:
     """Raises `Ended` before any record, so that a retry validates again."""
-    frozen = b""
+    if history.has_older_past:
+        return _adopted_input(history, signature, text, is_code_changed)
     # A repair that has given the run another input discards that record.
     is_fixed = INPUT in history.steps or (INPUT not in history.resets and bool(history.rules))
-    if not is_fixed:
-        try:
-            frozen = freeze(signature, signature.with_defaults(signature.value_of(text)))
-        except BatonError as error:
-            raise refused_input(error.message) from None
-        given = _comparable(signature, signature.unvalidated(text))
-        is_plain = (
-            _TAG.encode() not in frozen and _comparable(signature, json.loads(frozen)) == given
-        )
-        frozen = b"" if is_plain and INPUT not in history.resets else frozen
+    try:
+        frozen = b"" if is_fixed else _validated(history, signature, text)
+    except BatonError as error:
+        raise refused_input(error.message) from None
 
     async def read(steps: Steps) -> Any:
         given, record = signature.unvalidated(text), None
@@ -68,6 +65,47 @@ def fix_input(
                 require_fit(signature, record, value, given)
             return value
         except Exception as error:
+            steps.replay.reject(f"The code no longer accepts the input of the run: {error}")
+            raise
+
+    return read
+
+
+def _validated(history: History, signature: Signature, text: bytes) -> bytes:
+    """The record of the input. Empty if validation changes nothing, so that it needs none."""
+    frozen = freeze(signature, signature.with_defaults(signature.value_of(text)))
+    given = _comparable(signature, signature.unvalidated(text))
+    is_plain = _TAG.encode() not in frozen and _comparable(signature, json.loads(frozen)) == given
+    return b"" if is_plain and INPUT not in history.resets else frozen
+
+
+def _adopted_input(
+    history: History, signature: Signature, text: bytes, is_code_changed: Callable[[], object]
+) -> Reader:
+    """The input of a stored run of the older form, see core/adoption.py.
+
+    That form has validated in each replay, so the adoption does that a last time. `(input)` is a
+    plain marker here: as a step, it would have to precede the steps that are recorded already.
+    """
+
+    async def read(steps: Steps) -> Any:
+        given, frozen = signature.unvalidated(text), history.of(INPUT).last.output
+        # A marker that could not be stored has no output, so each replay must validate.
+        is_new = not frozen and (
+            history.is_older or INPUT in history.steps or INPUT in history.resets
+        )
+        try:
+            if is_new and (frozen := _validated(history, signature, text)):
+                steps.replay.cursor.mark(INPUT, frozen)
+            record = json.loads(frozen or b"null")
+            if isinstance(record, dict) and record.get(_TAG) == _FALLBACK:
+                record = record["of"]
+            value = thaw(signature, record) if frozen else given
+            if not is_new and (history.is_older or is_code_changed()):
+                require_fit(signature, record, value, given)
+            return value
+        except Exception as error:
+            # The run has steps, so failing it here would leave them without their compensations.
             steps.replay.reject(f"The code no longer accepts the input of the run: {error}")
             raise
 

@@ -18,7 +18,6 @@ from ..options import read_options
 from ..secret_text import with_escapes, with_references
 from ..signature import signature_of
 from ..tasks import Call, Rate, Task
-from ..typed.shape import DECLARED_TAG
 from .core.step import Code, Request, Spec, UndoCall, UndoCode
 from .results import UNTYPED, ResultType
 from .workflow import RunCall, Workflow
@@ -44,7 +43,7 @@ class StepOptions(TypedDict, total=False):
     """A compensation has the same, except `limits`, `fatal` and `idempotent`."""
 
     max_attempts: Annotated[int, 1, 1000]
-    """Default: 3."""
+    """Default: 10."""
     retry: RetryPolicy
     timeout: Duration
     """Of one attempt; 0 means none. Default: 1 hour."""
@@ -216,7 +215,6 @@ def call_of(
     options: Mapping[str, Any],
     *,
     fills_secrets: bool = False,
-    is_durable: bool = False,
     is_read: bool = False,
     idempotent: bool | None = None,
     key_on_failure: str | None = None,
@@ -232,10 +230,9 @@ def call_of(
         request = read_options(CallOptions, rest)
         if declared_for(target, idempotent) is False:
             request["idempotent"] = False
-        if isinstance(target, Task) and target.signature.result.is_composed:
-            more_tags = () if is_durable else (DECLARED_TAG,)
-            ask_for_exact_result(name, request, *more_tags, is_read=is_read)
-        elif isinstance(target, Task) and _keeps_untyped(target):
+        if isinstance(target, Task) and (
+            target.signature.result.is_composed or _keeps_untyped(target)
+        ):
             ask_for_exact_result(name, request, is_read=is_read)
     elif isinstance(target, Workflow | WorkflowName):
         kind, name = "workflow", target.name

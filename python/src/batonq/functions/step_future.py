@@ -21,7 +21,7 @@ LOST_ADVICE = 'To use a branch afterwards, pass keep=["its key"] to ctx.race.'
 
 
 class FutureStep(Step):
-    """Each runtime says what the uses of its future mean."""
+    """`DurableStep` says what the uses of its future mean."""
 
     #: asyncio has cancelled it, so it ends with `CancelledError`.
     is_abandoned = False
@@ -46,14 +46,14 @@ class FutureStep(Step):
         self.future.set_exception(error)
         self._loop.failed.append((self.future, error))
 
-    def resolve(self, recorded: Recorded, *, may_fail: bool = False) -> str | None:
+    def resolve(self, recorded: Recorded) -> str | None:
         """Gives the code the result. Returns why the run must pause, if that has another type."""
         spec, value = self.spec, None
         try:
             if recorded.state == "succeeded":
                 value = spec.result.decode(recorded.last.output)
         except Exception as error:
-            if spec.kind != "signal" and not may_fail:
+            if spec.kind != "signal":
                 # The work is done, so the function must not take this for its failure.
                 return f"The recorded result of {self.name} does not fit its type: {error}"
             self.fail(StepFailed(self.name, "invalid_result", str(error)))

@@ -15,7 +15,6 @@ from ..gen.options import FunctionJobOptions, RunOptions
 from ..options import read_options, read_part
 from ..schedule import ScheduleOptions, add_schedule
 from ..signature import Signature, signature_of
-from ..typed.marking import Level
 
 if TYPE_CHECKING:
     from ..client import AsyncClient, AsyncRunHandle, Client, RunHandle
@@ -62,13 +61,6 @@ class DurableOptions(_DefinitionOptions, FunctionJobOptions, total=False):
     """As for a task. It aborts the steps that run."""
 
 
-class WorkflowOptions(DurableOptions, total=False):
-    """Of the older form."""
-
-    strict: bool
-    """After a stop, only steps inside `ctx.cleanup` start."""
-
-
 @dataclass(frozen=True)
 class RunCall(Generic[R]):
     """A run that is not yet started. `input` is its JSON value."""
@@ -79,23 +71,20 @@ class RunCall(Generic[R]):
 
 
 class Workflow(Generic[P, R]):
-    """A durable function, made by `@durable` or `@workflow`."""
+    """A durable function, made by `@durable`."""
 
     _is_work = True
 
-    def __init__(self, function: Callable[..., Awaitable[R]], options: WorkflowOptions) -> None:
+    def __init__(self, function: Callable[..., Awaitable[R]], options: DurableOptions) -> None:
         self.function = function
         if not inspect.iscoroutinefunction(function) or not signature_of(function).parameters:
             refuse(
                 f"a workflow needs an async def with ctx as first parameter, got {shown(function)}"
             )
         self.__doc__, self.__module__ = function.__doc__, function.__module__
-        settings = read_options(WorkflowOptions, without_events(options))
+        settings = read_options(DurableOptions, without_events(options))
         self.name: str = settings.get("name") or function.__name__
         self.signature = Signature(function, skip=1)
-        self.is_strict: bool = settings.get("strict", False)
-        #: Of the runs that it begins.
-        self._rules = "strict" if self.is_strict else "lenient"
         self.renamed: Mapping[str, str] = settings.get("renamed", {})
         self.removed: Sequence[str] = settings.get("removed", [])
         self._abort_on_lease_expiry: bool | None = settings.get("abortOnLeaseExpiry")
@@ -136,9 +125,7 @@ class Workflow(Generic[P, R]):
         return RunCall(self, self._input(args, kwargs), self.options)
 
     def _input(self, args: Sequence[Any], kwargs: dict[str, Any]) -> Any:
-        # Every worker of `@durable` reads marks.
-        level: Level = "mark" if self._rules == "durable" else "omit none"
-        return self.signature.input_of(args, kwargs, level)
+        return self.signature.input_of(args, kwargs, "mark")
 
     def using(
         self, *, client: "Client | AsyncClient | None" = None, **options: Unpack[RunOptions]

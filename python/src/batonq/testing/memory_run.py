@@ -23,7 +23,7 @@ from uuid import uuid4
 from ..duration import Duration
 from ..errors import BatonError, milliseconds, refuse, shown
 from ..fatal_errors import FatalErrors, read_fatal
-from ..functions.core.history import STOP, is_marker
+from ..functions.core.history import FAILURE, STOP, is_marker
 from ..functions.core.step import OUTGOING, Code, Request, Spec
 from ..functions.core.undoing import End
 from ..functions.host import new_execution
@@ -272,9 +272,6 @@ class MemoryRun(Generic[R]):
         # the exception: an error of the code at which a real run would pause too.
         elif self._is_original and not end.get("isSteady"):
             _nondeterministic(end["value"])
-        # A stopped run of the older form fails. One of `@durable` waits for code that can clean up.
-        elif stop.code and history.rules != "durable":
-            self._end("failed", job_error("history_mismatch", end["value"]))
         else:
             self.state, self.error = "paused", RunError("history_mismatch", end["value"])
 
@@ -282,6 +279,8 @@ class MemoryRun(Generic[R]):
         for wait in self._server.waits:
             self._server.end(wait, "cancelled")
         self.unresolved += unresolved_steps(self._server.history, is_kept=state == "succeeded")
+        summary = json.loads(self._server.history.of(FAILURE).last.output or b"{}")
+        self.unresolved += summary.get("notRun", ())
         self.state, self.error = state, RunError(error.code, error.message) if error else None
 
     async def _replay(self) -> End:
@@ -304,11 +303,6 @@ class MemoryRun(Generic[R]):
             self._require_same("its result", end["value"])
         if self._fault:
             refuse(self._fault)
-        # The older form accepts added and removed steps without a mismatch. In unchanged code, such
-        # a record means that two replays differ.
-        for record in self._server.records if is_original else ():
-            if record.is_added or record.name.startswith("(removed)"):
-                _nondeterministic(f"Replays differ in the step {record.name}.")
         return end
 
     def _intercept(self, given: str, name: str, spec: Spec) -> Spec:
@@ -382,9 +376,7 @@ class MemoryRun(Generic[R]):
             if not isinstance(target, Task | Workflow):
                 return to_json("result", with_classes(result))
             shape = target.signature.result
-            return shape.encode_result(
-                result, is_exact=True, keeps_subclasses=self._workflow._rules == "durable"
-            )
+            return shape.encode_result(result, is_exact=True)
         except BatonError as error:
             raise failed(job_error("invalid_result", error.message)) from None
 

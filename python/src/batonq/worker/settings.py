@@ -191,7 +191,6 @@ class Settings:
                 by_task={name: source_of(one.function) for name, one in self._found.items()}
             ),
             host=host,
-            knows_rules=True,
             sdk=USER_AGENT,
             lease_ms=plain.get("leaseMs", 0),
             manifest=self._manifest(plain),

@@ -15,6 +15,7 @@ const REASONS: Readonly<Record<Run["unresolved"][number]["reason"], string>> = {
   in_doubt: "began, but has no result. It may or may not have taken effect.",
   compensation_failed: "may still have its effect, because its compensation failed.",
   not_compensated: "succeeded, and was not undone.",
+  not_run: "did not run, because it is outside of ctx.cleanup and the run was stopped.",
 };
 
 const WORDS = {

@@ -34,18 +34,13 @@ export class Cursor {
   /** Recorded patches for which the code has not asked. */
   readonly #unasked = new Set<string>();
   /** The markers that this replay has set, whether or not they are committed. */
-  readonly #markers: Map<string, boolean>;
+  readonly #markers = new Map<string, boolean>();
   readonly #unsent: Marker[] = [];
 
-  /**
-   * @param original the cursor of an earlier replay that this one repeats, as only the older form does. Its markers are copied, so both
-   *   take the same paths.
-   */
-  constructor(history: History, { renamed, removed }: Changes, original?: Cursor) {
+  constructor(history: History, { renamed, removed }: Changes) {
     this.#history = history;
     this.#renamed = Object.entries(renamed);
     this.removed = removed;
-    this.#markers = new Map(original === undefined ? [] : original.#markers);
   }
 
   /** Recorded steps that the function has not created. */
@@ -89,9 +84,9 @@ export class Cursor {
     return undefined;
   }
 
-  /** Whether the run goes on without this step: the code declares that, or the older form has inferred it and set a marker. */
+  /** Whether the code declares that the run goes on without this step. */
   isRemoved(name: string): boolean {
-    return this.marker(`(removed) ${name}`) ?? matchesAny(name, this.removed);
+    return matchesAny(name, this.removed);
   }
 
   /** Whether the code before a rename knows this step under another name, and so under another key. */
@@ -149,15 +144,6 @@ export class Cursor {
     this.#ahead.delete(name);
   }
 
-  /**
-   * Leaves out the numbers of a name whose steps had ended before this record, as when a deployment has removed one of its uses. Only the
-   * older form does this, for published values.
-   */
-  skipBefore(given: string, after: number): void {
-    while ((this.#history.steps.get(this.nameOf(given))?.number ?? Infinity) < after)
-      this.skip(given);
-  }
-
   /** Uses up the next number of a name. */
   skip(given: string): void {
     this.#counts.set(given, (this.#counts.get(given) ?? 0) + 1);
@@ -177,11 +163,10 @@ export class Cursor {
    * With true, such a run would take the new path and miss the steps of the old one. It would pause, and the marker would keep it there.
    *
    * @param after the number of the latest delivered record
-   * @param isPast the run is known to have gone on from here
    */
-  isPatched(name: string, after: number, isPast = false): boolean {
+  isPatched(name: string, after: number): boolean {
     const wasHere = (): boolean =>
-      isPast ||
+      this.firstMissed !== undefined ||
       this.unused.some((step) => step.after >= after || this.#history.isKeptAhead(step)) ||
       [...this.#history.resets.values()].some((one) => one.isInDoubt && !this.hasReached(one.name));
     this.#unasked.delete(PATCH + name);

@@ -8,7 +8,7 @@ export const INPUT = "(input)";
 export const STOP = "(stop)";
 export const SECOND_STOP = "(stop)~2";
 export const UNWIND = "(unwind)";
-/** Only the older form sets it. A lenient run lets steps start after a stop, and this marker ends that. */
+/** Only in stored runs of the older form, see adoption.ts. It has ended the steps that a lenient run started after its stop. */
 export const HALT = "(halt)";
 export const FAILURE = "(failure)";
 /** The prefix of a marker that says that a later deployment has given the named step a compensation. */

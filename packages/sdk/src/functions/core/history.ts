@@ -52,8 +52,10 @@ export class History {
   readonly hasShortKey = new Map<string, boolean>();
   /** The number of the latest record. */
   lastNumber = 0;
-  /** The rules that the run follows: `durable`, or `strict` or `lenient` for the older form. The latest record with rules counts. */
+  /** The rules that the run follows: `durable`, or those of the older form (see adoption.ts). The latest record with rules counts. */
   rules: string | undefined;
+  /** The older form has made some of the records, whether or not the run is adopted by now. */
+  hasOlderPast = false;
   /** The revision of the run up to which this copy is complete. The next checkpoint names it. */
   revision = 0;
   /** An estimate of the memory that this history takes. */
@@ -117,11 +119,12 @@ export class History {
     }
     // Other markers do not show that the code has gone on, but `(failure)` follows the end of the code.
     if (name === FAILURE || !isMarker(name)) this.reactedTo = Math.max(this.reactedTo, after);
+    this.hasOlderPast ||= this.isOlder;
   }
 
-  /** Whether a worker has recorded a step. */
-  get hasBegun(): boolean {
-    return this.rules !== undefined || this.reactedTo >= 0;
+  /** Whether the older form has recorded steps, and `durable` has recorded none since. */
+  get isOlder(): boolean {
+    return this.rules !== "durable" && (this.rules !== undefined || this.reactedTo >= 0);
   }
 
   /**

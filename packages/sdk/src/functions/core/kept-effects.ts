@@ -8,7 +8,7 @@
  * So this file tracks the effects that lie ahead: discarded steps whose effects may stay, and steps that are kept ahead. A new step that
  * could be one of them waits. If no branch is on its way to the effect, the run pauses until the code fits or an operator accepts it.
  *
- * This applies to `durable` and to the older form, but only once a repair has discarded a step of the run.
+ * This applies only once a repair has discarded a step of the run.
  */
 import { baseOf } from "./cursor.ts";
 import { ACCEPTED, FAILURE, isMarker, STOP } from "./fold-record.ts";

@@ -7,6 +7,7 @@
  */
 import type { PlannedUndo, PlanRequest } from "../../gen/baton/v1/function.ts";
 import { errorOf } from "../step-failed.ts";
+import { NOT_ADOPTED, obstacleAt, obstacleIn } from "./adoption.ts";
 import { ClosedPast } from "./closed-past.ts";
 import { correctableSteps } from "./correctable-steps.ts";
 import { failureOf, LEFTOVER_CODES, misuse, type Failure } from "./failure.ts";
@@ -37,6 +38,8 @@ export interface Circumstances {
   readonly isSameCode?: () => boolean;
   /** The run has ended, and only this step is undone. */
   readonly undo?: string | undefined;
+  /** See `History.isOlder`. */
+  readonly isOlder?: boolean;
 }
 
 /**
@@ -44,6 +47,8 @@ export interface Circumstances {
  * refusals the steps no longer reject, and a stopped function counts as ended.
  */
 const REFUSALS_MAX = 10_000;
+/** How many of the steps that a stop has kept from running are reported. Code that catches each refusal can ask for any number. */
+const NOT_RUN_MAX = 100;
 /** A command that settles no step. The caller then asks for the next command. */
 const NOTHING = { kind: "cancel", steps: [] } as const;
 
@@ -58,6 +63,8 @@ export class Lifecycle<Own extends Step> {
   stopReason: string | undefined;
   /** The latest delivered record. */
   delivered: RecordedStep | undefined;
+  /** The history is of the older form, and the code has yet to reach its end. Nothing may be recorded meanwhile, see adoption.ts. */
+  isAdopting: boolean;
   readonly #circumstances: Circumstances;
   readonly #effects: KeptEffects;
   readonly #past: ClosedPast;
@@ -78,6 +85,12 @@ export class Lifecycle<Own extends Step> {
   /** The refused steps, which the next command rejects. They never start, and get no record. */
   #refused: Own[] = [];
   #refusalCount = 0;
+  /** The code that runs now reacts to a stop, as a `finally` or `catch` block does. */
+  #isUnwinding = false;
+  /** The steps after which the code is unwinding: those that a stop has rejected, and the clean-up that followed them. */
+  readonly #unwinding = new WeakSet<Step>();
+  /** By their names in the code, the steps that were refused while the code was unwinding. */
+  readonly #notRun = new Map<string, string>();
   #hasStarted = false;
   #ending: Ending | undefined;
   /** The first failure that the code cannot catch, such as a misuse of `ctx`. It fails the function even if that returns. */
@@ -89,6 +102,9 @@ export class Lifecycle<Own extends Step> {
     this.#effects = new KeptEffects(replay, circumstances.isCodeChanged);
     this.#past = new ClosedPast(replay, this.#effects, () => circumstances.isSameCode?.() === true);
     this.#signals = new Signals(replay.history);
+    this.isAdopting = circumstances.isOlder === true;
+    const obstacle = this.isAdopting ? obstacleIn(replay.history) : undefined;
+    if (obstacle !== undefined) replay.reject(obstacle);
   }
 
   /** The result of the function's job. Undefined while the code or its compensations go on. */
@@ -115,6 +131,11 @@ export class Lifecycle<Own extends Step> {
     return this.#awaited.size === 0 && (this.#ending ?? this.#fault ?? this.#undoing) === undefined;
   }
 
+  /** The reason of a pause as operators see it. */
+  explained(reason: string): string {
+    return this.isAdopting ? NOT_ADOPTED + reason : reason;
+  }
+
   /**
    * The code has created a step, with a name from `replay.nameOf`.
    *
@@ -129,6 +150,9 @@ export class Lifecycle<Own extends Step> {
       step.cancellation = isLost ? "race" : "stop";
     else this.#requireUnique(open.get(cursor.nameOf(name, -1)));
     if (!this.replay.claim(step)) return;
+    const obstacle = this.isAdopting ? obstacleAt(history, step) : undefined;
+    if (obstacle !== undefined) return this.replay.reject(obstacle);
+    if (this.#isUnwinding) this.#askedWhileUnwinding(step);
     if (undo !== undefined) this.#undoable.set(step.name, step);
     this.#moved(step);
     const doubt = kind === "signal" ? this.#signals.doubt(name) : undefined;
@@ -144,9 +168,15 @@ export class Lifecycle<Own extends Step> {
   /** The code awaits a step. It therefore sees the step's failure, or reads its signal. */
   awaited(step: Own): void {
     if (step.state !== "settled") this.#awaited.add(step);
+    else if (this.#unwinding.has(step)) this.unwinds();
     this.#unseen.delete(step);
     this.#late.delete(step);
     this.#signals.awaited(step, this.replay.turn);
+  }
+
+  /** The code gets a stop in another way than from a step that settles now. */
+  unwinds(): void {
+    this.#isUnwinding = true;
   }
 
   /** The failures of these steps have reached a branch that nothing awaits. */
@@ -196,6 +226,16 @@ export class Lifecycle<Own extends Step> {
    * @returns undefined if there is nothing to deliver, and the function has either ended or must wait
    */
   next(): Command<Own> | undefined {
+    const command = this.#next();
+    if (command?.kind === "resolve" || command?.kind === "reject")
+      this.#isUnwinding = this.#unwinding.has(command.step);
+    if (command?.kind !== "cancel" || command.steps.length === 0) return command;
+    for (const step of command.steps) if (step.cancellation !== "race") this.#unwinding.add(step);
+    this.#isUnwinding = command.steps.some((step) => this.#unwinding.has(step));
+    return command;
+  }
+
+  #next(): Command<Own> | undefined {
     const { replay } = this;
     if (replay.mismatch !== undefined) return undefined;
     if (this.#undoing !== undefined) return this.#undoing.next();
@@ -219,11 +259,13 @@ export class Lifecycle<Own extends Step> {
     if (this.awaitsOther && (missed || this.isEnding)) return undefined;
     const { undo } = this.#circumstances;
     // For an operator's undo, the replay only had to find the step's compensation. The function itself must not go on.
-    if (undo !== undefined) return this.#close({ kind: "stopped" }, { isKept: false, undo });
+    const closeForUndo = () => this.#close({ kind: "stopped" }, { isKept: false, undo });
+    if (undo !== undefined && !this.isAdopting) return closeForUndo();
     const ending =
       this.#ending?.kind === "threw" ? this.#ending.failure : this.#ending && "returned";
     this.departure = this.#past.departure(this.#fault ?? ending);
-    return this.departure === undefined ? this.#conclude() : undefined;
+    if (this.departure !== undefined || !this.#adopts()) return undefined;
+    return undo === undefined ? this.#conclude() : closeForUndo();
   }
 
   /** Tells the scheduler what to do with an open step. */
@@ -242,6 +284,33 @@ export class Lifecycle<Own extends Step> {
       return this.#signals.isReturning && state === "ready" ? "hold" : "start";
     // When another branch has thrown, begun work may finish, so that it has a result for its compensation. A stop from outside aborts it.
     return cancellation === "throw" && !history.steps.has(STOP) ? "finish" : "cancel";
+  }
+
+  /**
+   * Ends an adoption, now that the code has reached every record. A bug or a misuse of `ctx` pauses the run instead. It can be something
+   * that only the older form allows, such as `Promise.race` over a signal, and failing would compensate a healthy run.
+   *
+   * @returns whether the run goes on
+   */
+  #adopts(): boolean {
+    if (!this.isAdopting) return true;
+    const thrown = this.#ending?.kind === "threw" ? this.#ending.failure : undefined;
+    const problem = this.#fault ?? (thrown?.kind === "bug" ? thrown : undefined);
+    if (problem === undefined) this.isAdopting = false;
+    else this.replay.reject(`The code fails outside of its steps: ${problem.message}`);
+    return problem === undefined;
+  }
+
+  /**
+   * A step in a plain `finally` block is refused like any other, and the machine that it was to destroy stays up. So it is reported. The
+   * ordinary next step of a stopped function is not, because it follows a result and no `Cancelled`.
+   */
+  #askedWhileUnwinding(step: Own): void {
+    const { name, spec, cancellation, isCleanUp } = step;
+    if (isCleanUp) this.#unwinding.add(step);
+    if (cancellation !== "stop" || this.replay.history.steps.has(name)) return;
+    if (this.#notRun.size < NOT_RUN_MAX && !this.#notRun.has(spec.name))
+      this.#notRun.set(spec.name, name);
   }
 
   /** The code has created a step or has ended, so an earlier departure must be judged again. */
@@ -348,8 +417,8 @@ export class Lifecycle<Own extends Step> {
   }
 
   /**
-   * Whether the history shows that the function has failed. Workers of earlier releases fail a run for any late failure of a step. The
-   * replay of such a run must fail too, or it would pause as code that no longer fails.
+   * Whether the history shows that the function has failed. In the stored runs of releases before 0.5, any late failure of a step has
+   * failed the run. The replay of such a run must fail too, or it would pause as code that no longer fails.
    */
   #isFailing(): boolean {
     const { steps } = this.replay.history;
@@ -399,6 +468,7 @@ export class Lifecycle<Own extends Step> {
       causes,
       error: own ? { code: own.code, message: own.message } : null,
       unread: this.#signals.unread,
+      ...(this.#notRun.size > 0 && { notRun: [...this.#notRun.values()] }),
     };
     return this.#close(end, { isKept: false }, { target: causes[0] ?? last, summary });
   }

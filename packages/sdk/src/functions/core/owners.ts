@@ -8,8 +8,7 @@
  * The evidence is in the followers of a record: the steps that the code created when that record was delivered (their `after` is its
  * number). Where the followers do not show which step owns a record, the run pauses.
  *
- * Both `durable` and the older form use this file. It matters where code declares `removed` or `renamed`, where earlier code of the run has
- * done so, and where the older form has inferred a removal.
+ * This matters where code declares `removed` or `renamed`, and where earlier code of the run has done so.
  */
 import { baseOf, matchesAny, type Cursor } from "./cursor.ts";
 import { isFinal, isMarker } from "./fold-record.ts";
@@ -30,8 +29,6 @@ interface Links {
 }
 
 export class Owners {
-  /** The names, without numbers, of steps that the code creates later than their records were created. Only the older form reads it. */
-  readonly moved = new Set<string>();
   readonly #history: History;
   readonly #cursor: Cursor;
   /** The recorded steps that the code has bypassed: it has reached their followers without creating them. */
@@ -81,10 +78,6 @@ export class Owners {
       return this.#isMarked(name) || this.#takes(step, recorded) ? undefined : explainOwner(name);
     // The code has renamed one step of this name and kept another. The marker lets the code of a rollback see that the count has shifted.
     if (cursor.isOldName(spec.name)) return void (recorded ?? this.#unmarked.add(step));
-    if (recorded !== undefined && !isPost(spec.kind) && this.#isLate(recorded, after)) {
-      this.moved.add(baseOf(name));
-      if (this.#wasDropped(recorded)) return explainOwner(name);
-    }
     return this.#mayBeRolledBack(step, recorded)
       ? `The run has used the name ${baseOf(name)} under code that declares it as removed or renamed, so ${name} may be another step here. Deploy code with that declaration.`
       : undefined;
@@ -150,14 +143,6 @@ export class Owners {
     return !this.#witnessOf(previous, Array.isArray(removed) ? removed.map(String) : []);
   }
 
-  /** Whether the older form has inferred its removal, and no step has followed it since. */
-  #wasDropped({ name, number }: RecordedStep): boolean {
-    const { rules, steps } = this.#history;
-    if (rules === "durable" || !this.#cursor.isRemoved(name)) return false;
-    const droppedAt = steps.get(`(removed) ${name}`)?.number ?? Infinity;
-    return !this.#links.byAfter.get(number)?.some(({ firstNumber }) => firstNumber > droppedAt);
-  }
-
   /**
    * A witness that a record belongs to the remaining step of its name: a follower that the code still has, directly or behind removed
    * steps. If another unmarked step of the same name is among those followers, the record may be that of either, and there is no witness.
@@ -186,9 +171,7 @@ export class Owners {
 
   /** Whether the code creates a step after a later delivery than the one that created this record. */
   #isLate(recorded: RecordedStep, after: number): boolean {
-    // Only the older form records `isAdded`, for a step that a deployment has put before recorded ones. Its end is delivered before all
-    // other records, so its `after` is no evidence.
-    return after > recorded.after && recorded.isAdded !== true && this.#history.isCertain(recorded);
+    return after > recorded.after && this.#history.isCertain(recorded);
   }
 
   #isMarked(name: string): boolean {
@@ -215,7 +198,7 @@ function hasOrAwaitsSignal({ kind, state }: RecordedStep): boolean {
   return kind === "signal" && (state === "waiting" || state === "succeeded");
 }
 
-export function explainOwner(name: string): string {
+function explainOwner(name: string): string {
   return (
     `A record of ${baseOf(name)} may be that of a removed step, and the code still has a step of that name. ` +
     'Roll back, or let older runs keep their path, in place of removed: if (!ctx.patched("change")) { the dropped step }'

@@ -6,18 +6,18 @@
  * as they did the first time. Otherwise a replay could pick another winner of a race, and run the steps of both outcomes.
  * The exception is a refused step, which never starts, and settles without a record.
  *
- * `durable` uses this class as it is, and the older form extends it. Besides workers, `testFunction` replays with it, and so does `baton
- * workflows check`, which tries new code on the histories of live runs without starting a step.
+ * Besides workers, `testFunction` replays with this class, and so does `baton workflows check`, which
+ * tries new code on the histories of live runs without starting a step.
  */
 import type { StepRecord } from "../../gen/baton/v1/function.ts";
 import { Cursor, type Changes } from "./cursor.ts";
-import { HALT, isFinal, STOP, UNWIND } from "./fold-record.ts";
+import { isFinal, STOP, UNWIND } from "./fold-record.ts";
 import type { History, RecordedStep } from "./history.ts";
 import { Owners } from "./owners.ts";
 import type { Step, StepSpec } from "./step.ts";
 
 /** The markers that are delivered like results, and cancel the open steps. */
-export const STOPS: ReadonlySet<string> = new Set([STOP, UNWIND, HALT]);
+const STOPS: ReadonlySet<string> = new Set([STOP, UNWIND]);
 
 export class Replay<Own extends Step = Step> {
   readonly history: History;
@@ -44,10 +44,9 @@ export class Replay<Own extends Step = Step> {
   /** The records that wait for delivery: stops, and the final records of open steps. The earliest is last. */
   readonly #ready: RecordedStep[] = [];
 
-  /** @param original the cursor of a replay that is repeated */
-  constructor(history: History, changes: Changes, original?: Cursor) {
+  constructor(history: History, changes: Changes) {
     this.history = history;
-    this.cursor = new Cursor(history, changes, original);
+    this.cursor = new Cursor(history, changes);
     this.owners = new Owners(history, this.cursor);
     this.#notice(history.steps.keys());
   }
@@ -99,7 +98,7 @@ export class Replay<Own extends Step = Step> {
   /** Opens a step. If the history has its result, that is queued for delivery. */
   enter(step: Own): void {
     this.open.set(step.name, step);
-    this.match(step, this.history.steps.get(step.name));
+    this.#match(step, this.history.steps.get(step.name));
   }
 
   /** Takes the upcoming record. @returns its step; undefined for a stop */
@@ -125,7 +124,6 @@ export class Replay<Own extends Step = Step> {
 
   /** The reason of a pause that ends when an operator decides that this step has happened. */
   offer(text: string, step: string): string {
-    // Servers of 0.4 know no `accept`, and find the command by these words.
     const reason = `${text} baton runs retry RUN --happened ${JSON.stringify(step)}`;
     this.offers.set(reason, { text, step });
     return reason;
@@ -140,7 +138,7 @@ export class Replay<Own extends Step = Step> {
    * Moves an open step to the state that its records show. A record of another kind or target is a mismatch: the code would otherwise get
    * the result of different work that has the same name.
    */
-  protected match(step: Own, recorded: RecordedStep | undefined): void {
+  #match(step: Own, recorded: RecordedStep | undefined): void {
     if (recorded === undefined) return void [this.unrecorded.add(step), this.changed.add(step)];
     this.unrecorded.delete(step);
     const was = natureOf(recorded);
@@ -154,25 +152,19 @@ export class Replay<Own extends Step = Step> {
     // signals. If they were dropped after it, a signal that the loser of a race has received would never go back to the buffer.
     if (recorded.state !== "due") step.attached = undefined;
     step.move(isFinal(recorded) ? "end" : recorded.state === "waiting" ? "wait" : "resume");
-    if (isFinal(recorded)) this.makeReady(recorded);
+    if (isFinal(recorded)) this.#makeReady(recorded);
     else this.changed.add(step);
   }
 
-  /** Queues a record for delivery, in the order of `rankOf`. */
-  protected makeReady(recorded: RecordedStep): void {
-    const rank = this.rankOf(recorded);
+  /** Queues a record for delivery, in the order of the numbers. */
+  #makeReady(recorded: RecordedStep): void {
     let [low, high] = [0, this.#ready.length];
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (this.rankOf(this.#ready[middle] ?? recorded) > rank) low = middle + 1;
+      if ((this.#ready[middle] ?? recorded).number > recorded.number) low = middle + 1;
       else high = middle;
     }
     this.#ready.splice(low, 0, recorded);
-  }
-
-  /** The position of a record in the order of delivery. The older form overrides it. */
-  protected rankOf({ number }: RecordedStep): number {
-    return number;
   }
 
   /** Hands the steps that have new records to their open step, to the queue of deliveries, or to the cursor. */
@@ -180,8 +172,8 @@ export class Replay<Own extends Step = Step> {
     for (const name of names) {
       const recorded = this.history.steps.get(name);
       const step = this.open.get(name);
-      if (step !== undefined) this.match(step, recorded);
-      else if (STOPS.has(name) && recorded !== undefined) this.makeReady(recorded);
+      if (step !== undefined) this.#match(step, recorded);
+      else if (STOPS.has(name) && recorded !== undefined) this.#makeReady(recorded);
       else this.cursor.expect(name);
     }
   }

@@ -6,12 +6,10 @@
  *
  * An ordinary step runs first and is recorded afterwards. A step that must not be forgotten or repeated after a crash is announced: its
  * code runs only once the server has committed a `running` record.
- *
- * It serves both `durable` and the older form. The lifecycle of each form says what it wants of an open step.
  */
 import { StepRecord, type CheckpointAck, type NewStepRecord } from "../../gen/baton/v1/function.ts";
 import { wireError } from "../../worker/job-error.ts";
-import { isFinal, isMarker, SHORT_KEYS } from "./fold-record.ts";
+import { INPUT, isFinal, isMarker, SHORT_KEYS } from "./fold-record.ts";
 import type { Replay } from "./replay.ts";
 import { isShortKey } from "./step-keys.ts";
 import { permitRelease, permitRequest } from "./step-permits.ts";
@@ -50,7 +48,6 @@ export type StepCommand =
     };
 
 export interface Scheduling {
-  readonly rules: string;
   readonly codeVersion: string | undefined;
   readonly intentOf: (step: Step) => Intent;
   readonly keyOf: (step: Step) => string;
@@ -143,10 +140,9 @@ export class Scheduler {
   /** The records of the next checkpoint. */
   send(): NewStepRecord[] {
     const { history } = this.#replay;
-    const { rules, codeVersion: version } = this.#rules;
+    const { codeVersion: version } = this.#rules;
     const count = batchSize(this.#outbox);
-    // Only `durable` needs `due` records, because the older form does not use closed-past.ts.
-    const notes = rules === "durable" ? this.#overtaken(this.#outbox.slice(0, count)) : [];
+    const notes = this.#overtaken(this.#outbox.slice(0, count));
     // If both do not fit into one checkpoint, the `due` records go first, alone. In the other order, a crash between the two checkpoints
     // would leave an unrecorded step in the past, and pause a run whose code has not changed.
     const own = notes.length + count > CHECKPOINT_RECORDS_MAX ? [] : this.#outbox.splice(0, count);
@@ -157,8 +153,8 @@ export class Scheduler {
       if (record && version && history.codeVersion !== version) record.codeVersion = version;
       // A run with recorded rules counts as begun, and its input is not validated again. A marker can be committed before the input is, so
       // only the records of steps carry the rules. Otherwise a crash after that marker would let the function run with an invalid input.
-      if (record && history.rules !== rules && (step ?? !isMarker(record.name)))
-        record.rules = rules;
+      if (record && history.rules !== "durable" && (step ?? !isMarker(record.name)))
+        record.rules = "durable";
       return sent;
     });
   }
@@ -197,8 +193,8 @@ export class Scheduler {
       const output = Buffer.from(JSON.stringify(value));
       const record = StepRecord.fromPartial({
         name,
-        // The marker of short keys applies to the whole run. It follows no record, so that a repair which discards earlier records keeps it.
-        after: name === SHORT_KEYS ? 0 : after,
+        // These markers apply to the whole run. They follow no record, so that a repair which discards earlier records keeps them.
+        after: name === SHORT_KEYS || name === INPUT ? 0 : after,
         kind: "step",
         state: "succeeded",
         output,

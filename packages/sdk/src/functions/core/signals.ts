@@ -6,8 +6,6 @@
  * - The signals of waits that the code never awaited are reported as unread when the function ends.
  * - If the code awaits a wait, goes on without it, and does not react to its signal, the signal may be lost. A further wait of that name
  *   could then wait for ever, so the lifecycle fails or pauses the run.
- *
- * Only `durable` uses this file. The older form tracks its signals in the folder legacy.
  */
 import type { History } from "./history.ts";
 import { isAction, type Step } from "./step.ts";

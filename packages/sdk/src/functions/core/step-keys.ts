@@ -2,12 +2,10 @@
  * The idempotency keys of steps. The cases of test/conformance/step-keys.json specify them.
  *
  * A key ends with the name of its step. If an HTTP header cannot carry that name, the key can take a short form, which ends with a hash.
- * Workers of release 0.4 and earlier know only the long form, and can take a run over at any time. So a step gets a short key only where
- * no worker has used its long key, and none will:
+ * Stored runs can have steps that have used the long form: those of releases before 0.5, and those of 0.5 without its `/v2` imports. A second
+ * key could repeat the effect, so a step gets a short key only where no worker has used its long key:
  *
- * - A function with the original defaults never begins to use short keys, because a released program may read the name from its key.
- *   Nor does one of the older form.
- * - Otherwise, keys are short after the marker {@link SHORT_KEYS}, at which an older worker pauses the run.
+ * - Keys are short after the marker {@link SHORT_KEYS}.
  * - The marker cannot be set if a lost worker may have run a step under its long key. A call can then still begin with a short key,
  *   because the server keeps the key of a call for retries, and no worker has to compute it again.
  *
@@ -52,24 +50,18 @@ export function keyOf(
   return formatKey(prefix, history.roundOf(name), name, isShort);
 }
 
-export interface KeyRules {
-  /** `<run id>:<generation>` */
-  readonly prefix: string;
-  /** The function follows the rules of `durable`. */
-  readonly mayMark: boolean;
-}
-
 /** Chooses the form of the keys in one execution. */
 export class StepKeys {
   readonly #replay: Replay;
-  readonly #rules: KeyRules;
+  /** `<run id>:<generation>` */
+  readonly #prefix: string;
   /** An earlier job may have run the steps that follow from the records up to this number, without recording them. */
   #doubtedTo = -1;
   /** A step whose name fits no header may have begun under its long key, even if it has no record yet. */
   #hasLongKey = false;
 
-  constructor(replay: Replay, rules: KeyRules) {
-    [this.#replay, this.#rules] = [replay, rules];
+  constructor(replay: Replay, prefix: string) {
+    [this.#replay, this.#prefix] = [replay, prefix];
   }
 
   /**
@@ -78,7 +70,7 @@ export class StepKeys {
    * After a wrong true, the next job could give a short key to a step that has run under its long one, and it could take effect twice.
    */
   isCleanAfter(kind: string): boolean {
-    if (!this.#rules.mayMark || this.#hasLongKey) return false;
+    if (this.#hasLongKey) return false;
     return kind === "suspended" || (kind === "held" && this.#replay.after > this.#doubtedTo);
   }
 
@@ -90,14 +82,13 @@ export class StepKeys {
   /** The step is about to start, or to be cancelled. @returns whether the marker must precede that */
   begin(step: Step): boolean {
     const { cursor, history } = this.#replay;
-    const { mayMark } = this.#rules;
     const { kind } = step.spec;
-    if (!mayMark || fitsHeader(step.name) || !KEYED_KINDS.has(kind)) return false;
+    if (fitsHeader(step.name) || !KEYED_KINDS.has(kind)) return false;
     if (cursor.marker(SHORT_KEYS) === true) return false;
     const isDoubted = step.after <= this.#doubtedTo;
     // A lost worker may have come this far, so the marker cannot be set here. But a call takes effect only through its record, so this one
     // can begin with a short key of its own.
-    if (isDoubted && this.#mayBeginShort(step)) return false;
+    if (isDoubted && isKeptByServer(step)) return false;
     // The marker changes the keys of all steps of the run. If one of them may have used its long key, the marker would give it a second
     // key, and it could take effect twice.
     // `history.hasShortKey` holds only the steps whose names fit no header, so false there means that such a step has a long key. Steps
@@ -108,12 +99,7 @@ export class StepKeys {
 
   /** The idempotency key of a step that starts. */
   of(step: Step): string {
-    return keyOf(this.#rules.prefix, this.#replay, keyOwner(step), this.#mayBeginShort(step));
-  }
-
-  /** Whether the step may get a short key without the marker. */
-  #mayBeginShort(step: Step): boolean {
-    return this.#rules.mayMark && isKeptByServer(step);
+    return keyOf(this.#prefix, this.#replay, keyOwner(step), isKeptByServer(step));
   }
 }
 

@@ -4,7 +4,7 @@ import { wireError } from "../../worker/job-error.ts";
 import type { History } from "./history.ts";
 import type { Step } from "./step.ts";
 
-/** A server that knows no limits of steps carries out this request instead, so the step never runs unlimited. */
+/** The protocol wants a request with each waiting record. The server disregards it beside `limits`. */
 const ASK_AGAIN = '{"wait":{"forMs":10000}}';
 /**
  * How often a limited step may lose its worker, as for jobs. The worker counts this itself: to the server, each request for permits is
@@ -33,7 +33,7 @@ export function permitRequest(
   );
 }
 
-/** The record that gives an attempt's permits back. To a server that knows no limits of steps, it only says that the step has run. */
+/** The record that gives an attempt's permits back. */
 export function permitRelease(step: Step, attempts: number, closesMs = 0): NewStepRecord {
   const release = { closesMs: Math.ceil(closesMs) };
   return step.record({ state: "running", attempts, durationMs: 1 }, { release });

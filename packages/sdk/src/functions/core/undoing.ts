@@ -3,8 +3,7 @@
  * compensations one at a time. The server plans from the records. The code of each compensation comes from the replay, so only a step that
  * the code has reached can be undone.
  *
- * Only `durable` runs this code, and the older form shares just the type `FunctionEnd`. It runs after a success too, where only the losers
- * of races are undone, and for an operator's undo of one step of a run that has ended.
+ * It runs after a success too, where only the losers of races are undone, and for an operator's undo of one step of a run that has ended.
  */
 import type { PlannedUndo, PlanRequest } from "../../gen/baton/v1/function.ts";
 import type { Failure } from "./failure.ts";

@@ -5,7 +5,6 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { Fatal } from "../../jobs/control-errors.ts";
 import { durable } from "../../workflows/durable.ts";
-import { workflow } from "../../workflows/workflow-builder.ts";
 import type { StepFailed } from "../step-failed.ts";
 import type { WorkflowContext } from "../workflow-context.ts";
 import { testFunction, type TestRun } from "../../testing.ts";
@@ -14,7 +13,7 @@ type Ctx = WorkflowContext<unknown>;
 type Code = (ctx: Ctx) => Promise<unknown>;
 
 const define = (code: Code, settings = {}) =>
-  workflow({ name: "f", ...settings, run: (_input: unknown, ctx) => code(ctx) });
+  durable({ name: "f", ...settings, run: (_input: unknown, ctx) => code(ctx) });
 const start = (code: Code, settings = {}) => testFunction(define(code, settings), null);
 const act = (ctx: Ctx, name: string) => ctx.step(name, () => ({ id: name }));
 const charge = (ctx: Ctx, name = "charge") =>
@@ -77,8 +76,10 @@ describe("a stop", () => {
     try {
       await ctx.sleep(`hold ${n}`, "9d");
     } finally {
-      await ctx.sleep(`wait ${n}`, n);
-      await act(ctx, `unlock ${n}`);
+      await ctx.cleanup(async () => {
+        await ctx.sleep(`wait ${n}`, n);
+        await act(ctx, `unlock ${n}`);
+      });
     }
   };
   const STOPS: Record<string, (run: TestRun) => Promise<unknown>> = {
@@ -87,7 +88,7 @@ describe("a stop", () => {
     "a throw": (run) => run.reject("ok"),
   };
   for (const [what, stop] of Object.entries(STOPS))
-    it(`by ${what} runs the finally of every branch`, async () => {
+    it(`by ${what} runs the clean-up of every branch`, async () => {
       const run = await start(
         (ctx) => Promise.all([ctx.approval("ok"), hold(ctx, 1), hold(ctx, 2)]),
         { timeout: "1d" },
@@ -99,15 +100,12 @@ describe("a stop", () => {
       assert.equal(done(run), "wait 1,wait 2,unlock 1,unlock 2");
     });
 
-  it("starts only clean-up in a strict function, even in a loop that catches everything", async () => {
-    const run = await start(
-      async (ctx) => {
-        await charge(ctx);
-        await ctx.waitFor("objection").catch(() => ctx.cleanup(() => act(ctx, "notify")));
-        for (;;) await act(ctx, "delete").catch(() => 0);
-      },
-      { strict: true },
-    );
+  it("starts only clean-up, even in a loop that catches everything", async () => {
+    const run = await start(async (ctx) => {
+      await charge(ctx);
+      await ctx.waitFor("objection").catch(() => ctx.cleanup(() => act(ctx, "notify")));
+      for (;;) await act(ctx, "delete").catch(() => 0);
+    });
 
     await run.cancel();
 
@@ -142,39 +140,6 @@ describe("signals", () => {
     await run.skipTime(2);
 
     assert.deepEqual(await run.result(), ["b", "a", "b", null]);
-  });
-
-  const LISTENERS: Record<string, Code> = {
-    "the loser of Promise.race": (ctx) => Promise.race([ctx.waitFor("quit"), ctx.sleep("rest", 0)]),
-    "a callback": async (ctx) => [ctx.waitFor("quit").then(() => true), await ctx.sleep("rest", 0)],
-  };
-  for (const [what, listen] of Object.entries(LISTENERS))
-    for (const isContinued of [false, true])
-      it(`pass from ${what} to the next ${isContinued ? "generation" : "wait"}`, async () => {
-        const run = await start(async (ctx) => {
-          if (ctx.run.generation > 1) return ctx.waitFor("quit");
-          await listen(ctx);
-          await ctx.sleep("bill", 1);
-          return isContinued ? ctx.continueAsNew(null) : ctx.waitFor("quit");
-        });
-
-        await run.signal("quit", 7);
-        await run.skipTime(1);
-
-        assert.equal(await run.result(), 7);
-      });
-
-  it("are read once by Promise.all", async () => {
-    const run = await start(async (ctx) => {
-      await Promise.all([ctx.waitFor("a"), act(ctx, "x").then(() => ctx.sleep("y", 1))]);
-      return ctx.waitFor("a");
-    });
-
-    await run.signal("a", 1);
-    await run.skipTime(1);
-    await run.signal("a", 2);
-
-    assert.equal(await run.result(), 2);
   });
 });
 
@@ -212,6 +177,10 @@ describe("a deployment", () => {
     "charge charge mail ship go",
     "mail ship go",
     `${OLD} bug`,
+    "charge used mail ship go last",
+    "charge ship go last",
+    "ship mail charge go",
+    "aside ship mail charge go",
   ])
     it(`of "${text}" pauses the run without an effect, until the old code is back`, async () => {
       const run = await deployed(text);
@@ -223,13 +192,9 @@ describe("a deployment", () => {
     });
 
   for (const [text, added, settings] of [
-    ["charge used mail ship go last", ",used,last"],
-    ["charge ship go last", ",last"],
-    ["ship mail charge go", ""],
-    ["aside ship mail charge go", ""],
     ["charge patch mail ship go", ""],
     ["pay mail ship go", "", { renamed: { charge: "pay" } }],
-    ["charge post ship go", ",post", { removed: ["m*"] }],
+    ["charge ship go last", ",last", { removed: ["m*"] }],
   ] as const)
     it(`of "${text}" lets the run go on`, async () => {
       const run = await deployed(text, settings);

@@ -13,7 +13,7 @@ import { Fatal } from "../../jobs/control-errors.ts";
 import { checkFatal } from "../../jobs/fatal-errors.ts";
 import { parseTrusted } from "../../jobs/from-wire.ts";
 import type { Task } from "../../jobs/task.ts";
-import { LOST_RESULTS, unresolvedSteps } from "../../portable/step-effects.ts";
+import { LOST_RESULTS, stepsNotRun, unresolvedSteps } from "../../portable/step-effects.ts";
 import { MemoryStreams } from "../../streams/memory-streams.ts";
 import { DURATION_EXAMPLES, readDuration, type Duration } from "../../time/duration.ts";
 import { classifyOutcome } from "../../worker/classify-outcome.ts";
@@ -21,7 +21,7 @@ import type { Settlement } from "../../worker/execute.ts";
 import { messageOf, toWireError, wireError } from "../../worker/job-error.ts";
 import { WORKFLOW, type Workflow } from "../../workflows/typed-workflow.ts";
 import { trusted } from "../../base/trusted.ts";
-import { isFinal, isMarker, STOP } from "../core/fold-record.ts";
+import { FAILURE, isFinal, isMarker, STOP } from "../core/fold-record.ts";
 import { isOutgoing, type StepSpec } from "../core/step.ts";
 import type { ActivationEnd, Execution, ExecutionHost } from "../execution.ts";
 import { codeOf, newExecution } from "../function-task.ts";
@@ -263,8 +263,6 @@ class MemoryRun implements TestRun<never> {
       else if (this.#isOriginal && end.isSteady !== true) throw nondeterministic(end.value);
       else {
         const error = { code: "history_mismatch", message: end.value };
-        const { steps, rules } = this.#server.history;
-        if (steps.has(STOP) && rules !== "durable") return this.#end("failed", error);
         return void Object.assign(this, { state: "paused", error });
       }
     }
@@ -295,7 +293,8 @@ class MemoryRun implements TestRun<never> {
     const { history, waits } = this.#server;
     for (const { name, kind } of waits) this.#server.append({ name, kind, state: "cancelled" });
     const left = unresolvedSteps(history.steps, history.resets, state === "succeeded");
-    this.unresolved = [...this.unresolved, ...left.map(({ step }) => step.name)];
+    const notRun = stepsNotRun(history.steps.get(FAILURE)?.output?.toString());
+    this.unresolved = [...this.unresolved, ...left.map(({ step }) => step.name), ...notRun];
     [this.state, this.error] = [state, error && { code: error.code, message: error.message }];
   }
 
@@ -315,9 +314,6 @@ class MemoryRun implements TestRun<never> {
       checkpoint: async (known, records, _isIdle, _awaitsCall, planRequest) => {
         const ack = await this.#server.checkpoint(known, records, planRequest);
         hasResult ||= records.length > 0 && ack.records.some(isFinal);
-        for (const { name, isAdded } of isOriginal ? ack.records : [])
-          if (isAdded === true || name.startsWith("(removed)"))
-            this.#fault ??= nondeterministic(`Replays differ in the step ${name}.`);
         return ack;
       },
     };
@@ -332,14 +328,13 @@ class MemoryRun implements TestRun<never> {
       execution = await newExecution(this.#code, host, run, {
         isOriginal,
         intercept,
-        mismatchDelayMs: 0,
       });
     } catch (error) {
       if (!(error instanceof Fatal)) throw error;
       return { kind: "failed", error: { code: error.code, message: error.message, stack: "" } };
     }
     const end = await execution.activate();
-    execution.program.abandon?.();
+    execution.program.abandon();
     if (end.kind === "returned" || end.kind === "continued")
       this.#requireSame("its result", inspect(end.value, WHOLE));
     if (this.#fault !== undefined) throw this.#fault;

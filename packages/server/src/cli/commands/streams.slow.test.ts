@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { createClient, createWorker, Fatal, task, workflow, type Client } from "@baton/sdk";
+import { createClient, createWorker, durable, Fatal, task, type Client } from "@baton/sdk";
 import { connectRun } from "@baton/sdk/browser";
 
 import { aServer, startCli, type TestServer } from "../../../test/cli.ts";
@@ -27,7 +27,7 @@ describe("baton streams and baton runs token", () => {
     },
   });
   const broken = task({ name: "broken", run: () => Promise.reject(new Fatal("on purpose")) });
-  const talk = workflow({
+  const talk = durable({
     name: "talk",
     run: (_input, ctx) =>
       ctx.step("say", async (step) => {

@@ -3,14 +3,7 @@ import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import {
-  durable,
-  task,
-  workflow,
-  type Task,
-  type Workflow,
-  type WorkflowContext,
-} from "@baton/sdk";
+import { durable, task, type Task, type Workflow, type WorkflowContext } from "@baton/sdk";
 
 import type { Entry } from "./bank.ts";
 import * as orders from "./order-function.ts";
@@ -57,15 +50,10 @@ export function transferTask(directory: string): Task {
   });
 }
 
-/** @param form `durable`, or whether the older form is strict */
-export function orderFunction(
-  directory: string,
-  form: "durable" | boolean,
-): Workflow<orders.OrderInput> {
+export function orderFunction(directory: string): Workflow<orders.OrderInput> {
   const run = (
     input: orders.OrderInput,
     ctx: WorkflowContext<orders.OrderInput>,
   ): Promise<unknown> => orders.runOrder(input, ctx, new BankFile(directory, input.order));
-  const name = orders.orderName({ isStrict: form !== false, isDurable: form === "durable" });
-  return form === "durable" ? durable({ name, run }) : workflow({ name, strict: form, run });
+  return durable({ name: orders.ORDER_FUNCTION, run });
 }

@@ -12,7 +12,7 @@ export type Entry =
   | { readonly kind: "once"; readonly key: string }
   /** `start`: the code of a payment without a compensation begins. */
   | { readonly kind: "start" | "lock" | "unlock"; readonly id: string; readonly scope: string }
-  /** From here until a retry, the strict function of the run knows that it is stopped. */
+  /** From here until a retry, the function of the run knows that it is stopped. */
   | { readonly kind: "stopped"; readonly scope: string }
   | { readonly kind: "retried" | "undo" };
 

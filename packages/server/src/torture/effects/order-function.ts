@@ -34,16 +34,9 @@ export interface Transfer {
 }
 
 export const TRANSFER_TASK = "bank-transfer";
+export const ORDER_FUNCTION = "bank-order";
 export const LATE_MS = 200;
 const SLEEP_MS = 300;
-
-export function orderName({
-  isStrict,
-  isDurable,
-}: Pick<OrderPlan, "isStrict" | "isDurable">): string {
-  if (isDurable === true) return "bank-durable-order";
-  return isStrict ? "bank-strict-order" : "bank-order";
-}
 
 /** A charge or a refund, as the code of a step or as the handler of `TRANSFER_TASK`. */
 export async function transfer(
@@ -97,7 +90,7 @@ async function runBlock(place: Place, block: Block): Promise<void> {
 }
 
 async function runStatement(place: Place, one: Statement): Promise<unknown> {
-  const { ctx, teller, beliefs, scope, order, plan } = place;
+  const { ctx, teller, beliefs, scope, order } = place;
   const { id } = one;
   switch (one.kind) {
     case "pay":
@@ -119,11 +112,6 @@ async function runStatement(place: Place, one: Statement): Promise<unknown> {
       return ctx.approval(id);
     case "bids":
       return takeBids(place, id);
-    case "poll": {
-      const read = readerOf(place);
-      const payload = await Promise.race([nextSignal(place), ctx.sleep(id, SLEEP_MS)]);
-      return payload !== undefined && read(payload);
-    }
     case "race":
       return race(place, one);
     case "all":
@@ -146,8 +134,8 @@ async function runStatement(place: Place, one: Statement): Promise<unknown> {
         });
       }
     case "child": {
-      const own = { isStrict: plan.isStrict, isDurable: plan.isDurable, generations: [one.body] };
-      return ctx.call(id, { workflow: orderName(plan) }, { order, plan: own });
+      const own = { generations: [one.body] };
+      return ctx.call(id, { workflow: ORDER_FUNCTION }, { order, plan: own });
     }
     case "note":
       return (await ctx.step(id, () => ({ text: "note" }))).text.length;
@@ -165,11 +153,11 @@ function nextSignal({ ctx, channel, plan }: Place): Promise<unknown> {
 }
 
 /** Notes what `nextSignal` gives. The payload of a message is published, and is its reply. */
-function readerOf({ ctx, beliefs, channel, plan }: Place): (signal: unknown) => void {
+function readerOf({ ctx, beliefs, channel }: Place): (signal: unknown) => void {
   const read = (beliefs.read[channel] ??= []);
   return (signal) => {
     // `durable` must see a reaction to a signal that comes beside other branches.
-    if (!isMessage(signal) && plan.isDurable === true) void ctx.publish(channel, signal);
+    if (!isMessage(signal)) void ctx.publish(channel, signal);
     if (!isMessage(signal)) return void read.push(signal);
     read.push(signal.payload);
     void ctx.publish(channel, signal.payload);
@@ -188,7 +176,7 @@ async function payByClerk(
   id: string,
 ): Promise<void> {
   const input = { order, plan: { ...plan, generations: [] }, isClerk: true };
-  const to = { workflow: orderName(plan), key: `${order} ${id}`, start: { input } };
+  const to = { workflow: ORDER_FUNCTION, key: `${order} ${id}`, start: { input } };
   const message = { name: "pay", payload: id };
   if (kind === "ask") await ctx.ask(id, to, message);
   else await ctx.join(`join ${id}`, (await ctx.send(id, to, message)).runId);
@@ -201,7 +189,7 @@ async function serveAsClerk(place: Place): Promise<void> {
   await reply();
 }
 
-function pay({ ctx, teller, order, scope, plan }: Place, payment: Payment): Promise<unknown> {
+function pay({ ctx, teller, order, scope }: Place, payment: Payment): Promise<unknown> {
   type Receipt = { readonly key: string };
   const charge = { order, scope, payment };
   const refund = (of: string, step: StepContext): unknown =>
@@ -213,15 +201,14 @@ function pay({ ctx, teller, order, scope, plan }: Place, payment: Payment): Prom
   const undo = {
     none: {},
     result: { compensate: ({ key }: Receipt, step: StepContext) => refund(key, step) },
-    key: { compensate: { byKey: plan.isDurable === true ? settle : refund } },
+    key: { compensate: { byKey: settle } },
     "known key": { compensate: { byKey: refund } },
     call: {
       compensate: { call: TRANSFER_TASK, input: ({ key }: Receipt) => ({ ...charge, of: key }) },
     },
   }[payment.undo];
   const declared = payment.isIdempotent === true ? { idempotent: true } : {};
-  const isOnce =
-    plan.isDurable === true && payment.undo !== "none" && payment.isIdempotent !== true;
+  const isOnce = payment.undo !== "none" && payment.isIdempotent !== true;
   const code = (step: StepContext): Promise<Receipt> => {
     if (isOnce) teller.book({ kind: "once", key: step.idempotencyKey });
     return transfer(teller, charge, step);
@@ -247,9 +234,6 @@ async function race(place: Place, one: Extract<Statement, { kind: "race" }>): Pr
   const start = (): Promise<unknown> => (one.pay ? pay(place, one.pay) : nextSignal(place));
   const forms: Record<Form, () => Promise<unknown> | typeof start> = {
     bare: start,
-    helper: async () => start(),
-    // oxlint-disable-next-line unicorn/no-thenable -- A table that nothing awaits.
-    then: () => start().then((value) => value),
     function: () => start,
     nested: () => async () => {
       const branches = { first: start(), never: ctx.sleep(`${one.id} never`, "1d") };

@@ -16,13 +16,13 @@ export interface Payment {
   readonly fault: "none" | "declined" | "lost" | "unstorable" | "late" | "refund_fails";
 }
 
-const FORMS = ["bare", "helper", "then", "function", "nested"] as const;
+const FORMS = ["bare", "function", "nested"] as const;
 export type Form = (typeof FORMS)[number];
 
 export type Statement =
   | Payment
   | {
-      readonly kind: "sleep" | "signal" | "approval" | "bids" | "poll" | "send" | "ask";
+      readonly kind: "sleep" | "signal" | "approval" | "bids" | "send" | "ask";
       readonly id: string;
     }
   /** Against a timer. Without a payment, it races for a signal. */
@@ -35,9 +35,6 @@ export type Statement =
 export type Block = readonly Statement[];
 
 export interface OrderPlan {
-  readonly isStrict: boolean;
-  /** It is made with `durable`, and strict. */
-  readonly isDurable?: boolean | undefined;
   /** It replies to its signals, and has other runs pay. */
   readonly hasMessages?: boolean;
   /** `continueAsNew` leads from each to the next. */
@@ -53,14 +50,20 @@ export function oneOf<const Item>(draw: Draw, items: readonly [Item, ...Item[]])
 export function generatePlan(draw: Draw, hasMessages: boolean = false): OrderPlan {
   let count = 0;
   const nextId = (): string => `s${(count += 1)}`;
-  const payment = (id: string): Payment => ({
-    ...{ kind: "pay", id, name: id, via: oneOf(draw, ["step", "step", "call"]) },
-    undo: oneOf(draw, ["none", "result", "result", "key", "call"]),
-    fault:
+  const payment = (id: string): Payment => {
+    const via = oneOf(draw, ["step", "step", "call"]);
+    const undo = oneOf(draw, ["none", "result", "result", "key", "call"]);
+    const fault =
       draw(3) < 2
         ? "none"
-        : oneOf(draw, ["declined", "lost", "unstorable", "late", "refund_fails"]),
-  });
+        : oneOf(draw, ["declined", "lost", "unstorable", "late", "refund_fails"]);
+    return {
+      ...{ kind: "pay", id, name: id, via, undo, fault },
+      ...(undo !== "none" && draw(2) === 1 && { isIdempotent: true }),
+      ...(undo === "key" &&
+        draw(3) === 2 && { undo: "known key", fault: draw(2) === 0 ? "late" : fault }),
+    };
+  };
   const block = (depth: number): Block =>
     Array.from({ length: 1 + draw(depth === 0 ? 4 : 2) }, () => statement(depth + 1));
   const statement = (depth: number): Statement => {
@@ -68,8 +71,7 @@ export function generatePlan(draw: Draw, hasMessages: boolean = false): OrderPla
     const shape = draw(depth > 2 ? 7 : 10);
     if (shape === 3 && hasMessages) return { kind: oneOf(draw, ["send", "ask"]), id };
     if (shape < 4) return payment(id);
-    if (shape === 4)
-      return { kind: oneOf(draw, ["sleep", "signal", "approval", "bids", "poll"]), id };
+    if (shape === 4) return { kind: oneOf(draw, ["sleep", "signal", "approval", "bids"]), id };
     if (shape === 5) return { kind: "race", id, form: oneOf(draw, FORMS) };
     if (shape === 6) return { kind: "race", id, form: oneOf(draw, FORMS), pay: payment(nextId()) };
     if (shape > 7) return { kind: oneOf(draw, ["lock", "catch", "child"]), id, body: block(depth) };
@@ -78,40 +80,15 @@ export function generatePlan(draw: Draw, hasMessages: boolean = false): OrderPla
   };
   return {
     hasMessages,
-    isStrict: draw(2) === 0,
     generations: draw(5) < 4 ? [block(0)] : [block(0), block(0)],
   };
 }
 
-/** The plan in the forms that `durable` permits, with the declarations that only it has. */
-export function asDurable(draw: Draw, plan: OrderPlan): OrderPlan {
-  const payment = (one: Payment): Payment => ({
-    ...one,
-    ...(one.undo !== "none" && draw(2) === 1 && { isIdempotent: true }),
-    ...(one.undo === "key" &&
-      draw(3) === 2 && { undo: "known key", fault: draw(2) === 0 ? "late" : one.fault }),
-  });
-  const statement = (one: Statement): Statement => {
-    if ("branches" in one)
-      return { ...one, branches: one.branches.map((own) => own.map(statement)) };
-    if ("body" in one) return { ...one, body: one.body.map(statement) };
-    if (one.kind === "pay") return payment(one);
-    if (one.kind === "poll") return { kind: "race", id: one.id, form: "bare" };
-    if (one.kind !== "race") return one;
-    const form = one.form === "helper" || one.form === "then" ? "function" : one.form;
-    return { ...one, form, ...(one.pay && { pay: payment(one.pay) }) };
-  };
-  const generations = plan.generations.map((block) => block.map(statement));
-  return { ...plan, isStrict: true, isDurable: true, generations };
-}
-
+/** A run pauses for these, once it has a record of the payment. */
+export const UNDECLARED_EDITS = ["note", "check", "sleep", "rename", "return"] as const;
 /** A run must go on with these. */
-export const HARMLESS_EDITS = ["note", "patch", "declared rename"] as const;
-/** These would repeat, undo, drop or block the work of a run that has recorded the payment. */
-export const HARMFUL_EDITS = ["rename", "check", "return", "sleep"] as const;
-/** A run of `durable` must go on with these. It pauses for all others, once it has a record of the payment. */
 export const DECLARED_EDITS = ["patch", "declared rename", "declared removal"] as const;
-export type Edit = (typeof HARMLESS_EDITS | typeof HARMFUL_EDITS | typeof DECLARED_EDITS)[number];
+export type Edit = (typeof UNDECLARED_EDITS | typeof DECLARED_EDITS)[number];
 
 /** Renames or removes a payment, or adds a statement before it. */
 export function edited(plan: OrderPlan, edit: Edit, paymentId: string): OrderPlan {

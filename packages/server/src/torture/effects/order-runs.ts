@@ -8,7 +8,7 @@ import type { ModelRunsOptions } from "../model-runs.ts";
 import { randomOf } from "../random.ts";
 import { BankFile, orderFunction } from "./bank-files.ts";
 import { audit, auditAnswers, decideByBooks, type Answers, type EndedOrder } from "./bank.ts";
-import { asDurable, generatePlan, type Draw } from "./order-plan.ts";
+import { generatePlan, type Draw } from "./order-plan.ts";
 
 const POLL_MS = 250;
 const ROUNDS_MAX = 3;
@@ -18,13 +18,8 @@ const BELIEFS = z.object({
   read: z.record(z.string(), z.array(z.unknown())),
 });
 
-export interface OrderOptions extends ModelRunsOptions {
-  /** The workers have the function made with `durable`, and half of the orders use it, or all for "only". */
-  readonly hasDurable?: boolean | "only";
-}
-
 export async function driveOrders(
-  options: OrderOptions,
+  options: ModelRunsOptions,
 ): Promise<{ readonly violations: readonly string[]; readonly runCount: number }> {
   const { concurrency, hasMore, signal } = options;
   const violations: string[] = [];
@@ -51,16 +46,13 @@ class Order {
   readonly #name: string;
   readonly #draw: Draw;
   readonly #hasMessages: boolean;
-  readonly #isDurable: boolean;
   /** Acknowledged signals, by run and name. */
   readonly #sent = new Map<string, number>();
 
-  constructor(options: OrderOptions, number: number) {
+  constructor(options: ModelRunsOptions, number: number) {
     const random = randomOf(options.seed, number, 2);
     this.#options = options;
     this.#hasMessages = number % 2 === 1;
-    this.#isDurable =
-      options.hasDurable === "only" || (options.hasDurable === true && number % 4 >= 2);
     this.#name = `${options.tag}-order-${number}`;
     this.#draw = (count) => Math.floor(random() * count);
   }
@@ -69,9 +61,8 @@ class Order {
     const { client, directory, failures } = this.#options;
     const order = this.#name;
     const bank = new BankFile(directory, order);
-    const drawn = generatePlan(this.#draw, this.#hasMessages);
-    const plan = this.#isDurable ? asDurable(this.#draw, drawn) : drawn;
-    const made = orderFunction(directory, this.#isDurable ? "durable" : plan.isStrict);
+    const plan = generatePlan(this.#draw, this.#hasMessages);
+    const made = orderFunction(directory);
     bank.setOutage(true);
     ({ id: this.id } = await this.#insist(() =>
       client.runs.start(made, { order, plan }, { idempotencyKey: order }),

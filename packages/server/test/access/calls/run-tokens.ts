@@ -1,5 +1,5 @@
 /** Calls that create run tokens, and calls with the token that a caller can get. */
-import { workflow } from "@baton/sdk";
+import { durable } from "@baton/sdk";
 import { CreateRunTokenRequest, RunServiceService } from "@baton/sdk/contract";
 
 import { aRun, type BusyTenant, type Tenant } from "../two-namespaces.ts";
@@ -22,7 +22,7 @@ async function create(origin: string, { namespace, authorization }: Tenant, runI
 
 /** Only a function takes an ask. No worker runs this one. */
 async function aFunctionRun({ operations }: BusyTenant): Promise<string> {
-  const live = workflow({ name: "live", run: async () => null });
+  const live = durable({ name: "live", run: async () => null });
   await operations.workflowPut(JSON.parse(JSON.stringify(live)));
   return (await operations.runStart({ workflow: "live", input: "null" })).runId;
 }

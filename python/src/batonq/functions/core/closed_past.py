@@ -3,9 +3,6 @@
 The past of a run is closed: the code must create every recorded step, and no new step before one. A
 renamed step would otherwise repeat its effect under a new key, and an added check would run after
 the payment that it was meant to guard.
-
-Only `@durable` uses this file. The older form judges changed code in the folder legacy, and can let
-it go on.
 """
 
 import json

@@ -77,8 +77,8 @@ class Cursor:
         return None
 
     def is_removed(self, name: str) -> bool:
-        """Whether the run goes on without this step."""
-        return self.marker(f"(removed) {name}") or matches_any(name, self.removed)
+        """Whether the code declares that the run goes on without this step."""
+        return matches_any(name, self.removed)
 
     def has_new_name(self, name: str) -> bool:
         """Whether the code before a rename knows this step under another name and key."""
@@ -125,14 +125,6 @@ class Cursor:
         self.reached.add(name)
         self._ahead.pop(name, None)
 
-    def skip_before(self, given: str, after: int) -> None:
-        """Skips the uses of a name that had ended before a record: a deployment removed them.
-
-        Only the older form does this, for published values.
-        """
-        while 0 < self._history.of(self.name_of(given)).number < after:
-            self.skip(given)
-
     def skip(self, given: str) -> None:
         """Uses up the next number of a name."""
         self._counts[given] = self._counts.get(given, 0) + 1
@@ -147,7 +139,7 @@ class Cursor:
         for name in self._renamed.values():
             self.mark(f"(renamed) {name}")
 
-    def is_patched(self, name: str, after: int, *, is_past: bool = False) -> bool:
+    def is_patched(self, name: str, after: int) -> bool:
         """The answer of `ctx.patched`.
 
         The first answer is stored as a marker, so every replay takes the same path. It is false if
@@ -155,7 +147,7 @@ class Cursor:
         effect that the code has not reached. With true, such a run would take the new path and miss
         the steps of the old one. It would pause, and the marker would keep it there.
 
-        `after` is the latest delivered record. `is_past`: the run is known to have gone on from it.
+        `after` is the latest delivered record.
         """
         marker = PATCH + name
         self._asked.add(marker)
@@ -167,7 +159,7 @@ class Cursor:
                 reset.is_in_doubt and reset.name not in self.reached
                 for reset in self._history.resets.values()
             )
-            self.mark(marker, b"false" if is_past or was_here else b"true")
+            self.mark(marker, b"false" if self.first_missed() or was_here else b"true")
         return bool(self.marker(marker))
 
     def marker(self, name: str) -> bool | None:

@@ -19,8 +19,8 @@ INPUT = "(input)"
 STOP = "(stop)"
 SECOND_STOP = "(stop)~2"
 UNWIND = "(unwind)"
-#: Only the older form sets it. A lenient run lets steps start after a stop, and this marker ends
-#: that.
+#: Only in stored runs of the older form, see adoption.py. It has ended the steps that a lenient run
+#: started after its stop.
 HALT = "(halt)"
 FAILURE = "(failure)"
 #: The prefix of a marker that says that a later deployment has given the named step a compensation.
@@ -70,7 +70,6 @@ class Recorded:
         self.state = record.state
         self.number = record.number
         self.after = self.first.after
-        self.is_added = self.first.is_added
         self.is_final = self.state in _FINAL_STATES
         self.attempts: int = record.attempts
         self.failures: int = int(has("error"))
@@ -171,9 +170,11 @@ class History:
         self.has_short_key: dict[str, bool] = {}
         #: The number of the latest record.
         self.last_number = 0
-        #: The rules that the run follows: `durable`, or `strict` or `lenient` for the older form.
+        #: The rules that the run follows: `durable`, or those of the older form (see adoption.py).
         #: The latest record with rules counts.
         self.rules = ""
+        #: The older form has made some of the records, whether or not the run is adopted by now.
+        self.has_older_past = False
         self.revision = 0
         self.memory_bytes = 0
         self._message_bytes = 0
@@ -248,6 +249,7 @@ class History:
         self.waiting_count += step.state == "waiting"
         if step.after > self.reacted_to and (name == FAILURE or not is_marker(name)):
             self.reacted_to = step.after
+        self.has_older_past |= self.is_older
         return True
 
     def _note_key(self, record: StepRecord) -> None:
@@ -297,9 +299,9 @@ class History:
             ]
 
     @property
-    def has_begun(self) -> bool:
-        """Whether a worker has recorded a step."""
-        return bool(self.rules) or self.reacted_to >= 0
+    def is_older(self) -> bool:
+        """Whether the older form has recorded steps, and `@durable` has recorded none since."""
+        return self.rules != "durable" and (bool(self.rules) or self.reacted_to >= 0)
 
     def has_other_code(
         self, version: str | None, is_original: bool, discarded: str = ""

@@ -9,8 +9,7 @@ So this file tracks the effects that lie ahead: discarded steps whose effects ma
 that are kept ahead. A new step that could be one of them waits. If no branch is on its way to the
 effect, the run pauses until the code fits or an operator accepts it.
 
-This applies to `@durable` and to the older form, but only once a repair has discarded a step of the
-run.
+This applies only once a repair has discarded a step of the run.
 """
 
 from collections.abc import Iterator

@@ -14,6 +14,7 @@ from typing import Generic, Literal, NamedTuple
 from ...gen.wire import PlannedUndo, PlanRequest
 from ...json_text import to_json
 from ...marks import read_marked
+from .adoption import NOT_ADOPTED, obstacle_at, obstacle_in
 from .closed_past import ClosedPast
 from .correctable_steps import correctable_steps
 from .failure import LEFTOVER_CODES, Failure, failure_of_step, misuse
@@ -29,6 +30,9 @@ from .undoing import Closing, End, UndoCommand, Undoing
 #: spin for ever, so after this many refusals the steps no longer raise, and a stopped function
 #: counts as ended.
 REFUSALS_MAX = 10_000
+#: How many of the steps that a stop has kept from running are reported. Code that catches each
+#: refusal can ask for any number.
+_NOT_RUN_MAX = 100
 LEFT_BEHIND = "Step {} has failed after the function had gone on without it."
 HAS_FAILED = "The run has failed and begun its compensations, but the code no longer fails."
 
@@ -65,7 +69,8 @@ Command = Start | Settle | Cancel | UndoCommand
 class Lifecycle(Generic[Own]):
     """The state machine of one replay.
 
-    With `undo`, the run has ended, and only the step of that name is undone.
+    With `undo`, the run has ended, and only the step of that name is undone. For `is_older`, see
+    `History.is_older`.
     """
 
     #: How the code departs from the history at the moment. Unlike `Replay.mismatch`, this is
@@ -82,9 +87,16 @@ class Lifecycle(Generic[Own]):
     _undoing: Undoing[Own] | None = None
     _has_started = False
     _refusal_count = 0
+    #: The code that runs now reacts to a stop, as a `finally` or `except` block does.
+    _is_unwinding = False
 
     def __init__(
-        self, replay: Replay[Own], is_code_changed: IsCodeChanged, undo: str | None = None
+        self,
+        replay: Replay[Own],
+        is_code_changed: IsCodeChanged,
+        undo: str | None = None,
+        *,
+        is_older: bool = False,
     ) -> None:
         self.replay = replay
         self._history = replay.history
@@ -107,6 +119,16 @@ class Lifecycle(Generic[Own]):
         self._late: dict[Step, Failure] = {}
         #: The refused steps, which the next command cancels. They never start, and get no record.
         self._refused: list[Own] = []
+        #: The steps after which the code is unwinding: those that a stop has cancelled, and the
+        #: clean-up that followed them.
+        self._unwinding: set[Step] = set()
+        #: By their names in the code, the steps that were refused while the code was unwinding.
+        self._not_run: dict[str, str] = {}
+        #: The history is of the older form, and the code has yet to reach its end. Nothing may be
+        #: recorded meanwhile, see adoption.py.
+        self.is_adopting = is_older
+        if is_older and (obstacle := obstacle_in(replay.history)):
+            replay.reject(obstacle)
 
     @property
     def end(self) -> End | None:
@@ -130,8 +152,8 @@ class Lifecycle(Generic[Own]):
     def is_failing(self) -> bool:
         """Whether the history shows that the function has failed.
 
-        Workers of earlier releases fail a run for any late failure of a step. The replay of such a
-        run must fail too, or it would pause as code that no longer fails.
+        In the stored runs of releases before 0.5, any late failure of a step has failed the run.
+        The replay of such a run must fail too, or it would pause as code that no longer fails.
         """
         steps = self._history.steps
         return UNWIND in steps or (FAILURE in steps and STOP not in steps)
@@ -140,6 +162,10 @@ class Lifecycle(Generic[Own]):
     def is_starved(self) -> bool:
         """Whether the code has started, and has no step that could wake it."""
         return self._has_started and not (self.replay.open or self._refused or self._undoing)
+
+    def explained(self, reason: str) -> str:
+        """The reason of a pause as operators see it."""
+        return NOT_ADOPTED + reason if self.is_adopting else reason
 
     def created(self, step: Own, is_lost: bool = False) -> None:
         """The code has created a step, with a name from `Replay.name_of`.
@@ -158,6 +184,10 @@ class Lifecycle(Generic[Own]):
             self._require_unique(replay.open.get(cursor.name_of(step.given, -1)))
         if not replay.claim(step):
             return
+        if self.is_adopting and (obstacle := obstacle_at(self._history, step)):
+            return replay.reject(obstacle)
+        if self._is_unwinding:
+            self._asked_while_unwinding(step)
         if step.spec.undo:
             self._undoable[step.name] = step
         self._moved(step)
@@ -177,9 +207,15 @@ class Lifecycle(Generic[Own]):
         """The code awaits a step, or reads its result."""
         if step.state != "settled":
             self._awaited.add(step)
+        elif step in self._unwinding:
+            self.unwinds()
         self._unseen.pop(step, None)
         self._late.pop(step, None)
         self._signals.awaited(step, self.replay.turn)
+
+    def unwinds(self) -> None:
+        """The code gets a stop in another way than from a step that settles now."""
+        self._is_unwinding = True
 
     def unhandled(self, names: Sequence[str]) -> None:
         """The failures of these steps have reached a branch that nothing awaits."""
@@ -248,6 +284,15 @@ class Lifecycle(Generic[Own]):
 
         Call it only when the code has reacted to the previous command, and waits again.
         """
+        command = self._next()
+        if isinstance(command, Settle):
+            self._is_unwinding = command.step in self._unwinding
+        elif isinstance(command, Cancel) and command.steps:
+            self._unwinding.update(one for one in command.steps if one.cancellation != "race")
+            self._is_unwinding = not self._unwinding.isdisjoint(command.steps)
+        return command
+
+    def _next(self) -> Command | None:
         replay = self.replay
         if replay.mismatch:
             return None
@@ -272,13 +317,15 @@ class Lifecycle(Generic[Own]):
             return self._refuse()
         # For an operator's undo, the replay only had to find the step's compensation. The function
         # itself must not go on.
-        if self._undo:
-            return self._close(Closing({"kind": "stopped"}, PlanRequest(undo=self._undo)))
+        if self._undo and not self.is_adopting:
+            return self._close_for_undo(self._undo)
         instead = "(returns)" if self.ending else "(leaves it out)"
         if failure := self._failure():
             instead = f"(raises: {_text_of(failure)[:150]})"
         self.departure = self._past.departure(instead, has_raised=failure is not None)
-        return None if self.departure else self._conclude()
+        if self.departure or not self._adopts():
+            return None
+        return self._close_for_undo(self._undo) if self._undo else self._conclude()
 
     def intent_of(self, step: Step) -> Intent:
         """Tells the scheduler what to do with an open step."""
@@ -299,6 +346,34 @@ class Lifecycle(Generic[Own]):
         # When another branch has raised, begun work may finish, so that it has a result for its
         # compensation. A stop from outside aborts it.
         return "finish" if step.cancellation == "raise" and STOP not in steps else "cancel"
+
+    def _close_for_undo(self, name: str) -> Command | None:
+        return self._close(Closing({"kind": "stopped"}, PlanRequest(undo=name)))
+
+    def _adopts(self) -> bool:
+        """Ends an adoption, now that the code has reached every record. False: the run pauses.
+
+        A bug or a misuse of `ctx` pauses the run. It can be something that only the older form
+        allows, such as `asyncio.wait` over a signal, and failing would compensate a healthy run.
+        """
+        failure = self._failure()
+        if self.is_adopting and failure and (self.fault or failure.kind == "bug"):
+            self.replay.reject(f"The code fails outside of its steps: {_text_of(failure)}")
+            return False
+        self.is_adopting = False
+        return True
+
+    def _asked_while_unwinding(self, step: Own) -> None:
+        """Notes a refused step of a plain `finally` block, whose work is left to a person.
+
+        The ordinary next step of a stopped function is not reported, because it follows a result
+        and no `Cancelled`.
+        """
+        if step.is_cleanup:
+            self._unwinding.add(step)
+        is_refused = step.cancellation == "stop" and step.name not in self._history.steps
+        if is_refused and len(self._not_run) < _NOT_RUN_MAX:
+            self._not_run.setdefault(step.given, step.name)
 
     def _moved(self, step: Step | None = None) -> None:
         self.departure = None
@@ -465,6 +540,7 @@ class Lifecycle(Generic[Own]):
             "causes": causes,
             "error": error and {"code": error.code, "message": error.message},
             "unread": list(self._signals.unread),
+            **({"notRun": list(self._not_run.values())} if self._not_run else {}),
         }
         spec = Spec("failure", Request(to_json("error", summary)), target=(*causes, last)[0])
         return self._close(Closing(error or {"kind": "stopped"}, PlanRequest(), spec))

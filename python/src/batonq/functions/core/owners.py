@@ -9,9 +9,8 @@ The evidence is in the followers of a record: the steps that the code created wh
 delivered (their `after` is its number). Where the followers do not show which step owns a record,
 the run pauses.
 
-Both `@durable` and the older form use this file. It matters where code declares `removed` or
-`renamed`, where earlier code of the run has done so, and where the older form has inferred a
-removal.
+This matters where code declares `removed` or `renamed`, and where earlier code of the run has done
+so.
 """
 
 import json
@@ -41,9 +40,6 @@ class Owners:
     _cached = _Links(0, {}, {})
 
     def __init__(self, history: History, cursor: Cursor) -> None:
-        #: The names, without numbers, of steps that the code creates later than their records were
-        #: created. Only the older form reads it.
-        self.moved: set[str] = set()
         self._history = history
         self._cursor = cursor
         #: The recorded steps that the code has bypassed: it has reached their followers without
@@ -81,7 +77,7 @@ class Owners:
         # missed in that case, so without this pause the remaining `pay` could return the result of
         # the removed one, and never pay.
         if (vouched := self._vouched.get(name)) and step.after < vouched.number:
-            return explain_owner(vouched.name)
+            return _explain_owner(vouched.name)
         recorded = self._history.steps.get(name)
         # This step is refused, so it uses no record and no key.
         if recorded is None and step.cancellation:
@@ -90,17 +86,13 @@ class Owners:
             self._pass_causes_of(recorded)
         if matches_any(name, cursor.removed):
             is_own = self._is_marked(name) or self._takes(step, recorded)
-            return None if is_own else explain_owner(name)
+            return None if is_own else _explain_owner(name)
         # The code has renamed one step of this name and kept another. The marker lets the code of a
         # rollback see that the count has shifted.
         if cursor.is_old_name(step.given):
             if recorded is None:
                 self._unmarked.add(step)
             return None
-        if recorded and step.spec.kind not in POSTS and self._is_late(recorded, step.after):
-            self.moved.add(base_of(name))
-            if self._was_dropped(recorded):
-                return explain_owner(name)
         if not self._may_be_rolled_back(step, recorded):
             return None
         return (
@@ -182,14 +174,6 @@ class Owners:
         removed = json.loads(steps[_REUSED + previous.name].last.output)
         return not self._witness_of(previous, removed if isinstance(removed, list) else ())
 
-    def _was_dropped(self, recorded: Recorded) -> bool:
-        """Whether the older form has inferred its removal, and no step has followed it since."""
-        if self._history.rules == "durable" or not self._cursor.is_removed(recorded.name):
-            return False
-        dropped_at = self._history.of(f"(removed) {recorded.name}").number or math.inf
-        followers = self._links.by_after.get(recorded.number, ())
-        return all(one.first.number < dropped_at for one in followers)
-
     def _witness_of(self, recorded: Recorded, removed: Sequence[str]) -> Recorded | None:
         """A witness that a record belongs to the remaining step of its name.
 
@@ -221,11 +205,7 @@ class Owners:
 
     def _is_late(self, recorded: Recorded, after: int) -> bool:
         """Whether the code creates a step after a later delivery than the one of its record."""
-        # Only the older form records `is_added`, for a step that a deployment has put before
-        # recorded ones. Its end is delivered before all other records, so its `after` is no
-        # evidence.
-        is_later = after > recorded.after and not recorded.is_added
-        return is_later and self._history.is_certain(recorded)
+        return after > recorded.after and self._history.is_certain(recorded)
 
     def _is_marked(self, name: str) -> bool:
         return _REUSED + name in self._history.steps
@@ -246,7 +226,7 @@ def _holds_signal(recorded: Recorded) -> bool:
     return recorded.kind == "signal" and recorded.state in ("waiting", "succeeded")
 
 
-def explain_owner(name: str) -> str:
+def _explain_owner(name: str) -> str:
     """The reason of the pause."""
     return (
         f"A record of {base_of(name)} may be that of a removed step, "

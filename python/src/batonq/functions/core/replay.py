@@ -6,9 +6,8 @@ before the next one. So concurrent tasks interleave in every replay as they did 
 Otherwise a replay could pick another winner of a race, and run the steps of both outcomes.
 The exception is a refused step, which never starts, and settles without a record.
 
-`@durable` uses this class as it is, and the older form extends it. Besides workers,
-testing/memory_run.py replays with it, and so does check.py, which tries new code on the histories
-of live runs without starting a step.
+Besides workers, testing/memory_run.py replays with this class, and so does check.py, which tries
+new code on the histories of live runs without starting a step.
 """
 
 import heapq
@@ -19,13 +18,13 @@ from typing import Generic, TypeVar
 
 from ...gen.wire import StepRecord
 from .cursor import Cursor
-from .history import HALT, STOP, UNWIND, History, Recorded
+from .history import STOP, UNWIND, History, Recorded
 from .owners import Owners
 from .step import Event, Step
 
 Own = TypeVar("Own", bound=Step)
 
-STOPS = frozenset({STOP, UNWIND, HALT})
+_STOPS = frozenset({STOP, UNWIND})
 
 
 class Replay(Generic[Own]):
@@ -58,7 +57,7 @@ class Replay(Generic[Own]):
         #: operator's command from them.
         self._offers: dict[str, dict[str, str]] = {}
         #: A heap of the stops, and of the final records of open steps.
-        self._ready: list[tuple[int, int, str]] = []
+        self._ready: list[tuple[int, str]] = []
         self._notice(history.steps)
 
     @property
@@ -73,7 +72,7 @@ class Replay(Generic[Own]):
         A stop waits until a step is open: the code learns of it only through a step that raises.
         """
         while self._ready and self.open:
-            _, number, name = self._ready[0]
+            number, name = self._ready[0]
             if (recorded := self.history.of(name)).number == number:
                 return recorded
             # A safeguard for a queued stop that a reset has since discarded: delivering it would
@@ -136,7 +135,6 @@ class Replay(Generic[Own]):
 
     def offer(self, text: str, step: str) -> str:
         """The reason of a pause that ends when an operator decides that this step has happened."""
-        # Servers of 0.4 know no `accept`, and find the command by these words.
         reason = f"{text} baton runs retry RUN --happened {json.dumps(step, ensure_ascii=False)}"
         self._offers[reason] = {"text": text, "step": step}
         return reason
@@ -161,7 +159,7 @@ class Replay(Generic[Own]):
         for name in names:
             if name in self.open:
                 self._match(self.open[name])
-            elif name in STOPS:
+            elif name in _STOPS:
                 self._make_ready(self.history.steps[name])
             else:
                 self.cursor.expect(name)
@@ -199,5 +197,5 @@ class Replay(Generic[Own]):
             step.move("wait" if recorded.state == "waiting" else "resume")
             self.changed[name] = step
 
-    def _make_ready(self, recorded: Recorded, rank: int = 0) -> None:
-        heapq.heappush(self._ready, (rank, recorded.number, recorded.name))
+    def _make_ready(self, recorded: Recorded) -> None:
+        heapq.heappush(self._ready, (recorded.number, recorded.name))

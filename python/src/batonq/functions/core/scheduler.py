@@ -9,9 +9,6 @@ takes the records of the next checkpoint, `acknowledged` applies the server's an
 An ordinary step runs first and is recorded afterwards. A step that must not be forgotten or
 repeated after a crash is announced: its code runs only once the server has committed a `running`
 record.
-
-It serves both `@durable` and the older form. The lifecycle of each form says what it wants of an
-open step.
 """
 
 from collections import OrderedDict
@@ -20,7 +17,7 @@ from typing import Any, Literal, NamedTuple
 
 from ...gen.wire import CheckpointAck, JobError, NewStepRecord, StepRecord
 from ...job_error import job_error
-from .history import SHORT_KEYS, is_marker
+from .history import INPUT, SHORT_KEYS, is_marker
 from .replay import Replay
 from .step import OUTGOING, POSTS, Code, Request, Step
 from .step_keys import is_short_key
@@ -58,7 +55,6 @@ class Abort(NamedTuple):
 class Scheduling(NamedTuple):
     """What a scheduler needs to know of its run."""
 
-    rules: str
     code_version: str | None
     intent_of: Callable[[Any], Intent]
     key_of: Callable[[Step], str]
@@ -167,10 +163,9 @@ class Scheduler:
 
     def send(self) -> list[NewStepRecord]:
         """The records of the next checkpoint."""
-        history, rules, version = self._history, self._run.rules, self._run.code_version
+        history, version = self._history, self._run.code_version
         count = _batch_size(self._outbox)
-        # Only `@durable` needs `due` records, because the older form does not use closed_past.py.
-        notes = self._overtaken(self._outbox[:count]) if rules == "durable" else []
+        notes = self._overtaken(self._outbox[:count])
         # If both do not fit into one checkpoint, the `due` records go first, alone. In the other
         # order, a crash between the two checkpoints would leave an unrecorded step in the past, and
         # pause a run whose code has not changed.
@@ -186,8 +181,8 @@ class Scheduler:
             # marker can be committed before the input is, so only the records of steps carry the
             # rules. Otherwise a crash after that marker would let the function run with an invalid
             # input.
-            if history.rules != rules and (step or not is_marker(new.record.name)):
-                new.record.rules = rules
+            if history.rules != "durable" and (step or not is_marker(new.record.name)):
+                new.record.rules = "durable"
         self._starts = [one.start for one in sent if one.start]
         return [one.new for one in sent]
 
@@ -225,9 +220,9 @@ class Scheduler:
         replay = self._replay
         for name, output in replay.cursor.unsent:
             marker = StepRecord(name=name, kind="step", state="succeeded", output=output)
-            # The marker of short keys applies to the whole run. It follows no record, so that a
-            # repair which discards earlier records keeps it.
-            marker.after = 0 if name == SHORT_KEYS else replay.after
+            # These markers apply to the whole run. They follow no record, so that a repair which
+            # discards earlier records keeps them.
+            marker.after = 0 if name in (SHORT_KEYS, INPUT) else replay.after
             self.note(NewStepRecord(record=marker))
         replay.cursor.unsent.clear()
 

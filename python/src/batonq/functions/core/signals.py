@@ -9,8 +9,6 @@ signal counts as read if the code has awaited the wait, and the wait was not can
 - If the code awaits a wait, goes on without it, and does not react to its signal, the signal may be
   lost. A further wait of that name could then wait for ever, so the lifecycle fails or pauses the
   run.
-
-Only `@durable` uses this file. The older form tracks its signals in the folder legacy.
 """
 
 from collections.abc import Sequence

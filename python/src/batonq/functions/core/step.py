@@ -92,7 +92,7 @@ class Code(NamedTuple):
 
     run: Callable[..., Any]
     args: tuple[Any, ...] = ()
-    max_attempts: int = 3
+    max_attempts: int = 10
     retry: Mapping[str, Any] | None = None
     timeout_ms: int = 3_600_000
     limits: str | None = None

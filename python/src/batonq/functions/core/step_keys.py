@@ -1,13 +1,11 @@
 """The idempotency keys of steps. The cases of test/conformance/step-keys.json specify them.
 
 A key ends with the name of its step. If an HTTP header cannot carry that name, the key can take a
-short form, which ends with a hash. Workers of release 0.4 and earlier know only the long form, and
-can take a run over at any time. So a step gets a short key only where no worker has used its long
-key, and none will:
+short form, which ends with a hash. Stored runs can have steps that have used the long form: those
+of releases before 0.5, and those of 0.5 without `batonq.v2`. A second key could repeat the effect,
+so a step gets a short key only where no worker has used its long key:
 
-- A function with the original defaults never begins to use short keys, because a released program
-  may read the name from its key. Nor does one of the older form.
-- Otherwise, keys are short after the marker `SHORT_KEYS`, at which an older worker pauses the run.
+- Keys are short after the marker `SHORT_KEYS`.
 - The marker cannot be set if a lost worker may have run a step under its long key. A call can then
   still begin with a short key, because the server keeps the key of a call for retries, and no
   worker has to compute it again.
@@ -58,15 +56,11 @@ def key_owner(step: Step) -> str:
 
 
 class StepKeys:
-    """Chooses the form of the keys in one execution.
+    """Chooses the form of the keys in one execution."""
 
-    `may_mark`: the function follows the rules of `@durable`.
-    """
-
-    def __init__(self, replay: Replay[Any], prefix: str, may_mark: bool) -> None:
+    def __init__(self, replay: Replay[Any], prefix: str) -> None:
         self._replay = replay
         self._prefix = prefix
-        self._may_mark = may_mark
         #: An earlier job may have run the steps that follow from the records up to this number,
         #: without recording them.
         self._doubted_to = -1
@@ -81,7 +75,7 @@ class StepKeys:
         docs/protocol.md. After a wrong true, the next job could give a short key to a step that has
         run under its long one, and it could take effect twice.
         """
-        if not self._may_mark or self._has_long_key:
+        if self._has_long_key:
             return False
         return kind == "suspended" or (kind == "held" and self._replay.after > self._doubted_to)
 
@@ -92,12 +86,12 @@ class StepKeys:
     def begin(self, step: Step) -> bool:
         """The step is about to start or be cancelled. Returns whether the marker goes first."""
         cursor, history = self._replay.cursor, self._replay.history
-        if not self._may_mark or fits_header(step.name) or step.spec.kind not in _KEYED_KINDS:
+        if fits_header(step.name) or step.spec.kind not in _KEYED_KINDS:
             return False
         is_doubted = step.after <= self._doubted_to
         # Where a lost worker may have come this far, the marker cannot be set. But a call takes
         # effect only through its record, so it can begin with a short key of its own.
-        if cursor.marker(SHORT_KEYS) or (is_doubted and self._may_begin_short(step)):
+        if cursor.marker(SHORT_KEYS) or (is_doubted and _is_kept_by_server(step)):
             return False
         # The marker changes the keys of all steps of the run. If one of them may have used its long
         # key, the marker would give it a second key, and it could take effect twice.
@@ -114,12 +108,8 @@ class StepKeys:
         """The key of a step that starts."""
         replay = self._replay
         # A call can be requested in the checkpoint that commits the marker.
-        is_short = bool(replay.cursor.marker(SHORT_KEYS)) or self._may_begin_short(step)
+        is_short = bool(replay.cursor.marker(SHORT_KEYS)) or _is_kept_by_server(step)
         return key_of(self._prefix, replay.history, key_owner(step), may_begin_short=is_short)
-
-    def _may_begin_short(self, step: Step) -> bool:
-        """Whether the step may get a short key without the marker."""
-        return self._may_mark and _is_kept_by_server(step)
 
 
 def _is_kept_by_server(step: Step) -> bool:

@@ -28,16 +28,13 @@ def permit_request(step: Step, limits: str, history: History) -> NewStepRecord:
             "failed", attempts=recorded.attempts, error=error, is_in_doubt=is_in_doubt
         )
     record = step.record("waiting", attempts=recorded.attempts - is_lost, is_in_doubt=is_in_doubt)
-    # A server without limits of steps carries out the request, so the step never runs unlimited.
+    # The protocol wants a request with each waiting record. The server disregards it here.
     record.limits, record.request = limits, b'{"wait":{"forMs":10000}}'
     return record
 
 
 def permit_release(step: Step, attempts: int, closes_ms: int = 0) -> NewStepRecord:
-    """The record that gives an attempt's permits back.
-
-    To a server that knows no limits of steps, it only says that the step has run.
-    """
+    """The record that gives an attempt's permits back."""
     record = step.record("running", attempts=attempts, duration_ms=1)
     record.release.SetInParent()
     record.release.closes_ms = closes_ms

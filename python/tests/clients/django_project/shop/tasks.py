@@ -116,7 +116,7 @@ def count_isolated() -> int:
     return Order.objects.count()
 
 
-@batonq.workflow
+@batonq.durable
 async def tally(ctx) -> list[int]:
     async def read() -> int:
         return await Order.objects.acount()

@@ -79,7 +79,7 @@ export interface StepRecord {
   isKeyless?:
     | boolean
     | undefined;
-  /** That the run follows, until the history has them: durable, or strict or lenient for the older form. */
+  /** That the run follows, until the history has them: durable. Runs that releases up to 0.5 have begun can have strict or lenient. */
   rules?:
     | string
     | undefined;

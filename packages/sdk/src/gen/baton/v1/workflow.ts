@@ -321,7 +321,7 @@ export interface Run {
 /** A step with a compensation that has begun, and is neither part of a succeeded run nor undone. */
 export interface UnresolvedStep {
   step: string;
-  /** in_doubt (it began and has no result), compensation_failed, not_compensated. */
+  /** in_doubt (it began and has no result), compensation_failed, not_compensated, not_run. */
   reason: string;
   idempotencyKey?:
     | string

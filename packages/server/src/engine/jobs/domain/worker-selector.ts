@@ -29,7 +29,15 @@ export const TEMPLATES_LABEL = "baton.templates";
 export const SCHEMAS_LABEL = "baton.schemas";
 /** A hidden label: the worker has a manifest. While its input schema is in force, a call may also have an input that another running version accepts. */
 export const OLDER_INPUTS_LABEL = "baton.older-inputs";
-export const HIDDEN_LABELS = [VALUES_LABEL, TEMPLATES_LABEL, SCHEMAS_LABEL, OLDER_INPUTS_LABEL];
+/** A hidden label of the SDKs of 0.5. Only they can finish the stored runs of the older function form that `durable` cannot continue. */
+export const OLDER_FORM_LABEL = "baton.older-form";
+export const HIDDEN_LABELS = [
+  OLDER_FORM_LABEL,
+  VALUES_LABEL,
+  TEMPLATES_LABEL,
+  SCHEMAS_LABEL,
+  OLDER_INPUTS_LABEL,
+];
 const LEAST = ">=";
 
 /**

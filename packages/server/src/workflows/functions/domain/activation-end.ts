@@ -138,12 +138,15 @@ function returned(run: FunctionDraft, given: unknown): void {
   const closing = {
     isKept: true,
     unread: Array.isArray(unread) ? unread.map(String) : [],
-    // Workers of earlier releases send no `unread`, so any message that a wait has received may be unread.
+    // Without `unread`, any message that a wait has received may be unread.
     isUnsure: state.mailbox !== undefined && (unread === undefined || result["isUnsure"] === true),
   };
   const hasReadAll = closing.unread.length === 0 && !closing.isUnsure;
   if (typeof warning === "string") warn(state, warning);
   own.isDurable ||= result["rules"] === "durable" || undefined;
+  // A worker states no rules only while it has not adopted a history of the older form.
+  const isRefused = kind === "mismatch" && result["rules"] === undefined;
+  own.needsOlderForm = (own.isDurable !== true && (own.needsOlderForm ?? isRefused)) || undefined;
   own.cleanJobId = result["isClean"] === true ? own.jobId : undefined;
   if (kind === "held") {
     // `held`: the worker could not go on, as when the run is paused, the worker drains, or it had no time for a step. Only the last case
@@ -179,9 +182,7 @@ function returned(run: FunctionDraft, given: unknown): void {
     noteUndoProblem(run, kind === "mismatch" ? value : warning);
     return endAgain(run);
   } else if (kind === "mismatch" && typeof value === "string") {
-    // A stopped run of the older form ends here. One of `durable` pauses, so that its compensations are not lost to a bad deployment.
-    if (state.ending !== undefined && own.isDurable !== true)
-      return fail(run, { code: "history_mismatch", message: value });
+    // A stopped run pauses too, so that its compensations are not lost to a bad deployment.
     own.isStopPaused = state.ending !== undefined || undefined;
     run.pause = readPause(value, result["accept"], own.isStopPaused ? `${STOP_PAUSED} ` : "");
     return planProbe(run);

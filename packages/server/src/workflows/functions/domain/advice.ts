@@ -58,7 +58,7 @@ export function adviceFor(step: RecordHead, { undo, recovery, isKept }: Aftermat
   return `${fact} You can prevent this for later runs in the step's code. ${sentences.join(" ")}`;
 }
 
-/** For a step that does not say whether it is idempotent, as in the older form. Release 0.2 ran an aborted one again in order to undo it. */
+/** For a step that does not say whether it is idempotent: a transaction, or a step in a stored run of the older form. */
 export function adviceForUndeclared(
   step: RecordHead,
   { undo, recovery }: Aftermath,

@@ -6,7 +6,7 @@
  * the same steps. An activation that ends reports the last revision that it has read. If records have arrived since, the next one starts at
  * once, so no signal or result is overlooked.
  *
- * The runs of `durable`, of the older form and of chats all come here. Graphs have their own decider.
+ * The runs of `durable` and of chats come here, and so do stored runs of the older form. Graphs have their own decider.
  */
 import { readJson } from "../../../base/json/exact-json.ts";
 import { withoutReferences } from "../../../base/secret-text.ts";

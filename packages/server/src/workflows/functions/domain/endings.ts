@@ -8,10 +8,11 @@ import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { RunEvent, RunEnd } from "../../runs/domain/decision.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
 import { startsAtMs, type Ending } from "../../runs/domain/run-state.ts";
-import { setUnresolved } from "../../runs/domain/unresolved.ts";
+import { setUnresolved, withdrawWarnings } from "../../runs/domain/unresolved.ts";
 import type { Closing, FunctionDraft } from "./function-draft.ts";
 import { CLEAN_UP_STEP, waitsOf } from "./function-state.ts";
 import { OUTPUT, SECOND_STOP, STOP } from "./history.ts";
+import { NOT_RUN } from "./ledger.ts";
 
 /** Cancels a run. It is a stop, unless it is forced or the function has already ended. */
 export function cancel(
@@ -154,6 +155,7 @@ export function beginAgain(run: FunctionDraft, input: string | undefined, closin
     "decisions",
     "isRepaired",
     "isDurable",
+    "needsOlderForm",
     "restarted",
   ] as const)
     own[name] = undefined;
@@ -175,6 +177,8 @@ export function revive(run: FunctionDraft): void {
   Object.assign(own, { stop: undefined, ended: undefined, undoing: undefined, isRepaired: true });
   setUnresolved(state, own.carried ?? []);
   delete own.fromParent;
+  withdrawWarnings(state, NOT_RUN);
+  delete own.dismissed;
   delete own.lastUndo;
   delete own.hasCleanedUp;
   delete own.publishError;

@@ -55,8 +55,8 @@ export interface Closing {
 
 /**
  * How many jobs a run's state lists for continuing. A further call gets a new job, but keeps its idempotency key, because its worker
- * computes the same key again. Two kinds of calls are listed even beyond this number: those with short keys, which an older worker cannot
- * compute, and those without a key, whose handlers use the job's id. A new job would give them a new key, and could repeat their effect.
+ * computes the same key again. Two kinds of calls are listed even beyond this number: those with short keys, which a worker may not compute
+ * again, and those without a key, whose handlers use the job's id. A new job would give them a new key, and could repeat their effect.
  */
 const CONTINUED_JOBS_MAX = 1_000;
 

@@ -36,7 +36,7 @@ export interface FunctionState {
   seenRevision: number;
   /** At `seenRevision`, steps had failed, and the code had received each failure and gone on. */
   hasCaught?: true | undefined;
-  /** By the defaults of that code, a wait after a caught failure frees no ordered key. */
+  /** A wait after a caught failure frees no ordered key. Workers of 0.5 say so only under their `/v2` imports. */
   keepsKeys?: true | undefined;
   /** The open waits, by step address (see `packStep`). */
   waits: Record<number, Wait>;
@@ -57,6 +57,8 @@ export interface FunctionState {
   ended?: Outcome | undefined;
   /** The unresolved steps of earlier generations, whose records are deleted. */
   carried?: UnresolvedStep[] | undefined;
+  /** The steps with the reason `not_run` that an operator has dismissed. They have no records that could say so. */
+  dismissed?: string[] | undefined;
   /** The run was reopened only to undo this step. */
   undoing?: string | undefined;
   /** The latest undo that has ended, and the problem that its worker reported. */
@@ -75,8 +77,10 @@ export interface FunctionState {
   isOutdated?: boolean | undefined;
   /** While the run is paused for a mismatch: when the next probe is due, and the interval before it. */
   probe?: { readonly dueMs: number; readonly intervalMs: number } | undefined;
-  /** The run follows the rules of `durable`. If it is stopped while the code does not fit, it waits for code that can clean up. */
+  /** The run follows the rules of `durable`. Absent in a stored run of the older form, until a worker has adopted it. */
   isDurable?: boolean | undefined;
+  /** `durable` has refused this stored run of the older form, so its jobs go to a worker of 0.5 whenever one is connected. */
+  needsOlderForm?: true | undefined;
   /** The run was stopped, and is nevertheless paused, because it waits for code that can clean up. */
   isStopPaused?: boolean | undefined;
   /** How long the function may await something that is no step before it is suspended. */

@@ -3,16 +3,19 @@
  * the run does not want them. It needs only the records, so no effect is forgotten even if no worker could clean up, as after a forced
  * cancel. It also settles the run's final error, and what happens to unread signals.
  */
-import { unresolvedSteps } from "@baton/sdk/internal";
+import { stepsNotRun, unresolvedSteps } from "@baton/sdk/internal";
 
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { COMPENSATION_FAILED } from "../../graphs/domain/compensate.ts";
 import type { RunEnd } from "../../runs/domain/decision.ts";
 import {
   setUnresolved,
+  shortened,
+  stepsText,
   unresolvedText,
   warn,
   type UnresolvedStep,
+  type WarningTopic,
 } from "../../runs/domain/unresolved.ts";
 import { adviceFor, adviceForUndeclared } from "./advice.ts";
 import type { FunctionDraft } from "./function-draft.ts";
@@ -36,6 +39,10 @@ import { accountForMessages } from "./unread-messages.ts";
 const NO_PROBLEM_REPORTED =
   "It was cancelled, or the step is in doubt and its code no longer declares it idempotent.";
 
+/** The topic of the warning about steps that a stop has kept from running. A repair lets the function reach them again. */
+export const NOT_RUN: WarningTopic = { name: "steps_not_run" };
+const CLEANUP_ADVICE = "Wrap the steps that must run after a stop in ctx.cleanup.";
+
 /** Completes a decision that has set `closing`. @param stored the history before this decision */
 export function listUnresolved(run: FunctionDraft, stored: readonly StepRecord[]): void {
   const { state, own, facts, closing, end } = run;
@@ -49,6 +56,7 @@ export function listUnresolved(run: FunctionDraft, stored: readonly StepRecord[]
   const steps = stepsOf(records);
   const isDurable = records.some(({ rules }) => rules === "durable");
   const unresolved = unresolvedIn(run, records, steps, { isKept: closing.isKept, isDurable });
+  unresolved.push(...notRunIn(run, steps, unresolved));
   if (!isDurable) warnOfLateRequests(run, steps);
   if (closing.isKept) warnOfBypassed(run, records, steps);
   const unread = (closing.unread ?? []).flatMap((name) => steps.get(name) ?? []);
@@ -125,8 +133,8 @@ function warnOfBypassed(
 }
 
 /**
- * Warns of steps in doubt that were undone by their keys in the older form. There, `byKey` does not say whether it has blocked the key, so
- * a late request can still take effect.
+ * Warns of steps in doubt that were undone by their keys in a run of the older form, which releases up to 0.5 have begun. There,
+ * `byKey` does not say whether it has blocked the key, so a late request can still take effect.
  */
 function warnOfLateRequests(
   { state }: FunctionDraft,
@@ -198,6 +206,28 @@ function unresolvedIn(
       canUndo: isReachable && !(mustNotRun && isDurable),
     };
   });
+}
+
+/**
+ * The steps that the function has asked for in a plain `finally` or `catch` block after a stop, and warns of them. A person must do their
+ * work, such as releasing a lock.
+ *
+ * @param listed their names are taken, because operators address an entry by its name
+ */
+function notRunIn(
+  { state, own }: FunctionDraft,
+  steps: ReadonlyMap<string, RecordedStep>,
+  listed: readonly UnresolvedStep[],
+): UnresolvedStep[] {
+  const entries = stepsNotRun(steps.get(FAILURE)?.output).map((name): UnresolvedStep => {
+    const message = `The function asked for it while it was unwinding after a stop. ${CLEANUP_ADVICE}`;
+    return { step: shortened(name), reason: "not_run", message, canUndo: false };
+  });
+  if (entries.length === 0) return [];
+  const text = `${CLEANUP_ADVICE} The function asked for these steps while it was unwinding, and they did not run: ${stepsText(entries)}.`;
+  warn(state, text, NOT_RUN);
+  const taken = new Set([...listed.map(({ step }) => step), ...(own.dismissed ?? [])]);
+  return entries.filter(({ step }) => !taken.has(step));
 }
 
 function hasRun(step: StepRecord | undefined): boolean {

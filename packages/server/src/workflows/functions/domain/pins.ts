@@ -4,13 +4,14 @@
  * A move is checked by a probe on a worker of the target version. The probe is the run's only job, and the pin changes in the
  * transaction that ends it. So the old version cannot add records between the check and the move.
  *
- * Only the runs of a function with `pin: true` are pinned. The decider calls this file for all others too, and it changes nothing for them.
+ * Only the runs of a function with `pin: true` are pinned. The decider calls this file for all others too, and it pins none of them.
  */
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { cutText, storableText } from "../../../base/cut-text.ts";
 import { REASON_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { withCodeVersions } from "../../../engine/jobs/domain/code-versions.ts";
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
+import { OLDER_FORM_LABEL } from "../../../engine/jobs/domain/worker-selector.ts";
 import type { Ended } from "../../runs/domain/decision.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import type { Move } from "./function-state.ts";
@@ -73,6 +74,18 @@ export function routeJob({ own, jobs }: FunctionDraft, workflow: string): void {
     requires: withCodeVersions(started.job.requires, { [workflow]: pin.version }),
   };
   jobs[index] = { ...started, job: spec };
+}
+
+/**
+ * Sends the function's job of this decision to the workers of 0.5. If any worker could take it, the probes of a paused run could go to the
+ * one that fits, and each job after them to one that pauses the run again.
+ */
+export function routeToOlderForm({ own, jobs }: FunctionDraft): void {
+  const index = jobs.findIndex(({ id }) => id === own.job?.id);
+  const started = jobs[index];
+  if (started === undefined) return;
+  const requires = { ...started.job.requires, [OLDER_FORM_LABEL]: "true" };
+  jobs[index] = { ...started, job: { ...started.job, requires } };
 }
 
 /** Takes the end of the job that has checked a move. */

@@ -18,7 +18,7 @@ import {
 import { warnOfRefusal } from "../../repair-rules/domain/decided-child.ts";
 import { interrupting } from "../../repair-rules/domain/interruptions.ts";
 import type { Retry } from "../../runs/domain/retry-plan.ts";
-import { setUnresolved, warn } from "../../runs/domain/unresolved.ts";
+import { setUnresolved, warn, type UnresolvedStep } from "../../runs/domain/unresolved.ts";
 import { abort, endAgain, revive, stop, recordStop } from "./endings.ts";
 import type { FunctionDraft, FunctionFacts } from "./function-draft.ts";
 import { waitsOf } from "./function-state.ts";
@@ -168,7 +168,7 @@ export function resolve(
   if (own.undoing !== undefined)
     throw new RefusedChange(`The run is undoing ${own.undoing}. Wait for its end.`);
   if (action === "undo" && !listed.canUndo)
-    throw new RefusedChange(whyNoUndo(name, facts.steps.get(name)));
+    throw new RefusedChange(whyNoUndo(listed, facts.steps.get(name)));
   if (action === "undo") requireRepeatable(facts.steps.get(compensationOf(name)));
   for (const step of facts.steps.values())
     // A compensation that had finished gets a new key, because its service would answer the old key without acting again.
@@ -186,6 +186,9 @@ export function resolve(
   if (own.carried?.some(({ step }) => step === name) === true) {
     own.carried = own.carried.filter(({ step }) => step !== name);
     setUnresolved(state, own.carried);
+  } else if (listed.reason === "not_run") {
+    // A skipped compensation would count for the step if it ran after a retry.
+    own.dismissed = [...(own.dismissed ?? []), name];
   } else {
     const dismissal = {
       kind: "step",
@@ -197,7 +200,8 @@ export function resolve(
   if (state.isClosed === true) endAgain(run);
 }
 
-function whyNoUndo(name: string, step: RecordedStep | undefined): string {
+function whyNoUndo({ step: name, reason }: UnresolvedStep, step: RecordedStep | undefined): string {
+  if (reason === "not_run") return `Step ${name} has not run. Do its work by hand, and dismiss it.`;
   if (step?.state === "succeeded")
     return `The retry ended before it came back to ${name}, so the code cannot reach that step's compensation. Retry the run again, or undo the step by hand and dismiss it.`;
   return step?.isIdempotent === false

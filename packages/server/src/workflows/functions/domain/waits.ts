@@ -74,7 +74,7 @@ function openWait(
   const isRecovery = compensates !== undefined && name !== compensationOf(compensates);
   // A call that a repair repeats, or that is recovered, continues its earlier job or child run. A second child run would repeat the steps
   // of the first. A new job would usually be harmless, because the worker sends the same key again. It could repeat the effect only if the
-  // call had no key, so that its handler used the job's id, or a short key, which an older worker cannot compute.
+  // call had no key, so that its handler used the job's id, or a short key, which the worker may not compute again.
   const { id: earlierId, key } = run.earlierWork(isRecovery ? compensates : name, kind) ?? {
     id: undefined,
     key: idempotencyKey,

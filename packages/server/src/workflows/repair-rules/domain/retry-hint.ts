@@ -27,19 +27,11 @@ export function pauseReason(
     repairCount,
   }: { readonly runId: string; readonly namespace: string; readonly repairCount: number },
 ): string {
-  // Cut first: a part of a command could name another step.
   const reason = cutText(pause.reason, REASON_CHARACTERS_MAX);
-  const accept = pause.accept ?? acceptInReleasedWords(reason);
+  const { accept } = pause;
   // No step has a longer name, and the stored reason must stay bounded.
   if (accept === undefined || accept.step.length > REASON_CHARACTERS_MAX) return reason;
   const flags = { happened: accept.step, "repair-count": String(repairCount) };
   const command = commandText({ name: "runs retry", operands: [runId], flags }, namespace);
   return `${cutText(accept.text, REASON_CHARACTERS_MAX).trimEnd()} ${command}`;
-}
-
-/** SDKs of releases up to 0.4 name the step only in the last words of the reason, as a JSON string. */
-function acceptInReleasedWords(reason: string): Pause["accept"] {
-  const found = /baton runs retry RUN --happened ("(?:[^"\\\p{Cc}]|\\["\\bfnrt])*")$/u.exec(reason);
-  if (found === null) return undefined;
-  return { text: reason.slice(0, found.index), step: String(JSON.parse(found[1] ?? "")) };
 }

@@ -214,7 +214,8 @@ export const Run = resource(
         step: Type.String(),
         reason: Type.Enum(UNRESOLVED_REASONS, {
           type: "string",
-          description: "in_doubt: it began and has no result.",
+          description:
+            "in_doubt: it began and has no result. not_run: a stopped function asked for it outside of ctx.cleanup.",
         }),
         idempotencyKey: optional(Type.String()),
         message: optional(

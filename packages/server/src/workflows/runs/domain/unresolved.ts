@@ -11,9 +11,11 @@ export const UNRESOLVED_REASONS = [
   "compensation_failed",
   /** The step succeeded, and its compensation has not finished. */
   "not_compensated",
+  /** A function asked for the step outside of `ctx.cleanup` while it was unwinding after a stop. */
+  "not_run",
 ] as const;
 
-/** A step with a compensation that has begun, and is neither part of a succeeded run nor undone. */
+/** A step with a compensation that has begun, and is neither part of a succeeded run nor undone; or clean-up that has not run. */
 export interface UnresolvedStep {
   /** Unique within the run's list. Operators undo or dismiss it by this name. */
   readonly step: string;

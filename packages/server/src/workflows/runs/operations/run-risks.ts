@@ -40,6 +40,7 @@ const REASONS: Readonly<Record<UnresolvedStep["reason"], string>> = {
   in_doubt: "It began and has no result, so it may have had its effect.",
   compensation_failed: "Its compensation has failed.",
   not_compensated: "It succeeded, and was not compensated.",
+  not_run: "It did not run, because it is outside of ctx.cleanup and the run was stopped.",
 };
 
 const UNRESOLVED: RiskSource = {

@@ -1,0 +1,61 @@
+/**
+ * Reads the histories of the older form, `workflow({ run })`, which the SDKs had up to release 0.5. Their `rules` are `strict` or
+ * `lenient`, or absent. Names, keys and the order of delivery are those of `durable`, so an ordinary history replays unchanged, and the next
+ * record of a step gives it the rules `durable`. This file finds the records that the older form has made by other rules.
+ *
+ * Until a replay has reached every record without a problem, it writes nothing, and each problem pauses the run. So the history stays as
+ * a worker of 0.5 needs it to finish the run.
+ */
+import { FAILURE, HALT, isFinal, STOP, UNWIND } from "./fold-record.ts";
+import type { History } from "./history.ts";
+import type { Step } from "./step.ts";
+
+/** It goes before the reason of a pause, of which the server cuts the end. */
+export const NOT_ADOPTED =
+  "The run has begun with workflow({ run }), and durable cannot continue it. A worker with the SDK of 0.5 and the old code can finish it.\n";
+
+const ENDING = "It has begun to clean up or to compensate.";
+const INFERRED = /^\((?:removed|threw after)\) /;
+
+/** Why no code can follow this history. The steps that a repair has discarded do not count, because no replay gets their records. */
+export function obstacleIn({ steps }: History): string | undefined {
+  // A stop to which no code has reacted is no obstacle: the run is then where it would be if the stop had come after its adoption.
+  const stop = steps.get(STOP)?.number ?? Infinity;
+  const arrivals = new Set<number>();
+  for (const {
+    name,
+    kind,
+    state,
+    number,
+    after,
+    compensates,
+    isAdded,
+    arrival,
+  } of steps.values()) {
+    // After a stop, the older form has given the code no results, and may have let any step start. It has also planned its own compensations.
+    if (name === FAILURE || name === UNWIND || name === HALT || compensates !== "" || after >= stop)
+      return ENDING;
+    // Its races list no losers, so their effects would stay.
+    if (kind === "race") return `It has recorded the race ${name}.`;
+    if (state === "cancelled" && number < stop) return `It has cancelled the step ${name}.`;
+    if (isAdded === true || INFERRED.test(name))
+      return `It has gone on under changed code, which has left the record ${name}.`;
+    if (kind !== "signal" || !arrival) continue;
+    // Both waits would give the signal to the code.
+    if (arrivals.has(arrival)) return `It has passed a signal on to ${name}.`;
+    arrivals.add(arrival);
+  }
+  return undefined;
+}
+
+/**
+ * Why this code cannot take a step over. The older form repeats an attempt that was lost or has failed, unless the step forbids that.
+ * `durable` does so for a step with a compensation only if it is declared idempotent. It would fail a run that the old code can finish.
+ */
+export function obstacleAt(history: History, { name, spec }: Step): string | undefined {
+  const recorded = history.steps.get(name);
+  const isRepeated = recorded?.kind === "step" && !isFinal(recorded) && history.isInDoubt(name);
+  return isRepeated && spec.isIdempotent === false && recorded.isIdempotent !== false
+    ? `Step ${name} needs another attempt, and is not declared idempotent.`
+    : undefined;
+}

@@ -1,1 +1,0 @@
-"""The runtime of `@workflow`. It infers what code meant, and gets no new features."""
