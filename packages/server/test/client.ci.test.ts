@@ -126,10 +126,10 @@ describe("a client and a worker", () => {
     assert.deepEqual(await client.runs.startMany("any", []), []);
   });
 
-  it("convert a result that JSON empties, since its job has done its work", async () => {
+  it("fail a job whose result JSON would empty", async () => {
     const job = await client.enqueue("collect");
 
-    assert.deepEqual(await job.result(), { seen: {} });
+    await assert.rejects(job.result(), /invalid_result: result.seen must be JSON, got a Set/);
   });
 
   it("take the members of an input in any order as the same request", async () => {

@@ -35,13 +35,13 @@ export interface ScheduleRequest extends TaskSchedule {
   readonly name: string;
   readonly task: Task | string;
   /** The schedule is a definition from code or a file, in whose input the text `${secret.name}` refers to a secret. @internal */
-  readonly fillSecrets?: boolean | undefined;
+  readonly isDefinition?: boolean | undefined;
 }
 
 /** @throws BatonError invalid_argument, invalid_input; what a rule means is the server's to check */
 export async function toWireSchedule({
   task,
-  fillSecrets,
+  isDefinition,
   ...given
 }: ScheduleRequest): Promise<WireSpec> {
   const schedule = readScheduleOptions(given);
@@ -51,7 +51,7 @@ export async function toWireSchedule({
   const hasReferences = (JSON.stringify(input ?? null) ?? "").includes("${");
   const spec = await toJobSpec({ task: hasReferences ? nameOf(task) : task, input, options });
   // The server reads the input of every schedule in the stored form, so the option is not sent.
-  const job = { ...withSecrets({ ...spec, fillSecrets }), fillSecrets: undefined };
+  const job = { ...withSecrets({ ...spec, fillSecrets: isDefinition }), fillSecrets: undefined };
   escapeFields(job);
   return {
     name: schedule.name,

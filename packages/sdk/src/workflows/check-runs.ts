@@ -64,7 +64,7 @@ async function templatesOf(workflow: Workflow): Promise<InputTemplate[]> {
   // A worker too goes on without a schedule that it cannot encode.
   const schedules = await Promise.all(
     schedulesOf(workflow).map((one) =>
-      toWireSchedule({ ...one, fillSecrets: true }).catch(() => []),
+      toWireSchedule({ ...one, isDefinition: true }).catch(() => []),
     ),
   );
   return [

@@ -203,9 +203,8 @@ describe("settings of other schedulers", () => {
     [{ retry: { max_attempts: 0 } }, /retry\.max_attempts in .*: must be a whole number/],
     [{ retry: { max_backoff: "1m 5" } }, /retry\.max_backoff in .*: must be milliseconds/],
   ] as const) {
-    it(`ignores ${JSON.stringify(content)} with a warning, unless it is strict`, (t) => {
-      assert.match(load(t, "baton.yaml", content).warnings.join(), message);
-      assert.throws(() => load(t, "baton.yaml", content, { BATON_STRICT: "true" }), { message });
+    it(`refuses ${JSON.stringify(content)}`, (t) => {
+      assert.throws(() => load(t, "baton.yaml", content), { message });
     });
   }
 

@@ -86,7 +86,7 @@ describe("subscribers", () => {
   });
 
   it("are not taken for duplicates of each other", async () => {
-    const on = { event: "twins", uniqueKey: "${payload}" };
+    const on = { event: "twins", uniqueKey: "${payload}", uniqueScope: "namespace" } as const;
     await baton.worker({
       tasks: ["charge", "mail"].map((name) => task({ name, on, run: () => 1 })),
     });

@@ -18,6 +18,7 @@ import {
 } from "./features.ts";
 
 const ITEMS = [0, 1, 2, 3, 4];
+const ATTEMPTS = 3;
 
 export class Trial {
   readonly name: string;
@@ -77,7 +78,7 @@ export class Trial {
       used.some((name) => table[name]?.excludes?.some((other) => used.includes(other))) ||
       ((source === "schedule" || source === "step") &&
         used.some((name) => !table[name]?.places?.includes(source))) ||
-      (source === "event" && this.#isBytes) ||
+      (source === "event" && (this.#isBytes || used.includes("fillSecrets"))) ||
       (this.names.includes("ordered") && used.includes("debounce"))
     );
   }
@@ -95,7 +96,7 @@ export class Trial {
     const onFailure = this.#uses("onFailure")
       ? ({ jobId }: JobFailure) => this.#told.add(jobId)
       : undefined;
-    const common = { name: this.name, limits, retry: { baseMs: 1 }, onFailure };
+    const common = { name: this.name, limits, maxAttempts: ATTEMPTS, retry: { baseMs: 1 }, onFailure };
     const batch = this.get("batch");
     if (batch === undefined)
       return task({
@@ -185,7 +186,7 @@ export class Trial {
   /** @param waited the items that have waited for two hours @returns the laws that are broken */
   judge(waited: readonly number[]): readonly string[] {
     const attempts = Math.min(
-      ...this.features.map((one) => one.attempts ?? JOB_OPTIONS.maxAttempts.default),
+      ...this.features.map((one) => one.attempts ?? ATTEMPTS),
     );
     const broken = this.names.filter((name) => FEATURES[name]?.holds?.(this) === false);
     for (const n of ITEMS) {

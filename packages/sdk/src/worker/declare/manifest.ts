@@ -53,7 +53,7 @@ export function manifestOf(settings: WorkerSettings): Manifest | Promise<Manifes
   if (declared.length === 0) return whole([]);
   // Their text can name secrets: it is part of the code, like the steps of a workflow.
   const encoded = declared.map((one) =>
-    toWireSchedule({ ...one, fillSecrets: true }).catch((error: unknown) =>
+    toWireSchedule({ ...one, isDefinition: true }).catch((error: unknown) =>
       schedulesRefused(settings, error),
     ),
   );

@@ -115,7 +115,7 @@ function putCommand(): Command {
         description: flags.description,
         task,
         input: text === undefined ? null : parseJsonText(text, "the input"),
-        fillSecrets: true,
+        isDefinition: true,
         ...ruleOf(flags),
         ...policyOf(flags),
         ...optionsOfFlags(optionsAt("schedule"), flags),
@@ -148,7 +148,7 @@ function applyCommand(): Command {
       const { calendars, schedules, explained } = await readScheduleFile(file);
       const applied = await useClient(flags, async (client) => {
         for (const calendar of calendars) await client.calendars.put(calendar);
-        const definitions = schedules.map((one) => ({ ...one, fillSecrets: true }));
+        const definitions = schedules.map((one) => ({ ...one, isDefinition: true }));
         return client.schedules.apply(definitions, {
           source: flags.source,
           version: flags.sourceVersion,

@@ -54,7 +54,7 @@ export function requestOf({
   policy,
   job,
 }: ScheduleEntry): ScheduleRequest {
-  return { name, description, ...rule, ...policy, ...job, fillSecrets: true };
+  return { name, description, ...rule, ...policy, ...job, isDefinition: true };
 }
 
 /** @param name of the calendar of an .ics file @throws CliError invalid_file, file_unreadable */

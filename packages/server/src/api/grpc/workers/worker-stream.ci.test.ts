@@ -240,19 +240,14 @@ describe("WorkerService.Connect", () => {
       );
   });
 
-  for (const [sdk, graceMs] of [
-    ["baton-sdk-js/0.1.0", 2 ** 31 - 1],
-    ["baton-sdk-js/0.2.0", 2 ** 34],
-  ] as const) {
-    it(`sends ${sdk} a grace period that its timer can hold`, async (t) => {
-      const tasks = [TaskDefinition.fromPartial({ name: sdk, cancelGraceMs: 2 ** 34 })];
-      const { job, next } = await aWorkerWithAJob(t, { sdk, tasks });
+  it("sends a grace period that does not fit 32 bits", async (t) => {
+    const tasks = [TaskDefinition.fromPartial({ name: "patient", cancelGraceMs: 2 ** 34 })];
+    const { job, next } = await aWorkerWithAJob(t, { tasks });
 
-      await engine.operations.cancel(job.jobId, undefined);
+    await engine.operations.cancel(job.jobId, undefined);
 
-      assert.equal((await next("stop")).value.attempts[0]?.graceMs, graceMs);
-    });
-  }
+    assert.equal((await next("stop")).value.attempts[0]?.graceMs, 2 ** 34);
+  });
 
   it("keeps the order of logs and outcomes: who sees a job's end sees all it said", async (t) => {
     const { fence, send, next } = await aWorkerWithAJob(t);
