@@ -36,7 +36,8 @@ describe("manifests", () => {
     const stored = async () =>
       [
         ...(await client.tasks.list()).map(
-          ({ name, maxAttempts }) => `${name} ${maxAttempts ?? "-"}`,
+          // A dash stands for the default.
+          ({ name, maxAttempts = 10 }) => `${name} ${maxAttempts === 10 ? "-" : maxAttempts}`,
         ),
         ...(await client.limits.list()).map(({ name, count }) => `${name} ${count}`),
         ...(await client.appEvents.subscriptions()).map((one) => `${one.task} on ${one.event}`),

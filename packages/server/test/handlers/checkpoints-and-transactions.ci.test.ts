@@ -23,7 +23,7 @@ async function aTask<Input>(
   run: (input: Input, ctx: HandlerContext) => unknown,
   worker: object = {},
 ) {
-  const made = task({ name: randomUUID(), retry: { baseMs: 1 }, run });
+  const made = task({ name: randomUUID(), maxAttempts: 3, retry: { baseMs: 1 }, run });
   await baton.worker({ tasks: [made], ...worker });
   return made;
 }
