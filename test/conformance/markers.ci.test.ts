@@ -73,7 +73,7 @@ async function someRoutes(cleanup: ReturnType<typeof testCleanup>, codec: string
     BATON_SECRETS_KEY: "ab".repeat(32),
     BATON_OUTBOX: "on",
   });
-  const options = { secretsInText: false, ...(codec !== undefined && { codec }) };
+  const options = { ...(codec !== undefined && { codec }) };
   const client = connect(options);
   await work({ ...options, tasks: [echo], workflows: FUNCTIONS });
   const startWorker = async (program: string, ...words: string[]) => {
@@ -82,7 +82,6 @@ async function someRoutes(cleanup: ReturnType<typeof testCleanup>, codec: string
       env: {
         BATON_ADDRESS: address,
         BATON_URL: url,
-        BATON_SECRETS_IN_TEXT: "false",
         BATON_CODEC_KEYS: codec,
       },
       stdio: ["pipe", "pipe", "inherit"],

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, it } from "node:test";
 
-import { createClient, createWorker, OUTBOX_SQL, task } from "@baton/sdk";
+import { createClient, createWorker, OUTBOX_SQL, secret, task } from "@baton/sdk";
 
 import {
   aDebianPostgres,
@@ -15,7 +15,7 @@ import { aStage, type Stage } from "../stage.ts";
 import { documentedBlock } from "./documented.ts";
 
 const charge = task({ name: "charge", run: (input: { key: string }) => input.key.length });
-const JOB = { key: "${secret.payment-key}" };
+const JOB = { key: secret("payment-key") };
 
 describe("the documented backup", { skip: lacksDebianPostgres() }, () => {
   it("restores results, queued jobs and outbox entries, and secrets only with their key", async (t) => {

@@ -16,7 +16,6 @@ export const CASES: {
     readonly proxy?: string | false;
     readonly routes: readonly string[];
     readonly typeScript?: readonly string[];
-    readonly originalTypeScript?: readonly string[];
   }[];
   readonly refusedProxies: readonly string[];
   readonly exceptions: readonly {

@@ -10,7 +10,6 @@ import { inspect } from "node:util";
 
 import { createClient, type ConnectionOptions } from "@baton/sdk";
 import { createFetchClient } from "@baton/sdk/fetch";
-import { createClient as createV2Client } from "@baton/sdk";
 
 import { resolveConnection } from "../../packages/sdk/src/transport/connection.ts";
 import { routesTo } from "../../packages/sdk/src/transport/proxy-rules.ts";
@@ -58,8 +57,8 @@ async function aServer(t: TestContext): Promise<string> {
   return server.address;
 }
 
-async function stateBy(options: ConnectionOptions, create = createClient): Promise<string> {
-  const client = create({ ...options, connectTimeoutMs: 0 });
+async function stateBy(options: ConnectionOptions): Promise<string> {
+  const client = createClient({ ...options, connectTimeoutMs: 0 });
   return (await client.getJob(jobId(1)).finally(() => client.close())).state;
 }
 
@@ -72,10 +71,10 @@ const telling = (text: string) => (error: Error) => {
 describe("the routes to a server", () => {
   for (const { name, host, env, proxy, ...expected } of CASES.routes)
     it(name, () => {
-      const current = expected.typeScript ?? expected.routes;
+      const routes = expected.typeScript ?? expected.routes;
 
-      assert.deepEqual(routesTo(host, proxy ?? "auto", env), current);
-      assert.deepEqual(routesTo(host, proxy, env), expected.originalTypeScript ?? current);
+      assert.deepEqual(routesTo(host, proxy ?? "auto", env), routes);
+      assert.deepEqual(routesTo(host, proxy, env), routes);
     });
 
   it("follow the exceptions of no_proxy", () => {
@@ -105,19 +104,15 @@ describe("a client with a forward proxy", () => {
     assert.equal(asked[0].headers["proxy-authorization"], `Basic ${login}`);
   });
 
-  for (const [variable, create, proxyCount] of [
-    ["HTTPS_PROXY", createClient, 0],
-    ["https_proxy", createV2Client, 0],
-    ["https_proxy", createClient, 1],
-  ] as const)
-    it(`with ${variable} reaches a near server ${proxyCount ? "through the proxy under the original defaults" : "directly"}`, async (t) => {
+  for (const variable of ["HTTPS_PROXY", "https_proxy"])
+    it(`with ${variable} reaches a near server directly`, async (t) => {
       const server = await aServer(t);
       const { asked, url } = await aProxy(t, server);
       using _ = withEnvironment({ [variable]: url });
 
-      assert.equal(await stateBy({ address: server.replace(/.*:/, `${FAR}:`) }, create), "running");
+      assert.equal(await stateBy({ address: server.replace(/.*:/, `${FAR}:`) }), "running");
 
-      assert.equal(asked.length, proxyCount);
+      assert.equal(asked.length, 0);
     });
 
   it("takes the proxy while the direct route is silent", async (t) => {

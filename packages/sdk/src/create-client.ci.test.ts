@@ -114,10 +114,8 @@ describe("a restriction", () => {
     await assert.rejects(client.keys.create({ ...given, roles: ["worker"] }), refusal);
   });
 
-  it("is refused under BATON_STRICT where it otherwise gets a warning, as is all untidy input", async (t) => {
+  it("is refused if it is misspelt in a role, limit or pause, as are other likely mistakes", async (t) => {
     const client = await aClient(t, {});
-    process.env["BATON_STRICT"] = "true";
-    t.after(() => delete process.env["BATON_STRICT"]);
     const refusal = { code: "invalid_argument", message: /unknown option "onlyTasks"/ };
     const given = { name: "a", onlyTasks: ["pay"] };
     const pause = { reason: "", onlyTasks: ["pay"] };
@@ -142,14 +140,6 @@ describe("a restriction", () => {
     }
   });
 
-  it("of a secret fails if an older server ignores it", async (t) => {
-    const stored = { name: "a", updatedAt: undefined, updatedBy: "", tasks: [] };
-    const client = await aClient(t, { secrets: { put: answers(stored) } });
-
-    await assert.rejects(client.secrets.set("a", "value", { tasks: ["pay"] }), {
-      message: /stored the secret "a" for all tasks/,
-    });
-  });
 });
 
 describe("client.enqueue", () => {
@@ -218,12 +208,12 @@ describe("client.enqueue", () => {
       tags: ["a", "b"],
       idempotencyKey: "i",
       uniqueKey: "u",
-      // The suffix makes a server of 0.4 refuse the job, where it would ignore the retention.
-      onConflict: "reject_with_retention",
+      onConflict: "reject",
       traceParent: "",
       wants: undefined,
       waitedMs: undefined,
-      uniqueScope: undefined,
+      uniqueScope: "task",
+      fillSecrets: undefined,
       isInOrder: undefined,
       idempotent: undefined,
       debounce: undefined,

@@ -11,7 +11,7 @@ async function main() {
   const client = createClient();
   const job = await client.enqueue(shout, "ada", { queue: "own" });
   console.log(await job.result());
-  // This client has the original defaults, so only the task's own import keeps the text from naming a secret.
+  // The job would die if this text named a secret.
   await (await client.enqueue(shout, "${secret.absent}", { queue: "own" })).result();
   await worker.drain();
   client.close();

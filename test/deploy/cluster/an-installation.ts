@@ -22,7 +22,6 @@ const VALUES = {
   server: { resources },
   worker: {
     resources,
-    env: { BATON_STRICT: "true" },
     args: ["--tasks", "/programs/tasks-program.ts"],
     volumes: [{ name: "programs", configMap: { name: "programs" } }],
     volumeMounts: [{ name: "programs", mountPath: "/programs" }],
