@@ -14,6 +14,7 @@ function aFailingTask(settings: Partial<TaskSettings> = {}) {
   const attempts: number[] = [];
   const made = task({
     name: randomUUID(),
+    maxAttempts: 3,
     retry: { baseMs: 1 },
     ...settings,
     run(fails: boolean, ctx) {

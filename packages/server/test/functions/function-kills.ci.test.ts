@@ -101,7 +101,7 @@ describe("generated functions in real processes", () => {
   });
 
   // Node's test runner takes every unhandled rejection of its own process for a failure.
-  it("fail for the failure of a step that nothing awaits", async (t) => {
+  it("warn of the failure of a step that nothing awaits", async (t) => {
     const options = ["--no-built-in", "--metrics-port", "off", "--address", baton.server.address];
     await startCli(t, ["worker", "--tasks", MODULE, ...options]).line(/connected/);
     await until(async () =>
@@ -114,8 +114,11 @@ describe("generated functions in real processes", () => {
 
     const ends = await Promise.all(runs.map(({ id }) => baton.client.runs.wait(id)));
     assert.deepEqual(
-      ends.map(({ output, error }) => output ?? error?.message),
-      ["Step charge failed: declined", "paid"],
+      ends.map(({ output, warnings }) => [output, /Step charge has failed/.test(String(warnings))]),
+      [
+        ["paid", true],
+        ["paid", false],
+      ],
     );
   });
 });

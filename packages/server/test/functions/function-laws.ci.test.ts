@@ -94,6 +94,7 @@ describe("a durable function on a server", () => {
       ctx
         .step("charge", () => calls.push("charge") > 1 || lose(), {
           maxAttempts: 1,
+          idempotent: true,
           compensate: () => calls.push("refund"),
         })
         .catch(() => "invoice"),
@@ -183,7 +184,12 @@ describe("a durable function on a server", () => {
     );
     await endOf(id);
 
-    await baton.client.runs.retry(id);
+    const { steps } = await baton.client.runs.planRetry(id);
+    const decisions = steps.flatMap(({ step, danger }) =>
+      danger ? { step, answer: "not_happened" as const } : [],
+    );
+
+    await baton.client.runs.retry(id, { decisions });
 
     assert.deepEqual(await endOf(id), ["succeeded", undefined]);
     assert.deepEqual(
@@ -223,7 +229,10 @@ describe("a durable function on a server", () => {
       const { id } = await start(async (ctx) => {
         const charge = () => advanced.promise.then(() => winner === "failed" && check());
         await ctx.race("race", {
-          charge: ctx.step("charge", charge, { maxAttempts: 1, compensate: { byKey: () => 0 } }),
+          charge: ctx.step("charge", charge, {
+            maxAttempts: 1,
+            compensate: { byKey: () => ({ settled: true }) },
+          }),
           async remind() {
             await ctx.step("mail", () => 1);
             const wait = ctx.sleep("wait", "1h");
@@ -240,19 +249,6 @@ describe("a durable function on a server", () => {
 
       assert.deepEqual(await endOf(id), ["succeeded", undefined]);
     });
-
-  it("warns of a late request when byKey has undone a step without a result", async () => {
-    const options = { maxAttempts: 1, compensate: { byKey: () => 0 } };
-    const { id } = await start(async (ctx) => {
-      await ctx.step("reserve", () => 1, options);
-      await ctx.step("charge", lose, options);
-    });
-
-    const { warnings, unresolved } = await baton.client.runs.wait(id);
-
-    assert.deepEqual([warnings.length, unresolved], [1, []]);
-    assert.match(warnings[0] ?? "", /^Step charge .* late request/);
-  });
 
   it("refuses a retry that would repeat nothing, and names rerun", async () => {
     const { id } = await start(async (ctx) => {
@@ -337,7 +333,7 @@ describe("a durable function on a server", () => {
       try {
         await ctx.sleep("long", "1d");
       } finally {
-        await ctx.step("unlock", () => 1);
+        await ctx.cleanup(() => ctx.step("unlock", () => 1));
       }
     });
     await baton.suspendedAt(id, "long");
@@ -353,7 +349,7 @@ describe("a durable function on a server", () => {
     ]);
   });
 
-  it("ends a child that swallows its stop at the parent's second cancel", async () => {
+  it("ends a child that swallows its stop", async () => {
     const child = durable({
       name: "stubborn",
       async run(_input, ctx) {
@@ -365,16 +361,11 @@ describe("a durable function on a server", () => {
     await baton.suspendedAt(id, "child");
     const childId = (await baton.client.runs.get(id)).steps[1]?.childId ?? "";
     await baton.suspendedAt(childId, "poll");
-    await baton.client.runs.cancel(id);
-    await baton.suspendedAt(childId, "poll~2");
 
     await baton.client.runs.cancel(id);
 
     assert.deepEqual(await endOf(id), ["cancelled", "run_cancelled"]);
-    assert.match(
-      (await baton.client.runs.get(childId)).error?.message ?? "",
-      /swallowed.*strict: true/,
-    );
+    assert.deepEqual(await endOf(childId), ["cancelled", "run_cancelled", "poll~2 not_run"]);
   });
 
   it("goes on after an await that is no step, while another branch waits", async () => {

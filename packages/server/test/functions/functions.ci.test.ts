@@ -341,7 +341,7 @@ describe("a durable function", () => {
     const run = await start(
       (ctx) =>
         ctx.sleep("long", "1d").catch(async (error: unknown) => {
-          await ctx.step("clean", () => error instanceof Cancelled);
+          await ctx.cleanup(() => ctx.step("clean", () => error instanceof Cancelled));
           throw error;
         }),
       null,

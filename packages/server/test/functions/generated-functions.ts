@@ -145,7 +145,7 @@ async function statementOf(
     case "step":
       return ctx.step(name, code);
     case "undoable":
-      return ctx.step(name, code, { compensate: (_result, step) => code(step) });
+      return ctx.step(name, code, { idempotent: true, compensate: (_result, step) => code(step) });
     case "flaky":
       return ctx.step(
         name,

@@ -42,7 +42,7 @@ describe("messages", () => {
     assert.equal((await run.get()).error?.code, "resource_exhausted");
   });
 
-  it("publish each value after a deployment adds or removes a publish of its name", async () => {
+  it("pause after a deployment that adds or removes a publish of one name", async () => {
     const version = (showsBusy: boolean) =>
       durable({
         name: "status",
@@ -58,11 +58,11 @@ describe("messages", () => {
       });
     for (const showsBusy of [true, false]) {
       const run = await testFunction(version(showsBusy), null);
-      for (const payload of [1, 2, 3, 4]) {
-        if (payload === 3) await run.deploy(version(!showsBusy));
-        await run.send({ name: "set", payload });
-        assert.equal(run.published("status"), payload);
-      }
+      for (const payload of [1, 2]) await run.send({ name: "set", payload });
+
+      await run.deploy(version(!showsBusy));
+
+      assert.deepEqual([run.state, run.published("status")], ["paused", 2]);
     }
   });
 

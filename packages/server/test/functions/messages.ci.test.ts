@@ -49,7 +49,7 @@ const ledger = durable({
       await reply(texts);
       if (next === "throw") throw new Fatal("after the reply");
       if (next === "race")
-        await ctx.race("lost", { first: Promise.resolve(), message: ctx.receive("add") });
+        await ctx.race("lost", { first: async () => undefined, message: ctx.receive("add") });
       if (next === "abandon") void ctx.receive("add");
       if (next === "abandon") await ctx.now();
       if (next === "end" || next === "abandon") return texts;

@@ -4,9 +4,8 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { describe, it } from "node:test";
 
-import { durable, Fatal, task, type WorkflowContext } from "@baton/sdk";
+import { durable, Fatal, task, type StepContext, type WorkflowContext } from "@baton/sdk";
 import { formatKey } from "@baton/sdk/internal";
-import * as v2 from "@baton/sdk";
 import { testFunction } from "@baton/sdk/testing";
 
 import { until } from "../until.ts";
@@ -19,12 +18,8 @@ const long = (runId: string, name = NAME) => `${runId}:1:0:${name}`;
 describe("the idempotency key of a step whose name fits no header", () => {
   const baton = new TestedBaton();
 
-  async function started(
-    define: typeof durable,
-    code: (ctx: WorkflowContext) => Promise<unknown>,
-    name = randomUUID(),
-  ) {
-    const workflow = define({ name, run: (_: unknown, ctx) => code(ctx) });
+  async function started(code: (ctx: WorkflowContext) => Promise<unknown>, name = randomUUID()) {
+    const workflow = durable({ name, run: (_: unknown, ctx) => code(ctx) });
     const worker = await baton.worker({ workflows: [workflow] });
     return { worker, id: (await baton.client.runs.start(name, null)).id };
   }
@@ -42,73 +37,90 @@ describe("the idempotency key of a step whose name fits no header", () => {
     return made;
   }
 
-  it("is short for only as many calls as a server of 0.4 keeps, if the marker cannot be set", async () => {
-    const name = randomUUID();
-    const keys = new Array<string>();
+  /** A worker is lost during a step, so the next one cannot know which steps it has run without a record. */
+  async function startedAndLost(name: ReturnType<typeof randomUUID>): Promise<string> {
+    let isReached = false;
+    const plan = async ({ signal }: StepContext) => {
+      isReached = true;
+      await once(signal, "abort");
+      signal.throwIfAborted();
+    };
+    const { id, worker } = await started((ctx) => ctx.step("plan", plan), name);
+    await until(() => isReached);
+    await worker.stop();
+    return id;
+  }
+
+  it("is short for any number of calls, also in a retry, if the marker cannot be set", async () => {
+    const [name, keys] = [randomUUID(), new Array<string>()];
     const called = await aTask(keys);
     const names = Array.from({ length: 1_002 }, (_, index) => `é ${index}`);
-    let isReached = false;
-    const lost = await started(
-      durable,
-      (ctx) =>
-        ctx.step("plan", async ({ signal }) => {
-          isReached = true;
-          await once(signal, "abort");
-          signal.throwIfAborted();
-        }),
-      name,
-    );
-    await until(() => isReached);
-    await lost.worker.stop();
+    const id = await startedAndLost(name);
+    const run = async (_: unknown, ctx: WorkflowContext) => {
+      const calls = names.map((one) => ctx.call(one, called, one === names.at(-1)));
+      await Promise.allSettled(calls);
+      return Promise.all(calls);
+    };
+    await baton.worker({ workflows: [durable({ name, run })] });
+    await baton.client.runs.wait(id);
 
-    const run = (_: unknown, ctx: WorkflowContext) =>
-      Promise.all(names.map((one) => ctx.call(one, called, false)));
-    await baton.worker({ workflows: [v2.durable({ name, run })] });
+    await baton.client.runs.retry(id);
 
-    await until(() => keys.length === names.length);
-    const expected = names.map((one, index) => (index < 1_000 ? short : long)(lost.id, one));
+    await until(() => keys.length === names.length + 1);
+    const expected = [...names, "é 1001"].map((one) => short(id, one));
     assert.deepEqual(keys.toSorted(), expected.toSorted());
   });
 
-  for (const [form, define, keyOf] of [
-    ["long with the original defaults", durable, long],
-    ["short with the current defaults", v2.durable, short],
-  ] as const) {
-    it(`is ${form} for a call, also in a retry`, async () => {
-      const keys = new Array<string>();
-      const called = await aTask(keys);
-      const { id } = await started(define, (ctx) => ctx.call(NAME, called, true));
-      await baton.client.runs.wait(id);
-
-      await baton.client.runs.retry(id);
-
-      await until(() => keys.length === 2);
-      assert.deepEqual(keys, [keyOf(id), keyOf(id)]);
-    });
-
-    it(`is ${form} for inline steps and compensations by key`, async () => {
-      const keys = new Array<string>();
-      const called = await aTask(keys);
-      const { id } = await started(define, async (ctx) => {
-        await ctx.sleep("first", 1);
-        await ctx.step("é", ({ idempotencyKey }) => void keys.push(idempotencyKey));
-        await ctx.call(NAME, called, false, {
-          compensate: { byKey: (key, own) => void keys.push(key, own.idempotencyKey) },
-        });
-        throw new Fatal("out of stock");
+  it("stays long for an inline step that a lost worker may have run, also in a retry", async () => {
+    const [name, keys] = [randomUUID(), new Array<string>()];
+    const id = await startedAndLost(name);
+    const run = (_: unknown, ctx: WorkflowContext) =>
+      ctx.step(NAME, ({ idempotencyKey }) => {
+        if (keys.push(idempotencyKey) === 1) throw new Fatal("declined");
       });
+    await baton.worker({ workflows: [durable({ name, run })] });
+    await baton.client.runs.wait(id);
 
-      await baton.client.runs.wait(id);
+    await baton.client.runs.retry(id);
 
-      assert.deepEqual(
-        keys,
-        ["é", NAME, NAME, `${NAME}.compensate`].map((name) => keyOf(id, name)),
-      );
+    await until(() => keys.length === 2);
+    assert.deepEqual(keys, [long(id), long(id)]);
+  });
+
+  it("is short for a call, also in a retry", async () => {
+    const keys = new Array<string>();
+    const called = await aTask(keys);
+    const { id } = await started((ctx) => ctx.call(NAME, called, true));
+    await baton.client.runs.wait(id);
+
+    await baton.client.runs.retry(id);
+
+    await until(() => keys.length === 2);
+    assert.deepEqual(keys, [short(id), short(id)]);
+  });
+
+  it("is short for inline steps and compensations by key", async () => {
+    const keys = new Array<string>();
+    const called = await aTask(keys);
+    const { id } = await started(async (ctx) => {
+      await ctx.sleep("first", 1);
+      await ctx.step("é", ({ idempotencyKey }) => void keys.push(idempotencyKey));
+      await ctx.call(NAME, called, false, {
+        compensate: { byKey: (key, own) => void keys.push(key, own.idempotencyKey) },
+      });
+      throw new Fatal("out of stock");
     });
-  }
+
+    await baton.client.runs.wait(id);
+
+    assert.deepEqual(
+      keys,
+      ["é", NAME, NAME, `${NAME}.compensate`].map((name) => short(id, name)),
+    );
+  });
 
   it("is shown for an unresolved step as the step got it", async () => {
-    const { id } = await started(v2.durable, (ctx) =>
+    const { id } = await started((ctx) =>
       ctx.step(NAME, () => Promise.reject(new Error("lost")), { compensate: () => undefined }),
     );
 
@@ -120,49 +132,25 @@ describe("the idempotency key of a step whose name fits no header", () => {
     );
   });
 
-  for (const [first, next, keyOf] of [
-    [durable, v2.durable, long],
-    [v2.durable, durable, short],
-  ] as const) {
-    const change = first === durable ? "to the current defaults" : "back to the original defaults";
+  it("stays after an attempt without a record", async () => {
+    const [name, keys] = [randomUUID(), new Array<string>()];
+    const code = (ctx: WorkflowContext) =>
+      ctx.step(NAME, async ({ idempotencyKey, signal }) => {
+        if (keys.push(idempotencyKey) === 1) await once(signal, "abort");
+        signal.throwIfAborted();
+      });
+    const { id, worker } = await started(code, name);
+    await until(() => keys.length === 1);
 
-    it(`stays in a retry after a change ${change}`, async () => {
-      const [name, keys] = [randomUUID(), new Array<string>()];
-      const code = (ctx: WorkflowContext) =>
-        ctx.step(NAME, ({ idempotencyKey }) => {
-          if (keys.push(idempotencyKey) === 1) throw new Fatal("declined");
-        });
-      const { id, worker } = await started(first, code, name);
-      await baton.client.runs.wait(id);
-      await worker.stop();
-      await baton.worker({ workflows: [next({ name, run: (_: unknown, ctx) => code(ctx) })] });
+    await worker.stop();
+    await baton.worker({ workflows: [durable({ name, run: (_: unknown, ctx) => code(ctx) })] });
 
-      await baton.client.runs.retry(id);
-
-      await until(() => keys.length === 2);
-      assert.deepEqual(keys, [keyOf(id), keyOf(id)]);
-    });
-
-    it(`stays after an attempt without a record and a change ${change}`, async () => {
-      const [name, keys] = [randomUUID(), new Array<string>()];
-      const code = (ctx: WorkflowContext) =>
-        ctx.step(NAME, async ({ idempotencyKey, signal }) => {
-          if (keys.push(idempotencyKey) === 1) await once(signal, "abort");
-          signal.throwIfAborted();
-        });
-      const { id, worker } = await started(first, code, name);
-      await until(() => keys.length === 1);
-
-      await worker.stop();
-      await baton.worker({ workflows: [next({ name, run: (_: unknown, ctx) => code(ctx) })] });
-
-      await until(() => keys.length === 2);
-      assert.deepEqual(keys, [keyOf(id), keyOf(id)]);
-    });
-  }
+    await until(() => keys.length === 2);
+    assert.deepEqual(keys, [short(id), short(id)]);
+  });
 
   it("is short in testFunction", async () => {
-    const workflow = v2.durable({
+    const workflow = durable({
       name: "album",
       run: (_: null, ctx) => ctx.step(NAME, ({ idempotencyKey }) => idempotencyKey),
     });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { describe, it } from "node:test";
 
-import { createClient, durable, task } from "@baton/sdk";
+import { durable, task } from "@baton/sdk";
 import { z } from "zod";
 
 import { until } from "../until.ts";
@@ -96,16 +96,16 @@ describe("a typical mistake", () => {
     }
   });
 
-  it("schedules a task without its required input", async (t) => {
+  it("schedules a task without its required input", async () => {
     await baton.worker({ tasks: [report] });
-    const v2 = createClient({ address: baton.server.address });
-    t.after(() => v2.close());
     const schedule = { name: "daily", task: "report", cron: "0 0 1 1 *" };
 
-    await assert.rejects(v2.schedules.put(schedule), { code: "invalid_input" });
-    await assert.rejects(v2.schedules.get("daily"), { code: "schedule_not_found" });
-    assert.match((await baton.client.schedules.put(schedule)).warnings.join(), /jobs will fail/);
+    await assert.rejects(baton.client.schedules.put(schedule), { code: "invalid_input" });
+    await assert.rejects(baton.client.schedules.get("daily"), { code: "schedule_not_found" });
     for (const day of ["Monday", "${tick.nominalTime}"])
-      assert.deepEqual((await v2.schedules.put({ ...schedule, input: { day } })).warnings, []);
+      assert.deepEqual(
+        (await baton.client.schedules.put({ ...schedule, input: { day } })).warnings,
+        [],
+      );
   });
 });
