@@ -129,7 +129,8 @@ describe("a conversation on a server", () => {
     await page.sendMessage({ text: "one" });
     const [runId = ""] = page.lastMessage?.id.split(":") ?? [];
     await site.client.runs.cancel(runId);
-    assert.equal((await site.client.runs.wait(runId)).state, "cancelled");
+    const { state, unresolved } = await site.client.runs.wait(runId);
+    assert.deepEqual([state, unresolved], ["cancelled", []]);
 
     await page.sendMessage({ text: "two" });
     const reloaded = await open();

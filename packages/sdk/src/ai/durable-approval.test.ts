@@ -61,6 +61,7 @@ for (const way of ["generateText", "streamText"]) {
       await run.cancel();
 
       assert.deepEqual([run.state, done, requests.length], ["cancelled", [], 1]);
+      assert.deepEqual(run.unresolved, []);
     });
 
     it("fails the run if it is not wrapped", async (t) => {

@@ -96,6 +96,7 @@ for (const [way, ask] of Object.entries(ASK)) {
       await run.cancel();
 
       assert.deepEqual([run.state, requests.length, effect.mock.callCount()], ["cancelled", 1, 0]);
+      assert.deepEqual(run.unresolved, []);
     });
 
     it("rejects if a later model call fails, and only the step retries", async (t) => {

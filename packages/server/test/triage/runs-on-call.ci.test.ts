@@ -1,6 +1,5 @@
 /** What on-call reads about runs: steps, activities, search hits and error groups. */
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { describe, it } from "node:test";
 
 import { durable, Fatal, RateLimited, RetryAfter, task, type WorkflowContext } from "@baton/sdk";
@@ -215,7 +214,7 @@ describe("runs on call", () => {
     await assert.rejects(runs.count({ activity: "asleep" as never }), { code: "invalid_argument" });
   });
 
-  it("resumes a run that a stricter input has paused, once fitting code is deployed", async () => {
+  it("lets a run go on with its input under a stricter schema", async () => {
     const { runs } = baton.client;
     const version = (input: z.ZodType) =>
       durable({ name: "deployed", input, run: (_input, ctx) => ctx.waitFor("go") });
@@ -223,12 +222,9 @@ describe("runs on call", () => {
     const run = await runs.start(version(z.object({})), {});
     await baton.suspendedAt(run.id, "signal:go");
     await first.drain();
-    const strict = await baton.worker({ workflows: [version(z.object({ a: z.string() }))] });
-    await runs.signal(run.id, { name: "go", payload: 1 });
-    await until(async () => (await runs.get(run.id)).pause !== undefined);
-    await strict.drain();
 
-    await baton.worker({ workflows: [version(z.object({ a: z.string().optional() }))] });
+    await baton.worker({ workflows: [version(z.object({ a: z.string() }))] });
+    await runs.signal(run.id, { name: "go", payload: 1 });
 
     assert.equal(await run.result(), 1);
   });
@@ -248,14 +244,13 @@ describe("runs on call", () => {
     await until(async () => (await Array.fromAsync(run.logs()))[0]?.message === "hello");
   });
 
-  it("warns that the limit of a run has no rate", async () => {
-    const warned = once(process, "warning", { signal: AbortSignal.timeout(10_000) });
+  it("refuses a rate in the limit of a run", async () => {
     const limit = { key: "k", count: 1, rate: 5 };
     const definition = { name: "limited", steps: { a: { pass: 1 } } };
 
-    await baton.client.runs.start({ definition }, null, { limit });
+    const starting = async () => baton.client.runs.start({ definition }, null, { limit });
 
-    assert.match(String(await warned), /unknown option "rate"/);
+    await assert.rejects(starting, /unknown option "rate"/);
   });
 
   it("names RateLimited when RetryAfter has used up the attempts of a step", async () => {
