@@ -53,7 +53,7 @@ export interface TaskSettings extends OptionsAt<"task">, Pick<EventSettings, "on
    * Aborts `ctx.signal` as soon as no server confirms the worker's lease, which is before another worker can start the job. Set it if two
    * attempts must never overlap. The price is that an outage of the database repeats the job.
    *
-   * @default false with `@baton/sdk`, and true with the original import
+   * @default false
    */
   readonly abortOnLeaseExpiry?: boolean | undefined;
 }

@@ -18,7 +18,6 @@ export function httpRouteTo(
   proxy: string | false | undefined,
   files: SecureContextOptions = {},
 ): Pick<RequestOptions, "createConnection" | "defaultPort"> {
-  // The original import has a rule of its own only for gRPC.
   const routes = routesTo(url.hostname, proxy);
   if (routes.every((route) => route === DIRECT)) return {};
   const isSecure = url.protocol === "https:";

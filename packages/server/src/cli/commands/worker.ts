@@ -87,7 +87,7 @@ export function createCommand(): Command {
     )
     .option(
       "--restart-grace-ms <duration>",
-      "how long its declarations stay in force beside older workers while it restarts (default with the v2 imports: 30s)",
+      "how long its declarations stay in force beside older workers while it restarts (default: 30s)",
       parseDuration,
     )
     .option(

@@ -55,7 +55,7 @@ function setCommand(): Command {
       if (flags.json) return writeJson(secretJson(secret));
       note(
         `Secret ${printable(name)} is set. In a job's input, pass the SDK's secret("${printable(name)}").\n` +
-          "Import clients and tasks from @baton/sdk or batonq.v2, so that your users' text cannot name it.",
+          `Without an SDK, write \${secret.${printable(name)}} and set the job option fillSecrets.`,
       );
     });
 }

@@ -3,7 +3,7 @@ import type { Program } from "../../definitions/domain/program.ts";
 import type { Wait } from "../../functions/domain/function-state.ts";
 import { StepStates } from "./run-state.ts";
 
-/** A step of a function counts as failing from this many attempts on. With the default of three attempts, it has ended by then. */
+/** A step of a function counts as failing from this many attempts on. */
 const STEP_ATTEMPTS_MIN = 3;
 /** A failing step is listed when it has had this many attempts in all runs together. So an outage shows sooner than one unlucky run. */
 const LISTED_ATTEMPTS_MIN = 10;
