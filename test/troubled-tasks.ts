@@ -33,6 +33,7 @@ const mailStarted = Promise.withResolvers<void>();
 
 export const mail = task({
   name: "mail",
+  abortOnLeaseExpiry: true,
   maxAttempts: 1,
   run: (input: Input, { signal }) => {
     mailStarted.resolve();
@@ -43,6 +44,7 @@ export const mail = task({
 /** Blocks once a mail has started in its process. */
 export const block = task({
   name: "block",
+  abortOnLeaseExpiry: true,
   maxAttempts: 1,
   run: async (input: Input) => {
     await mailStarted.promise;

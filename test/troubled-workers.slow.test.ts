@@ -6,7 +6,7 @@ import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { Worker as Thread } from "node:worker_threads";
 
-import { JobFailedError, type JobHandle } from "@baton/sdk";
+import { JobFailedError, secret, type JobHandle } from "@baton/sdk";
 
 import { aSite } from "./a-site.ts";
 import { startProgram, type RunningProgram } from "./child-process.ts";
@@ -178,10 +178,10 @@ describe("a worker process", { concurrency: 2 }, () => {
   it("runs an isolated task that blocks, fails, crashes, is stopped or submits", async (t) => {
     const { client, file, worker, pidOf, log } = await aTroubledSite(t);
     await client.secrets.set("key", "hunter2-hunter2");
-    const secret = "${secret.key}";
+    const key = secret("key");
 
     const neighbour = await client.enqueue(mail, { file, ms: 4_000 });
-    const blocking = await client.enqueue(isolated, { file, ms: 4_000, secret });
+    const blocking = await client.enqueue(isolated, { file, ms: 4_000, secret: key });
     assert.deepEqual([await blocking.result(WAIT), await neighbour.result(WAIT)], ["done", "sent"]);
     assert.deepEqual([(await blocking.get()).attempt, (await neighbour.get()).attempt], [1, 1]);
     const lines = JSON.stringify(await Array.fromAsync(blocking.logs()));
@@ -202,7 +202,9 @@ describe("a worker process", { concurrency: 2 }, () => {
     assert.match(await errorOf(late), /^dead timed_out/);
     const crashing = await client.enqueue(isolated, { file, next: "crash" });
     assert.match(await errorOf(crashing), /^dead process_crashed: .*exited with code 3/);
-    const refused = await errorOf(await client.enqueue(isolated, { file, next: "throw", secret }));
+    const refused = await errorOf(
+      await client.enqueue(isolated, { file, next: "throw", secret: key }),
+    );
     assert.match(refused, /^dead refused: refused /);
     const parent = await client.enqueue(isolated, { file, next: "enqueue" });
     assert.equal(await parent.result(WAIT), "sent");

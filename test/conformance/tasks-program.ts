@@ -70,6 +70,6 @@ const pay = baton.task({
 });
 
 const { run, ...rest } = JSON.parse(options);
-const tasks = [acting("act"), acting("outlast", false), pay];
+const tasks = [acting("act", true), acting("outlast"), pay];
 await baton.createWorker({ tasks, ...rest }).run(run);
 process.exit(0);

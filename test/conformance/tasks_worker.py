@@ -101,8 +101,8 @@ def in_style(body, model, **settings):
     return task(function, isolate=style == "isolated", **settings)
 
 
-act = in_style(acting, Act, name="act")
-outlast = in_style(acting, Act, name="outlast", abort_on_lease_expiry=False)
+act = in_style(acting, Act, name="act", abort_on_lease_expiry=True)
+outlast = in_style(acting, Act, name="outlast")
 pay = in_style(paying, Payment, name="pay", max_attempts=5, retry={"base": "10ms"})
 
 if __name__ == "__main__":

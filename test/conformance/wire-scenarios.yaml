@@ -188,7 +188,7 @@
 
 - name: renews its lease outside the stream, also when a call gets no answer
   steps:
-    - welcome: { leaseMs: 7000, heartbeatIntervalMs: 1750, features: renewals }
+    - welcome: { leaseMs: 7000, heartbeatIntervalMs: 1750 }
     - jobs: [{ jobId: a, input: { wait: obey } }]
     - started: a 1
     - grant: 0
@@ -200,7 +200,7 @@
 
 - name: does not take a renewal for a lease that has expired
   steps:
-    - welcome: { leaseMs: 0, heartbeatIntervalMs: 1750, features: renewals }
+    - welcome: { leaseMs: 0, heartbeatIntervalMs: 1750 }
     - jobs: [{ jobId: a }]
     - repeat: [2, [{ renewal: 7000 }]]
     - stop: { jobId: a, reason: stale_lease }
@@ -208,7 +208,7 @@
 
 - name: waits longer for the Welcome of a server that has sent its headers
   steps:
-    - welcome: { features: renewals }
+    - welcome: {}
     - jobs: [{ jobId: a }]
     - outcomes: [{ jobId: a }]
     - cut: true
@@ -321,12 +321,12 @@
   worker: { run: { until: 10m } }
   steps:
     - hello: { hasDeadline: true }
-    - welcome: { features: deadlines }
+    - welcome: {}
     - next: { deadline: {} }
     - jobs: [{ jobId: a, timeoutMs: 60000, input: { wait: obey } }]
     - started: a 1
     - cut: true
-    - welcome: { features: deadlines }
+    - welcome: {}
     - next: { deadline: {} }
     - jobs: [{ jobId: b, timeoutMs: 600000 }]
     - outcomes: [{ jobId: b, kind: snoozed, isUnstarted: true }]
@@ -349,14 +349,14 @@
   needs: worker lifetimes
   worker: { run: { until: 15s } }
   steps:
-    - welcome: { features: deadlines }
+    - welcome: {}
     - jobs: [{ jobId: a, timeoutMs: 100, input: { wait: obey } }]
     - unacknowledged: [{ jobId: a, kind: lost }]
   starts: [a 1]
   exitCode: 0
 
 # After python-arq/arq#501.
-- name: ends when idle without a first job, also on a server that knows no deadlines
+- name: ends when idle without a first job
   needs: worker lifetimes
   worker: { run: { idle: 1s } }
   steps: [{ welcome: {} }, { next: { drain: {} } }]

@@ -84,7 +84,7 @@ async function play(t: TestContext, style: string, scenario: Data): Promise<void
       if (!isWelcomeDue) await hello({});
       [isWelcomeDue, grantedMs] = [false, leaseMs];
       stream().answerHeartbeats(() => grantedMs);
-      send({ welcome: { leaseMs, heartbeatIntervalMs: 150_000, features: "streams", ...fields } });
+      send({ welcome: { leaseMs, heartbeatIntervalMs: 150_000, ...fields } });
     },
     grant: (leaseMs) => (grantedMs = leaseMs),
     async renewal(leaseMs) {

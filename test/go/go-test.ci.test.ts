@@ -6,8 +6,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { it } from "node:test";
 
-import { createOutbox } from "@baton/sdk";
-import { createWorker, durable, Fatal, task } from "@baton/sdk";
+import { createOutbox, createWorker, durable, Fatal, task } from "@baton/sdk";
 import pg from "pg";
 
 import { makeAuthority, makeCertificate } from "../../packages/server/src/cli/make-certificates.ts";

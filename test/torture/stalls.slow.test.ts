@@ -7,8 +7,8 @@ import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import * as original from "@baton/sdk";
-import * as current from "@baton/sdk";
+import { createClient, createWorker, durable, task } from "@baton/sdk";
+import type { BatchItem, Client } from "@baton/sdk";
 import pg from "pg";
 
 import { aTcpProxy } from "../../packages/server/src/torture/tcp-proxy.ts";
@@ -47,8 +47,8 @@ async function aCluster(t: TestContext, serverCount: number) {
   }
   const [first = assert.fail()] = nodes;
   const last = nodes.at(-1) ?? first;
-  const start = async (options: Parameters<typeof original.createWorker>[0]): Promise<void> => {
-    const worker = original.createWorker({ ...options, logger: QUIET });
+  const start = async (options: Parameters<typeof createWorker>[0]): Promise<void> => {
+    const worker = createWorker({ ...options, logger: QUIET });
     stage.after(() => worker.stop());
     await worker.start();
   };
@@ -63,34 +63,50 @@ async function aCluster(t: TestContext, serverCount: number) {
   };
 }
 
-/** One job of each kind, whose handlers wait until they are released. With the v2 import they also use their signals. */
-function aShop(sdk: typeof current | typeof original) {
+/**
+ * One job of each kind, whose handlers wait until they are released.
+ *
+ * @param abortOnLeaseExpiry the handlers then ignore their signals, so there is nothing to abort
+ */
+function aShop(abortOnLeaseExpiry?: true) {
   const starts: string[] = [];
   const released = new AbortController();
   const work = async (name: string, ctx: { readonly signal: AbortSignal }): Promise<string> => {
     starts.push(name);
-    const signals = sdk === current ? [released.signal, ctx.signal] : [released.signal];
+    const signals = abortOnLeaseExpiry ? [released.signal] : [released.signal, ctx.signal];
     await sleep(2 ** 30, null, { signal: AbortSignal.any(signals) }).catch(() => null);
-    if (sdk === current) ctx.signal.throwIfAborted();
+    if (!abortOnLeaseExpiry) ctx.signal.throwIfAborted();
     return "done";
   };
   const tasks = [
-    sdk.task({ name: "plain", maxAttempts: 1, run: (_: object, ctx) => work("plain", ctx) }),
-    sdk.task({ name: "charge", idempotent: false, run: (_: object, ctx) => work("charge", ctx) }),
-    sdk.task({
+    task({
+      name: "plain",
+      abortOnLeaseExpiry,
+      maxAttempts: 1,
+      run: (_: object, ctx) => work("plain", ctx),
+    }),
+    task({
+      name: "charge",
+      abortOnLeaseExpiry,
+      idempotent: false,
+      run: (_: object, ctx) => work("charge", ctx),
+    }),
+    task({
       name: "ordered",
+      abortOnLeaseExpiry,
       limits: [{ key: "${input.account}", ordered: true }],
       run: (_: object, ctx) => work("ordered", ctx),
     }),
   ];
-  const order = sdk.durable({
+  const order = durable({
     name: "order",
+    abortOnLeaseExpiry,
     run: async (_: null, ctx) => {
       await ctx.step("pay", (step) => work("pay", step), { idempotent: false });
       return ctx.step("ship", () => (starts.push("ship"), "done"), { idempotent: false });
     },
   });
-  const submit = async (client: original.Client) => {
+  const submit = async (client: Client) => {
     const jobs = await Promise.all(tasks.map((one) => client.enqueue(one, { account: "A" })));
     const all = [...jobs, await client.runs.start(order, null)];
     await until("four handlers", WAIT_MS, () => (starts.length === 4 ? true : undefined));
@@ -106,14 +122,14 @@ function aShop(sdk: typeof current | typeof original) {
 }
 
 describe("a healthy worker keeps its jobs", { concurrency: 2 }, () => {
-  for (const [name, sdk, serverCount, addressOf] of [
-    ["v2 import, two servers, gRPC", current, 2, (server: ServerProcess) => server.address],
-    ["v2 import, one server, URL", current, 1, (server: ServerProcess) => server.origin],
-    ["original import, two servers, URL", original, 2, (server: ServerProcess) => server.origin],
+  for (const [name, abortOnLeaseExpiry, serverCount, addressOf] of [
+    ["two servers, gRPC", undefined, 2, (server: ServerProcess) => server.address],
+    ["one server, URL", undefined, 1, (server: ServerProcess) => server.origin],
+    ["abortOnLeaseExpiry, two servers, URL", true, 2, (server: ServerProcess) => server.origin],
   ] as const) {
     it(`while the database is silent (${name})`, async (t) => {
       const { nodes, first, start, client } = await aCluster(t, serverCount);
-      const shop = aShop(sdk);
+      const shop = aShop(abortOnLeaseExpiry);
       await start({ ...shop.code, address: addressOf(first.server) });
       const requireOnce = await shop.submit(client);
 
@@ -129,7 +145,7 @@ describe("a healthy worker keeps its jobs", { concurrency: 2 }, () => {
 
   it("whose handlers end while the database refuses connections", async (t) => {
     const { nodes, first, start, client } = await aCluster(t, 2);
-    const shop = aShop(current);
+    const shop = aShop();
     await start({ ...shop.code, address: first.server.address });
     const requireOnce = await shop.submit(client);
 
@@ -144,7 +160,7 @@ describe("a healthy worker keeps its jobs", { concurrency: 2 }, () => {
 
   it("while its only server is frozen", async (t) => {
     const { first, start, client } = await aCluster(t, 1);
-    const shop = aShop(current);
+    const shop = aShop();
     await start({ ...shop.code, address: first.server.address });
     const requireOnce = await shop.submit(client);
 
@@ -163,8 +179,8 @@ describe("a healthy worker keeps its jobs", { concurrency: 2 }, () => {
     const environment = { BATON_SYSTEM_WORKER: "off", BATON_STOP_DELAY_MS: "1000" };
     const before = await aServer(stage, url, { name: "before", environment });
     const balancer = await aTcpProxy(stage, before.address);
-    const shop = aShop(current);
-    const worker = current.createWorker({ ...shop.code, address: balancer.address, logger: QUIET });
+    const shop = aShop();
+    const worker = createWorker({ ...shop.code, address: balancer.address, logger: QUIET });
     stage.after(() => worker.stop());
     await worker.start();
     const requireOnce = await shop.submit(aClient(stage, balancer.address));
@@ -182,7 +198,7 @@ describe("a healthy worker keeps its jobs", { concurrency: 2 }, () => {
     it(`when its server ${fault}, and another one is healthy`, async (t) => {
       const { nodes, start, stage } = await aCluster(t, 2);
       const address = nodes.map(({ server }) => server.address).join();
-      const shop = aShop(current);
+      const shop = aShop();
       await start({ ...shop.code, address });
       const [worker] = await aClient(stage, address).workers();
       const [own, other] = worker?.server === "server-1" ? nodes : nodes.toReversed();
@@ -202,9 +218,10 @@ describe("a healthy worker keeps its jobs", { concurrency: 2 }, () => {
     const { stage, database, first, start, client } = await aCluster(t, 1);
     let startCount = 0;
     const locked = Promise.withResolvers<void>();
-    // With the original import, a lease that expired would abort it.
-    const chatty = original.task({
+    const chatty = task({
       name: "chatty",
+      // So the test notices a lease that expires.
+      abortOnLeaseExpiry: true,
       heartbeatTimeoutMs: 5_000,
       run: async (_: null, { log, heartbeat, signal }) => {
         startCount += 1;
@@ -246,7 +263,7 @@ describe("the calls of a handler take effect once", { concurrency: 3 }, () => {
     it(`while ${name}, and other callers fail after their timeout`, async (t) => {
       const cluster = await aCluster(t, 1);
       const { stage, first, start } = cluster;
-      const client = current.createClient({ address: first.server.address, logger: QUIET });
+      const client = createClient({ address: first.server.address, logger: QUIET });
       stage.after(() => client.close());
       const directory = await mkdtemp(path.join(tmpdir(), "baton-calls-"));
       stage.after(() => rm(directory, { recursive: true }));
@@ -258,19 +275,19 @@ describe("the calls of a handler take effect once", { concurrency: 3 }, () => {
         await isDown.promise;
         await call();
       };
-      const child = current.task({
+      const child = task({
         name: "child",
         on: "happened",
         run: ({ of }: { of: string }) => void effects.push(of),
       });
-      const listener = current.durable({
+      const listener = durable({
         name: "listener",
         run: async (_: null, ctx) => {
           await ctx.waitFor("go");
           await ctx.step("note", () => void effects.push("signal"));
         },
       });
-      const parent = current.task({
+      const parent = task({
         name: "parent",
         maxAttempts: 1,
         run: ({ runId }: { runId: string }, ctx) =>
@@ -285,17 +302,17 @@ describe("the calls of a handler take effect once", { concurrency: 3 }, () => {
             ]),
           ),
       });
-      const batch = current.task({
+      const batch = task({
         name: "batch",
         maxAttempts: 1,
         batch: { size: 1 },
-        run: (items: readonly current.BatchItem<null, null>[]) =>
+        run: (items: readonly BatchItem<null, null>[]) =>
           inOutage("batch", async () => {
             await client.enqueue(child, { of: "batch" });
             for (const item of items) item.succeed(null);
           }),
       });
-      const order = current.durable({
+      const order = durable({
         name: "order",
         run: async (_: null, ctx) => {
           // The step then runs in a later job than the one that began the function.
@@ -335,12 +352,13 @@ describe("the calls of a handler take effect once", { concurrency: 3 }, () => {
   }
 });
 
-describe("a handler with the original defaults", () => {
+describe("a handler with abortOnLeaseExpiry", () => {
   it("is aborted before its job starts on the other side of a partition", async (t) => {
     const { first, last, start, client } = await aCluster(t, 2);
     const events: string[] = [];
-    const exclusive = original.task({
+    const exclusive = task({
       name: "exclusive",
+      abortOnLeaseExpiry: true,
       run: async (_: null, { job, signal }) => {
         events.push(`start ${job.attempt}`);
         if (job.attempt === 1) await sleep(2 ** 30, null, { signal }).catch(() => null);

@@ -36,6 +36,7 @@ describe("deployments in the dashboard", { skip: whyNoBrowser() }, () => {
       ...{ address: site.address, apiKey: site.apiKey, name: `shop-${version}`, source: "shop" },
       version: `1.${version}`,
       codeVersion: `commit-${version}`,
+      restartGraceMs: 0,
       tasks: [
         charge.schedule({ cron: "0 3 29 2 *" }),
         ...(version === 1 ? [task({ name: "fax", run: () => null })] : []),

@@ -85,6 +85,7 @@ describe("a night shift in the dashboard", { skip: whyNoBrowser() }, () => {
         apiKey,
         codeVersion,
         source: "shop",
+        restartGraceMs: 0,
         workflows: [pay, ship],
       });
       cleanup.after(() => worker.stop());

@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { describe, it, type TestContext } from "node:test";
 
-import { createClient, createWorker, durable, task } from "@baton/sdk";
+import { createClient, createWorker, durable, secret, task } from "@baton/sdk";
 import { Client, credentials, Metadata, Server, ServerCredentials } from "@grpc/grpc-js";
 import { trace } from "@opentelemetry/api";
 import { pino } from "pino";
@@ -99,7 +99,7 @@ describe("tracing", () => {
       await client.job(otherId).result();
       await (await client.runs.start(traced, null)).result();
       await client.secrets.set("key", "tangerine");
-      await assert.rejects((await client.enqueue(failing, "${secret.key}")).result());
+      await assert.rejects((await client.enqueue(failing, secret("key"))).result());
       client.close();
       await worker.drain();
       await server.stop();

@@ -167,28 +167,18 @@ describe("ctx.transaction", { skip: lacksLibraries() }, () => {
     assert.deepEqual(rows, [{ synchronous_commit: "on" }]);
   });
 
-  it("keeps concurrent steps apart on Drizzle over one connection", async (t) => {
+  it("refuses Drizzle over one connection, where steps would share a transaction", async (t) => {
     const client = new pg.Client(site.connection);
     await client.connect();
     t.after(() => client.end());
     const db = drizzleOver(client);
 
-    const states = await resultOf(t, async (ctx) => {
-      const steps = ["good", "bad"].map((mark) =>
-        ctx.transaction(
-          mark,
-          db,
-          async (tx) => {
-            await Object(tx).execute(insert(mark));
-            assert.equal(mark, "good");
-          },
-          { maxAttempts: 1 },
-        ),
-      );
-      return (await Promise.allSettled(steps)).map(({ status }) => status);
-    });
+    const result = resultOf(t, (ctx) =>
+      ctx.transaction("book", db, (tx) => Object(tx).execute(insert("lost")), { maxAttempts: 1 }),
+    );
 
-    assert.deepEqual([states, await takeLedger()], [["fulfilled", "rejected"], ["good"]]);
+    await assert.rejects(result, /needs Drizzle over a pool/);
+    assert.deepEqual(await takeLedger(), []);
   });
 
   it("ends Prisma's transaction at the step's timeout, and not at Prisma's own", async (t) => {

@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { before, describe, it } from "node:test";
 
-import { createOutbox, durable, Fatal, OUTBOX_SQL, task, workflow, type Client } from "@baton/sdk";
+import { createOutbox, durable, Fatal, OUTBOX_SQL, secret, task, workflow } from "@baton/sdk";
+import type { Client } from "@baton/sdk";
 import { createFetchClient } from "@baton/sdk/fetch";
 import fc from "fast-check";
 import { z } from "zod";
@@ -303,7 +304,7 @@ describe("opaque values", () => {
   });
 
   it("keep secrets and encrypted payloads out of every table", async () => {
-    const [secret = "", hidden = "", shown = ""] = [1, 2, 3].map(() =>
+    const [token = "", hidden = "", shown = ""] = [1, 2, 3].map(() =>
       randomBytes(16).toString("hex"),
     );
     const careless = task({
@@ -311,16 +312,16 @@ describe("opaque values", () => {
       run: ({ key }: { key: string }) => LARGE + key + shown,
     });
     await server.work({ tasks: [careless] });
-    await client.secrets.set("key", secret);
-    await (await client.enqueue("careless", { key: "${secret.key}", text: LARGE })).result();
+    await client.secrets.set("key", token);
+    await (await client.enqueue("careless", { key: secret("key"), text: LARGE })).result();
     for (const value of [hidden, LARGE + hidden]) await relayed(secure, value);
 
     const [dump] = await site.db.query<{ text: string }>(sql`
       select string_agg(query_to_xml(format('select t::text from baton.%I t', tablename), false, false, '')::text, '') as text
         from pg_tables where schemaname = 'baton'`);
     const isInDump = (text: string) => encodingsOf(text).some((form) => dump?.text.includes(form));
-    assert.deepEqual([secret, hidden, shown].map(isInDump), [false, false, true]);
-    await assert.rejects(secure.enqueue(echo, "${secret.key}"), { code: "opaque_value" });
+    assert.deepEqual([token, hidden, shown].map(isInDump), [false, false, true]);
+    await assert.rejects(secure.enqueue(echo, secret("key")), { code: "opaque_value" });
   });
 
   it("pass through an outbox whose relay has no key", async (t) => {

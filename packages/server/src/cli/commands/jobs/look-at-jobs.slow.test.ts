@@ -80,7 +80,7 @@ describe("commands that look at jobs", () => {
       const { stdout } = await baton("status", id);
       await client.job(id).cancel();
 
-      assert.match(stdout, /\nattempts +1 \(gives up after 3 failures\)\n/);
+      assert.match(stdout, /\nattempts +1 \(gives up after 10 failures\)\n/);
     });
 
     it("shows the job that was submitted last when it is given none", async () => {
