@@ -8,6 +8,7 @@ import { invalidInput } from "./base/schema.ts";
 import { callHandler, resultOf } from "./batches/call-handler.ts";
 import { Item } from "./batches/item.ts";
 import type { HandlerJobInfo, HandlerContext, TaskContext } from "./jobs/context.ts";
+import { JOB_OPTIONS } from "./jobs/option-table.ts";
 import { FAILURE, type JobFailure } from "./jobs/failure-hook.ts";
 import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
 import { SubmittedJob, type JobCalls } from "./jobs/submitted-job.ts";
@@ -87,7 +88,7 @@ export function testContext(options: TestContextOptions = {}): TestContext {
         queue: options.queue ?? "default",
         tags: [...(options.tags ?? [])],
         createdAt: options.createdAt ?? new Date(),
-        maxAttempts: options.maxAttempts ?? 3,
+        maxAttempts: options.maxAttempts ?? JOB_OPTIONS.maxAttempts.default,
         failureCount: options.failureCount ?? attempt - 1,
         priority: options.priority ?? 0,
         input: Buffer.alloc(0),

@@ -1,5 +1,4 @@
 /** The part of the client that is about limits of jobs. */
-import { BatonError } from "../base/errors.ts";
 import { toView, withoutAbsent, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/limit.ts";
 import type { Calls } from "../transport/services.ts";
@@ -44,16 +43,7 @@ export function makeJobLimits({ services: { limits }, ask }: Calls): JobLimits {
     listSteps: async () => (await ask(limits.listSteps, {})).limits.map((one) => toView(one)),
     set: async (limit) => {
       checkLimit(limit);
-      const stored = toLimit(await ask(limits.put, toWireLimit(limit)));
-      if (limit.ordered === true && stored.ordered !== true) {
-        const message = `The server is too old for ordered limits, and has set "${limit.name}" without order. Upgrade it.`;
-        throw new BatonError("invalid_argument", message);
-      }
-      if (limit.sharedAs !== undefined && stored.sharedAs === undefined) {
-        const message = `The server is too old for sharedAs, and has set "${limit.name}" with an order of its own. Upgrade it.`;
-        throw new BatonError("invalid_argument", message);
-      }
-      return stored;
+      return toLimit(await ask(limits.put, toWireLimit(limit)));
     },
     delete: async (name) => void (await ask(limits.delete, { name })),
     skip: (jobId) => ask(limits.skip, { jobId }),

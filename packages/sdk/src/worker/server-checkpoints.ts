@@ -66,7 +66,6 @@ export class ServerCheckpoints implements CheckpointStore {
       } catch (error) {
         if (!(error instanceof BatonError)) throw error;
         if (error.code === "stale_lease") break;
-        if (error.code === "route_not_found") throw new BatonError("invalid_argument", TOO_OLD);
         if (!UNCERTAIN_CODES.has(error.code)) throw error;
         const { jobId } = attempt.job;
         this.#logger.warn(`a checkpoint waits for a server: ${error.message}`, { jobId });
@@ -77,4 +76,3 @@ export class ServerCheckpoints implements CheckpointStore {
   }
 }
 
-const TOO_OLD = "the server is too old for the checkpoints of jobs; upgrade it";

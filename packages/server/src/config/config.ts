@@ -388,7 +388,7 @@ export function nearestText(name: string, known: readonly string[]): string {
 
 /** Variables that begin like settings and are not for the server: of clients, of built-in tasks, of tests. */
 const OTHERS =
-  /^BATON_(ADDRESS$|URL$|NAMESPACE$|API_KEY$|CODE_VERSION$|CODEC_KEYS$|SECRETS_IN_TEXT$|PYTHON_RESULTS$|TLS$|CA_FILE$|CERT_FILE$|KEY_FILE$|PROXY$|GATEWAY_HEADERS$|OUTBOX_DATABASE_URL$|WORKER_|TASKS_|TEST_|TORTURE_)/;
+  /^BATON_(ADDRESS$|URL$|NAMESPACE$|API_KEY$|CODE_VERSION$|CODEC_KEYS$|TLS$|CA_FILE$|CERT_FILE$|KEY_FILE$|PROXY$|GATEWAY_HEADERS$|OUTBOX_DATABASE_URL$|WORKER_|TASKS_|TEST_|TORTURE_)/;
 
 /** A name alone is not taken to mean the first: a second one that lacks the URL would become another first, for good. */
 function installationOf(settings: Values): Pick<Config, "installation"> {

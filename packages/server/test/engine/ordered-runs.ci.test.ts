@@ -4,7 +4,6 @@ import { randomUUID } from "node:crypto";
 import { describe, it } from "node:test";
 
 import { durable, Fatal, task, type WorkflowContext } from "@baton/sdk";
-import * as v2 from "@baton/sdk";
 
 import { TestedBaton } from "../functions/a-baton.ts";
 import { until } from "../until.ts";
@@ -141,7 +140,7 @@ describe("an ordered key whose job of a run has died", () => {
 
   for (const [why, define, options] of [
     ["keep", durable, { keyOnFailure: "keep" }],
-    ["the current defaults", v2.durable, {}],
+    ["no option", durable, {}],
   ] as const) {
     it(`waits for a run that sleeps and tries again, with ${why}`, async () => {
       const account = anAccount();
@@ -327,7 +326,7 @@ describe("a run that has caught a failure, and waits for a run behind its ordere
         limits: [{ ordered: true }],
         run: (entry: string) => (entry === "debit" ? Promise.reject(new Fatal("no funds")) : null),
       });
-      const helper = v2.durable({
+      const helper = durable({
         name: `helper-${how}`,
         async run(_: null, ctx) {
           const { payload: askerId, reply } = await ctx.receive<string>("help");
@@ -335,7 +334,7 @@ describe("a run that has caught a failure, and waits for a run behind its ordere
           await (how === "reply" ? reply("done") : ctx.send("tell", askerId, { name: "done" }));
         },
       });
-      const asker = v2.durable({
+      const asker = durable({
         name: `asker-${how}`,
         async run(helperId: string, ctx) {
           await ctx.call("debit", book, "debit").catch(() => null);

@@ -1,6 +1,5 @@
 /** A server for the tests of keys, changes and deletions, with clients of both defaults. */
 import { createClient, task, type Task } from "@baton/sdk";
-import * as v2 from "@baton/sdk";
 import { createFetchClient } from "@baton/sdk/fetch";
 
 import { aTappedServer } from "../combinations/a-tapped-server.ts";
@@ -21,13 +20,12 @@ export async function aManagedServer(cleanup: ReturnType<typeof suiteCleanup>) {
     error: quiet,
     warn: (text: string) => void warnings.push(text),
   };
-  const client = v2.createClient({ address, logger });
-  const oldClient = createClient({ address, logger });
-  cleanup.after(() => [client, oldClient].forEach((one) => one.close()));
+  const client = createClient({ address, logger });
+  cleanup.after(() => client.close());
   let count = 0;
   return {
     ...baton,
-    ...{ address, url, client, oldClient, warnings },
+    ...{ address, url, client, warnings },
     fetchClient: createFetchClient({ url }),
     /** Defines a task with a new name. Without `run`, it returns its input. */
     async aTask(options: object = {}): Promise<Task<unknown>> {

@@ -234,7 +234,7 @@ describe("a deletion of finished jobs", () => {
       { task: "a", tag: "" },
       { states: ["queued" as const] },
     ])
-      await assert.rejects(baton.oldClient.bulkChanges.delete(filter), {
+      await assert.rejects(baton.client.bulkChanges.delete(filter), {
         code: "invalid_argument",
       });
     await assert.rejects(baton.client.job(crypto.randomUUID()).delete(), { code: "job_not_found" });

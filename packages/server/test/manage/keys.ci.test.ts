@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
 import { Fatal, type EnqueueOptions, type Task } from "@baton/sdk";
-import * as v2 from "@baton/sdk";
+import { task as defineTask, type JobKey } from "@baton/sdk";
 
 import { runInProcess } from "../cli-in-process.ts";
 import { suiteCleanup } from "../suite.ts";
@@ -38,8 +38,6 @@ describe("the keys of jobs", () => {
     "a fetch client": (task, uniqueKey) => baton.fetchClient.enqueue(task.name, 1, { uniqueKey }),
     "a bulk": (task, uniqueKey) => bulk(task, [{ uniqueKey }, { uniqueKey }]),
     "a stream": (task, uniqueKey) => baton.client.submitStream([{ task, options: { uniqueKey } }]),
-    "an original client with a v2 task": ({ name }, uniqueKey) =>
-      baton.oldClient.enqueue(v2.task({ name, run: () => 1 }), 1, { uniqueKey }),
     "the outbox": async (task, uniqueKey) => {
       const tx = await baton.pool.connect();
       await tx.query("begin");
@@ -50,7 +48,7 @@ describe("the keys of jobs", () => {
       );
     },
     "a handler": async ({ name }, uniqueKey) => {
-      const parent = v2.task({
+      const parent = defineTask({
         name: `parent-${name}`,
         run: async (_input: unknown, ctx) => void (await ctx.enqueue(name, 1, { uniqueKey })),
       });
@@ -65,19 +63,19 @@ describe("the keys of jobs", () => {
     "a task's declaration": async ({ name }, uniqueKey) => {
       await baton.client.holds.pause("task", name);
       await baton.worker({
-        tasks: [v2.task({ name, on: { event: name, uniqueKey }, run: () => 1 })],
+        tasks: [defineTask({ name, on: { event: name, uniqueKey }, run: () => 1 })],
       });
       await baton.client.emit(name, 1);
     },
     "the CLI": ({ name }, key) =>
-      runInProcess(["submit", name, "1", "--unique-key", key, "--unique-scope", "task"], {
+      runInProcess(["submit", name, "1", "--unique-key", key], {
         env: { BATON_ADDRESS: baton.address },
       }),
   };
   for (const [source, submit] of Object.entries(sources)) {
     it(`gives each task its own unique key, for jobs from ${source}`, async () => {
       const [thumbnail, metadata] = await twoTasks();
-      await baton.oldClient.enqueue(thumbnail.name, 1, { uniqueKey: source });
+      await baton.client.enqueue(thumbnail, 1, { uniqueKey: source, uniqueScope: "namespace" });
 
       for (const task of [thumbnail, metadata, metadata]) await submit(task, source);
 
@@ -85,15 +83,15 @@ describe("the keys of jobs", () => {
     });
   }
 
-  it("keeps one job of a task and key while old and v2 callers race", async () => {
+  it("keeps one job of a task and key while callers with both scopes race", async () => {
     const task = await baton.aTask();
     const keys = Array.from({ length: 30 }, (_, index) => `race-${index}`);
 
     await Promise.all(
       keys.flatMap((uniqueKey, index) => {
-        const clients = [baton.client, baton.oldClient];
-        return (index % 2 === 0 ? clients : clients.toReversed()).map((client) =>
-          client.enqueue(task.name, 1, { uniqueKey }),
+        const scopes = ["task", "namespace"] as const;
+        return (index % 2 === 0 ? scopes : scopes.toReversed()).map((uniqueScope) =>
+          baton.client.enqueue(task.name, 1, { uniqueKey, uniqueScope }),
         );
       }),
     );
@@ -101,35 +99,29 @@ describe("the keys of jobs", () => {
     assert.equal(await countOf(task), keys.length);
   });
 
-  it("warns an original client when its key returns another task's job, unless it names the scope", async () => {
+  it("returns another task's job if both have the scope namespace", async () => {
     const [one, other] = await twoTasks();
-    const first = await baton.oldClient.enqueue(one.name, 1, { uniqueKey: "shared" });
-    const warnings = () =>
-      baton.warnings.filter((text) => text.includes(`"${other.name}" was not created`));
+    const shared = { uniqueKey: "shared", uniqueScope: "namespace" } as const;
+    const first = await baton.client.enqueue(one, 1, shared);
 
-    const chosen = await baton.client.enqueue(other, 1, {
-      uniqueKey: "shared",
-      uniqueScope: "namespace",
-    });
-    assert.deepEqual([chosen.id, warnings().length], [first.id, 0]);
-    const second = await baton.oldClient.enqueue(other.name, 1, { uniqueKey: "shared" });
+    const second = await baton.client.enqueue(other, 1, shared);
 
-    assert.deepEqual([second.id, second.isDuplicate, warnings().length], [first.id, true, 1]);
+    assert.deepEqual([second.id, second.isDuplicate], [first.id, true]);
   });
 
-  it("does not let a task's own key swallow the job of an original client", async () => {
+  it("does not let a task's own key swallow a job with the scope namespace", async () => {
     const [one, other] = await twoTasks();
     await baton.client.enqueue(one, 1, { uniqueKey: "own" });
 
-    const job = await baton.oldClient.enqueue(other.name, 1, { uniqueKey: "own" });
+    const job = await baton.client.enqueue(other, 1, { uniqueKey: "own", uniqueScope: "namespace" });
 
     assert.equal(job.isDuplicate, false);
   });
 
-  it("refuses an idempotency key of another task, and accepts a retry that has moved to v2", async () => {
+  it("refuses an idempotency key of another task, and accepts a retry with another scope", async () => {
     const [one, other] = await twoTasks();
     const keys = { idempotencyKey: "once", uniqueKey: "once" };
-    const first = await baton.oldClient.enqueue(one.name, 1, keys);
+    const first = await baton.client.enqueue(one, 1, { ...keys, uniqueScope: "namespace" });
 
     await assert.rejects(baton.client.enqueue(other, 1, keys), { code: "idempotency_conflict" });
     assert.equal((await baton.client.enqueue(one, 1, keys)).id, first.id);
@@ -146,7 +138,7 @@ describe("the keys of jobs", () => {
     );
     await dead.settled();
     await worker.stop();
-    await baton.oldClient.enqueue(one.name, 1, { uniqueKey: "dead" });
+    await baton.client.enqueue(one.name, 1, { uniqueKey: "dead" });
 
     await assert.rejects(baton.client.redrive(dead[0]?.id ?? ""), { code: "unique_conflict" });
     assert.equal((await baton.client.redriveMany({ tag: "dead" })).redrivenCount, 1);
@@ -257,9 +249,9 @@ describe("the keys of jobs", () => {
     it(`finds and cancels a job by each kind of key, with the ${name}`, async () => {
       const [task, other] = await twoTasks();
       const key = `Łódź & ${name}`;
-      const find = (of: Task<unknown>, by: v2.JobKey) =>
+      const find = (of: Task<unknown>, by: JobKey) =>
         name === "client" ? baton.client.findJob(of, by) : baton.fetchClient.findJob(of, by);
-      const keyed = await baton.oldClient.enqueue(task.name, 1, {
+      const keyed = await baton.client.enqueue(task.name, 1, {
         uniqueKey: key,
         idempotencyKey: key,
       });
@@ -282,7 +274,7 @@ describe("the keys of jobs", () => {
         { uniqueKey: "\0" },
         "a",
       ])
-        await assert.rejects(find(task, bad as v2.JobKey), { code: "invalid_argument" });
+        await assert.rejects(find(task, bad as JobKey), { code: "invalid_argument" });
     });
   }
 });

@@ -43,7 +43,7 @@ export interface JobSpec {
   runAt:
     | Date
     | undefined;
-  /** Failed attempts until the job is dead, 1 to 1,000. Default 3. */
+  /** Failed attempts until the job is dead, 1 to 1,000. Default 10. */
   maxAttempts?: number | undefined;
   retry:
     | RetryPolicy

@@ -33,8 +33,8 @@ interface CheckFlags extends ClientFlags {
   readonly queues?: readonly string[];
 }
 
-/** The key may not read all kinds, or the server is of an earlier release. */
-const SKIPPED_FOR = ["permission_denied", "route_not_found"];
+/** The key may not read all kinds. */
+const SKIPPED_FOR = ["permission_denied"];
 
 /** @throws CliError invalid_file if the code does not fit a run, or its deployment has a danger */
 export async function checkCode(files: readonly string[], flags: CheckFlags): Promise<void> {

@@ -1,4 +1,4 @@
-import { BatonError, type JobLimitView, type StepLimitUse, type WhenFull } from "@baton/sdk";
+import {  type JobLimitView, type StepLimitUse, type WhenFull } from "@baton/sdk";
 import { Command, Option } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
@@ -27,7 +27,7 @@ function listCommand(): Command {
     "Lists limits, each with the keys that are used most, and the limits that steps hold or wait for.",
   ).action(async (flags: ClientFlags) => {
     const [items, steps] = await useClient(flags, (client) =>
-      Promise.all([client.limits.list(), client.limits.listSteps().catch(noneOnOlderServer)]),
+      Promise.all([client.limits.list(), client.limits.listSteps()]),
     );
     if (flags.json) return writeView({ items: items.map(limitJson), steps });
     const tables = [
@@ -42,10 +42,6 @@ function listCommand(): Command {
   });
 }
 
-function noneOnOlderServer(error: unknown): readonly StepLimitUse[] {
-  if (error instanceof BatonError && error.code === "route_not_found") return [];
-  throw error;
-}
 
 interface SetFlags
   extends ClientFlags, Pick<JobLimitView, "ordered" | "whenDead" | "counts" | "sharedAs"> {
