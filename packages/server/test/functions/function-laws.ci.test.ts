@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { describe, it } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 
-import { Fatal, OUTBOX_SQL, task, workflow, type WorkflowContext } from "@baton/sdk";
+import { durable, Fatal, OUTBOX_SQL, task, type WorkflowContext } from "@baton/sdk";
 import { Kysely, PostgresDialect } from "kysely";
 import type pg from "pg";
 
@@ -17,7 +17,7 @@ describe("a durable function on a server", () => {
     code: (ctx: WorkflowContext) => Promise<unknown>,
     name: string = randomUUID(),
   ) => {
-    const made = workflow({ name, run: (_input, ctx) => code(ctx) });
+    const made = durable({ name, run: (_input, ctx) => code(ctx) });
     const worker = await baton.worker({ workflows: [made] });
     return { made, worker, id: (await baton.client.runs.start(made, null)).id };
   };
@@ -94,6 +94,7 @@ describe("a durable function on a server", () => {
       ctx
         .step("charge", () => calls.push("charge") > 1 || lose(), {
           maxAttempts: 1,
+          idempotent: true,
           compensate: () => calls.push("refund"),
         })
         .catch(() => "invoice"),
@@ -165,7 +166,7 @@ describe("a durable function on a server", () => {
   it("retries a child that has a step in doubt under that step's key, with the child's new input", async () => {
     const seen: [number, string][] = [];
     let count = 0;
-    const child = workflow({
+    const child = durable({
       name: "doubting child",
       run: (n: number, ctx) =>
         ctx.step("charge", (step) => seen.push([n, step.idempotencyKey]) > 1 || lose(), {
@@ -183,7 +184,12 @@ describe("a durable function on a server", () => {
     );
     await endOf(id);
 
-    await baton.client.runs.retry(id);
+    const { steps } = await baton.client.runs.planRetry(id);
+    const decisions = steps.flatMap(({ step, danger }) =>
+      danger ? { step, answer: "not_happened" as const } : [],
+    );
+
+    await baton.client.runs.retry(id, { decisions });
 
     assert.deepEqual(await endOf(id), ["succeeded", undefined]);
     assert.deepEqual(
@@ -205,12 +211,12 @@ describe("a durable function on a server", () => {
     await endOf(id);
     await worker.drain();
     const fixed = { name: made.name, run: version("pay") };
-    const second = await baton.worker({ workflows: [workflow(fixed)] });
+    const second = await baton.worker({ workflows: [durable(fixed)] });
 
     await baton.client.runs.retry(id);
     await until(async () => keys.size > 1 || (await baton.client.runs.get(id)).pause !== undefined);
     await second.drain();
-    await baton.worker({ workflows: [workflow({ ...fixed, renamed: { charge: "pay" } })] });
+    await baton.worker({ workflows: [durable({ ...fixed, renamed: { charge: "pay" } })] });
 
     assert.deepEqual([await endOf(id), keys.size], [["succeeded", undefined], 1]);
   });
@@ -223,7 +229,10 @@ describe("a durable function on a server", () => {
       const { id } = await start(async (ctx) => {
         const charge = () => advanced.promise.then(() => winner === "failed" && check());
         await ctx.race("race", {
-          charge: ctx.step("charge", charge, { maxAttempts: 1, compensate: { byKey: () => 0 } }),
+          charge: ctx.step("charge", charge, {
+            maxAttempts: 1,
+            compensate: { byKey: () => ({ settled: true }) },
+          }),
           async remind() {
             await ctx.step("mail", () => 1);
             const wait = ctx.sleep("wait", "1h");
@@ -240,19 +249,6 @@ describe("a durable function on a server", () => {
 
       assert.deepEqual(await endOf(id), ["succeeded", undefined]);
     });
-
-  it("warns of a late request when byKey has undone a step without a result", async () => {
-    const options = { maxAttempts: 1, compensate: { byKey: () => 0 } };
-    const { id } = await start(async (ctx) => {
-      await ctx.step("reserve", () => 1, options);
-      await ctx.step("charge", lose, options);
-    });
-
-    const { warnings, unresolved } = await baton.client.runs.wait(id);
-
-    assert.deepEqual([warnings.length, unresolved], [1, []]);
-    assert.match(warnings[0] ?? "", /^Step charge .* late request/);
-  });
 
   it("refuses a retry that would repeat nothing, and names rerun", async () => {
     const { id } = await start(async (ctx) => {
@@ -274,7 +270,7 @@ describe("a durable function on a server", () => {
     await endOf(id);
     await worker.drain();
     await baton.worker({
-      workflows: [workflow({ name: made.name, run: (_input, ctx) => charge(ctx) })],
+      workflows: [durable({ name: made.name, run: (_input, ctx) => charge(ctx) })],
     });
 
     await baton.client.runs.retry(id);
@@ -297,7 +293,7 @@ describe("a durable function on a server", () => {
           await ctx.waitFor("go");
           throw new RangeError("too many items");
         };
-        return baton.worker({ workflows: [workflow({ name, run })], codeVersion });
+        return baton.worker({ workflows: [durable({ name, run })], codeVersion });
       };
       const first = await deploy(versions[0]);
       const { id } = await baton.client.runs.start(name, null);
@@ -337,7 +333,7 @@ describe("a durable function on a server", () => {
       try {
         await ctx.sleep("long", "1d");
       } finally {
-        await ctx.step("unlock", () => 1);
+        await ctx.cleanup(() => ctx.step("unlock", () => 1));
       }
     });
     await baton.suspendedAt(id, "long");
@@ -353,8 +349,8 @@ describe("a durable function on a server", () => {
     ]);
   });
 
-  it("ends a child that swallows its stop at the parent's second cancel", async () => {
-    const child = workflow({
+  it("ends a child that swallows its stop", async () => {
+    const child = durable({
       name: "stubborn",
       async run(_input, ctx) {
         for (;;) await ctx.sleep("poll", "1m").catch(() => 0);
@@ -365,16 +361,11 @@ describe("a durable function on a server", () => {
     await baton.suspendedAt(id, "child");
     const childId = (await baton.client.runs.get(id)).steps[1]?.childId ?? "";
     await baton.suspendedAt(childId, "poll");
-    await baton.client.runs.cancel(id);
-    await baton.suspendedAt(childId, "poll~2");
 
     await baton.client.runs.cancel(id);
 
     assert.deepEqual(await endOf(id), ["cancelled", "run_cancelled"]);
-    assert.match(
-      (await baton.client.runs.get(childId)).error?.message ?? "",
-      /swallowed.*strict: true/,
-    );
+    assert.deepEqual(await endOf(childId), ["cancelled", "run_cancelled", "poll~2 not_run"]);
   });
 
   it("goes on after an await that is no step, while another branch waits", async () => {

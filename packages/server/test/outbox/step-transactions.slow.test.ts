@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { before, describe, it, type TestContext } from "node:test";
 
-import { createClient, createWorker, workflow, type WorkflowContext } from "@baton/sdk";
+import { createClient, createWorker, durable, type WorkflowContext } from "@baton/sdk";
 import pg from "pg";
 
 import { aPool } from "../a-pool.ts";
@@ -44,7 +44,7 @@ describe("ctx.transaction", { skip: lacksLibraries() }, () => {
   const takeLedger = async (): Promise<string[]> =>
     (await site.pool.query("delete from ledger returning mark")).rows.map(({ mark }) => mark);
   const start = async (t: TestContext, run: (ctx: WorkflowContext) => Promise<unknown>) => {
-    const own = workflow({ name: `own-${randomUUID()}`, run: (_: null, ctx) => run(ctx) });
+    const own = durable({ name: `own-${randomUUID()}`, run: (_: null, ctx) => run(ctx) });
     const worker = createWorker({ address: site.server.address, logger, workflows: [own] });
     t.after(() => worker.stop());
     await worker.start();
@@ -82,7 +82,7 @@ describe("ctx.transaction", { skip: lacksLibraries() }, () => {
       t.after(() => child.kill("SIGKILL"));
       return child;
     };
-    const run = await site.client.runs.start(workflow({ name: "pay", run: async () => 0 }), null);
+    const run = await site.client.runs.start(durable({ name: "pay", run: async () => 0 }), null);
 
     assert.deepEqual(await once(startWorker("before"), "exit"), [null, "SIGKILL"]);
     assert.deepEqual(await once(startWorker("after"), "exit"), [null, "SIGKILL"]);
@@ -167,28 +167,18 @@ describe("ctx.transaction", { skip: lacksLibraries() }, () => {
     assert.deepEqual(rows, [{ synchronous_commit: "on" }]);
   });
 
-  it("keeps concurrent steps apart on Drizzle over one connection", async (t) => {
+  it("refuses Drizzle over one connection, where steps would share a transaction", async (t) => {
     const client = new pg.Client(site.connection);
     await client.connect();
     t.after(() => client.end());
     const db = drizzleOver(client);
 
-    const states = await resultOf(t, async (ctx) => {
-      const steps = ["good", "bad"].map((mark) =>
-        ctx.transaction(
-          mark,
-          db,
-          async (tx) => {
-            await Object(tx).execute(insert(mark));
-            assert.equal(mark, "good");
-          },
-          { maxAttempts: 1 },
-        ),
-      );
-      return (await Promise.allSettled(steps)).map(({ status }) => status);
-    });
+    const result = resultOf(t, (ctx) =>
+      ctx.transaction("book", db, (tx) => Object(tx).execute(insert("lost")), { maxAttempts: 1 }),
+    );
 
-    assert.deepEqual([states, await takeLedger()], [["fulfilled", "rejected"], ["good"]]);
+    await assert.rejects(result, /needs Drizzle over a pool/);
+    assert.deepEqual(await takeLedger(), []);
   });
 
   it("ends Prisma's transaction at the step's timeout, and not at Prisma's own", async (t) => {

@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { before, describe, it } from "node:test";
 
-import { createOutbox, Fatal, OUTBOX_SQL, task, workflow, type Client } from "@baton/sdk";
+import { createOutbox, durable, Fatal, OUTBOX_SQL, secret, task, workflow } from "@baton/sdk";
+import type { Client } from "@baton/sdk";
 import { createFetchClient } from "@baton/sdk/fetch";
 import fc from "fast-check";
 import { z } from "zod";
@@ -210,7 +211,7 @@ describe("opaque values", () => {
     const huge = "x".repeat(3_100_000);
     const refusal = { message: /BATON_VALUE_BYTES_MAX/ };
     const grow = task({ name: "grow", run: () => huge });
-    const calling = workflow({ name: "calling", run: (_input, ctx) => ctx.call("c", echo, huge) });
+    const calling = durable({ name: "calling", run: (_input, ctx) => ctx.call("c", echo, huge) });
     await server.work({ tasks: [grow], workflows: [calling] });
 
     await assert.rejects(client.enqueue(echo, huge), { code: "payload_too_large", ...refusal });
@@ -257,7 +258,7 @@ describe("opaque values", () => {
       run: () => "ran",
     });
     const value = { tenant: "a", text: LARGE };
-    const calling = workflow({
+    const calling = durable({
       name: "limited",
       run: (_input, ctx) => ctx.call("c", limited, value),
     });
@@ -303,7 +304,7 @@ describe("opaque values", () => {
   });
 
   it("keep secrets and encrypted payloads out of every table", async () => {
-    const [secret = "", hidden = "", shown = ""] = [1, 2, 3].map(() =>
+    const [token = "", hidden = "", shown = ""] = [1, 2, 3].map(() =>
       randomBytes(16).toString("hex"),
     );
     const careless = task({
@@ -311,16 +312,16 @@ describe("opaque values", () => {
       run: ({ key }: { key: string }) => LARGE + key + shown,
     });
     await server.work({ tasks: [careless] });
-    await client.secrets.set("key", secret, { tasks: [] });
-    await (await client.enqueue("careless", { key: "${secret.key}", text: LARGE })).result();
+    await client.secrets.set("key", token, { tasks: [] });
+    await (await client.enqueue("careless", { key: secret("key"), text: LARGE })).result();
     for (const value of [hidden, LARGE + hidden]) await relayed(secure, value);
 
     const [dump] = await site.db.query<{ text: string }>(sql`
       select string_agg(query_to_xml(format('select t::text from baton.%I t', tablename), false, false, '')::text, '') as text
         from pg_tables where schemaname = 'baton'`);
     const isInDump = (text: string) => encodingsOf(text).some((form) => dump?.text.includes(form));
-    assert.deepEqual([secret, hidden, shown].map(isInDump), [false, false, true]);
-    await assert.rejects(secure.enqueue(echo, "${secret.key}"), { code: "opaque_value" });
+    assert.deepEqual([token, hidden, shown].map(isInDump), [false, false, true]);
+    await assert.rejects(secure.enqueue(echo, secret("key")), { code: "opaque_value" });
   });
 
   it("pass through an outbox whose relay has no key", async (t) => {
@@ -352,7 +353,7 @@ describe("opaque values", () => {
 
   it("hold work for a worker that lacks their key, without a failure or a compensation", async () => {
     const effects: string[] = [];
-    const order = workflow({
+    const order = durable({
       name: "order",
       async run(_input, ctx) {
         await ctx.step("charge", () => effects.push("charge"), {

@@ -57,7 +57,7 @@ export function manifestOf(
   if (declared.length === 0) return whole([]);
   // Their text can name secrets: it is part of the code, like the steps of a workflow.
   const encoded = declared.map((one) =>
-    toWireSchedule({ ...one, fillSecrets: true }).catch(onInvalid),
+    toWireSchedule({ ...one, isDefinition: true }).catch(onInvalid),
   );
   return Promise.all(encoded).then((schedules) => whole(schedules.flatMap((one) => one ?? [])));
 }

@@ -54,7 +54,8 @@ function setCommand(): Command {
       if (secret.warning !== undefined) note(secret.warning);
       if (flags.json) return writeJson(secretJson(secret));
       note(
-        `Secret ${printable(name)} is set. In a job's input, pass the SDK's secret("${printable(name)}").`,
+        `Secret ${printable(name)} is set. In a job's input, pass the SDK's secret("${printable(name)}").\n` +
+          `Without an SDK, write \${secret.${printable(name)}} and set the job option fillSecrets.`,
       );
     });
 }
