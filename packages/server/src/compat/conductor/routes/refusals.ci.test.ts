@@ -11,8 +11,8 @@ import {
 import { suiteCleanup } from "../../../../test/suite.ts";
 
 const once = (name: string) => aTask(name, { retryCount: 0 });
-const fork = (...names: readonly string[]) => [
-  aTask("fork", { type: "FORK_JOIN", forkTasks: names.map((name) => [once(name)]) }),
+const batch = (name: string) => [
+  { name: "bad", tasks: [aTask("a", { type: "EVENT" })] },
   { name: "unreadable", tasks: 1 },
   { name, tasks: [aTask("a")] },
 ];
