@@ -139,7 +139,9 @@ func (x *Identity) GetTasks() []string {
 }
 
 type ListKeysRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Id of a key: only the valid keys that its revocation would end too.
+	CreatedWith   *string `protobuf:"bytes,1,opt,name=created_with,json=createdWith,proto3,oneof" json:"created_with,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -172,6 +174,13 @@ func (x *ListKeysRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use ListKeysRequest.ProtoReflect.Descriptor instead.
 func (*ListKeysRequest) Descriptor() ([]byte, []int) {
 	return file_baton_v1_access_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ListKeysRequest) GetCreatedWith() string {
+	if x != nil && x.CreatedWith != nil {
+		return *x.CreatedWith
+	}
+	return ""
 }
 
 type ListKeysResponse struct {
@@ -469,8 +478,12 @@ func (x *CreateKeyResponse) GetKey() string {
 }
 
 type RevokeKeyRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// Ids of created keys that stay valid, with the keys that those have created; or "all".
+	Keep []string `protobuf:"bytes,2,rep,name=keep,proto3" json:"keep,omitempty"`
+	// Revokes although that ends the last administrator, the caller's own key, or keys whose origin is uncertain.
+	Force         bool `protobuf:"varint,3,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -512,8 +525,24 @@ func (x *RevokeKeyRequest) GetId() string {
 	return ""
 }
 
+func (x *RevokeKeyRequest) GetKeep() []string {
+	if x != nil {
+		return x.Keep
+	}
+	return nil
+}
+
+func (x *RevokeKeyRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
 type RevokeKeyResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The created keys that were revoked with it.
+	CreatedKeyIds []string `protobuf:"bytes,1,rep,name=created_key_ids,json=createdKeyIds,proto3" json:"created_key_ids,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -548,6 +577,312 @@ func (*RevokeKeyResponse) Descriptor() ([]byte, []int) {
 	return file_baton_v1_access_proto_rawDescGZIP(), []int{8}
 }
 
+func (x *RevokeKeyResponse) GetCreatedKeyIds() []string {
+	if x != nil {
+		return x.CreatedKeyIds
+	}
+	return nil
+}
+
+type ListSessionsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Only the sessions of this identity.
+	Name          *string `protobuf:"bytes,1,opt,name=name,proto3,oneof" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListSessionsRequest) Reset() {
+	*x = ListSessionsRequest{}
+	mi := &file_baton_v1_access_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListSessionsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListSessionsRequest) ProtoMessage() {}
+
+func (x *ListSessionsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_access_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListSessionsRequest.ProtoReflect.Descriptor instead.
+func (*ListSessionsRequest) Descriptor() ([]byte, []int) {
+	return file_baton_v1_access_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *ListSessionsRequest) GetName() string {
+	if x != nil && x.Name != nil {
+		return *x.Name
+	}
+	return ""
+}
+
+type ListSessionsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Sessions      []*Session             `protobuf:"bytes,1,rep,name=sessions,proto3" json:"sessions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListSessionsResponse) Reset() {
+	*x = ListSessionsResponse{}
+	mi := &file_baton_v1_access_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListSessionsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListSessionsResponse) ProtoMessage() {}
+
+func (x *ListSessionsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_access_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListSessionsResponse.ProtoReflect.Descriptor instead.
+func (*ListSessionsResponse) Descriptor() ([]byte, []int) {
+	return file_baton_v1_access_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *ListSessionsResponse) GetSessions() []*Session {
+	if x != nil {
+		return x.Sessions
+	}
+	return nil
+}
+
+type Session struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Name  string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Roles []string               `protobuf:"bytes,3,rep,name=roles,proto3" json:"roles,omitempty"`
+	// Empty: all.
+	Namespaces []string `protobuf:"bytes,4,rep,name=namespaces,proto3" json:"namespaces,omitempty"`
+	// Empty: all.
+	Tasks []string `protobuf:"bytes,5,rep,name=tasks,proto3" json:"tasks,omitempty"`
+	// The claims iss and sub of a token or single sign-on.
+	Issuer  *string `protobuf:"bytes,6,opt,name=issuer,proto3,oneof" json:"issuer,omitempty"`
+	Subject *string `protobuf:"bytes,7,opt,name=subject,proto3,oneof" json:"subject,omitempty"`
+	// Id of the key or session that opened it.
+	OpenedBy  *string                `protobuf:"bytes,8,opt,name=opened_by,json=openedBy,proto3,oneof" json:"opened_by,omitempty"`
+	CreatedAt *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
+	// It ends earlier if its identity provider does not renew it.
+	ExpiresAt *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
+	// Exact to a minute.
+	LastUsedAt    *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=last_used_at,json=lastUsedAt,proto3" json:"last_used_at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Session) Reset() {
+	*x = Session{}
+	mi := &file_baton_v1_access_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Session) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Session) ProtoMessage() {}
+
+func (x *Session) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_access_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Session.ProtoReflect.Descriptor instead.
+func (*Session) Descriptor() ([]byte, []int) {
+	return file_baton_v1_access_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *Session) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Session) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Session) GetRoles() []string {
+	if x != nil {
+		return x.Roles
+	}
+	return nil
+}
+
+func (x *Session) GetNamespaces() []string {
+	if x != nil {
+		return x.Namespaces
+	}
+	return nil
+}
+
+func (x *Session) GetTasks() []string {
+	if x != nil {
+		return x.Tasks
+	}
+	return nil
+}
+
+func (x *Session) GetIssuer() string {
+	if x != nil && x.Issuer != nil {
+		return *x.Issuer
+	}
+	return ""
+}
+
+func (x *Session) GetSubject() string {
+	if x != nil && x.Subject != nil {
+		return *x.Subject
+	}
+	return ""
+}
+
+func (x *Session) GetOpenedBy() string {
+	if x != nil && x.OpenedBy != nil {
+		return *x.OpenedBy
+	}
+	return ""
+}
+
+func (x *Session) GetCreatedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.CreatedAt
+	}
+	return nil
+}
+
+func (x *Session) GetExpiresAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ExpiresAt
+	}
+	return nil
+}
+
+func (x *Session) GetLastUsedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.LastUsedAt
+	}
+	return nil
+}
+
+type RevokeSessionRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevokeSessionRequest) Reset() {
+	*x = RevokeSessionRequest{}
+	mi := &file_baton_v1_access_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevokeSessionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevokeSessionRequest) ProtoMessage() {}
+
+func (x *RevokeSessionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_access_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevokeSessionRequest.ProtoReflect.Descriptor instead.
+func (*RevokeSessionRequest) Descriptor() ([]byte, []int) {
+	return file_baton_v1_access_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *RevokeSessionRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+type RevokeSessionResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevokeSessionResponse) Reset() {
+	*x = RevokeSessionResponse{}
+	mi := &file_baton_v1_access_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevokeSessionResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevokeSessionResponse) ProtoMessage() {}
+
+func (x *RevokeSessionResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_access_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevokeSessionResponse.ProtoReflect.Descriptor instead.
+func (*RevokeSessionResponse) Descriptor() ([]byte, []int) {
+	return file_baton_v1_access_proto_rawDescGZIP(), []int{13}
+}
+
 type ListRolesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -556,7 +891,7 @@ type ListRolesRequest struct {
 
 func (x *ListRolesRequest) Reset() {
 	*x = ListRolesRequest{}
-	mi := &file_baton_v1_access_proto_msgTypes[9]
+	mi := &file_baton_v1_access_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -568,7 +903,7 @@ func (x *ListRolesRequest) String() string {
 func (*ListRolesRequest) ProtoMessage() {}
 
 func (x *ListRolesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_access_proto_msgTypes[9]
+	mi := &file_baton_v1_access_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -581,7 +916,7 @@ func (x *ListRolesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRolesRequest.ProtoReflect.Descriptor instead.
 func (*ListRolesRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_access_proto_rawDescGZIP(), []int{9}
+	return file_baton_v1_access_proto_rawDescGZIP(), []int{14}
 }
 
 type ListRolesResponse struct {
@@ -593,7 +928,7 @@ type ListRolesResponse struct {
 
 func (x *ListRolesResponse) Reset() {
 	*x = ListRolesResponse{}
-	mi := &file_baton_v1_access_proto_msgTypes[10]
+	mi := &file_baton_v1_access_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -605,7 +940,7 @@ func (x *ListRolesResponse) String() string {
 func (*ListRolesResponse) ProtoMessage() {}
 
 func (x *ListRolesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_access_proto_msgTypes[10]
+	mi := &file_baton_v1_access_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -618,7 +953,7 @@ func (x *ListRolesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRolesResponse.ProtoReflect.Descriptor instead.
 func (*ListRolesResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_access_proto_rawDescGZIP(), []int{10}
+	return file_baton_v1_access_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListRolesResponse) GetRoles() []*Role {
@@ -640,7 +975,7 @@ type Role struct {
 
 func (x *Role) Reset() {
 	*x = Role{}
-	mi := &file_baton_v1_access_proto_msgTypes[11]
+	mi := &file_baton_v1_access_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -652,7 +987,7 @@ func (x *Role) String() string {
 func (*Role) ProtoMessage() {}
 
 func (x *Role) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_access_proto_msgTypes[11]
+	mi := &file_baton_v1_access_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -665,7 +1000,7 @@ func (x *Role) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Role.ProtoReflect.Descriptor instead.
 func (*Role) Descriptor() ([]byte, []int) {
-	return file_baton_v1_access_proto_rawDescGZIP(), []int{11}
+	return file_baton_v1_access_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Role) GetName() string {
@@ -707,7 +1042,7 @@ type PutRoleRequest struct {
 
 func (x *PutRoleRequest) Reset() {
 	*x = PutRoleRequest{}
-	mi := &file_baton_v1_access_proto_msgTypes[12]
+	mi := &file_baton_v1_access_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -719,7 +1054,7 @@ func (x *PutRoleRequest) String() string {
 func (*PutRoleRequest) ProtoMessage() {}
 
 func (x *PutRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_access_proto_msgTypes[12]
+	mi := &file_baton_v1_access_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -732,7 +1067,7 @@ func (x *PutRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRoleRequest.ProtoReflect.Descriptor instead.
 func (*PutRoleRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_access_proto_rawDescGZIP(), []int{12}
+	return file_baton_v1_access_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *PutRoleRequest) GetName() string {
@@ -765,7 +1100,7 @@ type DeleteRoleRequest struct {
 
 func (x *DeleteRoleRequest) Reset() {
 	*x = DeleteRoleRequest{}
-	mi := &file_baton_v1_access_proto_msgTypes[13]
+	mi := &file_baton_v1_access_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -777,7 +1112,7 @@ func (x *DeleteRoleRequest) String() string {
 func (*DeleteRoleRequest) ProtoMessage() {}
 
 func (x *DeleteRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_access_proto_msgTypes[13]
+	mi := &file_baton_v1_access_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -790,7 +1125,7 @@ func (x *DeleteRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoleRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRoleRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_access_proto_rawDescGZIP(), []int{13}
+	return file_baton_v1_access_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DeleteRoleRequest) GetName() string {
@@ -808,7 +1143,7 @@ type DeleteRoleResponse struct {
 
 func (x *DeleteRoleResponse) Reset() {
 	*x = DeleteRoleResponse{}
-	mi := &file_baton_v1_access_proto_msgTypes[14]
+	mi := &file_baton_v1_access_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -820,7 +1155,7 @@ func (x *DeleteRoleResponse) String() string {
 func (*DeleteRoleResponse) ProtoMessage() {}
 
 func (x *DeleteRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_access_proto_msgTypes[14]
+	mi := &file_baton_v1_access_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -833,7 +1168,7 @@ func (x *DeleteRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoleResponse.ProtoReflect.Descriptor instead.
 func (*DeleteRoleResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_access_proto_rawDescGZIP(), []int{14}
+	return file_baton_v1_access_proto_rawDescGZIP(), []int{19}
 }
 
 // Empty members match everything.
@@ -854,7 +1189,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_baton_v1_access_proto_msgTypes[15]
+	mi := &file_baton_v1_access_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -866,7 +1201,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_access_proto_msgTypes[15]
+	mi := &file_baton_v1_access_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -879,7 +1214,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_access_proto_rawDescGZIP(), []int{15}
+	return file_baton_v1_access_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListAuditRequest) GetCaller() string {
@@ -949,7 +1284,7 @@ type ListAuditResponse struct {
 
 func (x *ListAuditResponse) Reset() {
 	*x = ListAuditResponse{}
-	mi := &file_baton_v1_access_proto_msgTypes[16]
+	mi := &file_baton_v1_access_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -961,7 +1296,7 @@ func (x *ListAuditResponse) String() string {
 func (*ListAuditResponse) ProtoMessage() {}
 
 func (x *ListAuditResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_access_proto_msgTypes[16]
+	mi := &file_baton_v1_access_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -974,7 +1309,7 @@ func (x *ListAuditResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditResponse.ProtoReflect.Descriptor instead.
 func (*ListAuditResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_access_proto_rawDescGZIP(), []int{16}
+	return file_baton_v1_access_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ListAuditResponse) GetRecords() []*AuditRecord {
@@ -1006,14 +1341,17 @@ type AuditRecord struct {
 	// "ok", or an error code.
 	Result string `protobuf:"bytes,8,opt,name=result,proto3" json:"result,omitempty"`
 	// More than 1 for refused callers without an identity.
-	Count         int32 `protobuf:"varint,9,opt,name=count,proto3" json:"count,omitempty"`
+	Count int32 `protobuf:"varint,9,opt,name=count,proto3" json:"count,omitempty"`
+	// The claims iss and sub, if the caller has come by a token or a single sign-on.
+	Issuer        *string `protobuf:"bytes,10,opt,name=issuer,proto3,oneof" json:"issuer,omitempty"`
+	Subject       *string `protobuf:"bytes,11,opt,name=subject,proto3,oneof" json:"subject,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_baton_v1_access_proto_msgTypes[17]
+	mi := &file_baton_v1_access_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1025,7 +1363,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_access_proto_msgTypes[17]
+	mi := &file_baton_v1_access_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1038,7 +1376,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_baton_v1_access_proto_rawDescGZIP(), []int{17}
+	return file_baton_v1_access_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *AuditRecord) GetAt() string {
@@ -1104,6 +1442,20 @@ func (x *AuditRecord) GetCount() int32 {
 	return 0
 }
 
+func (x *AuditRecord) GetIssuer() string {
+	if x != nil && x.Issuer != nil {
+		return *x.Issuer
+	}
+	return ""
+}
+
+func (x *AuditRecord) GetSubject() string {
+	if x != nil && x.Subject != nil {
+		return *x.Subject
+	}
+	return ""
+}
+
 type VerifyAuditRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty: from the start.
@@ -1114,7 +1466,7 @@ type VerifyAuditRequest struct {
 
 func (x *VerifyAuditRequest) Reset() {
 	*x = VerifyAuditRequest{}
-	mi := &file_baton_v1_access_proto_msgTypes[18]
+	mi := &file_baton_v1_access_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1126,7 +1478,7 @@ func (x *VerifyAuditRequest) String() string {
 func (*VerifyAuditRequest) ProtoMessage() {}
 
 func (x *VerifyAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_access_proto_msgTypes[18]
+	mi := &file_baton_v1_access_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1139,7 +1491,7 @@ func (x *VerifyAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyAuditRequest.ProtoReflect.Descriptor instead.
 func (*VerifyAuditRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_access_proto_rawDescGZIP(), []int{18}
+	return file_baton_v1_access_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *VerifyAuditRequest) GetCursor() string {
@@ -1162,7 +1514,7 @@ type VerifyAuditResponse struct {
 
 func (x *VerifyAuditResponse) Reset() {
 	*x = VerifyAuditResponse{}
-	mi := &file_baton_v1_access_proto_msgTypes[19]
+	mi := &file_baton_v1_access_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1174,7 +1526,7 @@ func (x *VerifyAuditResponse) String() string {
 func (*VerifyAuditResponse) ProtoMessage() {}
 
 func (x *VerifyAuditResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_access_proto_msgTypes[19]
+	mi := &file_baton_v1_access_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1187,7 +1539,7 @@ func (x *VerifyAuditResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyAuditResponse.ProtoReflect.Descriptor instead.
 func (*VerifyAuditResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_access_proto_rawDescGZIP(), []int{19}
+	return file_baton_v1_access_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *VerifyAuditResponse) GetLinkCount() int32 {
@@ -1231,7 +1583,7 @@ type AuditFault struct {
 
 func (x *AuditFault) Reset() {
 	*x = AuditFault{}
-	mi := &file_baton_v1_access_proto_msgTypes[20]
+	mi := &file_baton_v1_access_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1243,7 +1595,7 @@ func (x *AuditFault) String() string {
 func (*AuditFault) ProtoMessage() {}
 
 func (x *AuditFault) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_access_proto_msgTypes[20]
+	mi := &file_baton_v1_access_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1256,7 +1608,7 @@ func (x *AuditFault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditFault.ProtoReflect.Descriptor instead.
 func (*AuditFault) Descriptor() ([]byte, []int) {
-	return file_baton_v1_access_proto_rawDescGZIP(), []int{20}
+	return file_baton_v1_access_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *AuditFault) GetServer() string {
@@ -1307,8 +1659,10 @@ const file_baton_v1_access_proto_rawDesc = "" +
 	"\n" +
 	"namespaces\x18\x04 \x03(\tR\n" +
 	"namespaces\x12\x14\n" +
-	"\x05tasks\x18\x05 \x03(\tR\x05tasks\"\x11\n" +
-	"\x0fListKeysRequest\"5\n" +
+	"\x05tasks\x18\x05 \x03(\tR\x05tasks\"J\n" +
+	"\x0fListKeysRequest\x12&\n" +
+	"\fcreated_with\x18\x01 \x01(\tH\x00R\vcreatedWith\x88\x01\x01B\x0f\n" +
+	"\r_created_with\"5\n" +
 	"\x10ListKeysResponse\x12!\n" +
 	"\x04keys\x18\x01 \x03(\v2\r.baton.v1.KeyR\x04keys\"\x83\x03\n" +
 	"\x03Key\x12\x0e\n" +
@@ -1341,10 +1695,44 @@ const file_baton_v1_access_proto_rawDesc = "" +
 	"\x0e_expires_in_ms\"5\n" +
 	"\x11CreateKeyResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
-	"\x03key\x18\x02 \x01(\tR\x03key\"\"\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\"L\n" +
 	"\x10RevokeKeyRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\x13\n" +
-	"\x11RevokeKeyResponse\"\x12\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04keep\x18\x02 \x03(\tR\x04keep\x12\x14\n" +
+	"\x05force\x18\x03 \x01(\bR\x05force\";\n" +
+	"\x11RevokeKeyResponse\x12&\n" +
+	"\x0fcreated_key_ids\x18\x01 \x03(\tR\rcreatedKeyIds\"7\n" +
+	"\x13ListSessionsRequest\x12\x17\n" +
+	"\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01B\a\n" +
+	"\x05_name\"E\n" +
+	"\x14ListSessionsResponse\x12-\n" +
+	"\bsessions\x18\x01 \x03(\v2\x11.baton.v1.SessionR\bsessions\"\xb0\x03\n" +
+	"\aSession\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
+	"\x05roles\x18\x03 \x03(\tR\x05roles\x12\x1e\n" +
+	"\n" +
+	"namespaces\x18\x04 \x03(\tR\n" +
+	"namespaces\x12\x14\n" +
+	"\x05tasks\x18\x05 \x03(\tR\x05tasks\x12\x1b\n" +
+	"\x06issuer\x18\x06 \x01(\tH\x00R\x06issuer\x88\x01\x01\x12\x1d\n" +
+	"\asubject\x18\a \x01(\tH\x01R\asubject\x88\x01\x01\x12 \n" +
+	"\topened_by\x18\b \x01(\tH\x02R\bopenedBy\x88\x01\x01\x129\n" +
+	"\n" +
+	"created_at\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x129\n" +
+	"\n" +
+	"expires_at\x18\n" +
+	" \x01(\v2\x1a.google.protobuf.TimestampR\texpiresAt\x12<\n" +
+	"\flast_used_at\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"lastUsedAtB\t\n" +
+	"\a_issuerB\n" +
+	"\n" +
+	"\b_subjectB\f\n" +
+	"\n" +
+	"_opened_by\"&\n" +
+	"\x14RevokeSessionRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\x17\n" +
+	"\x15RevokeSessionResponse\"\x12\n" +
 	"\x10ListRolesRequest\"9\n" +
 	"\x11ListRolesResponse\x12$\n" +
 	"\x05roles\x18\x01 \x03(\v2\x0e.baton.v1.RoleR\x05roles\"~\n" +
@@ -1373,7 +1761,7 @@ const file_baton_v1_access_proto_rawDesc = "" +
 	"\x11ListAuditResponse\x12/\n" +
 	"\arecords\x18\x01 \x03(\v2\x15.baton.v1.AuditRecordR\arecords\x12\x1f\n" +
 	"\vnext_cursor\x18\x02 \x01(\tR\n" +
-	"nextCursor\"\xf6\x01\n" +
+	"nextCursor\"\xc9\x02\n" +
 	"\vAuditRecord\x12\x0e\n" +
 	"\x02at\x18\x01 \x01(\tR\x02at\x12\x16\n" +
 	"\x06caller\x18\x02 \x01(\tR\x06caller\x12#\n" +
@@ -1383,7 +1771,13 @@ const file_baton_v1_access_proto_rawDesc = "" +
 	"\toperation\x18\x06 \x01(\tR\toperation\x12\x16\n" +
 	"\x06object\x18\a \x01(\tR\x06object\x12\x16\n" +
 	"\x06result\x18\b \x01(\tR\x06result\x12\x14\n" +
-	"\x05count\x18\t \x01(\x05R\x05count\",\n" +
+	"\x05count\x18\t \x01(\x05R\x05count\x12\x1b\n" +
+	"\x06issuer\x18\n" +
+	" \x01(\tH\x00R\x06issuer\x88\x01\x01\x12\x1d\n" +
+	"\asubject\x18\v \x01(\tH\x01R\asubject\x88\x01\x01B\t\n" +
+	"\a_issuerB\n" +
+	"\n" +
+	"\b_subject\",\n" +
 	"\x12VerifyAuditRequest\x12\x16\n" +
 	"\x06cursor\x18\x01 \x01(\tR\x06cursor\"\xa6\x01\n" +
 	"\x13VerifyAuditResponse\x12\x1d\n" +
@@ -1399,12 +1793,14 @@ const file_baton_v1_access_proto_rawDesc = "" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x14\n" +
 	"\x05chain\x18\x03 \x01(\tR\x05chain\x12\x16\n" +
 	"\x06number\x18\x04 \x01(\x05R\x06number\x12\x18\n" +
-	"\aproblem\x18\x05 \x01(\tR\aproblem2\xeb\x04\n" +
+	"\aproblem\x18\x05 \x01(\tR\aproblem2\x8c\x06\n" +
 	"\rAccessService\x125\n" +
 	"\x06WhoAmI\x12\x17.baton.v1.WhoAmIRequest\x1a\x12.baton.v1.Identity\x12A\n" +
 	"\bListKeys\x12\x19.baton.v1.ListKeysRequest\x1a\x1a.baton.v1.ListKeysResponse\x12D\n" +
 	"\tCreateKey\x12\x1a.baton.v1.CreateKeyRequest\x1a\x1b.baton.v1.CreateKeyResponse\x12D\n" +
-	"\tRevokeKey\x12\x1a.baton.v1.RevokeKeyRequest\x1a\x1b.baton.v1.RevokeKeyResponse\x12D\n" +
+	"\tRevokeKey\x12\x1a.baton.v1.RevokeKeyRequest\x1a\x1b.baton.v1.RevokeKeyResponse\x12M\n" +
+	"\fListSessions\x12\x1d.baton.v1.ListSessionsRequest\x1a\x1e.baton.v1.ListSessionsResponse\x12P\n" +
+	"\rRevokeSession\x12\x1e.baton.v1.RevokeSessionRequest\x1a\x1f.baton.v1.RevokeSessionResponse\x12D\n" +
 	"\tListRoles\x12\x1a.baton.v1.ListRolesRequest\x1a\x1b.baton.v1.ListRolesResponse\x123\n" +
 	"\aPutRole\x12\x18.baton.v1.PutRoleRequest\x1a\x0e.baton.v1.Role\x12G\n" +
 	"\n" +
@@ -1425,7 +1821,7 @@ func file_baton_v1_access_proto_rawDescGZIP() []byte {
 	return file_baton_v1_access_proto_rawDescData
 }
 
-var file_baton_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_baton_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_baton_v1_access_proto_goTypes = []any{
 	(*WhoAmIRequest)(nil),         // 0: baton.v1.WhoAmIRequest
 	(*Identity)(nil),              // 1: baton.v1.Identity
@@ -1436,55 +1832,68 @@ var file_baton_v1_access_proto_goTypes = []any{
 	(*CreateKeyResponse)(nil),     // 6: baton.v1.CreateKeyResponse
 	(*RevokeKeyRequest)(nil),      // 7: baton.v1.RevokeKeyRequest
 	(*RevokeKeyResponse)(nil),     // 8: baton.v1.RevokeKeyResponse
-	(*ListRolesRequest)(nil),      // 9: baton.v1.ListRolesRequest
-	(*ListRolesResponse)(nil),     // 10: baton.v1.ListRolesResponse
-	(*Role)(nil),                  // 11: baton.v1.Role
-	(*PutRoleRequest)(nil),        // 12: baton.v1.PutRoleRequest
-	(*DeleteRoleRequest)(nil),     // 13: baton.v1.DeleteRoleRequest
-	(*DeleteRoleResponse)(nil),    // 14: baton.v1.DeleteRoleResponse
-	(*ListAuditRequest)(nil),      // 15: baton.v1.ListAuditRequest
-	(*ListAuditResponse)(nil),     // 16: baton.v1.ListAuditResponse
-	(*AuditRecord)(nil),           // 17: baton.v1.AuditRecord
-	(*VerifyAuditRequest)(nil),    // 18: baton.v1.VerifyAuditRequest
-	(*VerifyAuditResponse)(nil),   // 19: baton.v1.VerifyAuditResponse
-	(*AuditFault)(nil),            // 20: baton.v1.AuditFault
-	(*timestamppb.Timestamp)(nil), // 21: google.protobuf.Timestamp
+	(*ListSessionsRequest)(nil),   // 9: baton.v1.ListSessionsRequest
+	(*ListSessionsResponse)(nil),  // 10: baton.v1.ListSessionsResponse
+	(*Session)(nil),               // 11: baton.v1.Session
+	(*RevokeSessionRequest)(nil),  // 12: baton.v1.RevokeSessionRequest
+	(*RevokeSessionResponse)(nil), // 13: baton.v1.RevokeSessionResponse
+	(*ListRolesRequest)(nil),      // 14: baton.v1.ListRolesRequest
+	(*ListRolesResponse)(nil),     // 15: baton.v1.ListRolesResponse
+	(*Role)(nil),                  // 16: baton.v1.Role
+	(*PutRoleRequest)(nil),        // 17: baton.v1.PutRoleRequest
+	(*DeleteRoleRequest)(nil),     // 18: baton.v1.DeleteRoleRequest
+	(*DeleteRoleResponse)(nil),    // 19: baton.v1.DeleteRoleResponse
+	(*ListAuditRequest)(nil),      // 20: baton.v1.ListAuditRequest
+	(*ListAuditResponse)(nil),     // 21: baton.v1.ListAuditResponse
+	(*AuditRecord)(nil),           // 22: baton.v1.AuditRecord
+	(*VerifyAuditRequest)(nil),    // 23: baton.v1.VerifyAuditRequest
+	(*VerifyAuditResponse)(nil),   // 24: baton.v1.VerifyAuditResponse
+	(*AuditFault)(nil),            // 25: baton.v1.AuditFault
+	(*timestamppb.Timestamp)(nil), // 26: google.protobuf.Timestamp
 }
 var file_baton_v1_access_proto_depIdxs = []int32{
 	4,  // 0: baton.v1.ListKeysResponse.keys:type_name -> baton.v1.Key
-	21, // 1: baton.v1.Key.created_at:type_name -> google.protobuf.Timestamp
-	21, // 2: baton.v1.Key.expires_at:type_name -> google.protobuf.Timestamp
-	21, // 3: baton.v1.Key.revoked_at:type_name -> google.protobuf.Timestamp
-	21, // 4: baton.v1.Key.last_used_at:type_name -> google.protobuf.Timestamp
-	11, // 5: baton.v1.ListRolesResponse.roles:type_name -> baton.v1.Role
-	21, // 6: baton.v1.ListAuditRequest.after:type_name -> google.protobuf.Timestamp
-	21, // 7: baton.v1.ListAuditRequest.before:type_name -> google.protobuf.Timestamp
-	17, // 8: baton.v1.ListAuditResponse.records:type_name -> baton.v1.AuditRecord
-	20, // 9: baton.v1.VerifyAuditResponse.faults:type_name -> baton.v1.AuditFault
-	21, // 10: baton.v1.AuditFault.at:type_name -> google.protobuf.Timestamp
-	0,  // 11: baton.v1.AccessService.WhoAmI:input_type -> baton.v1.WhoAmIRequest
-	2,  // 12: baton.v1.AccessService.ListKeys:input_type -> baton.v1.ListKeysRequest
-	5,  // 13: baton.v1.AccessService.CreateKey:input_type -> baton.v1.CreateKeyRequest
-	7,  // 14: baton.v1.AccessService.RevokeKey:input_type -> baton.v1.RevokeKeyRequest
-	9,  // 15: baton.v1.AccessService.ListRoles:input_type -> baton.v1.ListRolesRequest
-	12, // 16: baton.v1.AccessService.PutRole:input_type -> baton.v1.PutRoleRequest
-	13, // 17: baton.v1.AccessService.DeleteRole:input_type -> baton.v1.DeleteRoleRequest
-	15, // 18: baton.v1.AccessService.ListAudit:input_type -> baton.v1.ListAuditRequest
-	18, // 19: baton.v1.AccessService.VerifyAudit:input_type -> baton.v1.VerifyAuditRequest
-	1,  // 20: baton.v1.AccessService.WhoAmI:output_type -> baton.v1.Identity
-	3,  // 21: baton.v1.AccessService.ListKeys:output_type -> baton.v1.ListKeysResponse
-	6,  // 22: baton.v1.AccessService.CreateKey:output_type -> baton.v1.CreateKeyResponse
-	8,  // 23: baton.v1.AccessService.RevokeKey:output_type -> baton.v1.RevokeKeyResponse
-	10, // 24: baton.v1.AccessService.ListRoles:output_type -> baton.v1.ListRolesResponse
-	11, // 25: baton.v1.AccessService.PutRole:output_type -> baton.v1.Role
-	14, // 26: baton.v1.AccessService.DeleteRole:output_type -> baton.v1.DeleteRoleResponse
-	16, // 27: baton.v1.AccessService.ListAudit:output_type -> baton.v1.ListAuditResponse
-	19, // 28: baton.v1.AccessService.VerifyAudit:output_type -> baton.v1.VerifyAuditResponse
-	20, // [20:29] is the sub-list for method output_type
-	11, // [11:20] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	26, // 1: baton.v1.Key.created_at:type_name -> google.protobuf.Timestamp
+	26, // 2: baton.v1.Key.expires_at:type_name -> google.protobuf.Timestamp
+	26, // 3: baton.v1.Key.revoked_at:type_name -> google.protobuf.Timestamp
+	26, // 4: baton.v1.Key.last_used_at:type_name -> google.protobuf.Timestamp
+	11, // 5: baton.v1.ListSessionsResponse.sessions:type_name -> baton.v1.Session
+	26, // 6: baton.v1.Session.created_at:type_name -> google.protobuf.Timestamp
+	26, // 7: baton.v1.Session.expires_at:type_name -> google.protobuf.Timestamp
+	26, // 8: baton.v1.Session.last_used_at:type_name -> google.protobuf.Timestamp
+	16, // 9: baton.v1.ListRolesResponse.roles:type_name -> baton.v1.Role
+	26, // 10: baton.v1.ListAuditRequest.after:type_name -> google.protobuf.Timestamp
+	26, // 11: baton.v1.ListAuditRequest.before:type_name -> google.protobuf.Timestamp
+	22, // 12: baton.v1.ListAuditResponse.records:type_name -> baton.v1.AuditRecord
+	25, // 13: baton.v1.VerifyAuditResponse.faults:type_name -> baton.v1.AuditFault
+	26, // 14: baton.v1.AuditFault.at:type_name -> google.protobuf.Timestamp
+	0,  // 15: baton.v1.AccessService.WhoAmI:input_type -> baton.v1.WhoAmIRequest
+	2,  // 16: baton.v1.AccessService.ListKeys:input_type -> baton.v1.ListKeysRequest
+	5,  // 17: baton.v1.AccessService.CreateKey:input_type -> baton.v1.CreateKeyRequest
+	7,  // 18: baton.v1.AccessService.RevokeKey:input_type -> baton.v1.RevokeKeyRequest
+	9,  // 19: baton.v1.AccessService.ListSessions:input_type -> baton.v1.ListSessionsRequest
+	12, // 20: baton.v1.AccessService.RevokeSession:input_type -> baton.v1.RevokeSessionRequest
+	14, // 21: baton.v1.AccessService.ListRoles:input_type -> baton.v1.ListRolesRequest
+	17, // 22: baton.v1.AccessService.PutRole:input_type -> baton.v1.PutRoleRequest
+	18, // 23: baton.v1.AccessService.DeleteRole:input_type -> baton.v1.DeleteRoleRequest
+	20, // 24: baton.v1.AccessService.ListAudit:input_type -> baton.v1.ListAuditRequest
+	23, // 25: baton.v1.AccessService.VerifyAudit:input_type -> baton.v1.VerifyAuditRequest
+	1,  // 26: baton.v1.AccessService.WhoAmI:output_type -> baton.v1.Identity
+	3,  // 27: baton.v1.AccessService.ListKeys:output_type -> baton.v1.ListKeysResponse
+	6,  // 28: baton.v1.AccessService.CreateKey:output_type -> baton.v1.CreateKeyResponse
+	8,  // 29: baton.v1.AccessService.RevokeKey:output_type -> baton.v1.RevokeKeyResponse
+	10, // 30: baton.v1.AccessService.ListSessions:output_type -> baton.v1.ListSessionsResponse
+	13, // 31: baton.v1.AccessService.RevokeSession:output_type -> baton.v1.RevokeSessionResponse
+	15, // 32: baton.v1.AccessService.ListRoles:output_type -> baton.v1.ListRolesResponse
+	16, // 33: baton.v1.AccessService.PutRole:output_type -> baton.v1.Role
+	19, // 34: baton.v1.AccessService.DeleteRole:output_type -> baton.v1.DeleteRoleResponse
+	21, // 35: baton.v1.AccessService.ListAudit:output_type -> baton.v1.ListAuditResponse
+	24, // 36: baton.v1.AccessService.VerifyAudit:output_type -> baton.v1.VerifyAuditResponse
+	26, // [26:37] is the sub-list for method output_type
+	15, // [15:26] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_baton_v1_access_proto_init() }
@@ -1492,15 +1901,19 @@ func file_baton_v1_access_proto_init() {
 	if File_baton_v1_access_proto != nil {
 		return
 	}
+	file_baton_v1_access_proto_msgTypes[2].OneofWrappers = []any{}
 	file_baton_v1_access_proto_msgTypes[5].OneofWrappers = []any{}
-	file_baton_v1_access_proto_msgTypes[15].OneofWrappers = []any{}
+	file_baton_v1_access_proto_msgTypes[9].OneofWrappers = []any{}
+	file_baton_v1_access_proto_msgTypes[11].OneofWrappers = []any{}
+	file_baton_v1_access_proto_msgTypes[20].OneofWrappers = []any{}
+	file_baton_v1_access_proto_msgTypes[22].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_baton_v1_access_proto_rawDesc), len(file_baton_v1_access_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   21,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

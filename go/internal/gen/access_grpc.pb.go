@@ -21,15 +21,17 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	AccessService_WhoAmI_FullMethodName      = "/baton.v1.AccessService/WhoAmI"
-	AccessService_ListKeys_FullMethodName    = "/baton.v1.AccessService/ListKeys"
-	AccessService_CreateKey_FullMethodName   = "/baton.v1.AccessService/CreateKey"
-	AccessService_RevokeKey_FullMethodName   = "/baton.v1.AccessService/RevokeKey"
-	AccessService_ListRoles_FullMethodName   = "/baton.v1.AccessService/ListRoles"
-	AccessService_PutRole_FullMethodName     = "/baton.v1.AccessService/PutRole"
-	AccessService_DeleteRole_FullMethodName  = "/baton.v1.AccessService/DeleteRole"
-	AccessService_ListAudit_FullMethodName   = "/baton.v1.AccessService/ListAudit"
-	AccessService_VerifyAudit_FullMethodName = "/baton.v1.AccessService/VerifyAudit"
+	AccessService_WhoAmI_FullMethodName        = "/baton.v1.AccessService/WhoAmI"
+	AccessService_ListKeys_FullMethodName      = "/baton.v1.AccessService/ListKeys"
+	AccessService_CreateKey_FullMethodName     = "/baton.v1.AccessService/CreateKey"
+	AccessService_RevokeKey_FullMethodName     = "/baton.v1.AccessService/RevokeKey"
+	AccessService_ListSessions_FullMethodName  = "/baton.v1.AccessService/ListSessions"
+	AccessService_RevokeSession_FullMethodName = "/baton.v1.AccessService/RevokeSession"
+	AccessService_ListRoles_FullMethodName     = "/baton.v1.AccessService/ListRoles"
+	AccessService_PutRole_FullMethodName       = "/baton.v1.AccessService/PutRole"
+	AccessService_DeleteRole_FullMethodName    = "/baton.v1.AccessService/DeleteRole"
+	AccessService_ListAudit_FullMethodName     = "/baton.v1.AccessService/ListAudit"
+	AccessService_VerifyAudit_FullMethodName   = "/baton.v1.AccessService/VerifyAudit"
 )
 
 // AccessServiceClient is the client API for AccessService service.
@@ -42,8 +44,12 @@ type AccessServiceClient interface {
 	ListKeys(ctx context.Context, in *ListKeysRequest, opts ...grpc.CallOption) (*ListKeysResponse, error)
 	// The only answer that shows the key.
 	CreateKey(ctx context.Context, in *CreateKeyRequest, opts ...grpc.CallOption) (*CreateKeyResponse, error)
-	// Ends what is open with the key within seconds.
+	// Also revokes the keys that were created with it. Ends what is open with them within seconds.
 	RevokeKey(ctx context.Context, in *RevokeKeyRequest, opts ...grpc.CallOption) (*RevokeKeyResponse, error)
+	// Open sign-ins and short-lived tokens, newest first, at most 1,000.
+	ListSessions(ctx context.Context, in *ListSessionsRequest, opts ...grpc.CallOption) (*ListSessionsResponse, error)
+	// Ends a session, and the sessions that it has opened.
+	RevokeSession(ctx context.Context, in *RevokeSessionRequest, opts ...grpc.CallOption) (*RevokeSessionResponse, error)
 	ListRoles(ctx context.Context, in *ListRolesRequest, opts ...grpc.CallOption) (*ListRolesResponse, error)
 	// Creates or replaces a role.
 	PutRole(ctx context.Context, in *PutRoleRequest, opts ...grpc.CallOption) (*Role, error)
@@ -96,6 +102,26 @@ func (c *accessServiceClient) RevokeKey(ctx context.Context, in *RevokeKeyReques
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RevokeKeyResponse)
 	err := c.cc.Invoke(ctx, AccessService_RevokeKey_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *accessServiceClient) ListSessions(ctx context.Context, in *ListSessionsRequest, opts ...grpc.CallOption) (*ListSessionsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListSessionsResponse)
+	err := c.cc.Invoke(ctx, AccessService_ListSessions_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *accessServiceClient) RevokeSession(ctx context.Context, in *RevokeSessionRequest, opts ...grpc.CallOption) (*RevokeSessionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RevokeSessionResponse)
+	err := c.cc.Invoke(ctx, AccessService_RevokeSession_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -162,8 +188,12 @@ type AccessServiceServer interface {
 	ListKeys(context.Context, *ListKeysRequest) (*ListKeysResponse, error)
 	// The only answer that shows the key.
 	CreateKey(context.Context, *CreateKeyRequest) (*CreateKeyResponse, error)
-	// Ends what is open with the key within seconds.
+	// Also revokes the keys that were created with it. Ends what is open with them within seconds.
 	RevokeKey(context.Context, *RevokeKeyRequest) (*RevokeKeyResponse, error)
+	// Open sign-ins and short-lived tokens, newest first, at most 1,000.
+	ListSessions(context.Context, *ListSessionsRequest) (*ListSessionsResponse, error)
+	// Ends a session, and the sessions that it has opened.
+	RevokeSession(context.Context, *RevokeSessionRequest) (*RevokeSessionResponse, error)
 	ListRoles(context.Context, *ListRolesRequest) (*ListRolesResponse, error)
 	// Creates or replaces a role.
 	PutRole(context.Context, *PutRoleRequest) (*Role, error)
@@ -193,6 +223,12 @@ func (UnimplementedAccessServiceServer) CreateKey(context.Context, *CreateKeyReq
 }
 func (UnimplementedAccessServiceServer) RevokeKey(context.Context, *RevokeKeyRequest) (*RevokeKeyResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RevokeKey not implemented")
+}
+func (UnimplementedAccessServiceServer) ListSessions(context.Context, *ListSessionsRequest) (*ListSessionsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListSessions not implemented")
+}
+func (UnimplementedAccessServiceServer) RevokeSession(context.Context, *RevokeSessionRequest) (*RevokeSessionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RevokeSession not implemented")
 }
 func (UnimplementedAccessServiceServer) ListRoles(context.Context, *ListRolesRequest) (*ListRolesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListRoles not implemented")
@@ -298,6 +334,42 @@ func _AccessService_RevokeKey_Handler(srv interface{}, ctx context.Context, dec 
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(AccessServiceServer).RevokeKey(ctx, req.(*RevokeKeyRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AccessService_ListSessions_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListSessionsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServiceServer).ListSessions(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AccessService_ListSessions_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServiceServer).ListSessions(ctx, req.(*ListSessionsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AccessService_RevokeSession_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RevokeSessionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServiceServer).RevokeSession(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AccessService_RevokeSession_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServiceServer).RevokeSession(ctx, req.(*RevokeSessionRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -414,6 +486,14 @@ var AccessService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RevokeKey",
 			Handler:    _AccessService_RevokeKey_Handler,
+		},
+		{
+			MethodName: "ListSessions",
+			Handler:    _AccessService_ListSessions_Handler,
+		},
+		{
+			MethodName: "RevokeSession",
+			Handler:    _AccessService_RevokeSession_Handler,
 		},
 		{
 			MethodName: "ListRoles",

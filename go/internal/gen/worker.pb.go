@@ -817,8 +817,10 @@ type Manifest struct {
 	RestartGraceMs *int32 `protobuf:"varint,9,opt,name=restart_grace_ms,json=restartGraceMs,proto3,oneof" json:"restart_grace_ms,omitempty"`
 	// Ignored.
 	ProtectsOlderWork *bool `protobuf:"varint,10,opt,name=protects_older_work,json=protectsOlderWork,proto3,oneof" json:"protects_older_work,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The worker does not start if any declaration is refused. The server then applies none of them.
+	StopsIfRefused *bool `protobuf:"varint,11,opt,name=stops_if_refused,json=stopsIfRefused,proto3,oneof" json:"stops_if_refused,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Manifest) Reset() {
@@ -921,6 +923,13 @@ func (x *Manifest) GetProtectsOlderWork() bool {
 	return false
 }
 
+func (x *Manifest) GetStopsIfRefused() bool {
+	if x != nil && x.StopsIfRefused != nil {
+		return *x.StopsIfRefused
+	}
+	return false
+}
+
 type ManifestWorkflow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -985,7 +994,7 @@ func (x *ManifestWorkflow) GetRemovedSteps() []string {
 
 type Registration struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// If one is of a subscription, or of a workflow that has one, the worker must not start. After `unavailable` it connects again.
+	// If there is one, the worker must not start: see Manifest.stops_if_refused. After `unavailable` it connects again.
 	Refusals []*DeclarationRefusal `protobuf:"bytes,1,rep,name=refusals,proto3" json:"refusals,omitempty"`
 	// For the worker's log.
 	Warnings      []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
@@ -3708,7 +3717,7 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"\r_has_deadline\"C\n" +
 	"\bDeadline\x12&\n" +
 	"\fremaining_ms\x18\x01 \x01(\x03H\x00R\vremainingMs\x88\x01\x01B\x0f\n" +
-	"\r_remaining_ms\"\xff\x03\n" +
+	"\r_remaining_ms\"\xc3\x04\n" +
 	"\bManifest\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12!\n" +
@@ -3720,10 +3729,12 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"\x0fdatabase_schema\x18\b \x01(\tH\x00R\x0edatabaseSchema\x88\x01\x01\x12-\n" +
 	"\x10restart_grace_ms\x18\t \x01(\x05H\x01R\x0erestartGraceMs\x88\x01\x01\x123\n" +
 	"\x13protects_older_work\x18\n" +
-	" \x01(\bH\x02R\x11protectsOlderWork\x88\x01\x01B\x12\n" +
+	" \x01(\bH\x02R\x11protectsOlderWork\x88\x01\x01\x12-\n" +
+	"\x10stops_if_refused\x18\v \x01(\bH\x03R\x0estopsIfRefused\x88\x01\x01B\x12\n" +
 	"\x10_database_schemaB\x13\n" +
 	"\x11_restart_grace_msB\x16\n" +
-	"\x14_protects_older_work\"k\n" +
+	"\x14_protects_older_workB\x13\n" +
+	"\x11_stops_if_refused\"k\n" +
 	"\x10ManifestWorkflow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +

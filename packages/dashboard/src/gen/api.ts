@@ -112,13 +112,17 @@ export type Attempt = {
 export type AuditEntry = {
   readonly at: string;
   readonly caller: string | null;
+  /** The claim iss of a token or single sign-on. */
+  readonly issuer: string | null;
+  /** Its claim sub. */
+  readonly subject: string | null;
   readonly credentialId: string | null;
   readonly address: string | null;
   readonly namespace: string | null;
   readonly operation: string;
   /** Name or id of the affected resource. Never an input, a result or a key. */
   readonly object: string | null;
-  /** ok, or a code of docs/errors.md. */
+  /** ok, partial, failed, or a code of docs/errors.md. */
   readonly result: string;
   /** More than 1 when unauthenticated calls were aggregated. */
   readonly count: number;
@@ -580,7 +584,7 @@ export type Identity = {
   readonly roles: readonly (string)[];
   readonly namespaces: readonly (string)[] | null;
   readonly tasks: readonly (string)[] | null;
-  readonly permissions: readonly ("jobs:read" | "jobs:submit" | "jobs:change" | "jobs:redrive" | "jobs:delete" | "payloads:read" | "queues:read" | "queues:change" | "holds:read" | "holds:change" | "tasks:read" | "tasks:change" | "workers:read" | "workers:connect" | "schedules:read" | "schedules:change" | "channels:read" | "channels:change" | "webhooks:read" | "webhooks:change" | "app_events:read" | "app_events:emit" | "app_events:change" | "secrets:read" | "secrets:change" | "workflows:read" | "workflows:change" | "runs:read" | "runs:start" | "runs:change" | "servers:read" | "servers:change" | "namespaces:read" | "namespaces:change" | "access:read" | "access:change" | "audit:read")[];
+  readonly permissions: readonly ("jobs:read" | "jobs:submit" | "jobs:change" | "jobs:redrive" | "jobs:delete" | "payloads:read" | "queues:read" | "queues:change" | "holds:read" | "holds:change" | "tasks:read" | "tasks:change" | "workers:read" | "workers:connect" | "schedules:read" | "schedules:change" | "channels:read" | "channels:change" | "webhooks:read" | "webhooks:change" | "app_events:read" | "app_events:emit" | "app_events:change" | "secrets:read" | "secrets:change" | "workflows:read" | "workflows:change" | "runs:read" | "runs:start" | "runs:signal" | "runs:change" | "servers:read" | "servers:change" | "namespaces:read" | "namespaces:change" | "access:read" | "access:change" | "audit:read")[];
 };
 
 export type Job = {
@@ -1145,7 +1149,7 @@ export type Risk = {
 
 export type Role = {
   readonly name: string;
-  readonly permissions: readonly ("jobs:read" | "jobs:submit" | "jobs:change" | "jobs:redrive" | "jobs:delete" | "payloads:read" | "queues:read" | "queues:change" | "holds:read" | "holds:change" | "tasks:read" | "tasks:change" | "workers:read" | "workers:connect" | "schedules:read" | "schedules:change" | "channels:read" | "channels:change" | "webhooks:read" | "webhooks:change" | "app_events:read" | "app_events:emit" | "app_events:change" | "secrets:read" | "secrets:change" | "workflows:read" | "workflows:change" | "runs:read" | "runs:start" | "runs:change" | "servers:read" | "servers:change" | "namespaces:read" | "namespaces:change" | "access:read" | "access:change" | "audit:read")[];
+  readonly permissions: readonly ("jobs:read" | "jobs:submit" | "jobs:change" | "jobs:redrive" | "jobs:delete" | "payloads:read" | "queues:read" | "queues:change" | "holds:read" | "holds:change" | "tasks:read" | "tasks:change" | "workers:read" | "workers:connect" | "schedules:read" | "schedules:change" | "channels:read" | "channels:change" | "webhooks:read" | "webhooks:change" | "app_events:read" | "app_events:emit" | "app_events:change" | "secrets:read" | "secrets:change" | "workflows:read" | "workflows:change" | "runs:read" | "runs:start" | "runs:signal" | "runs:change" | "servers:read" | "servers:change" | "namespaces:read" | "namespaces:change" | "access:read" | "access:change" | "audit:read")[];
   readonly description: string | null;
   readonly isBuiltIn: boolean;
 };
@@ -1712,7 +1716,7 @@ export type SearchPage = {
 /** Secret metadata. The value is never returned. */
 export type Secret = {
   readonly name: string;
-  /** Only jobs of these tasks get the value. Empty: all tasks, and channels. */
+  /** The tasks, `webhook:<name>` and `channel:<name>` that get the value. Empty: all of them. */
   readonly tasks: readonly (string)[];
   readonly updatedAt: string;
   readonly updatedBy: string;
@@ -1737,6 +1741,26 @@ export type Server = {
   readonly httpAddress: string | null;
   /** Clock skew relative to the database; negative if the server is behind. */
   readonly clockAheadMs: number;
+};
+
+/** A sign-in to the dashboard, or a short-lived token. */
+export type Session = {
+  readonly id: string;
+  readonly name: string;
+  readonly roles: readonly (string)[];
+  readonly namespaces: readonly (string)[] | null;
+  readonly tasks: readonly (string)[] | null;
+  /** The claim iss of a token or single sign-on. */
+  readonly issuer: string | null;
+  /** Its claim sub. */
+  readonly subject: string | null;
+  /** Id of the key or session that opened it. */
+  readonly openedBy: string | null;
+  readonly createdAt: string;
+  /** It ends earlier if its identity provider does not renew it. */
+  readonly expiresAt: string;
+  /** Exact to a minute. */
+  readonly lastUsedAt: string | null;
 };
 
 /** An item that a background loop could not process. */

@@ -21,6 +21,8 @@ import {
   refreshTokenGrant,
   ResponseBodyError,
   WWWAuthenticateChallengeError,
+  type TokenEndpointResponse,
+  type TokenEndpointResponseHelpers,
 } from "openid-client";
 import { decodeJwt, type JWTPayload } from "jose";
 import { z } from "zod";
@@ -33,7 +35,7 @@ import { identityOf } from "./claims.ts";
 /** What the browser keeps between the two halves. */
 const Begun = z.object({ state: z.string(), nonce: z.string(), verifier: z.string() });
 
-type Tokens = Awaited<ReturnType<typeof refreshTokenGrant>>;
+type Tokens = TokenEndpointResponse & TokenEndpointResponseHelpers;
 
 /** A token that seems to have expired on arrival, because the clocks differ, must still serve the request that has renewed it. */
 const TOKEN_MS_MIN = 1_000;

@@ -31,7 +31,7 @@ export interface Secret {
   name: string;
   updatedAt: Date | undefined;
   updatedBy: string;
-  /** Only jobs of these tasks get the value. Empty: all tasks, and channels. */
+  /** The tasks, webhook:<name> and channel:<name> that get the value. Empty: all of them. */
   tasks: string[];
   /** In the response to Put: why the value is risky, if it is. */
   warning?: string | undefined;
@@ -40,12 +40,12 @@ export interface Secret {
 export interface PutSecretRequest {
   name: string;
   value: string;
-  /** Absent: an existing secret keeps its tasks. */
+  /** Required for a new secret. Without it, an existing secret keeps its tasks. */
   onlyTasks?: SecretTasks | undefined;
 }
 
 export interface SecretTasks {
-  /** Empty: all tasks, and channels. */
+  /** Empty: all tasks, webhooks and channels. */
   names: string[];
 }
 

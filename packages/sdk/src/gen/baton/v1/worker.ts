@@ -167,7 +167,11 @@ export interface Manifest {
     | number
     | undefined;
   /** Ignored. */
-  protectsOlderWork?: boolean | undefined;
+  protectsOlderWork?:
+    | boolean
+    | undefined;
+  /** The worker does not start if any declaration is refused. The server then applies none of them. */
+  stopsIfRefused?: boolean | undefined;
 }
 
 export interface ManifestWorkflow {
@@ -179,7 +183,7 @@ export interface ManifestWorkflow {
 }
 
 export interface Registration {
-  /** If one is of a subscription, or of a workflow that has one, the worker must not start. After `unavailable` it connects again. */
+  /** If there is one, the worker must not start: see Manifest.stops_if_refused. After `unavailable` it connects again. */
   refusals: DeclarationRefusal[];
   /** For the worker's log. */
   warnings: string[];
@@ -1708,6 +1712,7 @@ function createBaseManifest(): Manifest {
     databaseSchema: undefined,
     restartGraceMs: undefined,
     protectsOlderWork: undefined,
+    stopsIfRefused: undefined,
   };
 }
 
@@ -1742,6 +1747,9 @@ export const Manifest: MessageFns<Manifest> = {
     }
     if (message.protectsOlderWork !== undefined) {
       writer.uint32(80).bool(message.protectsOlderWork);
+    }
+    if (message.stopsIfRefused !== undefined) {
+      writer.uint32(88).bool(message.stopsIfRefused);
     }
     return writer;
   },
@@ -1839,6 +1847,14 @@ export const Manifest: MessageFns<Manifest> = {
             message.protectsOlderWork = reader.bool();
             continue;
           }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.stopsIfRefused = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1866,6 +1882,7 @@ export const Manifest: MessageFns<Manifest> = {
     message.databaseSchema = object.databaseSchema ?? undefined;
     message.restartGraceMs = object.restartGraceMs ?? undefined;
     message.protectsOlderWork = object.protectsOlderWork ?? undefined;
+    message.stopsIfRefused = object.stopsIfRefused ?? undefined;
     return message;
   },
 };
