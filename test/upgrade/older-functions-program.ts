@@ -33,7 +33,7 @@ export const order = define({
     if (story.startsWith("raced"))
       await ctx.race("race", { soon: ctx.sleep("soon", 1), late: ctx.sleep("late", "1d") });
     if (story === "retried") await ctx.step("pack", act(new Fatal("no box")));
-    if (story === "retrying") await ctx.step("pack", act(lost), OFTEN);
+    if (story === "retrying") await ctx.step("päck", act(lost), OFTEN);
     try {
       await ctx.waitFor("go");
       await ctx.step("ship", act());

@@ -87,7 +87,7 @@ for (const [language, commandsOf] of Object.entries(COMMANDS)) {
       await Promise.all([
         begin("waiting"),
         begin("cancelled"),
-        begin("retrying", "pack"),
+        begin("retrying", "päck"),
         begin("retried", "pack"),
         begin("raced"),
         begin("raced and cancelled"),
@@ -127,11 +127,11 @@ for (const [language, commandsOf] of Object.entries(COMMANDS)) {
       assert.deepEqual(effects(waiting), ["0:charge", "0:ship", "0:unlock"]);
     });
 
-    await t.test("keep the key of a step that needs another attempt", async () => {
+    await t.test("keep the long key of a step that needs another attempt", async () => {
       assert.equal((await deliver(retrying)).state, "succeeded");
 
-      assert.deepEqual([...new Set(effects(retrying, "tried"))], ["0:pack"]);
-      assert.deepEqual(effects(retrying), ["0:charge", "0:pack", "0:ship", "0:unlock"]);
+      assert.deepEqual([...new Set(effects(retrying, "tried"))], ["0:päck"]);
+      assert.deepEqual(effects(retrying), ["0:charge", "0:päck", "0:ship", "0:unlock"]);
     });
 
     await t.test(

@@ -16,7 +16,7 @@ define = batonq.workflow if os.environ.get("FORM") == "older" else batonq.durabl
 def act(outage=None):
     """Raises `outage` until the test lets the step proceed."""
     is_down = outage is not None and not (FOLDER / "proceed").exists()
-    with (FOLDER / "effects").open("a") as effects:
+    with (FOLDER / "effects").open("a", encoding="utf-8") as effects:
         effects.write(f"{'tried' if is_down else 'did'} {batonq.current_step().idempotency_key}\n")
     if is_down:
         raise outage
@@ -41,7 +41,7 @@ async def order(ctx, given: Order, /) -> int:
     if story == "retried":
         await ctx.step("pack", act, batonq.Fatal("no box"))
     if story == "retrying":
-        await ctx.step("pack", act, lost, **OFTEN)
+        await ctx.step("päck", act, lost, **OFTEN)
     try:
         await ctx.wait_for("go")
         await ctx.step("ship", act)

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { describe, it } from "node:test";
 
-import { durable, Fatal, task, type StepContext, type WorkflowContext } from "@baton/sdk";
+import { durable, Fatal, task, type WorkflowContext } from "@baton/sdk";
 import { formatKey } from "@baton/sdk/internal";
 import { testFunction } from "@baton/sdk/testing";
 
@@ -37,15 +37,20 @@ describe("the idempotency key of a step whose name fits no header", () => {
     return made;
   }
 
-  /** A worker is lost during a step, so the next one cannot know which steps it has run without a record. */
-  async function startedAndLost(name: ReturnType<typeof randomUUID>): Promise<string> {
+  /** A worker loses the first job, so the next one cannot know which steps have run without a record, and under which keys. */
+  async function startedAndLost(name: string): Promise<string> {
     let isReached = false;
-    const plan = async ({ signal }: StepContext) => {
-      isReached = true;
-      await once(signal, "abort");
-      signal.throwIfAborted();
-    };
-    const { id, worker } = await started((ctx) => ctx.step("plan", plan), name);
+    const losing = task({
+      name: `function:${name}`,
+      async run(_: unknown, { signal }) {
+        isReached = true;
+        await once(signal, "abort");
+        signal.throwIfAborted();
+      },
+    });
+    await baton.client.workflows.put(durable({ name, run: async () => undefined }));
+    const worker = await baton.worker({ tasks: [losing] });
+    const { id } = await baton.client.runs.start(name, null);
     await until(() => isReached);
     await worker.stop();
     return id;
