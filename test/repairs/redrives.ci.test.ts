@@ -88,7 +88,10 @@ describe("the redrive of a job", () => {
       assert.ok(refusal.endsWith(`: baton ${command} --dry-run`), refusal);
       assert.equal(await refusalOf(client.planRedrive(jobId)), refusal);
       const words = command.split(" ");
-      assert.match((await cli(t, ...words, "--dry-run")).stdout, /charge +decide[^]*refund +decide/);
+      assert.match(
+        (await cli(t, ...words, "--dry-run")).stdout,
+        /charge +decide[^]*refund +decide/,
+      );
       await cli(t, ...words, "--not-happened", "charge", "--again", "refund");
       assert.equal((await client.runs.wait(runId)).state, "succeeded");
       assert.deepEqual(effects, ["charge", "refund", "charge", "ship"]);

@@ -118,7 +118,10 @@ describe("a repair that is sent again", () => {
     await client.runs.cancel(id);
     await client.runs.rerun(id, "charge");
 
-    await assert.rejects(client.runs.rerun(id, "charge"), { ...REFUSED, message: /already waiting/ });
+    await assert.rejects(client.runs.rerun(id, "charge"), {
+      ...REFUSED,
+      message: /already waiting/,
+    });
   });
 
   for (const form of ["graph", "function"] as const)
@@ -190,7 +193,10 @@ describe("a repair that is sent again", () => {
       run: () => ((attemptCount += 1) === 1 ? Promise.reject(new Error("Lost.")) : null),
     });
     await baton.worker({ tasks: [pay] });
-    await client.workflows.put({ name: "payment", steps: { pay: { task: pay.name, input: null } } });
+    await client.workflows.put({
+      name: "payment",
+      steps: { pay: { task: pay.name, input: null } },
+    });
     const { id } = await client.runs.start("payment", null);
     const { steps } = await client.runs.wait(id);
 

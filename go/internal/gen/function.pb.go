@@ -71,7 +71,7 @@ type StepRecord struct {
 	CodeVersion *string `protobuf:"bytes,26,opt,name=code_version,json=codeVersion,proto3,oneof" json:"code_version,omitempty"`
 	// Of the request of a task: its worker has sent no idempotency key, as those of schema 0121 do. Set by the server.
 	IsKeyless *bool `protobuf:"varint,27,opt,name=is_keyless,json=isKeyless,proto3,oneof" json:"is_keyless,omitempty"`
-	// That the run follows, until the history has them: durable, or strict or lenient for the older form.
+	// That the run follows, until the history has them: durable. Runs that releases up to 0.5 have begun can have strict or lenient.
 	Rules *string `protobuf:"bytes,28,opt,name=rules,proto3,oneof" json:"rules,omitempty"`
 	// It may run again under its key while it is in doubt. False: it must not.
 	IsIdempotent *bool `protobuf:"varint,29,opt,name=is_idempotent,json=isIdempotent,proto3,oneof" json:"is_idempotent,omitempty"`

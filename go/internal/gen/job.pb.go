@@ -40,7 +40,7 @@ type JobSpec struct {
 	// Milliseconds from acceptance to the earliest start, 0 to 10 years. Not together with run_at.
 	DelayMs *int64                 `protobuf:"varint,6,opt,name=delay_ms,json=delayMs,proto3,oneof" json:"delay_ms,omitempty"`
 	RunAt   *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=run_at,json=runAt,proto3" json:"run_at,omitempty"`
-	// Failed attempts until the job is dead, 1 to 1,000. Default 3.
+	// Failed attempts until the job is dead, 1 to 1,000. Default 10.
 	MaxAttempts *int32       `protobuf:"varint,8,opt,name=max_attempts,json=maxAttempts,proto3,oneof" json:"max_attempts,omitempty"`
 	Retry       *RetryPolicy `protobuf:"bytes,9,opt,name=retry,proto3" json:"retry,omitempty"`
 	// Time limit of one attempt; 0 means no limit. Default 1 hour.

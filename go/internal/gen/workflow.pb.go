@@ -1936,7 +1936,7 @@ func (x *Run) GetCodeVersions() []string {
 type UnresolvedStep struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Step  string                 `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
-	// in_doubt (it began and has no result), compensation_failed, not_compensated.
+	// in_doubt (it began and has no result), compensation_failed, not_compensated, not_run.
 	Reason         string  `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
 	IdempotencyKey *string `protobuf:"bytes,3,opt,name=idempotency_key,json=idempotencyKey,proto3,oneof" json:"idempotency_key,omitempty"`
 	// The error of the step or of its compensation.

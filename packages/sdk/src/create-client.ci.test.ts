@@ -139,7 +139,6 @@ describe("a restriction", () => {
       });
     }
   });
-
 });
 
 describe("client.enqueue", () => {

@@ -75,4 +75,3 @@ export class ServerCheckpoints implements CheckpointStore {
     throw new LeaseLost("the attempt is over, and can no longer use the job's checkpoint");
   }
 }
-

@@ -96,7 +96,13 @@ export class Trial {
     const onFailure = this.#uses("onFailure")
       ? ({ jobId }: JobFailure) => this.#told.add(jobId)
       : undefined;
-    const common = { name: this.name, limits, maxAttempts: ATTEMPTS, retry: { baseMs: 1 }, onFailure };
+    const common = {
+      name: this.name,
+      limits,
+      maxAttempts: ATTEMPTS,
+      retry: { baseMs: 1 },
+      onFailure,
+    };
     const batch = this.get("batch");
     if (batch === undefined)
       return task({
@@ -185,9 +191,7 @@ export class Trial {
 
   /** @param waited the items that have waited for two hours @returns the laws that are broken */
   judge(waited: readonly number[]): readonly string[] {
-    const attempts = Math.min(
-      ...this.features.map((one) => one.attempts ?? ATTEMPTS),
-    );
+    const attempts = Math.min(...this.features.map((one) => one.attempts ?? ATTEMPTS));
     const broken = this.names.filter((name) => FEATURES[name]?.holds?.(this) === false);
     for (const n of ITEMS) {
       const ends = this.calls.filter((call) => call.n === n).map(({ end }) => end);

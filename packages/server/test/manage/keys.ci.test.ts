@@ -113,7 +113,10 @@ describe("the keys of jobs", () => {
     const [one, other] = await twoTasks();
     await baton.client.enqueue(one, 1, { uniqueKey: "own" });
 
-    const job = await baton.client.enqueue(other, 1, { uniqueKey: "own", uniqueScope: "namespace" });
+    const job = await baton.client.enqueue(other, 1, {
+      uniqueKey: "own",
+      uniqueScope: "namespace",
+    });
 
     assert.equal(job.isDuplicate, false);
   });

@@ -1,4 +1,4 @@
-import {  type JobLimitView, type StepLimitUse, type WhenFull } from "@baton/sdk";
+import { type JobLimitView, type StepLimitUse, type WhenFull } from "@baton/sdk";
 import { Command, Option } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
@@ -41,7 +41,6 @@ function listCommand(): Command {
     await writeLine(tables.join("\n\n"));
   });
 }
-
 
 interface SetFlags
   extends ClientFlags, Pick<JobLimitView, "ordered" | "whenDead" | "counts" | "sharedAs"> {

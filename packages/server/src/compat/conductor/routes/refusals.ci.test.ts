@@ -1,12 +1,10 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-
 import {
   aConductorDoor,
   aTask,
   type ConductorDoor,
-  
 } from "../../../../test/compat/a-conductor-door.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 
