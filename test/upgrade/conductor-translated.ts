@@ -1,5 +1,4 @@
 /** Executions that 7599a007 has started. After the upgrade they come to what later releases do otherwise. */
-import assert from "node:assert/strict";
 
 import {
   anEchoServer,
@@ -165,40 +164,5 @@ export async function leaveTranslatedExecutions(site: Site): Promise<readonly Wo
     actions: [{ action: "complete_task", complete_task: task }],
   });
   const leave = await finishFirstTwins(site, casesOf(await anEchoServer(site)));
-  return [...(await leave()), await repeatRequests(site)];
-}
-
-/** Requests that Conductor refuses must get the answers that the release has given, also for new executions. */
-async function repeatRequests(site: Site): Promise<Work> {
-  const send = async (): Promise<unknown> => {
-    const tasks = ["scheduled", "polled", "failed"].map((name) =>
-      typed("SIMPLE", name, {}, { name: `lenient-${name}`, retryCount: 0 }),
-    );
-    const batch = [
-      { name: "invalid", tasks: [typed("EVENT", "sinkless")] },
-      { name: "lenient", tasks },
-    ];
-    const bulk: Record<string, object> = JSON.parse(
-      await api(site, "metadata/workflow", batch, "PUT"),
-    );
-    const id = await api(site, "workflow/lenient", {});
-    const skip = (name: string) => api(site, `workflow/${id}/skiptask/${name}`, {}, "PUT");
-    await skip("scheduled");
-    await eventually("a poll", async () => (await api(site, "tasks/poll/lenient-polled")) !== "");
-    await skip("polled");
-    await api(site, `tasks/${id}/failed/FAILED`, {});
-    await skip("failed");
-    await eventually("the end", async () =>
-      (await api(site, `workflow/${id}/status`)).includes("COMPLETED"),
-    );
-    await site.client.tasks.put({ name: "conductor-status" });
-    await site.client.enqueue("conductor-status", {});
-    return [bulk["bulkSuccessfulResults"], Object.keys(bulk["bulkErrorResults"] ?? {})];
-  };
-  const expected = await send();
-  return {
-    name: "programs that rely on what Conductor refuses",
-    read: async () => undefined,
-    finish: async () => assert.deepEqual(await send(), expected),
-  };
+  return leave();
 }

@@ -119,8 +119,7 @@ const halting = Object.entries(MAINS).map(([name, main]) =>
 );
 
 /** The histories of the older form that `durable` cannot continue, and that need a worker of 0.5. */
-const OTHERS =
-  /-(failure|race|compensation|compensating-call|failed-compensation|cancel-in-finally)$/;
+const OTHERS = /-(compensation|compensating-call|failed-compensation|cancel-in-finally)$/;
 const wanted = process.env["BATON_TEST_FUNCTIONS"];
 
 export default [child, graph, continued, ...halting].filter(

@@ -99,7 +99,7 @@ async function holdersOf({ directory, folder }: Release) {
       timeoutMs: 5 * WAIT_MS,
     },
   );
-  const script = programIn(directory, "holders/holder.ts");
+  const script = programIn(directory, "holders/holder-program.ts");
   return {
     typescript: [process.execPath, "--conditions=source", script],
     python: [pythonEnvironment(), programIn(directory, "holders/holder.py")],

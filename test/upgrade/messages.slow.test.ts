@@ -1,4 +1,4 @@
-/** What only this release can store. behaviour/ upgrades its jobs, graphs and functions in mid-run. */
+/** The large and encrypted values, messages, streams and unresolved steps that this release was the first to store. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 
@@ -8,7 +8,7 @@ import { anEmptyDatabaseConnection, databaseUrl } from "../../packages/server/te
 import { logger } from "../../packages/server/test/values/a-site.ts";
 import { missingHistory } from "../../scripts/revisions.ts";
 import { aStage } from "../stage.ts";
-import { Release, TODAY, WAIT, WAIT_MS } from "./release.ts";
+import { functionFormOf, Release, TODAY, WAIT, WAIT_MS } from "./release.ts";
 
 const commit = "90241035";
 const LARGE = "x".repeat(1_500_000);
@@ -21,8 +21,9 @@ it(`an upgrade from ${commit}`, { skip: await missingHistory(TODAY, commit) }, a
   const server = await release.server({ DATABASE_URL: database, BATON_METRICS_PORT: "off" });
   const { address } = server;
   const effects: string[] = [];
-  const work = async (sdk: typeof today) => {
-    const chat = sdk.workflow({
+  const work = async (sdk: typeof today, names = ["chat", "pay"]) => {
+    const define = functionFormOf(sdk);
+    const chat = define({
       name: "chat",
       async run(text: string, ctx) {
         const kept = await ctx.step("keep", () => text);
@@ -36,7 +37,7 @@ it(`an upgrade from ${commit}`, { skip: await missingHistory(TODAY, commit) }, a
     });
     const charge = () => effects.push("charge") > 1 || Promise.reject(new Error("no response"));
     const options = { maxAttempts: 1, compensate: () => effects.push("refund") };
-    const pay = sdk.workflow({
+    const pay = define({
       name: "pay",
       run: (_input, ctx) => ctx.step("charge", charge, options),
     });
@@ -45,7 +46,7 @@ it(`an upgrade from ${commit}`, { skip: await missingHistory(TODAY, commit) }, a
       logger,
       codec,
       leaseMs: WAIT_MS,
-      workflows: [chat, pay],
+      workflows: [chat, pay].filter(({ name }) => names.includes(name)),
     });
     stage.after(() => worker.stop());
     await worker.start();
@@ -61,7 +62,9 @@ it(`an upgrade from ${commit}`, { skip: await missingHistory(TODAY, commit) }, a
   await runs.send(chat.id, { name: "say", payload: "buffered", id: "2" });
 
   await server.replace(TODAY);
-  await work(today);
+  await work(today, ["chat"]);
+  // Only a worker of 0.5 can undo a step of a failed run of the older form.
+  await work((await Release.build(stage, "1a088bc9")).sdk, ["pay"]);
 
   await t.test("keeps large and encrypted values, replies, messages and streams", async () => {
     assert.ok((await chat.result(WAIT)) === LARGE);

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { promisify } from "node:util";
 
-import type * as Sdk from "@baton/sdk";
+import * as Sdk from "@baton/sdk";
 
 import { freePorts } from "../../packages/server/src/local-cluster/free-ports.ts";
 import { commandOf, entryPointsOf, type ReleaseCommit } from "../../scripts/revisions.ts";
@@ -46,6 +46,11 @@ export function programIn(tree: string, name: string): string {
 /** The source file of a tree's entry point, such as `@baton/sdk/ai`. */
 export function entryOf(tree: string, specifier: string): string {
   return entryPointsOf(tree).get(specifier) ?? assert.fail(specifier);
+}
+
+/** `durable` for today's SDK, and the older form, `workflow({ run })`, for that of a release. */
+export function functionFormOf(sdk: typeof Sdk): typeof Sdk.durable {
+  return sdk === Sdk ? sdk.durable : Object(sdk.workflow);
 }
 
 export class Release {

@@ -9,7 +9,7 @@ import { anEmptyDatabaseConnection, databaseUrl } from "../../packages/server/te
 import { logger } from "../../packages/server/test/values/a-site.ts";
 import { missingHistory } from "../../scripts/revisions.ts";
 import { aStage } from "../stage.ts";
-import { Release, TODAY, WAIT } from "./release.ts";
+import { functionFormOf, Release, TODAY, WAIT } from "./release.ts";
 
 it(
   "what 3ab34cf7 has stored in the form of an opaque value stays data",
@@ -32,7 +32,7 @@ it(
       };
       const worker = sdk.createWorker({
         ...{ address, logger, tasks: [sdk.task({ name: "t", run: (input) => input })] },
-        workflows: [sdk.workflow({ name: "f", run })],
+        workflows: [functionFormOf(sdk)({ name: "f", run })],
       });
       stage.after(() => worker.stop());
       await worker.start();

@@ -1,4 +1,4 @@
-// See holder.ts. The test copies this file into the module of the release.
+// See holder-program.ts. The test copies this file into the module of the release.
 package main
 
 import (

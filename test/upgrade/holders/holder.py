@@ -1,4 +1,4 @@
-"""See holder.ts."""
+"""See holder-program.ts."""
 
 import asyncio
 import sys

@@ -1,11 +1,8 @@
 /** The check of a deployment, judged by what the deployment then does. */
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
-import { promisify } from "node:util";
 
 import { durable, Fatal, type Client, type Worker, type WorkerOptions } from "@baton/sdk";
-import { RunServiceService } from "@baton/sdk/contract";
-import { Server, ServerCredentials, type sendUnaryData } from "@grpc/grpc-js";
 import fc from "fast-check";
 import { z } from "zod";
 
@@ -223,23 +220,6 @@ describe("the check of a deployment", () => {
       "override_ends",
       "",
     ]);
-  });
-
-  it("checks only the runs on a server without that service", async (t) => {
-    const server = new Server();
-    const list = (_call: unknown, answer: sendUnaryData<object>) =>
-      answer(null, RunServiceService.list.responseDeserialize(Buffer.alloc(0)));
-    server.addService({ list: RunServiceService.list }, { list });
-    const port = await promisify(server.bindAsync.bind(server))(
-      "127.0.0.1:0",
-      ServerCredentials.createInsecure(),
-    );
-    t.after(() => server.forceShutdown());
-    const { exitCode, stdout, stderr } = await aShop(baton, t).run(
-      `baton workflows check ${import.meta.dirname}/shop-functions.ts --address 127.0.0.1:${port}`,
-    );
-    assert.deepEqual([exitCode, stdout], [0, "The code fits 0 unfinished runs.\n"]);
-    assert.match(stderr, /Only the runs are checked/);
   });
 
   it("is one command, which checks only the runs with a key of before", async (t) => {

@@ -71,9 +71,9 @@ describe("manifests", () => {
     const { deploy, stored } = aPlace(t);
     const old = await deploy([aTask("a", { on: "placed", limits: [ORDER] })]);
     await deploy([aTask("a")]);
-    assert.equal(await stored(), "a -, a/limit 1, a on placed");
+    assert.equal(await stored(), "a 10, a/limit 1, a on placed");
     await old.drain();
-    assert.equal(await stored(), "a -");
+    assert.equal(await stored(), "a 10");
   });
 
   it("roll a function's definition back with its code", async (t) => {
@@ -135,10 +135,10 @@ describe("manifests", () => {
     for (const { id } of await client.appEvents.subscriptions())
       await client.appEvents.unsubscribe(id);
     for (const count of [2, 1]) await (await deploy(code(count))).drain();
-    assert.equal(await stored(), "a -, b 7, a/limit 9");
+    assert.equal(await stored(), "a 10, b 7, a/limit 9");
     assert.equal(new Set(warnings.filter((one) => one.includes("overrides its code"))).size, 4);
     await deploy(code(3));
-    assert.equal(await stored(), "a -, b 7, a/limit 3");
+    assert.equal(await stored(), "a 10, b 7, a/limit 3");
   });
 
   it("restore what a producer has omitted when it put the task", async (t) => {
@@ -158,13 +158,13 @@ describe("manifests", () => {
     const code = (name: string) => [aTask(name, { on: "placed" }).schedule(RARELY)];
     await (await deploy(code("a"), { source: "shop" })).drain();
     await deploy(code("b"), { source: "shop" });
-    assert.equal(await stored(), "a -, b -, a on placed, b on placed, schedule a, schedule b");
+    assert.equal(await stored(), "a 10, b 10, a on placed, b on placed, schedule a, schedule b");
     assert.deepEqual(
       await risks(),
       ["schedule", "subscription", "task"].map((one) => `risk: ${one}_undeclared`),
     );
     await deploy(code("b"), { source: "shop", prune: true });
-    assert.equal(await stored(), "b -, b on placed, schedule b");
+    assert.equal(await stored(), "b 10, b on placed, schedule b");
     assert.deepEqual(await risks(), []);
   });
 
@@ -176,7 +176,7 @@ describe("manifests", () => {
     const [left] = await client.appEvents.subscriptions();
     await client.appEvents.unsubscribe(left?.id ?? "");
     await named("a");
-    assert.equal(await stored(), "a -, b -, b on placed");
+    assert.equal(await stored(), "a 10, b 10, b on placed");
     await next.drain();
     assert.match(await stored(), /a on placed/);
   });
@@ -185,9 +185,9 @@ describe("manifests", () => {
     const { deploy, stored } = aPlace(t);
     await deploy([aTask("a", { on: "placed" })], { source: "shop" });
     const next = await deploy([aTask("b", { on: "placed" })], { source: "shop", prune: true });
-    assert.equal(await stored(), "a -, b -, b on placed");
+    assert.equal(await stored(), "a 10, b 10, b on placed");
     await next.drain();
-    assert.equal(await stored(), "a -, b -, a on placed");
+    assert.equal(await stored(), "a 10, b 10, a on placed");
   });
 
   it("give an event to one name of a task that is renamed under prune", async (t) => {
@@ -197,9 +197,9 @@ describe("manifests", () => {
     await named("a");
     const next = await named("b");
     await named("a");
-    assert.equal(await stored(), "a -, b -, b on placed");
+    assert.equal(await stored(), "a 10, b 10, b on placed");
     await next.drain();
-    assert.equal(await stored(), "a -, a on placed");
+    assert.equal(await stored(), "a 10, a on placed");
   });
 
   it("report two applications with one task, and refuse one that has other tables", async (t) => {

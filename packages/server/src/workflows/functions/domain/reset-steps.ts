@@ -171,7 +171,6 @@ export function accept(run: FunctionDraft, name: string, target?: typeof FAILURE
 /**
  * By record number, the names of the steps after which a retry is expected to go on as before. A reset names such a step, so that a worker
  * notices if the code no longer comes to the effect that followed it. Timers and races are left out, because they can end differently.
- * Workers before 0.4 check only these points.
  *
  * @param discarded given under the rules of `durable`, where races follow no record of their own, and a kept failure counts too
  */

@@ -108,7 +108,7 @@ function openWait(
       idempotencyKey: key,
       step,
       branch: undefined,
-      // Workers of 0.3 state `idempotent: false` only in the record, and not in the request. The record also has false for a step that
+      // A worker may state `idempotent: false` only in the record, and not in the request. The record also has false for a step that
       // merely has `compensate`, and such a job keeps the retries of its task.
       job: isIdempotent === false && !isUndoable ? { ...job, idempotent: false } : job,
       delayMs,

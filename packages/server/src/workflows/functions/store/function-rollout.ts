@@ -27,7 +27,7 @@ const fromWorkers: Statement = sql`
      where worker.namespace_id = rollout.namespace_id and gone_at is null
        and ${FUNCTION_TASK_PREFIX}::text || rollout.workflow = any(tasks)`;
 const workerIds: Statement = sql`array(select worker.id ${fromWorkers})`;
-/** Older SDKs report no version. */
+/** A worker need not report a version. */
 const hasMixedVersions: Statement = sql`(
     select count(distinct coalesce(labels ->> (${CODE_LABEL_PREFIX}::text || rollout.workflow), '')) > 1 ${fromWorkers})`;
 /**
