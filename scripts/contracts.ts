@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 
 import { commandSurface } from "./contracts/commands.ts";
-import { declarationSurface } from "./contracts/declarations.ts";
+import { declarationSurface, withReexportsOf } from "./contracts/declarations.ts";
 import { jsonOutputSurface, unsampledCommands } from "./contracts/json-output.ts";
 import { migrationSurface, misnumberedMigrations } from "./contracts/migrations.ts";
 import { openApiSurface } from "./contracts/openapi.ts";
@@ -66,7 +66,8 @@ async function compare(): Promise<void> {
     noHistory === false ? releasedSnapshot(root, name) : readSnapshot(root, name);
   const { migrations, ...offered } = surfaces;
   const changes = noHistory === false ? [...(await protoChanges(root))] : [];
-  for (const [name, now] of Object.entries(offered))
+  const sdk = withReexportsOf(await before("sdk"), offered.sdk);
+  for (const [name, now] of Object.entries({ ...offered, sdk }))
     changes.push(...breakingChanges(await before(name), now, name));
   const released = await before("migrations");
   const problems = [

@@ -40,6 +40,26 @@ export function declarationSurface(root: string): Surface {
   });
 }
 
+/**
+ * A declaration is described only under the first entry point that exports it. So a name that was declared in its own entry point, and has
+ * become a re-export, would seem to have lost everything. This gives such names the description of the first entry point with that name.
+ */
+export function withReexportsOf(before: Surface, now: Surface): Surface {
+  const isDescribed = ({ facts, items }: Surface): boolean =>
+    items.size > 0 || facts.difference(new Set(["value"])).size > 0;
+  const copy = Surface.parse(now.lines());
+  const entries = [...now.items.values()];
+  for (const [specifier, entry] of copy.items) {
+    for (const [name, item] of entry.items) {
+      const former = before.items.get(specifier)?.items.get(name);
+      if (former === undefined || !isDescribed(former) || isDescribed(item)) continue;
+      const first = entries.flatMap(({ items }) => items.get(name) ?? []).find(isDescribed);
+      entry.items.set(name, first ?? item);
+    }
+  }
+  return copy;
+}
+
 /** Where a type is used. */
 interface Use {
   readonly item: Surface;

@@ -62,8 +62,8 @@ export interface Change {
   readonly hitsAll: boolean;
 }
 
-/** Positions of arguments, any key, and the parts of a request or response. */
-const UNNAMED = /^(\(.*\)|\*|\d+|body|errors|items)$/;
+/** Positions of arguments and overloads, any key, and the parts of a request or response. */
+const UNNAMED = /^(\(.*\)|\*|<\d+>|(overload )?\d+|body|errors|items)$/;
 
 /** Lists what would break a user of `before`. */
 export function breakingChanges(
