@@ -92,7 +92,9 @@ export function describeCompose(podman: () => Podman): void {
         );
       }
       assert.deepEqual(await network.query("up"), [1, 1]);
-      await operator.shell("echo 0123456789 | podman exec -i baton-server-1 baton secrets set key --all-tasks");
+      await operator.shell(
+        "echo 0123456789 | podman exec -i baton-server-1 baton secrets set key --all-tasks",
+      );
       await compose(operator, `${files} stop demo worker server`);
       const containers = ["baton-demo-1", "baton-worker-1", "baton-server-1"];
       const exitCodes = await podman().cli(

@@ -59,7 +59,9 @@ describe("with a limit of 20 connections", () => {
       foreign.dashboard({ path: "/baton", authorize: () => true }),
     );
 
-    await assert.rejects(foreign.secrets.set("lost", "value", { tasks: [] }), { code: "secret_key_missing" });
+    await assert.rejects(foreign.secrets.set("lost", "value", { tasks: [] }), {
+      code: "secret_key_missing",
+    });
     const response = await fetch(`${mounted.origin}/baton/api/v1/secrets/lost`, {
       method: "PUT",
       headers: { "content-type": "application/json" },

@@ -193,7 +193,8 @@ const SETTINGS = {
   }),
   BATON_JWT_KEYS_URL: httpUrl.optional().describe("JWKS URL of your identity provider."),
   BATON_JWT_ISSUER: optionalText.meta({
-    description: "Required issuer (iss) of tokens. BATON_JWT_KEY_FILE and BATON_JWT_KEYS_URL need it.",
+    description:
+      "Required issuer (iss) of tokens. BATON_JWT_KEY_FILE and BATON_JWT_KEYS_URL need it.",
     otherKeys: ["security.jwt.issuer"],
   }),
   BATON_JWT_AUDIENCE: someText.default("baton").meta({

@@ -27,7 +27,11 @@ async function aFolder(t: TestContext) {
 }
 
 const start = (module: string, settings: unknown = {}) =>
-  startPlugins([channelPlugin("local", () => true)], [{ module, settings }], pino({ level: "silent" }));
+  startPlugins(
+    [channelPlugin("local", () => true)],
+    [{ module, settings }],
+    pino({ level: "silent" }),
+  );
 
 describe("the setting plugins", () => {
   const both = [

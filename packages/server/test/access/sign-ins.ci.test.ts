@@ -73,12 +73,16 @@ async function aSetUp(t: TestContext) {
       redirect: "manual",
       headers: { cookie, accept: "text/html" },
     });
-  const cookieOf = ({ headers }: Response): string => headers.getSetCookie()[0]?.split(";")[0] ?? "";
+  const cookieOf = ({ headers }: Response): string =>
+    headers.getSetCookie()[0]?.split(";")[0] ?? "";
   const signIn = async (page = "") => {
     const begun = await visit(`session/begin?page=${encodeURIComponent(page)}`);
     const query = new URL(begun.headers.get("location") ?? "").searchParams;
     state.nonce = query.get("nonce") ?? "";
-    const back = await visit(`session/callback?code=1&state=${query.get("state")}`, cookieOf(begun));
+    const back = await visit(
+      `session/callback?code=1&state=${query.get("state")}`,
+      cookieOf(begun),
+    );
     return {
       location: back.headers.get("location"),
       /** Of a call that needs an administrator. */

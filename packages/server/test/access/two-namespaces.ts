@@ -282,7 +282,11 @@ export const WEBHOOK = {
 
 /** A webhook, its secret, and a request that it has rejected. */
 export async function haveWebhook(operations: Operations): Promise<void> {
-  await operations.secretPut({ name: "their-signing-key", value: marked("signingSecret"), tasks: [] });
+  await operations.secretPut({
+    name: "their-signing-key",
+    value: marked("signingSecret"),
+    tasks: [],
+  });
   await operations.webhookPut(WEBHOOK);
   const request = { name: WEBHOOK.name, headers: {}, body: Buffer.alloc(0) };
   await assert.rejects(operations.webhookReceive(request), { code: "signature_invalid" });

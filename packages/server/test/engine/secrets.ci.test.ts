@@ -5,7 +5,15 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { before, describe, it } from "node:test";
 
-import { createClient, createWorker, Fatal, secret, task, type Client, type Task } from "@baton/sdk";
+import {
+  createClient,
+  createWorker,
+  Fatal,
+  secret,
+  task,
+  type Client,
+  type Task,
+} from "@baton/sdk";
 import { builtInTasks } from "@baton/tasks";
 import pg from "pg";
 import { pino } from "pino";
@@ -141,7 +149,9 @@ describe("a secret", () => {
   });
 
   it("is not stored or logged in part when an input check or a built-in task cuts it", async () => {
-    await client.secrets.set("long", `clementine "${"0123456789 ".repeat(20)}" bergamot`, { tasks: [] });
+    await client.secrets.set("long", `clementine "${"0123456789 ".repeat(20)}" bergamot`, {
+      tasks: [],
+    });
     const input = z.string().transform(Number).pipe(z.number());
     await aWorker(task({ name: "strict", input, run: () => null }), ...builtInTasks());
     const reference = "${secret.long}";

@@ -13,7 +13,11 @@ import { anEngine } from "../an-engine.ts";
 
 /** Sends through the built-in channels. */
 export function aSend(addresses: ChannelAddresses): Send {
-  const started = startPlugins([channelPlugin(addresses, () => true)], [], pino({ level: "silent" }));
+  const started = startPlugins(
+    [channelPlugin(addresses, () => true)],
+    [],
+    pino({ level: "silent" }),
+  );
   return async (...sending) => moduleOptionsOf((await started).all).send(...sending);
 }
 
@@ -33,7 +37,11 @@ export async function anEngineWith(
 ) {
   const log: string[] = [];
   const logger = pino({}, { write: (line) => void log.push(line) });
-  const plugins = await startPlugins([channelPlugin("local", () => true), ...definitions], [], logger);
+  const plugins = await startPlugins(
+    [channelPlugin("local", () => true), ...definitions],
+    [],
+    logger,
+  );
   const stops: (() => Promise<void>)[] = [];
   const stop = async () => {
     for (const one of stops.splice(0).reverse()) await one();

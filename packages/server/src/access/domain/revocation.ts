@@ -52,7 +52,10 @@ export function keysCreatedWith(
 }
 
 /** The first id in `keep` that names none of the created keys. A mistyped id would revoke the key that it was meant to keep. */
-export function strayIn(keep: readonly string[], created: readonly KeyOrigin[]): string | undefined {
+export function strayIn(
+  keep: readonly string[],
+  created: readonly KeyOrigin[],
+): string | undefined {
   const known = new Set([KEEP_ALL, ...created.map(({ id }) => id)]);
   return keep.find((id) => !known.has(id));
 }
@@ -90,7 +93,8 @@ function endsLastAdministrator(revocation: Revocation): boolean {
     (one.namespaces ?? one.tasks) === undefined &&
     permissionsOf(one.roles ?? [], roles).size === PERMISSIONS.length;
   // An administrator who has come by a token, a certificate or a single sign-on can come again.
-  const staysIn = ownKeyId === undefined && (caller.permissions === "all" || isAdministrator(caller));
+  const staysIn =
+    ownKeyId === undefined && (caller.permissions === "all" || isAdministrator(caller));
   if (hasAdministratorKey || staysIn) return false;
   const ending = new Set([root, ...created]);
   const administrators = keys.filter((key) => key.isValid && isAdministrator(key));

@@ -89,7 +89,9 @@ export const CREDENTIALS = {
       const all = await withRetry(db, () => keyList(db, KEYS_MAX));
       if (createdWith === undefined) return all.filter((key) => isWithin(caller, key));
       const { keys, root } = await withRetry(db, () => originsFor(db, caller, createdWith));
-      const ids = new Set(keysCreatedWith(keys, root).flatMap((key) => (key.isValid ? key.id : [])));
+      const ids = new Set(
+        keysCreatedWith(keys, root).flatMap((key) => (key.isValid ? key.id : [])),
+      );
       return all.filter((key) => ids.has(key.id));
     },
   }),

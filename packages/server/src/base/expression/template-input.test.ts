@@ -84,7 +84,9 @@ describe("templateInput", () => {
         const data = templateInput(template, context, { isPlainData: true });
 
         assert.deepEqual(
-          fillSecrets(JSON.stringify(job), new Map([["key", { value: "K", tasks: [] }]]), { task: "t" }),
+          fillSecrets(JSON.stringify(job), new Map([["key", { value: "K", tasks: [] }]]), {
+            task: "t",
+          }),
           {
             kind: "filled",
             input: JSON.stringify({ kind: "input", input: [a, `${a}${b}} K`, { [a]: b }] }),

@@ -129,7 +129,8 @@ function conductorCommand(): Command {
       if (secrets.length > 0) {
         const commands = secrets
           .map(
-            (name) => `\n  ${hintText({ name: "secrets set", operands: [name] }, { namespace })} --only-tasks <tasks>`,
+            (name) =>
+              `\n  ${hintText({ name: "secrets set", operands: [name] }, { namespace })} --only-tasks <tasks>`,
           )
           .join("");
         note(`\nConductor does not export secret values. Set them:${commands}`);

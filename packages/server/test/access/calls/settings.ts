@@ -92,7 +92,9 @@ export const SETTING_CASES = {
       rpc(SecretServiceService.delete, () => ({ name: "their-secret" })),
     ],
     renew: ({ operations }) =>
-      again(operations.secretPut({ name: "their-secret", value: marker("secretValue"), tasks: [] })),
+      again(
+        operations.secretPut({ name: "their-secret", value: marker("secretValue"), tasks: [] }),
+      ),
   },
   // One key encrypts the secrets of all namespaces.
   secretKeyRotate: {

@@ -190,7 +190,9 @@ async function prepareRuns(
     try {
       refuse(repeatedKey(keys, request, index) ?? checkRequest(request));
       const refusal =
-        "definition" in request ? inlineSecretRefusal(context.caller, request.definition) : undefined;
+        "definition" in request
+          ? inlineSecretRefusal(context.caller, request.definition)
+          : undefined;
       if (refusal !== undefined) throw refusal;
       await requireValues(db, context, [request.input]);
       const program = presumed ?? (await programOfCall(request));
