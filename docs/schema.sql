@@ -847,10 +847,18 @@ create table baton.credential (
   revoked_at timestamp with time zone,
   last_used_at timestamp with time zone,
   opened_by text,
+  issuer text,
+  subject text,
+  renewal bytea,
+  renewable_until timestamp with time zone,
+  renewing_until timestamp with time zone,
+  created_with text,
+  has_origin boolean default false not null,
   constraint credential_pkey PRIMARY KEY (id),
   constraint credential_kind CHECK (kind = ANY (ARRAY['key'::text, 'session'::text])),
   constraint sessions_expire CHECK (kind = 'key'::text OR expires_at IS NOT NULL)
 );
+CREATE INDEX credential_created_with ON baton.credential USING btree (created_with) WHERE (created_with IS NOT NULL);
 CREATE INDEX credential_expiry ON baton.credential USING btree (expires_at) WHERE (expires_at IS NOT NULL);
 CREATE INDEX credential_opened_by ON baton.credential USING btree (opened_by) WHERE (opened_by IS NOT NULL);
 CREATE INDEX credential_revocation ON baton.credential USING btree (revoked_at) WHERE (revoked_at IS NOT NULL);
@@ -2241,6 +2249,13 @@ CREATE INDEX timer_due ON baton.timer USING btree (due_at);
 CREATE INDEX timer_namespace ON baton.timer USING btree (namespace_id, due_at);
 CREATE INDEX timer_run ON baton.timer USING btree (run_id);
 
+create table baton.token_name (
+  name text not null,
+  holder text not null,
+  used_at timestamp with time zone default baton.clock() not null,
+  constraint token_name_pkey PRIMARY KEY (name)
+);
+
 create table baton.undelivered (
   id uuid default gen_random_uuid() not null,
   number bigint generated always as identity not null,
@@ -2426,6 +2441,7 @@ alter table baton.batch_permit add constraint batch_permit_key_fkey FOREIGN KEY 
 alter table baton.bulk_change add constraint bulk_change_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.calendar add constraint calendar_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.channel add constraint channel_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
+alter table baton.credential add constraint credential_created_with_fkey FOREIGN KEY (created_with) REFERENCES baton.credential(id) ON DELETE SET NULL;
 alter table baton.credential add constraint credential_opened_by_fkey FOREIGN KEY (opened_by) REFERENCES baton.credential(id) ON DELETE CASCADE;
 alter table baton.door_record add constraint door_record_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.inactive_declaration add constraint inactive_declaration_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
