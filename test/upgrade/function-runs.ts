@@ -100,10 +100,10 @@ const CASES: Readonly<Record<string, FunctionCase>> = {
 };
 
 export async function leaveFunctionRuns(site: Site): Promise<readonly Work[]> {
-  const last = "function-cancel-in-finally";
-  await eventually("the functions", () =>
-    site.client.workflows.get(last).then(Boolean, () => false),
-  );
+  // A worker registers its workflows one by one.
+  const names = [...Object.keys(CASES), "child"].map((name) => `function-${name}`);
+  for (const name of [...names, "graph-child"])
+    await eventually(name, () => site.client.workflows.get(name).then(Boolean, () => false));
   return Promise.all(
     Object.entries(CASES).map(([name, one]) => leaveRun(site, `function-${name}`, one)),
   );

@@ -6,7 +6,7 @@ import { perform, step } from "./tasks-program.ts";
 
 /** Releases before 0.3 have only the older form, `workflow({ run })`. */
 const isDurable = process.env["BATON_TEST_FORM"] === "durable";
-const define: typeof sdk.durable = Reflect.get(sdk, isDurable ? "durable" : "workflow");
+const define: typeof sdk.durable = isDurable ? sdk.durable : Object(sdk.workflow);
 
 /** As in upgrade.ts, which a release cannot load. */
 const LATER_MS = 20 * 60_000;

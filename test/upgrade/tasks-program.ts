@@ -19,8 +19,8 @@ const POLL_MS = 100;
 /** Shared by the workers of one test, whichever tree they run in. */
 const FOLDER = process.env["BATON_TEST_FOLDER"] ?? "";
 /** A worker that drains lets its halted handlers return. */
-let isDraining = false;
-process.once("SIGTERM", () => (isDraining = true));
+const draining = new AbortController();
+process.once("SIGTERM", () => draining.abort());
 const mayProceed = (): boolean => existsSync(path.join(FOLDER, "proceed"));
 
 /** Records a call and returns its value. Until the test proceeds, "halt" blocks, "fail" fails and "fatal" fails for good. */
@@ -32,7 +32,7 @@ export async function perform(call: Call, signal: AbortSignal): Promise<{ value:
   if (value === "fail" && !mayProceed()) throw new Error("not yet");
   if (value === "fatal" && !mayProceed()) throw new Fatal("not yet");
   if (value === "halt")
-    while (!mayProceed() && !isDraining) await sleep(POLL_MS, undefined, { signal });
+    while (!mayProceed() && !draining.signal.aborted) await sleep(POLL_MS, undefined, { signal });
   return { value };
 }
 

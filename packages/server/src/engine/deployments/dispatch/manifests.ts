@@ -29,7 +29,7 @@ import {
   stateClaim,
   type ReconcileClaim,
 } from "../store/state.ts";
-import { type CheckedManifest } from "./check-manifest.ts";
+import type { CheckedManifest } from "./check-manifest.ts";
 import type { AuditSection, ManifestSections } from "./section.ts";
 import { reconcile, type Reconciled } from "./reconcile.ts";
 
