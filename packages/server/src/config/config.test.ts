@@ -218,7 +218,6 @@ describe("readConfig", () => {
     ["BATON_ADDRESS", "localhost:9000"],
     ["BATON_URL", "http://localhost:8080"],
     ["BATON_CODEC_KEYS", "first:c2VjcmV0"],
-    ["BATON_SECRETS_IN_TEXT", "false"],
     ["BATON_TASKS_FILES_DIRECTORY", "/srv/files"],
     ["BATON_SERVICE_HOST", "10.0.0.1"],
     ["BATON_SERVICE_PORT_GRPC", "9000"],

@@ -55,7 +55,7 @@ describe("a caller that is restricted to some tasks", () => {
   ] as const) {
     it(`is not told the id of another task's job with ${JSON.stringify(options)}`, async () => {
       const holder = await submit(administrator, "refund", options);
-      const job = { task: "thumb", input: "null" };
+      const job = { task: "thumb", input: "null", uniqueScope: "namespace" } as const;
 
       await assert.rejects(submit(restricted, "thumb", options), refusalWithout(holder, code));
       await assert.rejects(

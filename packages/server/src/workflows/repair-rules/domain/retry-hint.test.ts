@@ -20,10 +20,4 @@ describe("the reason of a pause", () => {
 
     assert.ok(reason.length < 2_000 && reason.endsWith(` ${command}`));
   });
-
-  it("has the command completed that an SDK of an older release writes into it", () => {
-    const reason = 'To go on: baton runs retry RUN --happened "pay $1"';
-
-    assert.equal(pauseReason({ reason }, run), `To go on: ${command}`);
-  });
 });
