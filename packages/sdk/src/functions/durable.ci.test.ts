@@ -122,28 +122,40 @@ describe("changed code", () => {
 describe("after a cancel, the steps that a function asks for while it unwinds", () => {
   const act = (ctx: WorkflowContext, name: string) => ctx.step(name, () => 0);
   const cleanUp = (ctx: WorkflowContext) => ctx.cleanup(() => act(ctx, "log"));
+  const finallyDestroy = async (ctx: WorkflowContext, body: Promise<unknown>) => {
+    try {
+      await body;
+    } finally {
+      await act(ctx, "destroy");
+    }
+  };
+  const waitAndCleanUp = async (ctx: WorkflowContext) => {
+    try {
+      await ctx.waitFor("a");
+    } finally {
+      await cleanUp(ctx);
+    }
+  };
   /** It succeeds in spite of the cancel. */
   const stubborn = (ctx: WorkflowContext) => ctx.step("busy", () => void cancel());
   let cancel: () => unknown;
 
   const cases: Record<string, [Code, string[]]> = {
-    "are listed from finally": [
-      (ctx) => ctx.waitFor("a").finally(() => act(ctx, "destroy")),
-      ["destroy"],
-    ],
-    "are listed behind clean-up": [
-      (ctx) => ctx.waitFor("a").finally(() => cleanUp(ctx).then(() => act(ctx, "destroy"))),
-      ["destroy"],
-    ],
+    "are listed from finally": [(ctx) => finallyDestroy(ctx, ctx.waitFor("a")), ["destroy"]],
+    "are listed behind clean-up": [(ctx) => finallyDestroy(ctx, waitAndCleanUp(ctx)), ["destroy"]],
     "are listed if the stop has come during clean-up": [
-      (ctx) => ctx.cleanup(() => stubborn(ctx)).finally(() => act(ctx, "destroy")),
+      (ctx) =>
+        finallyDestroy(
+          ctx,
+          ctx.cleanup(() => stubborn(ctx)),
+        ),
       ["destroy"],
     ],
     "are listed if the code awaits the cancelled step later": [
       async (ctx) => {
         const wait = ctx.waitFor("a");
         await stubborn(ctx);
-        await wait.finally(() => act(ctx, "destroy"));
+        await finallyDestroy(ctx, wait);
       },
       ["destroy"],
     ],
@@ -156,16 +168,17 @@ describe("after a cancel, the steps that a function asks for while it unwinds", 
     ],
     "do not include its ordinary next step": [
       (ctx) =>
-        stubborn(ctx)
-          .then(() => act(ctx, "ship"))
-          .finally(() => act(ctx, "destroy")),
+        finallyDestroy(
+          ctx,
+          stubborn(ctx).then(() => act(ctx, "ship")),
+        ),
       ["destroy"],
     ],
     "do not include the next step of another branch": [
       (ctx) => Promise.allSettled([ctx.waitFor("a"), stubborn(ctx).then(() => act(ctx, "ship"))]),
       [],
     ],
-    "do not include clean-up": [(ctx) => ctx.waitFor("a").finally(() => cleanUp(ctx)), []],
+    "do not include clean-up": [waitAndCleanUp, []],
   };
   for (const [title, [code, listed]] of Object.entries(cases))
     it(title, async () => {

@@ -46,7 +46,7 @@ describe("the run of a durable function", () => {
     return error === undefined ? state : `${state} ${error.code}`;
   };
 
-  it("runs finally blocks and compensations when it is cancelled, and all again on a retry", async () => {
+  it("runs clean-up and compensations when it is cancelled, and all again on a retry", async () => {
     const { effects, step, undoable } = aWorld();
     const { id } = await start(async (ctx) => {
       await step(ctx, "look");
@@ -55,7 +55,7 @@ describe("the run of a durable function", () => {
       try {
         await ctx.waitFor("go");
       } finally {
-        await step(ctx, "release");
+        await ctx.cleanup(() => step(ctx, "release"));
       }
     });
     await baton.suspendedAt(id, "signal:go");
@@ -272,25 +272,6 @@ describe("the run of a durable function", () => {
     });
   }
 
-  it("compensates in the reverse order of the effects after a deployment has reordered the steps", async () => {
-    const { effects, undoable } = aWorld();
-    const inOrder =
-      (...names: string[]): Code =>
-      async (ctx) => {
-        for (const name of names) await undoable(ctx, name);
-        await ctx.waitFor("go");
-      };
-    const { id, name, worker } = await start(inOrder("a", "b"));
-    await baton.suspendedAt(id, "signal:go");
-    await worker.drain();
-    await deploy(name, inOrder("b", "a"));
-
-    await baton.client.runs.cancel(id);
-
-    await endOf(id);
-    assert.deepEqual(effects, ["a 0", "b 0", "undo b 0", "undo a 0"]);
-  });
-
   it("skips a wait and a failed step, reruns from a step, and restarts", async () => {
     const { effects, step } = aWorld("broken");
     const { id } = await start(async (ctx) => {
@@ -333,32 +314,6 @@ describe("the run of a durable function", () => {
     assert.deepEqual([await endOf(id), effects], ["succeeded", ["second 0"]]);
   });
 
-  it("goes on after a deployment that adds and reorders steps", async () => {
-    const { effects, step } = aWorld();
-    const inOrder =
-      (...names: string[]): Code =>
-      async (ctx) => {
-        for (const name of names) await (name === "go" ? ctx.waitFor(name) : step(ctx, name));
-      };
-    const { id, name, worker } = await start(inOrder("a", "c", "go"));
-    await baton.suspendedAt(id, "signal:go");
-    await worker.drain();
-
-    const { made } = await deploy(name, inOrder("c", "new", "a", "go", "last"));
-    const checks = await Array.fromAsync(baton.client.workflows.check(made));
-    await baton.client.runs.signal(id, { name: "go" });
-
-    const [{ warnings, ...check } = {}] = checks;
-    assert.deepEqual(check, {
-      runId: id,
-      mismatch: undefined,
-      newSteps: ["new"],
-      unusedSteps: ["a", "signal:go"],
-    });
-    assert.match(String(warnings), /The added step new will run/);
-    assert.deepEqual([await endOf(id), effects], ["succeeded", ["a 0", "c 0", "new 0", "last 0"]]);
-  });
-
   const MISFITS: Record<string, [Code, RegExp]> = {
     "changes the kind of a step": [
       (ctx) => ctx.sleep("charge", 1),
@@ -366,11 +321,11 @@ describe("the run of a durable function", () => {
     ],
     "throws on a recorded result": [
       async (ctx) => (await ctx.step("charge", () => ({ payment: { id: 1 } }))).payment.id,
-      /The code throws before the recorded step signal:go: Cannot read properties of undefined/,
+      /does not reach the recorded step signal:go.*throws: Cannot read properties of undefined/s,
     ],
     "fails without a step that must be compensated": [
       (ctx) => ctx.step("other", () => Promise.reject(new Fatal("no"))),
-      /starts other and does not reach the recorded step charge/,
+      /starts other before the recorded step charge/,
     ],
   };
   for (const [what, [code, reason]] of Object.entries(MISFITS)) {

@@ -56,7 +56,13 @@ describe("generated functions", () => {
         killed.reject(new Snooze(0));
         return new Promise<never>(() => undefined);
       };
-      const checkpoint: Activation["checkpoint"] = async (revision, records) => {
+      const checkpoint: Activation["checkpoint"] = async (
+        revision,
+        records,
+        _isIdle,
+        _awaitsCall,
+        plan,
+      ) => {
         const keys = records.map(
           ({ record }) => `${real.runId} ${record?.name} ${record?.state} ${record?.attempts}`,
         );
@@ -64,7 +70,7 @@ describe("generated functions", () => {
         for (const key of keys) seen.add(key);
         if (fault === "killed" && isNew) return kill();
         if (fault === "repeated") await real.checkpoint(revision, records);
-        const ack = await real.checkpoint(revision, records);
+        const ack = await real.checkpoint(revision, records, undefined, undefined, plan);
         for (const { name, state } of ack.records)
           if (["succeeded", "failed"].includes(state)) recorded.add(`${real.runId} ${name}`);
         return fault === "killed" && records.length > 0 ? kill() : ack;

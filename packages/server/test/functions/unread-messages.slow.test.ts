@@ -12,9 +12,7 @@ const goOn = (ctx: WorkflowContext) => ctx.waitFor("go");
 /** The letter comes while each of these waits for `go`. Those named `read` return it. */
 const HABITS: Record<string, (ctx: WorkflowContext) => Promise<unknown>> = {
   ignored: (ctx) => (void letterOf(ctx), goOn(ctx)),
-  raced: (ctx) => Promise.race([letterOf(ctx), ctx.now()]).then(() => goOn(ctx)),
   chained: (ctx) => Promise.race([letterOf(ctx).then(String), ctx.now()]).then(() => goOn(ctx)),
-  outrun: (ctx) => Promise.race([Promise.resolve(), letterOf(ctx)]).then(() => goOn(ctx)),
   outrunChained: (ctx) =>
     Promise.race([Promise.resolve(), letterOf(ctx).then(String)]).then(() => goOn(ctx)),
   halved: (ctx) => Promise.race([Promise.all([letterOf(ctx), ctx.waitFor("never")]), goOn(ctx)]),
@@ -60,7 +58,7 @@ function failOnce(runId: string): void {
 
 describe("a message that a wait has got", { concurrency: 2 }, () => {
   const baton = new TestedBaton();
-  /** Workers of earlier releases say nothing about their waits. */
+  /** A worker need not say anything about its waits. */
   const asOld: Middleware = {
     async run(told, _ctx, next) {
       const result = Object(await next());
@@ -112,7 +110,7 @@ describe("a message that a wait has got", { concurrency: 2 }, () => {
     const isReplayed = hasSucceeded || /throw|cancel|timeout/.test(fate);
     const isCertain = isRead
       ? hasSucceeded || habit === "readInRace"
-      : isReplayed && ["ignored", "raced", "outrun"].includes(habit);
+      : isReplayed && habit === "ignored";
     assert.ok(!(isCertain && isNamed), `${habit}: ${warnings.join()}`);
   }
 

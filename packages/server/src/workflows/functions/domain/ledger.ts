@@ -209,8 +209,8 @@ function unresolvedIn(
 }
 
 /**
- * The steps that the function has asked for in a plain `finally` or `catch` block after a stop, and warns of them. A person must do their
- * work, such as releasing a lock.
+ * The steps that the function has asked for in a plain `finally` or `catch` block after a stop, and warns of them. A person must decide
+ * whether their work is needed, as the release of a lock is.
  *
  * @param listed their names are taken, because operators address an entry by its name
  */
@@ -220,7 +220,7 @@ function notRunIn(
   listed: readonly UnresolvedStep[],
 ): UnresolvedStep[] {
   const entries = stepsNotRun(steps.get(FAILURE)?.output).map((name): UnresolvedStep => {
-    const message = `The function asked for it while it was unwinding after a stop. ${CLEANUP_ADVICE}`;
+    const message = `The function asked for it while it was unwinding after a stop. Do its work by hand if it is needed. ${CLEANUP_ADVICE}`;
     return { step: shortened(name), reason: "not_run", message, canUndo: false };
   });
   if (entries.length === 0) return [];

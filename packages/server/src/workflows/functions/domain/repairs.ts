@@ -201,7 +201,8 @@ export function resolve(
 }
 
 function whyNoUndo({ step: name, reason }: UnresolvedStep, step: RecordedStep | undefined): string {
-  if (reason === "not_run") return `Step ${name} has not run. Do its work by hand, and dismiss it.`;
+  if (reason === "not_run")
+    return `Step ${name} has not run. Do its work by hand if it is needed, and dismiss it.`;
   if (step?.state === "succeeded")
     return `The retry ended before it came back to ${name}, so the code cannot reach that step's compensation. Retry the run again, or undo the step by hand and dismiss it.`;
   return step?.isIdempotent === false
