@@ -24,7 +24,7 @@ export class Waiter {
 }
 
 /** @returns whether `done` was called in time */
-export function within(ms: number, start: (done: () => void) => void): Promise<boolean> {
+function within(ms: number, start: (done: () => void) => void): Promise<boolean> {
   return new Promise((resolve) => {
     const timer = setTimeout(() => resolve(false), ms);
     start(() => {

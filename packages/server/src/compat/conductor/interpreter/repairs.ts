@@ -232,12 +232,12 @@ export async function restart(execution: Execution, event: "RESTARTED" | "RERAN"
   await announce(execution, event);
 }
 
-export function failedTasks({ tasks }: Execution): readonly Task[] {
+function failedTasks({ tasks }: Execution): readonly Task[] {
   return [...tasks.all].filter((task) => hasFailed(task) && task.isRetried !== true);
 }
 
 /** They have no attempts: they only watch other tasks. */
-export function isKeptInPlace({ type }: Task): boolean {
+function isKeptInPlace({ type }: Task): boolean {
   return type === "JOIN" || type === "DO_WHILE" || type === "EXCLUSIVE_JOIN";
 }
 

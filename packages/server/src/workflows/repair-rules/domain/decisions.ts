@@ -133,7 +133,7 @@ export function namesOwnStep(name: string): boolean {
 }
 
 /** The run of a name such as `STEP@RUN`. */
-export function childIdOf(name: string): string | undefined {
+function childIdOf(name: string): string | undefined {
   return /@([\da-f-]{36})$/.exec(name)?.[1];
 }
 
