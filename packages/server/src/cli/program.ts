@@ -89,11 +89,13 @@ const GROUPS: Readonly<Record<string, Commands>> = {
     sessions: () => import("./commands/access/sessions.ts"),
     tokens: () => import("./commands/access/tokens.ts"),
     roles: () => import("./commands/access/roles.ts"),
-    namespaces: () => import("./commands/access/namespaces.ts"),
-    quota: () => import("./commands/access/quota.ts"),
     secrets: () => import("./commands/access/secrets.ts"),
     certs: () => import("./commands/access/certs.ts"),
     audit: () => import("./commands/access/audit.ts"),
+  },
+  Tenants: {
+    namespaces: () => import("./commands/access/namespaces.ts"),
+    quota: () => import("./commands/access/quota.ts"),
   },
   Tests: {
     "test-server": () => import("./commands/test-server.ts"),
