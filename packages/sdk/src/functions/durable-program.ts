@@ -35,6 +35,10 @@ export class DurableProgram implements Steps {
   /** The async contexts of other runs reach code that steps call, such as `testFunction`. */
   readonly #own = new WeakSet<Step>();
   readonly #pending: PendingSteps;
+  /** The latest wait for a signal whose creator has since awaited something. */
+  #yielded: Step | undefined;
+  /** The waits that the code went past without any record, as when they lose a `Promise.race` against a settled promise. */
+  readonly #outrun = new Set<string>();
   #moveCount = 0;
   #hasEnded = false;
   #hasRejected = false;
@@ -53,9 +57,10 @@ export class DurableProgram implements Steps {
   }
 
   get end(): FunctionEnd | undefined {
-    const { end } = this.lifecycle;
+    let { end } = this.lifecycle;
     if (this.#isPoisoned) return { kind: "failed", error: misuse(SHARED_ADVICE) };
     if (end?.kind !== "returned" && end?.kind !== "continued") return end;
+    if (this.#hasUnansweredWait()) end = { ...end, isUnsure: true };
     const [step] = [...this.#rejections.values()].flatMap(stepsBehind);
     const warning =
       step &&
@@ -142,6 +147,8 @@ export class DurableProgram implements Steps {
       );
     const step = this.#stepOf(spec, this.replay.nameOf(spec.name));
     step.isCleanUp = isCleanUp;
+    if (this.#yielded?.turn === step.turn) this.#outrun.add(this.#yielded.name);
+    if (spec.kind === "signal") queueMicrotask(() => (this.#yielded = step));
     if (!this.#pending.isReleased)
       this.lifecycle.created(
         step,
@@ -176,6 +183,17 @@ export class DurableProgram implements Steps {
   refuse(message: string): never {
     this.lifecycle.misused(misuse(message));
     throw this.#watched(new BatonError("invalid_argument", message));
+  }
+
+  /** Whether a wait of `#outrun` has got a signal that no step has followed. The server then names its message in a warning. */
+  #hasUnansweredWait(): boolean {
+    if (this.#outrun.size === 0) return false;
+    const steps = [...this.replay.history.steps.values()];
+    const followed = new Set(steps.map(({ after }) => after));
+    return steps.some(
+      ({ name, state, number }) =>
+        this.#outrun.has(name) && state === "succeeded" && !followed.has(number),
+    );
   }
 
   /** @returns whether the code may react */

@@ -507,7 +507,9 @@ export class Lifecycle<Own extends Step> {
     // `unread` lacks a wait to whose signal the code has not reacted, and a wait that a deployment has removed. This flag makes the server
     // look for such waits in the history. Without it, their messages would be dropped without a warning.
     const isUnsure =
-      this.#signals.doubt() !== undefined || cursor.unused.some(({ kind }) => kind === "signal");
+      this.#signals.doubt() !== undefined ||
+      cursor.unused.some(({ kind }) => kind === "signal") ||
+      this.#hasHalfOfWaits();
     const [late] = this.#late.keys();
     const end = {
       ...ending,
@@ -519,6 +521,21 @@ export class Lifecycle<Own extends Step> {
       ...(isUnsettled && { isUnsettled }),
     };
     return this.#close(end, hasLosers ? { isKept: true } : undefined);
+  }
+
+  /** Whether a wait has got its signal beside a step that is still open, as in a `Promise.all` that the function has left behind. */
+  #hasHalfOfWaits(): boolean {
+    const { history, open } = this.replay;
+    const places = new Set([...open.values()].map(({ after }) => after));
+    return (
+      places.size > 0 &&
+      history.steps
+        .values()
+        .some(
+          ({ kind, state, after }) =>
+            kind === "signal" && state === "succeeded" && places.has(after),
+        )
+    );
   }
 
   /** Abandons the steps of the code, and hands over to `Undoing`. @param request absent if nothing is to be undone */

@@ -518,7 +518,8 @@ class Lifecycle(Generic[Own]):
         # `unread` lacks a wait to whose signal the code has not reacted, and a wait that a
         # deployment has removed. This flag makes the server look for such waits in the history.
         # Without it, their messages would be dropped without a warning.
-        if self._signals.doubt() or any(s.kind == "signal" for s in self.replay.cursor.unused()):
+        is_removed = any(one.kind == "signal" for one in self.replay.cursor.unused())
+        if self._signals.doubt() or is_removed or self._has_half_of_waits():
             end["isUnsure"] = True
         has_losers = any(step.cancellation == "race" for step in self._undoable.values())
         # This makes the server read the history and list the unresolved steps, which it usually
@@ -527,6 +528,14 @@ class Lifecycle(Generic[Own]):
         if has_losers or any(map(self._history.is_in_doubt, self._undoable)):
             end["isUnsettled"] = True
         return self._close(Closing(end, PlanRequest(is_kept=True) if has_losers else None))
+
+    def _has_half_of_waits(self) -> bool:
+        """Whether a wait has got its signal beside an open step, as in a `gather` left behind."""
+        places = {step.after for step in self.replay.open.values()}
+        return bool(places) and any(
+            one.kind == "signal" and one.state == "succeeded" and one.after in places
+            for one in self._history.steps.values()
+        )
 
     def _fail(self, failure: Failure | None) -> Command | None:
         """Without a `failure`, the function was stopped and has returned."""
