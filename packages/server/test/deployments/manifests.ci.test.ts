@@ -36,8 +36,7 @@ describe("manifests", () => {
     const stored = async () =>
       [
         ...(await client.tasks.list()).map(
-          // A dash stands for the default.
-          ({ name, maxAttempts = 10 }) => `${name} ${maxAttempts === 10 ? "-" : maxAttempts}`,
+          ({ name, maxAttempts }) => `${name} ${maxAttempts ?? "-"}`,
         ),
         ...(await client.limits.list()).map(({ name, count }) => `${name} ${count}`),
         ...(await client.appEvents.subscriptions()).map((one) => `${one.task} on ${one.event}`),
