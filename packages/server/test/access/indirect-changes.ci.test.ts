@@ -39,6 +39,16 @@ describe("a narrow caller", () => {
       .filter(({ name }) => name.startsWith(start))
       .map(({ task, count }) => [task, count]);
 
+  it("cannot pause or resume by a hold what it may not change", async () => {
+    const holder = await callerWith(["holds:change"]);
+
+    for (const kind of ["queue", "run", "schedule"] as const) {
+      const denied = { ...DENIED, message: new RegExp(`${kind}s:change`) };
+      await assert.rejects(holder.holdSet({ kind, name: "any" }, {}), denied);
+      await assert.rejects(holder.holdLift({ kind, name: "any" }), denied);
+    }
+  });
+
   it("cannot outrank a subscription by omitting it, nor read it in the warning", async () => {
     const code = (version: string, ...filters: string[]) => ({
       ...{ source: "shop", version, tasks: ["own"], workflows: [] },

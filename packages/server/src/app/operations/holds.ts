@@ -5,6 +5,7 @@ import { KEY_CHARACTERS_MAX, NAME_CHARACTERS_MAX, PAUSES_MAX } from "../../base/
 import { isPlain, type SpecProblem } from "../../base/names.ts";
 import { IN_NAMESPACE, operation } from "../../base/operation.ts";
 import { refuse } from "../../base/pages.ts";
+import type { Permission } from "../../base/scope.ts";
 import { commandText } from "../../base/shell/command-line.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
@@ -31,9 +32,17 @@ import { WORKFLOWS } from "../../workflows/definitions/operations/workflows.ts";
 
 type HoldContext = ScheduleContext & WorkflowContext;
 
+/** These kinds have operations of their own for pausing. A caller that is refused there must not succeed here. */
+const OWN_PERMISSIONS: Partial<Record<Pausable["kind"], readonly Permission[]>> = {
+  queue: ["queues:change"],
+  run: ["runs:change"],
+  schedule: ["schedules:change"],
+};
+
 const CHANGES = {
   ...IN_NAMESPACE,
   permission: "holds:change",
+  alsoNeeds: (_context: HoldContext, { kind }: Pausable) => OWN_PERMISSIONS[kind] ?? [],
   object: ({ kind, name }: Pausable) => [name, `(${kind})`].join(" ").trim(),
   payloads: "none",
 } as const;

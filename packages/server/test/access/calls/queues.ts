@@ -60,13 +60,13 @@ export const QUEUE_CASES = {
     changes: [
       rest("PUT /api/v1/holds/{kind}/{name}", { param: () => "queue", step: "q" }),
       rpc(HoldServiceService.pause, () => PauseRequest.fromPartial({ kind: "queue", name: "q" })),
-    ],
+    ].map((call) => ({ ...call, alsoNeeds: ["queues:change"] as const })),
   },
   holdLift: {
     changes: [
       rest("DELETE /api/v1/holds/{kind}/{name}", { param: () => "queue", step: "paused" }),
       rpc(HoldServiceService.resume, () => ({ kind: "queue", name: "paused" })),
-    ],
+    ].map((call) => ({ ...call, alsoNeeds: ["queues:change"] as const })),
     renew: ({ operations }) => again(operations.queuePause("paused", SECRET)),
   },
   taskList: { shows: [rest("GET /api/v1/tasks"), rpc(TaskServiceService.list, nothing)] },
