@@ -1,15 +1,32 @@
 /** Notifications: tells people and systems about events. */
 import { DueService } from "../base/due-service.ts";
+import { CHANNELS_MAX } from "../base/limits.ts";
 import { incidentSource } from "../engine/risks/dispatch/incident-source.ts";
+import type { RiskSource } from "../engine/risks/dispatch/risk-reader.ts";
 import { logFailure } from "../engine/background/dispatch/log-failure.ts";
 import { dropPartitions, historyDays } from "../engine/background/dispatch/pruner.ts";
 import type { Engine } from "../engine/module.ts";
 import { provide, unlessIdle, type Module } from "../engine/server-module.ts";
 import { NotificationService } from "./dispatch/notification-service.ts";
 import { RISK_POLL_MS, tellRisksOnce } from "./dispatch/tell-risks.ts";
-import type { ChannelKinds } from "./domain/channel.ts";
+import { mayHaveCredentials, type ChannelKinds } from "./domain/channel.ts";
 import { NOTIFICATION_LOOP, type Send } from "./domain/notification.ts";
 import { CHANNELS } from "./operations/channels.ts";
+import { channelListInClear } from "./store/channel.ts";
+
+/** Earlier releases stored them on a server without a key. */
+const UNENCRYPTED_CHANNELS: RiskSource = {
+  kinds: ["channel_unencrypted"],
+  find: async (db, { namespaceId }) =>
+    (await channelListInClear(db, namespaceId, CHANNELS_MAX))
+      .filter(({ definition }) => mayHaveCredentials(definition))
+      .map(({ namespace, definition: { name } }) => ({
+        kind: "channel_unencrypted",
+        namespace,
+        name,
+        message: `The channel ${name} of the namespace ${namespace} is stored unencrypted.`,
+      })),
+};
 
 export interface NotificationOptions {
   /** Sends messages through channels. @default none arrives */
@@ -61,7 +78,7 @@ export function notificationModule(
         async () => core.lease.isLeader && tellRisksOnce(core.db, dependencies.risks),
       ),
     },
-    risks: [incidentSource({ channel_deleted: () => ({}) })],
+    risks: [incidentSource({ channel_deleted: () => ({}) }), UNENCRYPTED_CHANNELS],
     prune: (db, retention) => dropPartitions(db, historyDays(retention), "delivery"),
     wake: () => loop.wake(0),
     stop: async () => {

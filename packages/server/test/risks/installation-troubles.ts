@@ -153,6 +153,23 @@ export const INSTALLATION_TROUBLES = {
       };
     }),
   ],
+  channel_unencrypted: [
+    trouble([], async ({ query }) => {
+      // This server has a key, and would encrypt the channel within seconds.
+      await query("create rule in_clear as on update to baton.channel do instead nothing");
+      await query(
+        "insert into baton.channel (namespace_id, name, definition) values (OWN, 'chat', $1)",
+        JSON.stringify({ name: "chat", kind: "slack", url: "http://127.0.0.1:1/token" }),
+      );
+      return {
+        name: "chat",
+        fix: () =>
+          query(
+            "delete from baton.channel where namespace_id = OWN; drop rule in_clear on baton.channel",
+          ),
+      };
+    }),
+  ],
   bucket_not_owned: [
     trouble([], async ({ query }) => {
       const name = "s3://production/baton";

@@ -1,6 +1,7 @@
 /** Statements about channels and the rules that use them. */
 import type { Db } from "../../db/db.ts";
 import { sql, type Statement } from "../../db/sql.ts";
+import type { Channel } from "../domain/channel.ts";
 import { NOTIFY_EVENTS, NOTIFY_RULE, type NotificationRule } from "../domain/notification-rule.ts";
 import type { StoredChannel } from "../domain/sealed-channel.ts";
 
@@ -34,6 +35,22 @@ export function channelListUnfit(
       from baton.channel
      where ${sealingKeyId} is null
         or ${sealingKeyId} <> ${keyId ?? null}::text`);
+}
+
+/** The channels that are not encrypted, of one namespace or of all. */
+export function channelListInClear(
+  db: Db,
+  namespaceId: number | undefined,
+  limit: number,
+): Promise<readonly { readonly namespace: string; readonly definition: Channel }[]> {
+  return db.query(sql`
+    select namespace.name as namespace, channel.definition
+      from baton.channel
+      join baton.namespace on namespace.id = channel.namespace_id
+     where ${sealingKeyId} is null
+       and channel.namespace_id = coalesce(${namespaceId ?? null}::integer, channel.namespace_id)
+     order by channel.namespace_id, channel.name
+     limit ${limit}`);
 }
 
 /** Stores a channel in another form, unless it was changed meanwhile. */

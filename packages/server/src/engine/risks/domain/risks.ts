@@ -172,6 +172,13 @@ const RULES = {
     needs: ["channels:read"],
     isRoutine: true,
   },
+  channel_unencrypted: {
+    harm: "housekeeping",
+    what: "The credentials of channels are stored unencrypted, so every copy of the database reveals them",
+    remedy: "Give all servers the same BATON_SECRETS_KEY. They then encrypt the stored channels.",
+    needs: ["channels:read"],
+    isRoutine: true,
+  },
   secrets_key_missing: {
     harm: "stalled",
     what: "Servers lack a key that secrets are encrypted with",
