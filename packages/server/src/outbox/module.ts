@@ -27,15 +27,18 @@ import {
 } from "./store/outbox.ts";
 
 const DAY_MS = 86_400_000;
-const DEFAULT_CALLER: Caller = {
-  name: "outbox",
-  permissions: new Set<Permission>([
-    "jobs:submit",
-    "runs:start",
-    "runs:signal",
-    "runs:change",
-    "app_events:emit",
-  ]),
+const PERMISSIONS: readonly Permission[] = [
+  "jobs:submit",
+  "runs:start",
+  "runs:signal",
+  "runs:change",
+  "app_events:emit",
+];
+const DEFAULT_CALLER: Caller = { name: "outbox", permissions: new Set(PERMISSIONS) };
+/** Without access control, a program can give a secret to a built-in task. The same call must not be quarantined in a transaction. */
+const LOCAL_CALLER: Caller = {
+  ...DEFAULT_CALLER,
+  permissions: new Set<Permission>([...PERMISSIONS, "workflows:change"]),
 };
 
 interface OutboxOptions extends AccessOptions, Pick<Place, "recallProgram"> {
@@ -54,7 +57,7 @@ export async function outboxModule(
     db,
     stopping: { signal },
   } = core;
-  const callerOf = callersOf(access);
+  const callerOf = callersOf(access, control === undefined ? LOCAL_CALLER : DEFAULT_CALLER);
   const taking = { isOn: outbox.isOn, isOnByDefault: control === undefined };
   if (outbox.isOn === undefined && (await atStart(core, () => outboxIsIgnored(db, taking)))) {
     core.logger.warn(
@@ -120,10 +123,13 @@ export async function outboxModule(
 }
 
 /** Gives the same caller until its role changes, because the entrance caches by caller. */
-function callersOf({ permissionsNow }: Access): (role: string | null) => Caller {
+function callersOf(
+  { permissionsNow }: Access,
+  withoutRole: Caller,
+): (role: string | null) => Caller {
   let last: { role: string; caller: Caller; changed: AbortSignal } | undefined;
   return (role) => {
-    if (role === null) return DEFAULT_CALLER;
+    if (role === null) return withoutRole;
     if (last?.role !== role || last.changed.aborted) {
       const { permissions, changed } = permissionsNow([role]);
       last = { role, changed, caller: { ...DEFAULT_CALLER, roles: [role], permissions } };

@@ -7,9 +7,11 @@ import { builtInTasks } from "@baton/tasks";
 import type { Operations } from "../../src/app/operations.ts";
 import type { Permission } from "../../src/base/scope.ts";
 import { fillSecrets } from "../../src/base/secret-text.ts";
+import { startExecution } from "../../src/compat/conductor/routes/executions.ts";
 import { anEngine, aPlayedWorker, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";
+import { until } from "../until.ts";
 
 const VALUE = "tangerine-value";
 const INPUT = '"${secret.key}"';
@@ -58,6 +60,57 @@ describe("a secret", () => {
       code: "permission_denied",
       message: /own definition refers to a secret/,
     });
+  });
+
+  it("does not reach a Conductor definition of such a key, by a template or as data", async () => {
+    const { operations } = engine;
+    const starter = await keyWith("runs:start", "tasks:read");
+    const key = { key: "${workflow.secrets.key}" };
+    await operations.taskPut({ name: "pay", origin: { name: "pay", inputTemplate: key } });
+    const jq = { name: "pay", taskReferenceName: "read", type: "JSON_JQ_TRANSFORM" };
+    const query = { queryExpression: ".key | ascii_upcase" };
+    const child = {
+      name: "child",
+      version: 1,
+      tasks: [{ ...jq, name: "other", inputParameters: { ...query, ...key } }],
+    };
+    const subWorkflowParam = { name: "child", workflowDefinition: "${workflow.input.child}" };
+    const parent = { name: "child", taskReferenceName: "child", type: "SUB_WORKFLOW" };
+
+    for (const task of [
+      { ...jq, inputParameters: query },
+      { ...parent, subWorkflowParam },
+    ]) {
+      const workflowDef = { name: "own", version: 1, tasks: [task] };
+      const id = await startExecution(starter, { name: "own", workflowDef, input: { child } });
+      await until(async () => (await operations.runGet(id)).finishedAt !== undefined);
+
+      assert.match((await operations.runGet(id)).error?.message ?? "", /Cannot use a secret/);
+    }
+  });
+
+  it("cannot be given to a built-in task by a schedule, subscription or webhook of such a key", async () => {
+    const definer = await keyWith(
+      "jobs:submit",
+      "schedules:change",
+      "app_events:change",
+      "webhooks:change",
+    );
+    const job = { task: "jq", input: INPUT };
+    const rule = { cron: "0 4 29 2 *" };
+    const hook = { name: "hook", scheme: "github" as const, secrets: ["key"] };
+
+    await assert.rejects(definer.schedulePut({ name: "reads", rule, job }), DENIED);
+    await assert.rejects(definer.appSubscriptionPut({ event: "sold", ...job }), /built-in task/);
+    await assert.rejects(definer.webhookPut({ ...hook, ...job }), {
+      code: "permission_denied",
+      message: /workflows:change/,
+    });
+
+    const own = { ...job, task: "refund" };
+    await definer.schedulePut({ name: "refunds", rule, job: own });
+    await definer.appSubscriptionPut({ event: "sold", ...own });
+    await definer.webhookPut({ ...hook, ...own });
   });
 
   it("reaches your own task from such a key, and a built-in task from a worker's key", async () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { BatonError, createOutbox, createWorker, durable, task } from "@baton/sdk";
+import { BatonError, createOutbox, createWorker, durable, secret, task } from "@baton/sdk";
 import {
   ClientValues,
   entryClaim,
@@ -17,7 +17,7 @@ import { aPool } from "../a-pool.ts";
 import { anEmptyDatabaseConnection } from "../database.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
-import { aSharedOutbox } from "./a-shared-outbox.ts";
+import { aSharedOutbox, echo } from "./a-shared-outbox.ts";
 import { logger } from "./an-outbox.ts";
 
 describe("a server that takes entries", () => {
@@ -65,6 +65,15 @@ describe("a server that takes entries", () => {
     assert.equal(await (await patient).result(), "slow");
     assert.equal(await (await site.client.enqueue(book, "held")).result(), "held");
     await assert.rejects(site.client.getJob(slow.id), { code: "job_not_found" });
+  });
+
+  it("gives a secret to a built-in task, as a direct call does without access control", async (t) => {
+    const own = await aSharedOutbox(t);
+    await own.client.secrets.set("key", "tangerine-value", { tasks: ["echo"] });
+
+    const job = await own.inTransaction((tx) => own.client.enqueue(echo, secret("key"), { tx }));
+
+    assert.match(await job.result(), /secret\.key/);
   });
 
   it("does not count a delivered entry as discarded", async () => {

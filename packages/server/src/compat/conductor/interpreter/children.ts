@@ -158,6 +158,7 @@ export async function startExecution(
     parentTaskId: parent && execution.idOf(parent),
     isParentLegacy: parent && execution.memo.isLegacy,
     seal: sealOf(execution),
+    hasNoSecrets: definition ? execution.given.hasNoSecrets : undefined,
     test:
       execution.given.test &&
       ((parent && (tests.get(shownReference(parent)) ?? tests.get(parent.reference))) ?? {}),

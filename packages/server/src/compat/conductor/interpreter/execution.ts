@@ -94,6 +94,8 @@ export interface Given {
   readonly parentTaskId?: string | undefined;
   readonly isParentLegacy?: true | undefined;
   readonly seal?: string | undefined;
+  /** Its definition stems from a caller who may not read secrets. */
+  readonly hasNoSecrets?: true | undefined;
   readonly test?: TestRequest | undefined;
 }
 

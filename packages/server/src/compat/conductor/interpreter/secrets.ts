@@ -6,7 +6,7 @@ import { randomUUID } from "node:crypto";
 
 import { readJson } from "../../../base/json/exact-json.ts";
 import { withoutReferences } from "../../../base/secret-text.ts";
-import type { Execution } from "./execution.ts";
+import { Failure, type Execution } from "./execution.ts";
 
 const SEALED = /\$\{workflow\.secrets\.([^{}#"\\\s]+)#([0-9a-f]{12})\}/g;
 const BEGIN = "${workflow.secrets.";
@@ -15,7 +15,14 @@ export function sealOf({ given, memo }: Execution): string | undefined {
   return given.seal ?? memo.seal;
 }
 
+/** @throws Failure when the author of the definition could pass the value to a task that reveals it */
 export function sealedReference(execution: Execution, name: string): string {
+  if (execution.given.hasNoSecrets === true) {
+    throw new Failure(
+      "Cannot use a secret in a definition that came with the run, which could let its caller read the secret. Start a stored " +
+        "workflow, or use a key with workflows:change.",
+    );
+  }
   execution.memo.seal = sealOf(execution) ?? randomUUID().slice(-12);
   return `${BEGIN}${name}#${execution.memo.seal}}`;
 }

@@ -61,19 +61,21 @@ export function secretUseRefusal(caller: Caller, jobs: readonly StoredJob[]): Ap
 
 /**
  * The same for a run that brings its own definition, which needs only `runs:start`. Its steps can choose their tasks from data, so every
- * reference counts, also in Conductor's spelling.
+ * reference counts, also in Conductor's spelling. So does a step that takes a whole definition from data, which could have any reference.
  */
 export function inlineSecretRefusal(caller: Caller, definition: unknown): AppError | undefined {
   if (isReader(caller)) return undefined;
   const text = JSON.stringify(definition ?? null);
-  if (!mayNameSecrets(text) && !text.includes("workflow.secrets.")) return undefined;
+  if (!mayNameSecrets(text) && !/workflow\.secrets\.|"definitionFrom":/.test(text))
+    return undefined;
   return new AppError(
     "permission_denied",
-    "Cannot start a run whose own definition refers to a secret, which could let this caller read the secret. Start a stored workflow, " +
-      `or use a key with one of ${READERS.join(", ")}.`,
+    "Cannot start a run whose own definition refers to a secret, or takes a definition from data, which could let this caller read a " +
+      `secret. Start a stored workflow, or use a key with one of ${READERS.join(", ")}.`,
   );
 }
 
-function isReader(caller: Caller): boolean {
+/** Whether a caller can get the values of secrets anyway. */
+export function isReader(caller: Caller): boolean {
   return READERS.some((permission) => isPermitted(caller, permission));
 }

@@ -15,7 +15,7 @@ import { validTraceParent } from "../../../base/trace-parent.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { checkRunOptions } from "../../../engine/jobs/domain/check-spec.ts";
 import { numberedSpecs, repeatedKey } from "../../../engine/jobs/domain/new-job.ts";
-import { inlineSecretRefusal } from "../../../engine/jobs/domain/secret-use.ts";
+import { inlineSecretRefusal, isReader } from "../../../engine/jobs/domain/secret-use.ts";
 import {
   entryIdOf,
   settleRequest,
@@ -200,7 +200,13 @@ async function prepareRuns(
       const compiled =
         programs.recall(program.programId) ??
         (await withRetry(db, () => programs.get(db, program.programId)));
-      return [{ request, index, program, compiled }];
+      // A definition of Conductor can get references that its text lacks: from a stored task's template, or in a child that comes as data.
+      const hasNoSecrets =
+        "definition" in request && compiled?.dialect !== undefined && !isReader(context.caller);
+      const own = hasNoSecrets
+        ? { ...request, given: { ...request.given, hasNoSecrets } }
+        : request;
+      return [{ request: own, index, program, compiled }];
     } catch (error) {
       return note(index, error);
     }
