@@ -54,6 +54,9 @@ export interface DurableToolsOptions<Tools extends ToolSet> {
 type Call = ToolExecutionOptions<unknown>;
 type Compensation = ToolStepOptions["compensate"];
 
+/** Fewer than other steps get, because a tool may have effects, and a person waits for the agent's answer. */
+const TOOL_ATTEMPTS = 3;
+
 interface PlainTool {
   readonly execute?: (input: unknown, call: Call) => unknown;
   readonly needsApproval?: boolean | ((input: unknown, call: Call) => PromiseLike<boolean>);
@@ -152,7 +155,11 @@ function durableTool(
           if (!hasOtherSpan) describeToolCall(toolName, toolCallId);
           return attempt(tool, input, call, step);
         },
-        { ...stepOptions, compensate: withOutput(stepOptions.compensate) },
+        {
+          ...(stepOptions.compensate === undefined && { maxAttempts: TOOL_ATTEMPTS }),
+          ...stepOptions,
+          compensate: withOutput(stepOptions.compensate),
+        },
       );
       return { output: fromTagged(recorded) };
     } catch (error) {

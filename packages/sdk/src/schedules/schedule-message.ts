@@ -39,11 +39,8 @@ export interface ScheduleRequest extends TaskSchedule {
 }
 
 /** @throws BatonError invalid_argument, invalid_input; what a rule means is the server's to check */
-export async function toWireSchedule({
-  task,
-  isDefinition,
-  ...given
-}: ScheduleRequest): Promise<WireSpec> {
+export async function toWireSchedule(request: ScheduleRequest): Promise<WireSpec> {
+  const { task, isDefinition, ...given } = request;
   const schedule = readScheduleOptions(given);
   const options = pickOptions(JOB_ROWS, schedule);
   const { input } = schedule;
