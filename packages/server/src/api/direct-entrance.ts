@@ -9,6 +9,8 @@ import { FORWARDING_HEADER } from "../base/forwarding-header.ts";
 import { isLoopback } from "../config/config.ts";
 
 const SHOWN_CHARACTERS_MAX = 200;
+/** `::ffff:127.0.0.1` and the rest of 127.0.0.0/8, as the URL parser spells them. */
+const MAPPED_LOOPBACK = /^::ffff:7f[\da-f]{2}:[\da-f]{1,4}$/;
 
 /** An entrance that refuses forwarded calls, unless they have a credential of their own: a certificate, a signature or a run token. */
 export function directEntrance(entrance: Entrance): Entrance {
@@ -50,6 +52,7 @@ function isLocalHost(host: string): boolean {
     // The parser turns other spellings, such as 127.1, into the usual ones.
     const url = URL.parse(`http://${one.replace(/^(?=:\d+$)/, "localhost")}`);
     const name = url?.hostname.replaceAll(/^\[|\]$|\.$/g, "") ?? "";
-    return isLoopback(name) || name.endsWith(".localhost") || name === "0.0.0.0" || name === "::";
+    if (isLoopback(name) || MAPPED_LOOPBACK.test(name)) return true;
+    return name.endsWith(".localhost") || name === "0.0.0.0" || name === "::";
   });
 }

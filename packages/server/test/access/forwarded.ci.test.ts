@@ -99,6 +99,11 @@ describe("a server without access control", () => {
     }
   });
 
+  it("judges an IPv4 address in IPv6 notation by that address", async () => {
+    assert.equal(await whoAmI(address, { host: "[::ffff:127.0.0.1]:1" }), Rpc.OK);
+    assert.equal(await whoAmI(address, { host: "[::ffff:192.0.2.7]:1" }), Rpc.PERMISSION_DENIED);
+  });
+
   it("refuses gRPC in a WebSocket whose handshake was forwarded", async (t) => {
     assert.equal((await whoAmIByUrl(t, url, [])).name, "local administrator");
     await assert.rejects(whoAmIByUrl(t, url, ["x-real-ip: 192.0.2.7"]), {
