@@ -209,6 +209,7 @@ KEY=id keys create ada --role reader --only-namespaces default --only-tasks copy
 keys list
 keys revoke $KEY
 sessions list
+sessions revoke 00000000-0000-7000-8000-000000000000
 roles delete reader
 `;
 
