@@ -125,6 +125,9 @@ export async function checkManifest(
             "invalid_argument",
             "event is repeated: write one entry, and join the filters with ||",
           );
+        // A worker that is restricted to its tasks cannot save its functions. An administrator saves them, and the worker then starts.
+        if (!mayChange(sectionOf(declaration.kind)) && (await handler.isStored?.(scope, definition)))
+          continue;
         if (handler.permission !== undefined) requireAll(scope, [handler.permission]);
         requireAll(scope, (await handler.alsoNeeds?.(scope, definition)) ?? []);
         await handler.check(scope, definition, head, declared);

@@ -50,6 +50,8 @@ export interface ManifestSection<Definition = unknown, Fields = object> {
   /** The permission that the sender needs. If the sender lacks it, the manifest has no say in this section. */
   readonly permission?: Permission;
   alsoNeeds?(scope: Scope, definition: Definition): Promise<readonly Permission[]>;
+  /** Whether this very definition is stored. A sender without the permission is then not refused, because it asks for no change. */
+  isStored?(scope: Scope, definition: Definition): Promise<boolean>;
   /** Gives the name under which a declaration is stored, if that differs from the name that was sent. */
   identify?(scope: Scope, sent: SentDeclaration): Pick<Declaration, "name" | "event">;
   /** Validates one definition, and stores nothing. @throws AppError */

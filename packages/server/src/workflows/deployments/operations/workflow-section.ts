@@ -59,6 +59,8 @@ export function workflowSection(
     operation: "workflowPut",
     permission: "workflows:change",
     alsoNeeds: (_scope, { definition }) => Promise.resolve(ruleNeedsOf(definition)),
+    isStored: async ({ namespaceId }, { definition }) =>
+      (await withRetry(db, () => storedBefore(db, namespaceId, definition))) !== undefined,
     check: async (scope, { definition }) =>
       void (await readUsable({ ...dependencies, ...scope }, definition)),
     write: async (scope, manifest, changes) => {
