@@ -12,7 +12,7 @@ const markedIn = (fields: Readonly<Record<string, z.ZodType>>): readonly string[
   Object.keys(fields).filter((name) => fields[name]?.meta()?.deprecated === true);
 
 const OF_WORKFLOW = markedIn(WORKFLOW_FIELDS);
-const OF_STEP = [...markedIn(STEP_FIELDS), "definition"];
+const OF_STEP = markedIn(STEP_FIELDS);
 
 /** The fields of a native definition that only translations from Conductor may have. They exist for the runs that schema 0075 has stored. */
 export function translatedFieldProblems(definition: WorkflowDefinition): readonly SpecProblem[] {
