@@ -89,12 +89,14 @@ describe("an ordered key whose job of a run has died", () => {
     assert.equal(await account.all(), "notice,stranger");
   });
 
-  it("is free while the run that has caught the failure waits for a signal", async () => {
+  it("is free while the run that has caught the failure with release waits for a signal", async () => {
     const account = anAccount();
     let runId = "";
     const end = ended(account, async (ctx) => {
       runId = ctx.run.id;
-      await account.call(ctx, "fee").catch(() => account.call(ctx, "notice"));
+      await ctx
+        .call("fee", account.book, "fee", { keyOnFailure: "release" })
+        .catch(() => account.call(ctx, "notice"));
       await ctx.waitFor("go");
     });
 

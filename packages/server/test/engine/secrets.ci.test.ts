@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { before, describe, it } from "node:test";
 
-import { createClient, createWorker, Fatal, task, type Client, type Task } from "@baton/sdk";
+import { createClient, createWorker, Fatal, secret, task, type Client, type Task } from "@baton/sdk";
 import { builtInTasks } from "@baton/tasks";
 import pg from "pg";
 import { pino } from "pino";
@@ -74,8 +74,8 @@ describe("a secret", () => {
     await client.secrets.set("token", VALUE);
     await aTalkativeWorker("talk", received);
 
-    const good = await client.enqueue("talk", { token: "${secret.token}", fails: false });
-    const bad = await client.enqueue("talk", { token: "Bearer ${secret.token}", fails: true });
+    const good = await client.enqueue("talk", { token: secret("token"), fails: false });
+    const bad = await client.enqueue("talk", { token: `Bearer ${secret("token")}`, fails: true });
     const result = await good.result();
     await assert.rejects(bad.result(), {
       message: /cannot sign in with Bearer \$\{secret\.token\}/,
@@ -111,7 +111,7 @@ describe("a secret", () => {
     const { warning } = await client.secrets.set("pin", "4821");
     await aWorker(task({ name: "pay", run: (pin: string) => ({ ...result, pin }) }));
 
-    const job = await client.enqueue("pay", "${secret.pin}");
+    const job = await client.enqueue("pay", secret("pin"));
 
     assert.deepEqual(await job.result(), { ...result, pin: "${secret.pin}" });
     assert.match(warning ?? "", /redacted only as a whole word/);
@@ -130,11 +130,11 @@ describe("a secret", () => {
     });
     await aWorker(parent, child);
 
-    const job = await client.enqueue(parent, "${secret.key}");
+    const job = await client.enqueue(parent, secret("key"));
 
     assert.equal(await job.result(), true);
     assert.doesNotMatch(await everythingStored(connection), /mandarin/);
-    await assert.rejects(client.enqueue("child", { key: "${secret.key}", cents: "5" }), {
+    await assert.rejects(client.enqueue("child", { key: secret("key"), cents: "5" }), {
       code: "invalid_input",
       message: /input\.cents must be a number/,
     });
@@ -144,7 +144,7 @@ describe("a secret", () => {
     await client.secrets.set("long", `clementine "${"0123456789 ".repeat(20)}" bergamot`);
     const input = z.string().transform(Number).pipe(z.number());
     await aWorker(task({ name: "strict", input, run: () => null }), ...builtInTasks());
-    const reference = "${secret.long}";
+    const reference = secret("long");
 
     const jobs = await client.enqueueMany([
       { task: "strict", input: reference },
@@ -164,7 +164,7 @@ describe("a secret", () => {
     await aTalkativeWorker("refund", received);
     await aTalkativeWorker("thumb", received);
     const run = async (name: string): Promise<unknown> =>
-      (await client.enqueue(name, { token: `${name} \${secret.bank}`, fails: false })).result();
+      (await client.enqueue(name, { token: `${name} ${secret("bank")}`, fails: false })).result();
 
     await run("refund");
     await assert.rejects(run("thumb"), /"bank", which is restricted to other tasks/);
@@ -178,7 +178,7 @@ describe("a secret", () => {
   it("fails an attempt with a clear error when it does not exist", async () => {
     await aTalkativeWorker("lonely", []);
 
-    const job = await client.enqueue("lonely", { token: "${secret.nowhere}", fails: false });
+    const job = await client.enqueue("lonely", { token: secret("nowhere"), fails: false });
 
     await assert.rejects(job.result(), {
       message: /The input names the secret "nowhere", which does not exist/,
@@ -190,7 +190,7 @@ describe("a secret", () => {
     await client.secrets.set("rotated", "value before and after");
     await aTalkativeWorker("rotate", received);
     const run = async () =>
-      (await client.enqueue("rotate", { token: "${secret.rotated}", fails: false })).result();
+      (await client.enqueue("rotate", { token: secret("rotated"), fails: false })).result();
 
     await writeFile(keyFile, `${NEW_KEY}\n${OLD_KEY}\n`);
     await run();
@@ -206,7 +206,7 @@ describe("a secret", () => {
     await client.secrets.set("kept", "kept value");
     await aWorker(task({ name: "measure", run: (value: string) => value.length }));
     const run = async (): Promise<unknown> =>
-      (await client.enqueue("measure", "${secret.kept}")).result();
+      (await client.enqueue("measure", secret("kept"))).result();
 
     await writeFile(keyFile, "no key");
     const results = [await run(), await run()];
