@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { before, describe, it } from "node:test";
 
+<<<<<<< HEAD
 import {
   createClient,
   createWorker,
@@ -14,6 +15,9 @@ import {
   type Client,
   type Task,
 } from "@baton/sdk";
+=======
+import { createClient, createWorker, Fatal, secret, task, type Client, type Task } from "@baton/sdk";
+>>>>>>> main
 import { builtInTasks } from "@baton/tasks";
 import pg from "pg";
 import { pino } from "pino";
@@ -82,8 +86,8 @@ describe("a secret", () => {
     await client.secrets.set("token", VALUE, { tasks: [] });
     await aTalkativeWorker("talk", received);
 
-    const good = await client.enqueue("talk", { token: "${secret.token}", fails: false });
-    const bad = await client.enqueue("talk", { token: "Bearer ${secret.token}", fails: true });
+    const good = await client.enqueue("talk", { token: secret("token"), fails: false });
+    const bad = await client.enqueue("talk", { token: `Bearer ${secret("token")}`, fails: true });
     const result = await good.result();
     await assert.rejects(bad.result(), {
       message: /cannot sign in with Bearer \$\{secret\.token\}/,
@@ -119,7 +123,7 @@ describe("a secret", () => {
     const { warning } = await client.secrets.set("pin", "4821", { tasks: [] });
     await aWorker(task({ name: "pay", run: (pin: string) => ({ ...result, pin }) }));
 
-    const job = await client.enqueue("pay", "${secret.pin}");
+    const job = await client.enqueue("pay", secret("pin"));
 
     assert.deepEqual(await job.result(), { ...result, pin: "${secret.pin}" });
     assert.match(warning ?? "", /redacted only as a whole word/);
@@ -138,11 +142,11 @@ describe("a secret", () => {
     });
     await aWorker(parent, child);
 
-    const job = await client.enqueue(parent, "${secret.key}");
+    const job = await client.enqueue(parent, secret("key"));
 
     assert.equal(await job.result(), true);
     assert.doesNotMatch(await everythingStored(connection), /mandarin/);
-    await assert.rejects(client.enqueue("child", { key: "${secret.key}", cents: "5" }), {
+    await assert.rejects(client.enqueue("child", { key: secret("key"), cents: "5" }), {
       code: "invalid_input",
       message: /input\.cents must be a number/,
     });
@@ -154,7 +158,7 @@ describe("a secret", () => {
     });
     const input = z.string().transform(Number).pipe(z.number());
     await aWorker(task({ name: "strict", input, run: () => null }), ...builtInTasks());
-    const reference = "${secret.long}";
+    const reference = secret("long");
 
     const jobs = await client.enqueueMany([
       { task: "strict", input: reference },
@@ -174,7 +178,7 @@ describe("a secret", () => {
     await aTalkativeWorker("refund", received);
     await aTalkativeWorker("thumb", received);
     const run = async (name: string): Promise<unknown> =>
-      (await client.enqueue(name, { token: `${name} \${secret.bank}`, fails: false })).result();
+      (await client.enqueue(name, { token: `${name} ${secret("bank")}`, fails: false })).result();
 
     await run("refund");
     await assert.rejects(run("thumb"), /"bank", which is restricted to other tasks/);
@@ -207,7 +211,7 @@ describe("a secret", () => {
   it("fails an attempt with a clear error when it does not exist", async () => {
     await aTalkativeWorker("lonely", []);
 
-    const job = await client.enqueue("lonely", { token: "${secret.nowhere}", fails: false });
+    const job = await client.enqueue("lonely", { token: secret("nowhere"), fails: false });
 
     await assert.rejects(job.result(), {
       message: /The input names the secret "nowhere", which does not exist/,
@@ -219,7 +223,7 @@ describe("a secret", () => {
     await client.secrets.set("rotated", "value before and after", { tasks: [] });
     await aTalkativeWorker("rotate", received);
     const run = async () =>
-      (await client.enqueue("rotate", { token: "${secret.rotated}", fails: false })).result();
+      (await client.enqueue("rotate", { token: secret("rotated"), fails: false })).result();
 
     await writeFile(keyFile, `${NEW_KEY}\n${OLD_KEY}\n`);
     await run();
@@ -235,7 +239,7 @@ describe("a secret", () => {
     await client.secrets.set("kept", "kept value", { tasks: [] });
     await aWorker(task({ name: "measure", run: (value: string) => value.length }));
     const run = async (): Promise<unknown> =>
-      (await client.enqueue("measure", "${secret.kept}")).result();
+      (await client.enqueue("measure", secret("kept"))).result();
 
     await writeFile(keyFile, "no key");
     const results = [await run(), await run()];
