@@ -5,7 +5,6 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { before, describe, it } from "node:test";
 
-<<<<<<< HEAD
 import {
   createClient,
   createWorker,
@@ -15,9 +14,6 @@ import {
   type Client,
   type Task,
 } from "@baton/sdk";
-=======
-import { createClient, createWorker, Fatal, secret, task, type Client, type Task } from "@baton/sdk";
->>>>>>> main
 import { builtInTasks } from "@baton/tasks";
 import pg from "pg";
 import { pino } from "pino";
