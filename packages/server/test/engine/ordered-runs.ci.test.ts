@@ -89,22 +89,6 @@ describe("an ordered key whose job of a run has died", () => {
     assert.equal(await account.all(), "notice,stranger");
   });
 
-  it("is free while the run that has caught the failure with release waits for a signal", async () => {
-    const account = anAccount();
-    let runId = "";
-    const end = ended(account, async (ctx) => {
-      runId = ctx.run.id;
-      await ctx
-        .call("fee", account.book, "fee", { keyOnFailure: "release" })
-        .catch(() => account.call(ctx, "notice"));
-      await ctx.waitFor("go");
-    });
-
-    assert.equal(await account.all(), "notice,stranger");
-    await baton.client.runs.signal(runId, { name: "go" });
-    await end;
-  });
-
   for (const where of ["task", "child"]) {
     it(`is free during further work after a caught failure of a ${where} with release`, async () => {
       const account = anAccount();

@@ -5,7 +5,15 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { before, describe, it } from "node:test";
 
-import { createClient, createWorker, Fatal, secret, task, type Client, type Task } from "@baton/sdk";
+import {
+  createClient,
+  createWorker,
+  Fatal,
+  secret,
+  task,
+  type Client,
+  type Task,
+} from "@baton/sdk";
 import { builtInTasks } from "@baton/tasks";
 import pg from "pg";
 import { pino } from "pino";
