@@ -67,11 +67,10 @@ describe("a server that takes entries", () => {
     await assert.rejects(site.client.getJob(slow.id), { code: "job_not_found" });
   });
 
-  it("gives a secret to a built-in task, as a direct call does without access control", async (t) => {
-    const own = await aSharedOutbox(t);
-    await own.client.secrets.set("key", "tangerine-value", { tasks: ["echo"] });
+  it("gives a secret to a built-in task, as a direct call does without access control", async () => {
+    await site.client.secrets.set("key", "tangerine-value", { tasks: ["echo"] });
 
-    const job = await own.inTransaction((tx) => own.client.enqueue(echo, secret("key"), { tx }));
+    const job = await site.inTransaction((tx) => site.client.enqueue(echo, secret("key"), { tx }));
 
     assert.match(await job.result(), /secret\.key/);
   });
