@@ -4,8 +4,8 @@ import { after, before, test } from "node:test";
 
 import { createClient, createWorker, durable, task } from "@baton/sdk";
 import { createFetchClient } from "@baton/sdk/fetch";
+import { embedBaton } from "@baton/server";
 
-import { embedBaton } from "../../src/index.ts";
 import { startBaton, type TestBaton } from "../../src/testing.ts";
 
 const run = (text: string) => text.length;

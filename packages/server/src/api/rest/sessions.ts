@@ -106,7 +106,7 @@ function singleSignOnRoutes(app: HttpApp, entrance: Entrance, options: SessionOp
     try {
       const { url, begun } = await singleSignOn.begin(callback);
       setBegun(callback, reply, `${begun}.${Buffer.from(page).toString("base64url")}`);
-      return reply.redirect(url.href);
+      return await reply.redirect(url.href);
     } catch (error) {
       return failure(reply, page, error);
     }

@@ -32,7 +32,9 @@ export function wantsReferences({ headers }: Pick<FastifyRequest, "headers">): b
 
 /** Whether an SDK sends the request, and so has escaped its inputs. The fetch client sends the header for references only with a codec. */
 export function isFromSdk(request: Pick<FastifyRequest, "headers">): boolean {
-  return wantsReferences(request) || /^baton-sdk-js\//.test(request.headers["user-agent"] ?? "");
+  return (
+    wantsReferences(request) || (request.headers["user-agent"] ?? "").startsWith("baton-sdk-js/")
+  );
 }
 
 export function needsInlining(request: FastifyRequest, text: string): boolean {

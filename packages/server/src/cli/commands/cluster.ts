@@ -1,6 +1,6 @@
 import path from "node:path";
 
-import { type RefusalView, type ServerView } from "@baton/sdk";
+import type { RefusalView, ServerView } from "@baton/sdk";
 import { Command } from "commander";
 
 import { loopsText } from "../cluster/loops-text.ts";

@@ -1,4 +1,4 @@
-import { type JobLimitView, type StepLimitUse, type WhenFull } from "@baton/sdk";
+import type { JobLimitView, StepLimitUse, WhenFull } from "@baton/sdk";
 import { Command, Option } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";

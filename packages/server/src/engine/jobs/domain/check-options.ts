@@ -2,7 +2,7 @@
  * Checks the options of jobs, runs and tasks against their rows in the SDK's option table (`option-table.ts`): ranges, lengths, and
  * options that exclude each other. Functions return the first problem instead of throwing.
  */
-import { type Option, type OptionTable } from "@baton/sdk/internal";
+import type { Option, OptionTable } from "@baton/sdk/internal";
 
 import { isJsonObject } from "../../../base/json/exact-json.ts";
 import { NAME_CHARACTERS_MAX, TAG_CHARACTERS_MAX } from "../../../base/limits.ts";
