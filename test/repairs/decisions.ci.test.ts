@@ -190,7 +190,7 @@ describe("a retry that could repeat or lose an effect", () => {
     );
     await runs.wait(id);
 
-    await assert.rejects(runs.retry(id), /\block: .* unlock: /);
+    await assert.rejects(runs.retry(id), /\block, work: .* unlock: /);
   });
 
   it("pauses before another path passes an effect, and goes on without a deployment", async () => {

@@ -157,7 +157,7 @@ async function haveWorkOfSdk(
   try {
     await operations.secretPut({ name: "pay", value: marker("secretValue"), tasks: [] });
     const input = JSON.stringify({ key: "${secret.pay}", note: marker("otherTaskInput") });
-    await operations.submit([{ task: "careless", input }]);
+    await operations.submit([{ task: "careless", input, fillSecrets: true }]);
     await operations.runStart({ workflow: "streaming", input: "null" });
     await haveRun(tenant);
     await until(async () => {
