@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { durable, Fatal, stream, task, type StepContext } from "@baton/sdk";
+import { secret, durable, Fatal, stream, task, type StepContext } from "@baton/sdk";
 import { z } from "zod";
 
 import { TestedBaton } from "../functions/a-baton.ts";
@@ -178,7 +178,7 @@ describe("streams", () => {
   it("mask a secret that an isolated handler spells out", async () => {
     await baton.client.secrets.set("key", "sk-0123456789", { tasks: [] });
     await baton.worker({ tasks: [spell] });
-    const job = await baton.client.enqueue(spell, { text: "use ${secret.key} or sk-0" });
+    const job = await baton.client.enqueue(spell, { text: `use ${secret("key")} or sk-0` });
 
     const chunks = (await valuesOf(job.stream("out"))) as { delta: string }[];
 
