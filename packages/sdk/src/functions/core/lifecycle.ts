@@ -529,12 +529,9 @@ export class Lifecycle<Own extends Step> {
     const places = new Set([...open.values()].map(({ after }) => after));
     return (
       places.size > 0 &&
-      history.steps
-        .values()
-        .some(
-          ({ kind, state, after }) =>
-            kind === "signal" && state === "succeeded" && places.has(after),
-        )
+      [...history.steps.values()].some(
+        ({ kind, state, after }) => kind === "signal" && state === "succeeded" && places.has(after),
+      )
     );
   }
 
