@@ -84,7 +84,8 @@ async function play(t: TestContext, style: string, scenario: Data): Promise<void
       if (!isWelcomeDue) await hello({});
       [isWelcomeDue, grantedMs] = [false, leaseMs];
       stream().answerHeartbeats(() => grantedMs);
-      send({ welcome: { leaseMs, heartbeatIntervalMs: 150_000, ...fields } });
+      const limits = { heartbeatIntervalMs: 150_000, payloadBytesMax: 1024 * 1024 };
+      send({ welcome: { leaseMs, ...limits, ...fields } });
     },
     grant: (leaseMs) => (grantedMs = leaseMs),
     async renewal(leaseMs) {
