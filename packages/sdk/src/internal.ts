@@ -24,6 +24,7 @@ export {
   foldDoubt,
   foldRecord,
   HALT,
+  HELD,
   INPUT,
   isFinal,
   isMarker,
@@ -141,8 +142,10 @@ export {
   ANSWERS,
   DANGER_TEXTS,
   DANGERS,
+  FACTS,
   type Answer,
   type Danger,
+  type Fact,
 } from "./portable/retry-dangers.ts";
 export { baseOf } from "./functions/core/cursor.ts";
 export { createGuestWorker } from "./worker/create-worker.ts";

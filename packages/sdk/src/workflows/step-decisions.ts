@@ -11,7 +11,7 @@ export interface RetryDecision {
   /** As `planRetry` names it. A name that ends with `*` stands for all undecided steps that begin so. */
   readonly step: string;
   /** `happened`: its effect holds, and it does not run. `not_happened`: it has none, or no longer. `again`: it runs in any case. */
-  readonly answer: "happened" | "not_happened" | "again";
+  readonly answer: "happened" | "never_happened" | "reversed" | "again" | "keep" | "not_happened";
   /** What a step in doubt that has happened returns, also to its compensation. */
   readonly result?: unknown;
 }

@@ -30,7 +30,6 @@ import { unresolvedPrune } from "./runs/store/run-unresolved.ts";
 import { LargeHistories } from "./runs/dispatch/large-histories.ts";
 import { StepQueues } from "./limits/dispatch/step-queues.ts";
 import { claimPrune, stepKeyPrune } from "./limits/store/step-claim.ts";
-import { deciderOf } from "./decisions/transactions/deciders/choose-decider.ts";
 import { messageRelay, timerFiring } from "./due-work.ts";
 import { WorkflowLookup } from "./definitions/dispatch/workflow-lookup.ts";
 import { NO_TRANSLATIONS, type Translations } from "./definitions/domain/dialect.ts";
@@ -113,7 +112,6 @@ export async function workflowModule(
     // Epoch 0 means that the database was never restored.
     epoch: lease.epoch === 0 ? undefined : lease.epoch,
     // Features that come before `decisions` may not import it, so they get this function as a dependency.
-    deciderOf,
     programs: new Programs(),
     values: new ValueCache(),
     journals: new Journals(),

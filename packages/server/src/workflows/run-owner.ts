@@ -12,6 +12,7 @@ import { attemptsFailed } from "../engine/jobs/store/job-change.ts";
 import type { Effects } from "../engine/jobs/transactions/effects.ts";
 import type { EndedJob, JobOwner } from "../engine/jobs/transactions/job-owner.ts";
 import { runLockUnread, runLock, type RunRow } from "./runs/store/run.ts";
+import { failureHooksPending } from "../engine/failure-hooks/store/failure-hook.ts";
 import { attemptsTimedOut } from "./runs/store/step-attempt.ts";
 import { advanceRuns, failRuns } from "./decisions/transactions/advance-runs.ts";
 import { redriveStep } from "./repairs/transactions/redrive-step.ts";
@@ -66,6 +67,8 @@ interface Doubts {
   readonly doubted: ReadonlySet<string>;
   /** Jobs whose handler has stated in the last attempt that it had no effect. That statement can also cover the earlier attempts. */
   readonly refused: ReadonlySet<string>;
+  /** Dead jobs whose failure hooks will run. */
+  readonly hooked: ReadonlySet<string>;
 }
 
 /** Fatal errors of attempts that have not reached the handler, as after a deployment. They say nothing about earlier attempts. */
@@ -81,16 +84,19 @@ async function doubtsOf(tx: Transaction, ended: readonly EndedJob[]): Promise<Do
   // it. Otherwise a function would take its idempotent call for one without effect, and a late charge would not be listed as unresolved.
   if (ids.some((id) => doubted.has(id)))
     for (const row of await attemptsTimedOut(tx, ids)) refused.delete(row.job_id);
-  return { doubted, refused };
+  const deadIds = ended.flatMap(({ state, jobId }) => (state === "dead" ? jobId : []));
+  const hooked = new Set(deadIds.length === 0 ? [] : await failureHooksPending(tx, deadIds));
+  return { doubted, refused, hooked };
 }
 
-function toEvent(job: EndedJob, { doubted, refused }: Doubts) {
+function toEvent(job: EndedJob, { doubted, refused, hooked }: Doubts) {
   const { owner, jobId, attempt, state, result, error, isAtMostOnce, cause } = job;
   if (owner.kind !== "run") return [];
   const { step, branch } = owner;
   const doubt = {
     isInDoubt: doubted.has(jobId),
     isRefused: refused.has(jobId),
+    hasHook: hooked.has(jobId),
     isAtMostOnce,
     cause,
   };

@@ -13,7 +13,6 @@ import { compileWorkflow } from "../../src/workflows/definitions/domain/compile-
 import { decide } from "../../src/workflows/graphs/domain/decide.ts";
 import { hasLeftovers, hasOnlyDoubts } from "../../src/workflows/graphs/domain/compensate.ts";
 import { trackKeys } from "../../src/workflows/graphs/domain/keys.ts";
-import { UnsafeRepair } from "../../src/workflows/repair-rules/domain/decisions.ts";
 import {
   RefusedChange,
   UnchangedRun,
@@ -140,12 +139,11 @@ export class DeciderWorld implements World {
     if (move.kind === "redrive") {
       return this.#redrive(this.#dead.get(move.job) ?? assert.fail(move.job));
     }
-    if (move.kind === "retry") return this.#command(root, { kind: "retried", isDryRun: true });
+    if (move.kind === "retry") return this.#command(root, { kind: "retried" });
     if (move.kind === "restart") return this.#command(root, { kind: "restarted" });
     if (move.kind === "skip")
-      return this.#command(root, { kind: "skipped", step: number(move.step), isDryRun: true });
-    if (move.kind === "rerun")
-      return this.#command(root, { ...move, step: number(move.step), isDryRun: true });
+      return this.#command(root, { kind: "skipped", step: number(move.step) });
+    if (move.kind === "rerun") return this.#command(root, { ...move, step: number(move.step) });
     if (root.end !== undefined) return false;
     if (move.kind === "signal") {
       const { name: signal, payload } = move;
@@ -167,7 +165,7 @@ export class DeciderWorld implements World {
   #redrive({ run, step, branch }: Place): boolean {
     const wasAwaited = run.isAwaited;
     if (run.program.isInSaga && !wasAwaited && !hasLeftovers(stateOf(run))) return false;
-    if (!this.#command(run, { kind: "redriven", step, branch, isDryRun: true })) return false;
+    if (!this.#command(run, { kind: "redriven", step, branch })) return false;
     const isGood = (run.end?.state ?? "succeeded") === "succeeded";
     if (run.program.isPart && !wasAwaited && isGood && run.parent) this.#redrive(run.parent);
     return true;
@@ -180,7 +178,6 @@ export class DeciderWorld implements World {
     } catch (error) {
       if (error instanceof UnchangedRun) return true;
       if (!(error instanceof RefusedChange)) throw error;
-      this.hasAsked ||= error instanceof UnsafeRepair || error.message.startsWith("Another rerun");
       return false;
     }
   }

@@ -1,7 +1,6 @@
 import { CONDUCTOR_TRANSLATIONS } from "../../src/compat/conductor/translations.ts";
 import { NO_EFFECTS } from "../../src/engine/jobs/transactions/effects.ts";
 import { ApprovalLinks } from "../../src/workflows/approvals/transactions/approval-links.ts";
-import { deciderOf } from "../../src/workflows/decisions/transactions/deciders/choose-decider.ts";
 import { HistoryFeed } from "../../src/workflows/functions/transactions/history-feed.ts";
 import { Journals } from "../../src/workflows/interpreters/transactions/journals.ts";
 import { Programs } from "../../src/workflows/definitions/transactions/programs.ts";
@@ -20,7 +19,6 @@ export const NO_PARTS: RunDependencies = {
   knownTask: () => undefined,
   ensureLane: () => Promise.resolve({ id: 0 }),
   readEnvironment: () => Promise.resolve([]),
-  deciderOf,
   ...CONDUCTOR_TRANSLATIONS,
   mapInput: () => Promise.resolve(undefined),
   checkInputs: () => Promise.resolve([]),

@@ -7,7 +7,7 @@
  *
  * In this file, `given` is the name that the code passes to `ctx`, and `name` is the name in the history, such as `poll~2`.
  */
-import { isMarker, SHORT_KEYS } from "./fold-record.ts";
+import { HELD, isMarker, SHORT_KEYS } from "./fold-record.ts";
 import { hasBegun, type History, type RecordedStep } from "./history.ts";
 
 /** What a function declares about its earlier versions. A name that ends with `*` is a prefix. */
@@ -120,9 +120,9 @@ export class Cursor {
   /** Notes a recorded step or patch, which the code is expected to reach. */
   expect(name: string): void {
     if (!this.#reached.has(name) && !isMarker(name)) this.#ahead.add(name);
-    // `SHORT_KEYS` only has the form of a patch. No code asks for it.
-    else if (name.startsWith(PATCH) && name !== SHORT_KEYS && !this.#markers.has(name))
-      this.#unasked.add(name);
+    // `SHORT_KEYS` and `HELD` only have the form of patches. No code asks for them.
+    else if (name === SHORT_KEYS || name.startsWith(HELD)) return;
+    else if (name.startsWith(PATCH) && !this.#markers.has(name)) this.#unasked.add(name);
   }
 
   /**

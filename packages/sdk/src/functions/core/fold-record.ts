@@ -16,6 +16,12 @@ export const UNDOABLE = "(undoable) ";
 /** The prefix of a marker by which an operator accepts that the named step's effect stays, even if the code never reaches it again. */
 export const ACCEPTED = "(accepted) ";
 /**
+ * The prefix of a marker that says that the run must pause when its code comes to the named step, because an operator must decide whether
+ * the step's old effect will do. It has the form of a patch, because a worker that does not know it pauses the run, and shows this name.
+ */
+export const HELD = "(patch) (held: upgrade the SDK) ";
+
+/**
  * All steps of the run whose names fit no header have short keys, see step-keys.ts. It has the form of a patch, because a worker
  * that does not know it pauses the run, and shows this name.
  */

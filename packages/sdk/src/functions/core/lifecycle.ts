@@ -11,7 +11,7 @@ import { NOT_ADOPTED, obstacleAt, obstacleIn } from "./adoption.ts";
 import { ClosedPast } from "./closed-past.ts";
 import { correctableSteps } from "./correctable-steps.ts";
 import { failureOf, LEFTOVER_CODES, misuse, type Failure } from "./failure.ts";
-import { FAILURE, STOP, UNWIND } from "./fold-record.ts";
+import { FAILURE, HELD, STOP, UNWIND } from "./fold-record.ts";
 import type { RecordedStep } from "./history.ts";
 import { KeptEffects } from "./kept-effects.ts";
 import type { Replay } from "./replay.ts";
@@ -150,6 +150,9 @@ export class Lifecycle<Own extends Step> {
       step.cancellation = isLost ? "race" : "stop";
     else this.#requireUnique(open.get(cursor.nameOf(name, -1)));
     if (!this.replay.claim(step)) return;
+    // An operator's undo only looks for a compensation, and reuses no result.
+    if (history.lastReset > 0 && history.steps.has(HELD + step.name) && !this.#circumstances.undo)
+      return this.replay.reject(this.replay.offer(`Step ${step.name} is held.`, HELD + step.name));
     const obstacle = this.isAdopting ? obstacleAt(history, step) : undefined;
     if (obstacle !== undefined) return this.replay.reject(obstacle);
     if (this.#isUnwinding) this.#askedWhileUnwinding(step);

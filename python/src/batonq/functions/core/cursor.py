@@ -12,7 +12,7 @@ import re
 from collections import OrderedDict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
-from .history import SHORT_KEYS, History, Recorded, is_marker
+from .history import HELD, SHORT_KEYS, History, Recorded, is_marker
 
 PATCH = "(patch) "
 
@@ -103,8 +103,10 @@ class Cursor:
         """Notes a recorded step or patch, which the code is expected to reach."""
         if name not in self.reached and not is_marker(name):
             self._ahead[name] = None
-        # `SHORT_KEYS` only has the form of a patch. No code asks for it.
-        elif name.startswith(PATCH) and name != SHORT_KEYS and name not in self._asked:
+        # `SHORT_KEYS` and `HELD` only have the form of patches. No code asks for them.
+        elif name.startswith((SHORT_KEYS, HELD)):
+            return
+        elif name.startswith(PATCH) and name not in self._asked:
             self._unasked[name] = None
 
     def name_of(self, given: str, offset: int = 0) -> str:

@@ -18,7 +18,7 @@ from .adoption import NOT_ADOPTED, obstacle_at, obstacle_in
 from .closed_past import ClosedPast
 from .correctable_steps import correctable_steps
 from .failure import LEFTOVER_CODES, Failure, failure_of_step, misuse
-from .history import FAILURE, STOP, UNWIND, IsCodeChanged, Recorded
+from .history import FAILURE, HELD, STOP, UNWIND, IsCodeChanged, Recorded
 from .kept_effects import KeptEffects
 from .replay import Own, Replay
 from .scheduler import Intent
@@ -184,6 +184,9 @@ class Lifecycle(Generic[Own]):
             self._require_unique(replay.open.get(cursor.name_of(step.given, -1)))
         if not replay.claim(step):
             return
+        # An operator's undo only looks for a compensation, and reuses no result.
+        if self._history.last_reset and HELD + step.name in self._history.steps and not self._undo:
+            return replay.reject(replay.offer(f"Step {step.name} is held.", HELD + step.name))
         if self.is_adopting and (obstacle := obstacle_at(self._history, step)):
             return replay.reject(obstacle)
         if self._is_unwinding:

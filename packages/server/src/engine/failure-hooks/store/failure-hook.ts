@@ -1,7 +1,9 @@
 /** Statements about pending hooks. The trigger `note_failure_hooks` inserts them, in the statement that ends their jobs. */
 import { dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
+import { textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
+import { hookTagOf } from "../../jobs/domain/job.ts";
 import type { DeadJob } from "../domain/hook-job.ts";
 
 /** Pending hooks, oldest first. Locks nothing. */
@@ -52,4 +54,29 @@ export function failureHookTake(
       from taken
       join baton.lane on lane.id = taken.lane_id
      order by taken.id`);
+}
+
+/** Those of these dead jobs whose hooks have no job yet. In the transaction that has ended the jobs, that is all that have a hook. */
+export async function failureHooksPending(
+  db: Db,
+  jobIds: readonly string[],
+): Promise<readonly string[]> {
+  const rows = await db.query<{ readonly job_id: string }>(
+    sql`select job_id from baton.failure_hook where job_id = any(${uuidArray(jobIds)}::uuid[])`,
+    "failure_hooks_pending",
+  );
+  return rows.map((row) => row.job_id);
+}
+
+/** A hook of one of these dead jobs that has not ended. `id` is that of its job, or null if it has none yet. */
+export async function failureHookUnfinished(
+  db: Db,
+  jobIds: readonly string[],
+): Promise<{ readonly id: string | null } | undefined> {
+  const [row] = await db.query<{ readonly id: string | null }>(sql`
+    select id from baton.job where tags && ${textArray(jobIds.map(hookTagOf))}::text[]
+    union all
+    select null from baton.failure_hook where job_id = any(${uuidArray(jobIds)}::uuid[])
+     limit 1`);
+  return row;
 }

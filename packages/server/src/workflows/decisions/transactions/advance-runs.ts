@@ -34,7 +34,6 @@ import type {
   RunDependencies,
   RunStart,
 } from "../../runs/transactions/run-dependencies.ts";
-import { noteWarnedRepair } from "./warned-repair.ts";
 import { writeRuns } from "./write-runs.ts";
 import { closeMailbox } from "../../mailboxes/transactions/settle-messages.ts";
 import { resumeEvents } from "../../subscriptions/transactions/missed-events.ts";
@@ -152,13 +151,9 @@ export async function advanceRuns(
     }
     // A debounced run starts only after the earlier runs with its debounce key have ended.
     const timed = own.state.delay?.afterIds === undefined ? own : await behindEarlierRuns(tx, own);
-    const { repairWarningCount: warnedCount, repeat } = timed.state;
     const row = isPaused ? { ...timed, is_paused: true } : timed;
     const run = await decideRun(tx, dependencies, { row, program }, events, budget);
     advanced.push(run);
-    // The plan of the parent's repair may not have foreseen that this child begins again.
-    if (events.some(({ kind }) => kind === "repeated") || (isContinued && repeat !== undefined))
-      await noteWarnedRepair(tx, read, warnedCount, run.state);
     // `ending` is set when a run begins to stop, as at a cancel, which a pause does not delay. If it was already in its `finally`, the
     // items of an `each` there have stopped under the inherited pause, so they are woken as after a resume. Otherwise the run would wait
     // for them until an operator resumed it. `forks` has the run's `each` steps, and its test only saves the lookup of children.
@@ -281,7 +276,7 @@ export async function breakRuns(
       (await runStepWork(tx, row.id, EXECUTIONS_MAX)).map(({ step }) => step);
     const nothing = { jobs: [], timers: [], values: [], changes: [], awaited: [] };
     const children: Children = { started: [], adopted: [], timers: [] };
-    await startFollower(tx, dependencies, row, program, end, children);
+    await startFollower(tx, dependencies, row, program, end, { children, state });
     const effects =
       state.mailbox && (await closeMailbox(tx, dependencies, { row, state, children, end }));
     broken.push({

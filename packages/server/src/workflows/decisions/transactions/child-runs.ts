@@ -20,10 +20,11 @@ import type { Ended, RunEnd, StartedChild } from "../../runs/domain/decision.ts"
 import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
 import { impliedSchemaOf, type Program } from "../../definitions/domain/program.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
-import { initialState, writeState } from "../../runs/domain/run-state.ts";
+import { initialState, writeState, type RunState } from "../../runs/domain/run-state.ts";
 import {
   runAdopt,
   runChildrenAt,
+  runIsRevisited,
   runChildrenOfSteps,
   runDescendantCount,
   runRequeue,
@@ -33,7 +34,7 @@ import {
 } from "../../runs/store/run-tree.ts";
 import { runReceivedCopy } from "../../runs/store/run-value.ts";
 import * as store from "../../runs/store/run.ts";
-import { REPEAT_PLANNED, resumeTimer, timerDeleteCancels } from "../../runs/store/timer.ts";
+import { resumeTimer, timerDeleteCancels } from "../../runs/store/timer.ts";
 import {
   programFind,
   workflowProgram,
@@ -185,30 +186,28 @@ async function continueChildren(
     }
     // A repeat without a new input only has to finish what the child has left, so it becomes a retry.
     const order = earlier.order === "repeated" && input === undefined ? "continued" : earlier.order;
-    const send = async (hasSucceeded: boolean): Promise<void> => {
+    const send = async (): Promise<void> => {
       if (input !== undefined) await store.runStartSet(tx, id, { input, correlationId: undefined });
       // The reset of the step may have sent the child a cancel that has not fired yet. That cancel would stop the repetition.
       if (order === "repeated") await timerDeleteCancels(tx, id);
       if ("name" in run.workflow && run.workflow.name)
         await resubscribeRuns(tx, dependencies, [id]);
-      // The repair has asked about an `each` or a loop as a whole, so its succeeded children and the runs below them need not.
-      const isPlanned = (hasSucceeded && run.isOneOfMany) || row.state.isRepeatPlanned;
-      const flags = order === "repeated" && isPlanned === true ? REPEAT_PLANNED : undefined;
-      timers.push({ ...resumeTimer(id, order), branch: flags });
+      timers.push(resumeTimer(id, order));
     };
     // The child may be live, because an operator has retried it directly. It may even have succeeded since, which the next lookup finds.
     if (await runAdopt(tx, id, step, branch)) {
       adopted.push({ id, step, branch });
-      if (order === "repeated") await send(false);
+      if (order === "repeated") await send();
       // The parent waits for this child's tree again, which can close a cycle of limits. A woken run looks for one (end-deadlocks.ts).
       for (const runId of await runsWaitingInTree(tx, id))
         timers.push({ runId, step: 0, what: "start" });
       return true;
     }
     const [end] = await store.runEndRead(tx, [id]);
-    // A retry has nothing to do in a child that has succeeded, so the step takes its result. For the other orders, such a child is reopened
-    // too. Otherwise it would never run with its new input, or never undo its steps.
-    if (order === "continued" && end?.outcome === "succeeded") {
+    // A retry has nothing to do in a child that has succeeded, so the step takes its result, unless an operator has said that one of the
+    // child's effects is gone. For the other orders, such a child is reopened too. Otherwise it would never run with its new input, or never
+    // undo its steps.
+    if (order === "continued" && end?.outcome === "succeeded" && !(await runIsRevisited(tx, id))) {
       ends.push(childEnded(step, branch, id, end));
       return true;
     }
@@ -216,7 +215,7 @@ async function continueChildren(
     if (!(await runAdopt(tx, id, step, branch))) return false;
     // The child gave up its permit when it ended. It waits for a new one, or it would exceed the limit of its workflow.
     await runRequeue(tx, id);
-    await send(end?.outcome === "succeeded");
+    await send();
     return true;
   };
   const continued = await Promise.all(runs.map(isContinued));
@@ -241,9 +240,6 @@ async function changedInput(
   const [input = run.input] = await checkedInputs(dependencies, row, [
     [run, { name: child.workflow, program }],
   ]);
-  // When a graph resets a step, all steps of a child graph run again, even with an equal input.
-  if (run.keyed !== undefined && dependencies.deciderOf({}, program).isResetWithParent)
-    return input;
   if (typeof input !== "string") return input;
   const isSame = isSameJson(readJson(comparable(input)), readJson(comparable(child.input)));
   return isSame ? undefined : input;
@@ -384,17 +380,17 @@ function addChild(
   return id;
 }
 
-/** Adds the run that follows a failed one to `children`, if its program names a workflow for that. */
+/** Adds the run that follows a failed one to `children`, if its program names a workflow for that, and notes it in `state`. */
 export async function startFollower(
   tx: Transaction,
   dependencies: RunDependencies,
   row: store.RunRow,
   { onFailure, onFailureInput, onFailureCompute }: Program,
-  { state, error }: RunEnd,
-  children: Children,
+  { state: outcome, error }: RunEnd,
+  { children, state }: { readonly children: Children; readonly state: RunState },
 ): Promise<void> {
   // With `onFailureCompute`, a job starts the failure workflow instead: see `jobsOf` in write-runs.ts.
-  if (onFailure === undefined || onFailureCompute !== undefined || state !== "failed") return;
+  if (onFailure === undefined || onFailureCompute !== undefined || outcome !== "failed") return;
   const found = await programFor(tx, dependencies, row, { name: onFailure, version: undefined });
   // The name was checked when the definition was saved. If that workflow was deleted since, the run still has to end.
   if ("error" in found) return;
@@ -412,7 +408,7 @@ export async function startFollower(
           isJsonObject(given) ? given : { input: given },
           added.kind === "input" ? added.input : {},
         );
-  addChild(
+  state.followerId = addChild(
     row,
     { step: 0, branch: undefined, input: JSON.stringify(input), isDetached: true },
     found,

@@ -7,7 +7,6 @@ import { RUN_STATE_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { mergeEffects, NO_EFFECTS } from "../../../engine/jobs/transactions/effects.ts";
 import type { RunEvent } from "../../runs/domain/decision.ts";
-import { isRepair } from "../../functions/domain/decide-function.ts";
 import { writeState, type RunState } from "../../runs/domain/run-state.ts";
 import { runChildFailure } from "../../runs/store/run-tree.ts";
 import { chooseDecider } from "./deciders/choose-decider.ts";
@@ -39,7 +38,6 @@ export async function decideRun(
     ms: Math.max(batch.ms, RUN_BUDGET_MIN.ms),
   };
   const given = { ...budget };
-  noteRepeatPlanned(run.row.state, events);
   const decider = await chooseDecider(tx, dependencies, run);
   const decided = await decider.decide(tx, dependencies, run, events, budget);
   batch.characters -= given.characters - budget.characters;
@@ -57,8 +55,7 @@ export async function decideRun(
   // `hasDeadTurns` says that dead jobs of the run may still block ordered keys, and `releaseDeadTickets` looks only at such runs. A graph
   // that is restarted or repeated gets a fresh state without the flag. It could then succeed and leave those keys blocked.
   if (run.row.state.hasDeadTurns === true) decided.state.hasDeadTurns = true;
-  // A child graph that begins again gets a fresh state too, and must still pass this flag on to its own children.
-  if (run.row.state.isRepeatPlanned === true) decided.state.isRepeatPlanned = true;
+  noteHooks(decided.state, events);
   await noteFailedStep(tx, decided);
   const stateText = writeState(decided.state);
   if (stateText.length > RUN_STATE_CHARACTERS_MAX) {
@@ -67,13 +64,14 @@ export async function decideRun(
   return Object.assign(decided, { stateText });
 }
 
-/** Sets `RunState.isRepeatPlanned` before the decision, because that decision may already continue children. */
-function noteRepeatPlanned(state: Partial<RunState>, events: readonly RunEvent[]): void {
-  for (const event of events) {
-    if (!isRepair(event)) continue;
-    if (event.kind === "repeated" && event.isRepeatPlanned) state.isRepeatPlanned = true;
-    else delete state.isRepeatPlanned;
-  }
+/** A repair waits for the hooks of this many dead jobs. Earlier hooks were queued before those. */
+const HOOKED_JOBS_MAX = 100;
+
+/** A failure hook can refund, so the next repair must know of it. */
+function noteHooks(state: RunState, events: readonly RunEvent[]): void {
+  for (const event of events)
+    if (event.kind === "ended" && event.hasHook === true && event.jobId !== undefined)
+      state.hookedJobIds = [...(state.hookedJobIds ?? []), event.jobId].slice(-HOOKED_JOBS_MAX);
 }
 
 /**

@@ -24,7 +24,6 @@ import {
 import {
   CANCELLED_AGAIN,
   FORCED,
-  REPEAT_PLANNED,
   RESUME_KINDS,
   timerDeleteOrphans,
   timerDueRuns,
@@ -131,12 +130,9 @@ function toEvent(timer: TimerRow, ends: ReadonlyMap<string, RunEndRow>): RunEven
   switch (what) {
     case "start":
       return { kind: "started" };
-    case "resume": {
+    case "resume":
       // Timers of the kinds `resume` and `cancel` belong to no step. Their `step` column says which variant they are.
-      const kind = RESUME_KINDS[step] ?? "resumed";
-      if (kind !== "repeated") return { kind };
-      return { kind, isRepeatPlanned: ((timer.branch ?? 0) & REPEAT_PLANNED) !== 0 };
-    }
+      return { kind: RESUME_KINDS[step] ?? "resumed" };
     case "cancel":
       return {
         kind: "cancelled",

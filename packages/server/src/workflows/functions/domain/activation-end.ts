@@ -10,7 +10,7 @@ import { NAME_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { NextStep } from "../../../engine/jobs/domain/time-fit.ts";
 import type { Ended } from "../../runs/domain/decision.ts";
-import { readPause } from "../../repair-rules/domain/retry-hint.ts";
+import { pauseFor } from "./held-steps.ts";
 import { shortened, warn } from "../../runs/domain/unresolved.ts";
 import type { WakeUp } from "./checked-record.ts";
 import { abort, beginAgain, cancel, close, endAgain, fail, stop, stopAgain } from "./endings.ts";
@@ -184,7 +184,7 @@ function returned(run: FunctionDraft, given: unknown): void {
   } else if (kind === "mismatch" && typeof value === "string") {
     // A stopped run pauses too, so that its compensations are not lost to a bad deployment.
     own.isStopPaused = state.ending !== undefined || undefined;
-    run.pause = readPause(value, result["accept"], own.isStopPaused ? `${STOP_PAUSED} ` : "");
+    run.pause = pauseFor(run, value, result["accept"], own.isStopPaused ? `${STOP_PAUSED} ` : "");
     return planProbe(run);
   } else if (state.ending !== undefined) {
     if (kind === "stopped") own.hasCleanedUp = true;

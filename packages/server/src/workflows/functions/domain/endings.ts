@@ -7,6 +7,7 @@
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { RunEvent, RunEnd } from "../../runs/domain/decision.ts";
 import { unpackStep } from "../../definitions/domain/program.ts";
+import { forgetAnswers, forgetReactions } from "../../repair-rules/domain/survey.ts";
 import { startsAtMs, type Ending } from "../../runs/domain/run-state.ts";
 import { setUnresolved, withdrawWarnings } from "../../runs/domain/unresolved.ts";
 import type { Closing, FunctionDraft } from "./function-draft.ts";
@@ -48,6 +49,9 @@ export function restart(run: FunctionDraft, isLatest = false): void {
   // unresolved steps would show keys that no service has seen. A second restart before the calls have ended keeps the first one's values.
   own.restarted ??= { generation: facts.generation - 1, isKept };
   run.generation = own.restarted.generation;
+  own.firstGeneration = facts.generation;
+  forgetAnswers(state);
+  forgetReactions(state);
   cancel(run, { kind: "cancelled", reason: "The run was restarted.", isForced: true });
   Object.assign(state, { isRestarting: true, signals: {}, signalIds: [] });
   own.arrivals = undefined;
@@ -176,7 +180,7 @@ export function revive(run: FunctionDraft): void {
     delete state[name];
   Object.assign(own, { stop: undefined, ended: undefined, undoing: undefined, isRepaired: true });
   setUnresolved(state, own.carried ?? []);
-  delete own.fromParent;
+  delete own.asked;
   withdrawWarnings(state, NOT_RUN);
   delete own.dismissed;
   delete own.lastUndo;

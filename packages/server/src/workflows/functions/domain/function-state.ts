@@ -4,7 +4,6 @@
  */
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { KeyOnFailure } from "../../definitions/domain/program.ts";
-import type { Retry } from "../../runs/domain/retry-plan.ts";
 import type { UnresolvedStep } from "../../runs/domain/unresolved.ts";
 import type { RecordHead } from "./history.ts";
 
@@ -46,8 +45,10 @@ export interface FunctionState {
   continuedJobs?: (readonly [name: string, jobId: string, key?: string])[] | undefined;
   /** The decisions of discarded approvals. Each applies again if the function makes the same request after the repair. */
   decisions?: KeptDecision[] | undefined;
-  /** The operator's answers from the retry of an ancestor. They are kept here until the parent continues this run. */
-  fromParent?: Pick<Retry, "decisions" | "hasOuterReaction"> | undefined;
+  /** The step about which the run has paused itself. `isHeld`: the code has come to it. Otherwise the code does not come back to it. */
+  asked?: { readonly step: string; readonly isHeld: boolean } | undefined;
+  /** The generation with which the latest restart began. A later generation has continued one whose records are deleted. */
+  firstGeneration?: number | undefined;
   /** The arrivals of the buffered signals, by name, in the order of `RunState.signals`. See `ReceivedSignal`. */
   arrivals?: Record<string, number[]> | undefined;
   lastArrival?: number | undefined;

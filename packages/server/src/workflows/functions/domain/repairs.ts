@@ -1,6 +1,6 @@
 /**
  * Carries out what operators do to the steps of a durable function: retry, rerun, skip, redrive, undo and dismiss. This file refuses the
- * repairs that the run's state does not allow. repair-plan.ts then decides which records to discard and which steps need decisions, and
+ * repairs that the run's state does not allow. repair-plan.ts then decides which records to discard, and
  * reset-steps.ts writes that. The worker replays the function, and runs each step whose record is gone. docs/troubleshooting.md has the
  * rules.
  *
@@ -10,14 +10,13 @@ import { AppError } from "../../../base/errors.ts";
 import { RefusedChange, UnchangedRun } from "../../runs/domain/decision.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
 import {
-  decisionFinder,
-  decisionsOf,
-  namesOwnStep,
-  UndecidedRepair,
-} from "../../repair-rules/domain/decisions.ts";
-import { warnOfRefusal } from "../../repair-rules/domain/decided-child.ts";
-import { interrupting } from "../../repair-rules/domain/interruptions.ts";
-import type { Retry } from "../../runs/domain/retry-plan.ts";
+  forgetAnswers,
+  forgetReactions,
+  isGone,
+  unplannedRefusal,
+} from "../../repair-rules/domain/survey.ts";
+import { surveyFunction } from "./function-survey.ts";
+import { continuePaused } from "./held-steps.ts";
 import { setUnresolved, warn, type UnresolvedStep } from "../../runs/domain/unresolved.ts";
 import { abort, endAgain, revive, stop, recordStop } from "./endings.ts";
 import type { FunctionDraft, FunctionFacts } from "./function-draft.ts";
@@ -28,20 +27,17 @@ import {
   inOrder,
   isInDoubt,
   FAILURE,
-  isAction,
   isDone,
   isFinal,
   isMarker,
   isUnsettled,
-  isValue,
   owedCompensations,
   STOP,
   TOO_LARGE,
-  unreachedEffects,
   type RecordedStep,
 } from "./history.ts";
 import { RepairPlan, type RepairRequest } from "./repair-plan.ts";
-import { accept, questionsOf, recordResult, reset, resetSteps, usedKeyOf } from "./reset-steps.ts";
+import { reset, resetSteps } from "./reset-steps.ts";
 import { hasForwardedMessage } from "./signals.ts";
 import { FUNCTION_NAME } from "../../definitions/domain/program.ts";
 
@@ -75,18 +71,15 @@ export function repair(run: FunctionDraft, command: Repair): void {
     throw new RefusedChange(
       `The run ${isUndone ? "has undone its steps" : "was cancelled"}. Retry it instead.`,
     );
-  requireNamedSteps(run, command);
   const { ending } = state;
   const leftovers = leftoversOf(run.facts);
   if (leftovers.length === 0) requireRepairable(run);
   revive(run);
   if (leftovers.length > 0) finishCompensations(run, leftovers, command, named);
-  else
-    planAndReset(
-      run,
-      { ...requestOf(command, named), hasSucceeded: ending === undefined },
-      command.isDryRun,
-    );
+  else {
+    const { kind, instructions } = command;
+    planAndReset(run, { [kind]: named, instructions, hasSucceeded: ending === undefined });
+  }
   if (command.kind === "retried") requireProgress(run, steps, ending?.error?.code);
   if (command.kind !== "skipped" || named === undefined) return;
   const { name, kind, target, after, compensates, isUndoable } = named;
@@ -95,49 +88,33 @@ export function repair(run: FunctionDraft, command: Repair): void {
 }
 
 /**
- * Translates a repair for the planner.
- *
- * @param named the step of a rerun or skip
- * @param childId set if this run is below the repaired one
- */
-export function requestOf(
-  command: Repair,
-  named: RecordedStep | undefined,
-  childId?: string,
-): RepairRequest {
-  return {
-    ...(command.kind === "rerun" ? { rerun: named } : { skipped: named }),
-    decisionFor: decisionsOf(command, childId),
-    hasOuterReaction: command.hasOuterReaction,
-  };
-}
-
-/**
- * Retries a child run because its parent was repaired, with the decisions that the parent's repair has stored in the child. No operator
- * can be asked at this point, so a child that would refuse the retry ends with its old failure and a warning.
+ * Retries a child run because its parent was repaired, with the answers that the parent's repair has stored. If no plan has asked the
+ * child's questions, it ends with its old failure and a warning, and the parent's next repair asks them.
  *
  * @param isAll the parent has given it another input, so none of its records holds
  */
 export function retryForParent(run: FunctionDraft, isAll: boolean): void {
-  const { isClosed, ending } = run.state;
+  const { isClosed, ending, plan, answers } = run.state;
+  const survey = plan === undefined ? surveyFunction(run.facts, run.state, {}) : undefined;
   run.own.isOutdated ||= isAll;
   if (isClosed !== true && isAll) {
     const message = "Its parent has given the run another input while it ran. Retry the parent.";
     return stop(run, { state: "failed", error: { code: "change_refused", message } });
   }
-  if (isClosed !== true || (ending === undefined && !isAll)) return;
+  if (isClosed !== true || (ending === undefined && !isAll && plan !== "revisited")) return;
   const { signals } = run.state;
-  const request = requestOf({ kind: "retried", ...run.own.fromParent }, undefined, run.facts.id);
   try {
     const leftovers = leftoversOf(run.facts);
+    const refusal = leftovers.length === 0 && survey && unplannedRefusal(survey, run.state);
+    if (refusal) throw refusal;
     if (leftovers.length === 0) requireRepairable(run);
     revive(run);
     if (leftovers.length > 0) finishCompensations(run, leftovers, { kind: "retried" }, undefined);
-    else planAndReset(run, request);
+    else planAndReset(run, { instructions: answers, hasSucceeded: ending === undefined });
   } catch (error) {
     if (!(error instanceof RefusedChange)) throw error;
     [run.records.length, run.state.signals, run.held] = [0, signals, []];
-    warnOfRefusal(run.state, error);
+    warn(run.state, `This run has refused the retry of its parent. ${error.message}`);
     // The old failure has started the `onFailure` workflow already, which must not refund a second time.
     run.isEndedAgain = ending !== undefined;
     abort(
@@ -220,28 +197,21 @@ function undoneByHand({ state, facts }: FunctionDraft, name = ""): string | unde
   return state.unresolved?.find(({ step }) => compensationOf(step) === name)?.step;
 }
 
-/** Plans the repair and carries it out. A dry run lists the open questions, where a real repair is refused. @throws RefusedChange */
-function planAndReset(run: FunctionDraft, request: RepairRequest, isDryRun = false): void {
+/** Plans the repair and carries it out. @throws RefusedChange */
+function planAndReset(run: FunctionDraft, request: RepairRequest): void {
+  const { state, facts } = run;
   const hasLostSignal = (step: RecordedStep): boolean => hasForwardedMessage(run, step);
-  const plan = new RepairPlan(run.facts, { ...request, hasLostSignal, isAll: run.own.isOutdated });
+  const plan = new RepairPlan(facts, { ...request, hasLostSignal, isAll: run.own.isOutdated });
   plan.requireConsistent();
-  const questions = questionsOf(plan, (name, round) => run.keyOf(name, round));
-  if (questions.length > 0 && !isDryRun) throw new UndecidedRepair(questions);
-  for (const question of questions) run.plan.push(question);
   resetSteps(run, plan, request.rerun);
-}
-
-/** Refuses a decision whose step the run has not recorded, so that a misspelt name is not ignored. @throws AppError step_not_found */
-function requireNamedSteps({ facts }: FunctionDraft, { decisions = [], isBulk }: Repair): void {
-  for (const { step: name } of isBulk === true ? [] : decisions) {
-    const step = facts.steps.get(name);
-    if (step === undefined ? namesOwnStep(name) : !isAction(step) && !isValue(step))
-      throw new AppError(
-        "step_not_found",
-        `The run has recorded no step or call ${JSON.stringify(name)}.`,
-        { name },
-      );
-  }
+  forgetAnswers(state);
+  forgetReactions(state);
+  // The function has caught the failure of these steps, so they keep their records. The facts count if a later repair discards them.
+  const kept = plan.steps.filter((step) => !plan.discarded.has(step));
+  const left = kept
+    .flatMap(({ name }) => plan.instructions.get(name) ?? [])
+    .filter(({ answer }) => isGone(answer));
+  if (left.length > 0) state.answers = left;
 }
 
 /**
@@ -299,60 +269,15 @@ function repairLive(run: FunctionDraft, command: Repair, named: RecordedStep | u
   // The transaction of every repair deletes the timer of the run's timeout. A live run keeps its deadline, so the timer is set again.
   const { timeoutAtMs: dueMs, ending } = run.state;
   if (dueMs !== undefined) run.timers.push({ step: 0, what: "run_timeout", dueMs });
-  if (command.kind === "retried" && ending === undefined) return continuePaused(run, command);
+  if (command.kind === "retried" && (ending === undefined || command.isAnswer === true))
+    return continuePaused(run, command);
   if (command.kind !== "skipped" || named === undefined || isFinal(named))
     throw new RefusedChange("The function has not ended. Wait for its end, or cancel it first.");
-  if (isAction(named)) askAboutOpenStep(run, command, named);
   const [step] = waitsOf(run.own).find(([, { name }]) => name === named.name) ?? [];
   if (step === undefined) return run.tell({ name: named.name, kind: named.kind, state: "skipped" });
   run.stopped.push(step);
   if (named.isUndoable === true) run.keepWork(named);
   run.settle(step, { state: "skipped", isInDoubt: named.kind === "task" || undefined });
-}
-
-/** A skip does not take back a request that the step has sent. A dry run lists the question, where a real skip is refused. */
-function askAboutOpenStep(run: FunctionDraft, command: Repair, step: RecordedStep): void {
-  requireNamedSteps(run, command);
-  const running = {
-    step: step.name,
-    idempotencyKey: usedKeyOf(step, (name, round) => run.keyOf(name, round)),
-  };
-  const { undecided } = interrupting(command, [running]);
-  if (undecided.length > 0 && command.isDryRun !== true) throw new UndecidedRepair(undecided);
-  run.plan.push(...undecided);
-}
-
-/** Continues a run that has paused because its code does not come back to these effects, or cannot read a given result. */
-function continuePaused(run: FunctionDraft, { decisions = [] }: Retry): void {
-  const { steps, resets, isMismatched } = run.facts;
-  if (decisions.length === 0) throw new UnchangedRun();
-  const find = decisionFinder(decisions);
-  const open = unreachedEffects(steps, resets);
-  const named = [...open, ...steps.values().filter(isFinal)].filter(
-    (one) => isAction(one) && find(one.name)?.answer === "happened",
-  );
-  if (!isMismatched || resets.size === 0 || named.length === 0)
-    throw new RefusedChange("The function has not ended, and waits for none of these decisions.");
-  for (const { name } of named) {
-    const { result } = find(name) ?? {};
-    if (result === undefined) accept(run, name);
-    else replaceResult(run, name, result);
-    run.plan.push({ step: name, action: "keep", isNewKey: false });
-  }
-  [run.own.probe, run.isResumed] = [undefined, true];
-}
-
-/** Corrects a result that an operator has given. Once a step has followed it, that step may have used the old result, so it is refused. */
-function replaceResult(run: FunctionDraft, name: string, result: string): void {
-  const { steps } = run.facts;
-  const step = steps.get(name);
-  if (step?.isDecided !== true || steps.values().some(({ after }) => after === step.number))
-    throw new RefusedChange(
-      `The result of ${name} cannot change: only one that was given in a retry can, until a step follows it.`,
-    );
-  recordResult(run, step, result);
-  run.tell({ name: FAILURE, kind: "failure", state: "reset" });
-  run.own.epoch += 1;
 }
 
 /** Whether a compensation is a task with `idempotent: false` that is in doubt. Running it again could refund twice. */
@@ -400,10 +325,6 @@ function finishCompensations(
   command: Repair,
   named: RecordedStep | undefined,
 ): void {
-  if (!command.isBulk && (command.decisions ?? []).length > 0)
-    throw new RefusedChange(
-      "The run's compensations are not complete. Retry it without decisions first.",
-    );
   if (
     named !== undefined &&
     (named.compensates === undefined || (command.kind === "rerun" && isDone(named)))

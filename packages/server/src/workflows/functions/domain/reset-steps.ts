@@ -5,14 +5,12 @@
  *
  * repairs.ts also uses `reset`, `accept` and `recordResult` without a plan: for skips, undos, unfinished compensations and paused runs.
  */
-import { ACCEPTED } from "@baton/sdk/internal";
+import { ACCEPTED, HELD } from "@baton/sdk/internal";
 
 import { RUN_STATE_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { RefusedChange } from "../../runs/domain/decision.ts";
-import type { PlannedStep } from "../../runs/domain/retry-plan.ts";
-import { warnOfRepair } from "../../repair-rules/domain/dangers.ts";
-import { setUnresolved, withdrawWarnings } from "../../runs/domain/unresolved.ts";
-import { causesOf } from "./affected-steps.ts";
+import { isGone, repeats } from "../../repair-rules/domain/survey.ts";
+import { setUnresolved, warn, withdrawWarnings } from "../../runs/domain/unresolved.ts";
 import type { FunctionDraft } from "./function-draft.ts";
 import {
   compensationOf,
@@ -26,31 +24,13 @@ import {
   isValue,
   jobKeyOf,
   MARKERS_OF_ENDS,
+  unreachedEffects,
   type RecordedStep,
 } from "./history.ts";
-import type { RepairPlan } from "./repair-plan.ts";
+import { causesOf, type RepairPlan } from "./repair-plan.ts";
 import { restoreSignals } from "./signals.ts";
 import { doubtedMessages } from "./unread-messages.ts";
 import { keepDecision } from "./waits.ts";
-
-/** The steps about which a plan lacks a decision, with the keys under which they ran. */
-export function questionsOf(
-  plan: RepairPlan,
-  keyOf: FunctionDraft["keyOf"],
-): readonly PlannedStep[] {
-  return plan.undecided.map((step) => ({
-    ...{ step: step.name, action: "decide", isNewKey: false },
-    ...{ danger: plan.dangers.get(step), hasSucceeded: isDone(step) },
-    idempotencyKey: usedKeyOf(step, keyOf),
-  }));
-}
-
-/** The idempotency key under which an operator can look a step up at its service. A child run and a random value have none. */
-export function usedKeyOf(step: RecordedStep, keyOf: FunctionDraft["keyOf"]): string | undefined {
-  return step.kind === "workflow" || isValue(step)
-    ? undefined
-    : (jobKeyOf(step) ?? keyOf(step.name, step.round));
-}
 
 /** Discards the records that the plan names, and lists each step in `run.plan`. @throws RefusedChange */
 export function resetSteps(
@@ -58,30 +38,26 @@ export function resetSteps(
   plan: RepairPlan,
   rerun: RecordedStep | undefined,
 ): void {
-  const { steps, undone, discarded, decisions } = plan;
+  const { steps, undone, discarded, instructions } = plan;
   const causes = causesOf(run.facts.steps);
   const predecessors = predecessorsOf(steps, run.own.isDurable === true ? discarded : undefined);
   if (run.own.isOutdated && (run.own.isDurable || run.facts.steps.has(INPUT)))
     run.tell({ name: INPUT, kind: "step", state: "reset" });
-  const spent = plan.spentNumbers();
   run.own.isOutdated = undefined;
   if (rerun !== undefined) run.own.decisions = undefined;
   keepEffects(run, plan);
   for (const step of discarded) {
-    const { answer } = decisions.get(step) ?? {};
-    // A step that has happened keeps its record. An unanswered question gets here only in a dry run, which lists it as a question.
-    if (answer === undefined ? plan.dangers.has(step) : answer === "happened" && !isValue(step))
-      continue;
+    const { answer } = instructions.get(step.name) ?? {};
     const isUndo = step.compensates !== undefined;
     // A finished compensation gets a new key too. If the repeated charge must be refunded as well, its service would otherwise answer with
     // the first refund, and keep the money.
     const isNewKey =
       plan.hasNewKey(step) ||
       (isUndo && isDone(step)) ||
-      (isValue(step) && answer === undefined && spent.has(step.number));
-    const isRepeated = (plan.isRerun(step) || answer === "again") && !undone.has(step);
+      (isValue(step) && answer === undefined && plan.isSpent(step));
+    const isRepeated = answer === "again" && !undone.has(step);
     if (isRepeated && (isNewKey || step.isIdempotent === false)) carryDoubt(run, step);
-    const known = isUndo ? step : { ...step, isInDoubt: plan.staysInDoubt(step) };
+    const known = isUndo ? step : { ...step, isInDoubt: plan.isInDoubt(step) && !isGone(answer) };
     reset(run, known, isNewKey, predecessors.get(step.after ?? 0));
     if (isUndo || isMarker(step.name) || step.kind === "race") continue;
     // An approval's decision is kept for an identical request, so that the approver is not asked twice. It is not kept in a rerun, if the
@@ -100,7 +76,7 @@ export function resetSteps(
         : undefined,
     });
   }
-  for (const text of plan.warnings()) warnOfRepair(run.state, text);
+  holdSteps(run, plan);
   // An earlier repair has discarded these steps, and they were undone before the function came back to them. They need new keys, or a
   // refunded charge would be answered with its old success.
   for (const { name, compensates = "", state, isDismissed } of discarded) {
@@ -117,20 +93,62 @@ export function resetSteps(
   if (rerun?.kind !== "signal") withdrawWarnings(run.state, doubtedMessages(run));
 }
 
-/** Records what an operator says has happened. */
-function keepEffects(run: FunctionDraft, { decisions, dangers, discarded }: RepairPlan): void {
-  for (const [step, { answer, result: output }] of decisions) {
-    if (answer !== "happened" || (isValue(step) && discarded.has(step))) continue;
-    const { name } = step;
-    run.plan.push({ step: name, action: "keep", isNewKey: false });
-    if (dangers.get(step) === "reaction") accept(run, name, FAILURE);
-    if (!isDone(step) || output !== undefined) recordResult(run, step, output);
+/** Records what an operator says of the steps without a result. */
+function keepEffects(run: FunctionDraft, plan: RepairPlan): void {
+  const { steps, resets } = run.facts;
+  for (const step of plan.steps.filter((one) => plan.isConfirmed(one))) {
+    run.plan.push({ step: step.name, action: "keep", isNewKey: false });
+    recordResult(run, step, plan.instructions.get(step.name)?.result);
+  }
+  // An earlier repair has discarded these steps, and the function has not come back to them.
+  const open = new Set(unreachedEffects(steps, resets));
+  for (const earlier of resets.values()) {
+    const instruction = steps.has(earlier.name) ? undefined : plan.instructions.get(earlier.name);
+    const { answer, result, isNewKey = false } = instruction ?? {};
+    if (isNewKey || (open.has(earlier) && isGone(answer))) {
+      reset(run, { ...earlier, isInDoubt: false }, isNewKey);
+      run.plan.push({ step: earlier.name, action: "run", isNewKey });
+    } else if (
+      answer !== undefined &&
+      !repeats(answer) &&
+      open.has(earlier) &&
+      earlier.kind !== "workflow"
+    )
+      recordResult(run, { ...earlier, target: undefined, after: earlier.number }, result);
   }
   // Workers expect the code to reach at once what is recorded after the last reset, and pause the run otherwise. So a reset must follow the
   // given results. `resetSteps` usually appends one next, for `(failure)`, `(stop)` or a step that runs again. This one only matters in a
   // repair that discards nothing else.
-  if (decisions.size > 0 && !run.facts.steps.has(FAILURE))
+  if (plan.instructions.size > 0 && !steps.has(FAILURE))
     run.tell({ name: FAILURE, kind: "failure", state: "reset" });
+}
+
+/** Holds the affected steps whose effects stand, see held-steps.ts. */
+function holdSteps(run: FunctionDraft, plan: RepairPlan): void {
+  for (const step of plan.steps.filter(isAction)) {
+    const { name } = step;
+    const { answer, children, isNewKey } = plan.instructions.get(name) ?? {};
+    const keepsRecord = plan.stands(step) || plan.isConfirmed(step);
+    // A call that goes on in its child gets the results that stand there.
+    const keepsChild =
+      step.kind === "workflow" &&
+      step.workId !== undefined &&
+      plan.discarded.has(step) &&
+      !isNewKey &&
+      !plan.undone.has(step);
+    if (!keepsRecord && !keepsChild) continue;
+    // The function need not come back to a step of a `catch` or `finally` block.
+    if (plan.isLate(step)) accept(run, name, FAILURE);
+    if (answer === "keep" || (children === undefined && repeats(answer))) release(run, name);
+    else if (plan.isFollower(step))
+      run.tell({ name: HELD + name, kind: "step", state: "succeeded" });
+  }
+}
+
+/** Lets the function have the result of a held step without a question. */
+export function release(run: FunctionDraft, name: string): void {
+  if (run.facts.steps.has(HELD + name))
+    run.tell({ name: HELD + name, kind: "step", state: "reset" });
 }
 
 /**
@@ -138,7 +156,7 @@ function keepEffects(run: FunctionDraft, { decisions, dangers, discarded }: Repa
  */
 export function recordResult(
   run: FunctionDraft,
-  step: RecordedStep,
+  step: Omit<RecordedStep, "startedMs">,
   output: string | undefined,
 ): void {
   const { name, kind, target, after, key, workId, isUndoable, isUndoneByKey, isIdempotent } = step;
@@ -199,10 +217,7 @@ function carryDoubt(run: FunctionDraft, step: RecordedStep): void {
   if (!isInDoubt(step) || run.facts.steps.has(compensationOf(name))) return;
   if (isUndoable !== true) {
     if (step.isIdempotent === false)
-      warnOfRepair(
-        run.state,
-        `Step ${name} was in doubt and is repeated, so it may take effect twice.`,
-      );
+      warn(run.state, `Step ${name} was in doubt and is repeated, so it may take effect twice.`);
     return;
   }
   const idempotencyKey = jobKeyOf(step) ?? run.keyOf(name, round);
@@ -250,6 +265,7 @@ export function reset(
   });
   if (run.facts.steps.has(ACCEPTED + name))
     run.tell({ name: ACCEPTED + name, kind: "step", state: "reset" });
+  release(run, name);
   if (isNewKey) run.forgetWork(name);
   else if (compensates === undefined || name === compensationOf(compensates)) run.keepWork(step);
 }

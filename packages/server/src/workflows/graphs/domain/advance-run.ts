@@ -9,15 +9,15 @@ import { FINALLY } from "../../runs/domain/program-graph.ts";
 import { TOP } from "../../runs/domain/run-state.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import { unresolvedText } from "../../runs/domain/unresolved.ts";
-import { beginAgain, waitsForFork } from "./commands.ts";
+import { beginAgain, resetAll, waitsForFork } from "./commands.ts";
 import {
   compensateNext,
   COMPENSATION_FAILED,
   hasLeftovers,
   stepWithLeftovers,
 } from "./compensate.ts";
-import { continueDeferred } from "./decided-repair.ts";
-import { endsAsFailed } from "./handled-failures.ts";
+import { continueDeferred } from "./graph-repairs.ts";
+import { endsAsFailed } from "./failed-runs.ts";
 import { isOver } from "./readiness.ts";
 import { isEnding, willSucceed } from "./refusals.ts";
 import { showUnresolved } from "./resolve.ts";
@@ -52,7 +52,7 @@ export function advanceRun(run: RunDraft): boolean {
     state.isClosing = true;
     for (const step of run.childrenOf(FINALLY)) run.touch(step);
   } else if (state.repeat === "due" && !hasLeftovers(state)) {
-    beginAgain(run);
+    resetAll(run);
   } else if (!continueDeferred(run)) {
     close(run);
   }

@@ -11,6 +11,7 @@ import { limitAttempt } from "./attempts.ts";
 import { endBlock, startBlock } from "./block.ts";
 import { succeed } from "./compensate.ts";
 import { advanceFork, startFork } from "./fork.ts";
+import { passHeld } from "./held-steps.ts";
 import { readiness } from "./readiness.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { asRecord, asText } from "./run-values.ts";
@@ -55,6 +56,7 @@ function consider(run: RunDraft, step: number): void {
   if (condition !== undefined && !run.values.isTrue(condition, context)) {
     return run.change(step, "skipped");
   }
+  if (run.state.held !== undefined && !passHeld(run, step)) return;
   start(run, step, context);
   limitAttempt(run, step);
 }

@@ -1,30 +1,20 @@
 /**
  * Carries out the commands for the run of a graph: cancel, restart, and the repairs (retry, rerun, skip and redrive). Most come from
  * operators, but a parent run also cancels, retries and repeats its children. The section "Commands" of docs/workflow-reference.md is the
- * specification. The questions that a repair may raise are in decided-repair.ts, which calls `repair` here.
+ * specification. The questions of a repair have been asked by now, and their answers arrive as instructions.
  */
 import { RefusedChange, UnchangedRun, type RunEvent } from "../../runs/domain/decision.ts";
 import { FINALLY, stepsFrom } from "../../runs/domain/program-graph.ts";
 import { approvalOf } from "../../definitions/domain/program.ts";
-import {
-  initialState,
-  isDone,
-  startsAtMs,
-  TOP,
-  type Repair,
-  type StepState,
-} from "../../runs/domain/run-state.ts";
+import { initialState, startsAtMs, TOP, type Repair } from "../../runs/domain/run-state.ts";
+import { forgetAnswers, forgetReactions } from "../../repair-rules/domain/survey.ts";
+import { instruct } from "./graph-instructions.ts";
+import type { Holds } from "./held-steps.ts";
+import { isAll, scopeOf, stepsIn, undoneUnits } from "./repair-scope.ts";
 import { forgetUndone, hasLeftovers, retryCompensations, skipCompensation } from "./compensate.ts";
 import { stepAddressOf, renew, trackKeys } from "./keys.ts";
 import { isOver } from "./readiness.ts";
-import {
-  isCompensation,
-  isEnding,
-  isTolerated,
-  refusalOf,
-  stepOf,
-  willSucceed,
-} from "./refusals.ts";
+import { isCompensation, isEnding, refusalOf, stepOf, willSucceed } from "./refusals.ts";
 import { resetSteps } from "./reset-steps.ts";
 import { abandonedSteps } from "./resolve.ts";
 import type { GraphRun } from "./graph-run.ts";
@@ -83,7 +73,7 @@ export function restart(run: RunDraft): void {
 }
 
 /**
- * Prepares a child run to begin again, because its parent has reset the step that started it. {@link beginAgain} follows when the child
+ * Prepares a child run to begin again, because its parent has given it another input. {@link resetAll} follows when the child
  * has finished its compensations, so that it does not repeat an effect that it still has to undo.
  */
 export function repeat(run: RunDraft): void {
@@ -97,7 +87,23 @@ export function repeat(run: RunDraft): void {
   retryCompensations(run);
 }
 
-/** Puts the run back into its initial state, for a restart or a repeat. Buffered signals stay. */
+/** Resets all steps of a child run that has another input. Its effects are held, and the others of its steps keep their idempotency keys. */
+export function resetAll(run: RunDraft): void {
+  const { state } = run;
+  if (run.facts.dialect.isRepairPlain) return beginAgain(run);
+  delete state.repeat;
+  delete state.deferred;
+  delete state.executionsAtFailure;
+  trackKeys(state);
+  // Servers cache a large input by this count, and approval links from before it are void.
+  state.executionsBefore = state.executions += 1;
+  run.limitTime();
+  // No operator is there to hear a refusal. So a step that cannot be kept is held, and the run asks when it comes to that step.
+  const instructions = state.answers;
+  apply(run, { kind: "retried", isAll: true, instructions }, { canRefuse: false });
+}
+
+/** Puts the run back into its initial state, for a restart, or for a repeat under Conductor's rules. Buffered signals stay. */
 export function beginAgain(run: RunDraft): void {
   const { state, program } = run;
   const { signals, signalIds, hasRows, hasTimers } = state;
@@ -124,10 +130,10 @@ function keptEffects(run: RunDraft): object {
   if (run.state.isRestarting === true) return { abandoned: abandonedSteps(run) };
   forgetUndone(run);
   const { undo, jobIds, doubts, doubtRowCount, abandoned, spent } = run.state;
-  const { warnings, warningTopics, repairWarningCount } = run.state;
+  const { warnings, warningTopics } = run.state;
   return {
     ...{ keys: trackKeys(run.state), undo, jobIds, doubts, doubtRowCount, abandoned, spent },
-    ...{ warnings, warningTopics, repairWarningCount },
+    ...{ warnings, warningTopics },
   };
 }
 
@@ -142,19 +148,21 @@ function keepDelay({ state, facts, timers }: RunDraft): void {
 /**
  * Applies a repair now, or defers it until the run has stopped its work.
  *
- * @param decided see {@link refusalOf}
+ * @returns the steps that have new idempotency keys
  * @throws RefusedChange, UnchangedRun
  */
-export function repair(run: RunDraft, command: Repair, decided: ReadonlySet<number>): void {
+export function repair(run: RunDraft, command: Repair): readonly number[] {
   const { state } = run;
-  const refusal = refusalOf(run, command, decided);
+  const refusal = refusalOf(run, command);
   if (refusal !== undefined) throw new RefusedChange(refusal);
   if (isUnchanged(run, command)) throw new UnchangedRun();
   run.limitTime();
-  if (!waitsForEnd(run, command) && !waitsForFork(run, command)) return apply(run, command);
+  if (!waitsForEnd(run, command) && !waitsForFork(run, command))
+    return apply(run, command, { canRefuse: state.plan === undefined });
   if ((state.deferred ??= []).push(command) > DEFERRED_MAX) {
     throw new RefusedChange(`${DEFERRED_MAX} commands are already waiting for the run to stop.`);
   }
+  return [];
 }
 
 /**
@@ -178,7 +186,7 @@ export function applyDeferred(run: RunDraft): boolean {
   if (command === undefined) return false;
   if (refusalOf(run, command) === undefined && !isUnchanged(run, command)) {
     run.limitTime();
-    apply(run, command);
+    apply(run, command, { canRefuse: false });
   }
   return true;
 }
@@ -198,15 +206,20 @@ export function waitsForFork(run: GraphRun, { kind }: Repair): boolean {
  */
 function isUnchanged(run: RunDraft, command: Repair): boolean {
   if (command.kind === "retried") {
-    return run.state.isClosing === true && isOver(run, FINALLY) && willSucceed(run);
+    const { isClosing, plan } = run.state;
+    return isClosing === true && plan !== "revisited" && isOver(run, FINALLY) && willSucceed(run);
   }
   if (command.kind !== "skipped") return false;
   const state = run.steps.get(command.step);
   return state === "skipped" || (state === "succeeded" && !undoneUnits(run).includes(command.step));
 }
 
-/** Resets the steps of a repair that the run has accepted. */
-function apply(run: RunDraft, command: Repair): void {
+/** Resets the steps of a repair that the run has accepted. @returns the steps that have new idempotency keys */
+function apply(
+  run: RunDraft,
+  command: Repair,
+  { canRefuse }: { readonly canRefuse: boolean },
+): readonly number[] {
   const { state } = run;
   const step = stepOf(command);
   delete state.isForced;
@@ -217,70 +230,61 @@ function apply(run: RunDraft, command: Repair): void {
   if (hasLeftovers(state)) {
     if (command.kind === "skipped") skipCompensation(run, command.step);
     else retryCompensations(run, command);
-    return resetSteps(run, { continued: stepsIn(run, true, ["cancelled"]) });
+    resetSteps(run, { continued: stepsIn(run, true, ["cancelled"]) });
+    return [];
   }
-  const { isFinally, reset: undone, continued } = scopeOf(run, command);
+  const { repeated, holds, finish } = instruct(run, command, canRefuse);
+  const repeatsMainStep = repeated.some((one) => !run.isFinally(one));
+  const { isFinally, reset: undone, continued } = scopeOf(run, command, repeatsMainStep);
+  // A repair of `finally` alone leaves the run at its end, so `finally` would run beside the repeated step, and not after it.
+  if (isFinally && repeatsMainStep)
+    throw new RefusedChange(
+      'This repair names a step in finally, so no step before finally can run again. Answer "keep" for those steps, or retry the run.',
+    );
+  forgetAnswers(state);
+  if (!isFinally) forgetReactions(state);
   // A stopped run starts no steps before `finally`, so the repair removes the stop. A command that names a step in `finally` leaves it in
   // place. Otherwise a rerun of the clean-up of a cancelled order would also start the steps that the cancel has prevented.
-  if (!isFinally || step === undefined) delete state.ending;
-  if (!isFinally) leaveEnd(run);
-  if (!isFinally) keepDelay(run);
-  // A rerun gives new idempotency keys to its step and all later ones. Under the old keys, services would answer with the old results.
-  if (command.kind === "rerun") {
-    const seeds = [command.step, ...askAgain(run, command.step)];
-    resetSteps(run, { reset: seeds, isRerun: true });
-    for (const one of stepsFrom(run.program, seeds)) {
-      if (run.steps.get(one) === "pending") renew(run, "rerun", stepAddressOf(run, one));
-    }
+  if (!isFinally || step === undefined) {
+    delete state.ending;
+    delete state.failedAt?.[TOP];
   }
-  const reset = command.kind === "skipped" ? [...undone, command.step] : undone;
+  if (!isFinally) leaveEnd(run, holds);
+  if (!isFinally) keepDelay(run);
+  const renewed = command.kind === "rerun" ? rerun(run, command.step, holds) : [];
+  const reset = [...undone, ...repeated, ...(command.kind === "skipped" ? [command.step] : [])];
   const kept = command.kind === "redriven" ? { ...command, step: step ?? 0 } : undefined;
-  // A redrive names one job, which is the operator's permission to run it again even if it is not idempotent.
-  if (kept !== undefined) freeKey(run, stepAddressOf(run, kept.step, kept.branch));
-  resetSteps(run, { reset, continued, kept });
+  // Under Conductor's rules, a redrive is the operator's permission to run its job again even if that is not idempotent.
+  if (kept !== undefined && run.facts.dialect.isRepairPlain)
+    freeKey(run, stepAddressOf(run, kept.step, kept.branch));
+  resetSteps(run, { reset, continued, kept, holds, isRerun: isAll(command) });
+  const answered = finish();
   if (command.kind === "skipped") skipStep(run, command.step);
-  if (command.kind !== "rerun") return;
-  state.skips = (state.skips ?? []).filter((one) => one !== command.step);
-  if (command.input === undefined) delete state.inputs[command.step];
-  else state.inputs[command.step] = command.input;
+  if (command.kind === "rerun") {
+    state.skips = (state.skips ?? []).filter((one) => one !== command.step);
+    if (command.input === undefined) delete state.inputs[command.step];
+    else state.inputs[command.step] = command.input;
+  }
+  return [...renewed, ...answered];
 }
 
-/** Whether a repair makes a child graph begin again from its first steps. See `Retry.isAll`. */
-export function isAll(command: Repair): boolean {
-  return command.kind === "retried" && command.isAll === true;
-}
-
-export interface RepairScope {
-  /** The repair concerns only steps in `finally`, so the run keeps the outcome of its other steps. */
-  readonly isFinally: boolean;
-  /** The steps that start from their beginning: the `end` steps that have run, and the steps that were undone. */
-  readonly reset: readonly number[];
-  /** The failed and cancelled steps. They go on where they stopped. */
-  readonly continued: readonly number[];
-}
-
-/** The steps from which a repair starts, apart from the step that a rerun or skip names. */
-export function scopeOf(run: GraphRun, command: Repair): RepairScope {
-  if (isAll(command)) return { isFinally: false, reset: run.childrenOf(TOP), continued: [] };
-  const step = stepOf(command);
-  const repeatsMainStep = command.kind === "retried" && command.repeatsMainStep === true;
-  const isFinally =
-    step === undefined ? !hasMainWork(run) && !repeatsMainStep : run.isFinally(step);
-  const guards = guardsIn(run, isFinally);
-  const unfinished = stepsIn(
-    run,
-    isFinally,
-    step === undefined ? ["failed", "cancelled"] : ["cancelled"],
-  ).filter((one) => !isTolerated(run, one));
-  return {
-    isFinally,
-    reset: isFinally ? guards : [...guards, ...undoneUnits(run)],
-    continued: command.kind === "redriven" ? [...unfinished, step ?? 0] : unfinished,
-  };
+/** Resets a step and all later ones, and gives them new idempotency keys. Under the old keys, services would answer with the old results. */
+function rerun(run: RunDraft, named: number, holds: Holds): readonly number[] {
+  const seeds = [named, ...askAgain(run, named)];
+  resetSteps(run, { reset: seeds, isRerun: true, holds });
+  // A held step must keep its key, and a new key for a block is one for each step in it.
+  const held = [...holds.keys()].filter((one) => run.state.held?.[one] !== undefined);
+  const renewed = [...stepsFrom(run.program, seeds)].filter(
+    (step) =>
+      run.steps.get(step) === "pending" &&
+      !held.some((one) => run.contains(step, one) || run.contains(one, step)),
+  );
+  for (const step of renewed) renew(run, "rerun", stepAddressOf(run, step));
+  return renewed;
 }
 
 /** Marks a step as skipped by an operator. Reset the step first. */
-export function skipStep(run: RunDraft, step: number): void {
+function skipStep(run: RunDraft, step: number): void {
   const { state } = run;
   state.skips = [...(state.skips ?? []).filter((one) => one !== step), step];
   const { block } = run.stepAt(step);
@@ -293,9 +297,9 @@ export function skipStep(run: RunDraft, step: number): void {
  *
  * @returns those of them that must be decided again, because work that they have let through is repeated
  */
-function askAgain(run: RunDraft, rerun: number): number[] {
+function askAgain(run: RunDraft, named: number): number[] {
   const { program } = run;
-  const repeated = stepsFrom(program, [rerun]);
+  const repeated = stepsFrom(program, [named]);
   const senders = [...repeated]
     .map((step) => JSON.stringify(run.stepAt(step).action))
     .filter((text) => /\blinks[.[]/.test(text));
@@ -314,46 +318,11 @@ function askAgain(run: RunDraft, rerun: number): number[] {
   return again;
 }
 
-/** Whether a retry has anything to do before `finally`. */
-function hasMainWork(run: GraphRun): boolean {
-  const { undo } = run.state;
-  return (
-    guardsIn(run, false).length > 0 ||
-    undo?.undone !== undefined ||
-    !run.childrenOf(TOP).every((step) => isDone(run.steps.get(step)))
-  );
-}
-
 /** Lets `finally` and the compensations run again at the next end. */
-function leaveEnd(run: RunDraft): void {
+function leaveEnd(run: RunDraft, holds: Holds): void {
   const { state } = run;
   const last = state.isClosing === true ? run.childrenOf(FINALLY) : [];
-  resetSteps(run, { reset: [...last, ...run.graph.compensations.values()], isRerun: true });
+  resetSteps(run, { reset: [...last, ...run.graph.compensations.values()], isRerun: true, holds });
   delete state.isClosing;
   forgetUndone(run);
-}
-
-/**
- * The steps that must run again because they were undone. For a step in a loop that is its outermost loop, which cannot go on from its
- * middle.
- */
-function undoneUnits(run: GraphRun): readonly number[] {
-  return (run.state.undo?.undone ?? []).map((step) => run.loopsAround(step).at(-1) ?? step);
-}
-
-/** The `end` steps that have run. */
-function guardsIn(run: GraphRun, isFinally: boolean): number[] {
-  return stepsIn(run, isFinally, ["succeeded"]).filter(
-    (step) => run.stepAt(step).action.kind === "end",
-  );
-}
-
-/** The steps before `finally`, or those in it, that have one of these states. */
-function stepsIn(run: GraphRun, isFinally: boolean, states: readonly StepState[]): number[] {
-  return [...run.program.steps.keys()].filter(
-    (step) =>
-      run.isFinally(step) === isFinally &&
-      run.stepAt(step).compensates === undefined &&
-      states.includes(run.steps.get(step)),
-  );
 }

@@ -10,7 +10,7 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import { isDoubt } from "../../../engine/jobs/domain/at-most-once.ts";
 import type { Ended } from "../../runs/domain/decision.ts";
 import type { JobAction, RunAction } from "../../definitions/domain/program.ts";
-import type { Repair, RunState, UndoLog } from "../../runs/domain/run-state.ts";
+import { TOP, type Repair, type RunState, type UndoLog } from "../../runs/domain/run-state.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import type { RunNotices } from "../../runs/domain/unresolved.ts";
 import { errorOf } from "./attempts.ts";
@@ -55,23 +55,30 @@ export function succeed(
  *
  * @param undone the step that the entry will undo
  * @param names what only the templates of an item see, such as `item` and `index`
+ * @param lacksResult an operator has said that the step has happened, and has given no result
  */
 export function remember(
   run: RunDraft,
   undone: number,
   branch?: number,
   names?: () => ExpressionContext,
+  lacksResult = false,
 ): void {
   const step = run.graph.compensations.get(undone);
   const action = step === undefined ? undefined : ownAction(run, step);
   if (step === undefined || action === undefined) return;
   const context = (): ExpressionContext => withNames(run.values.contextOf(step), names?.() ?? {});
-  const undoing = fillUndoing(
-    run,
-    action,
-    context,
-    branch === undefined ? Infinity : ITEM_UNDO_CHARACTERS_MAX,
-  );
+  // A refund that was filled in from a missing result would name no charge.
+  const message = "An operator has given no result for the step, and its compensation needs one.";
+  const undoing =
+    lacksResult && run.stepAt(step).reads?.includes(undone) === true
+      ? { problem: { code: "invalid_reference", message } }
+      : fillUndoing(
+          run,
+          action,
+          context,
+          branch === undefined ? Infinity : ITEM_UNDO_CHARACTERS_MAX,
+        );
   const address = stepAddressOf(run, undone, branch);
   saveEntry(run, logOf(run).count++, {
     step,
@@ -268,6 +275,7 @@ export function forgetUndone(run: RunDraft): void {
     // An earlier release did not record which executions of the step it has undone, so all of them get new keys.
     if (log?.renewed?.[step] === undefined) renew(run, "undone", { step, path: [] });
   }
+  delete run.state.dismissed;
   delete log?.undone;
   delete log?.renewed;
 }
@@ -298,6 +306,7 @@ export function retryCompensations({ state: { undo: log } }: RunDraft, command?:
 export function undoAll(run: RunDraft): void {
   const error = { code: "run_cancelled", message: "The parent run has undone this item." };
   run.state.ending = { state: "cancelled", error };
+  run.noteFailureOf(TOP);
   delete run.state.isForced;
   delete run.state.resolving;
   run.state.repeat &&= "cancelled";

@@ -1,28 +1,21 @@
-/** Tells a plan whether a finished child run still belongs to its step. A step that has got a new idempotency key since starts a new child instead. */
-import { unpackStep } from "../../definitions/domain/program.ts";
+/** Tells a plan whether a child run still belongs to its step. A step that has got a new idempotency key since starts a new child instead. */
+import type { StoredChild } from "../../repair-rules/domain/survey.ts";
 import type { StepAddress } from "../../runs/domain/run-state.ts";
 import type { GraphRun } from "./graph-run.ts";
-import { keyOf } from "./keys.ts";
+import { keyOf, nameOf } from "./keys.ts";
 
-interface StoredChild {
-  readonly parent_step: number;
-  /** The `placeId` and `key` of the child's state. Children of early releases have none, and no step finds them again. */
-  readonly place_id: string | null;
-  readonly key: string | null;
-}
-
-/** @returns the step address that would repeat this child, or undefined if none would */
-export function addressOfChild(
+/** Whether a child belongs to this step address, or to one of its items. */
+export function isChildAt(
   run: GraphRun,
   { parent_step: packed, place_id: placeId, key }: StoredChild,
-): StepAddress | undefined {
-  const stored = unpackStep(packed).step;
-  // A restart with the latest version may have given the run a program with fewer steps.
-  if (placeId === null || stored >= run.program.steps.length) return undefined;
-  // An item that its owner has undone belongs to the compensation of its `each`, but the `each` finds it again.
-  const step = run.stepAt(stored).compensates ?? stored;
+  { step, path }: StepAddress,
+): boolean {
+  // A child of schema 0075 or earlier has no address, and belongs to the execution that has started it.
+  if (placeId === null) return packed === (run.state.children?.[step]?.step ?? run.packed(step));
   // `placeId` begins with the address as users see it, such as `charge[2][0]`.
-  const indexes = placeId.slice(run.stepAt(step).name.length).matchAll(/\[(\d+)\]/g);
-  const address = { step, path: [...indexes].map(([, index]) => Number(index)) };
-  return keyOf(run, address) === key ? address : undefined;
+  const prefix = nameOf(run, { step, path });
+  const [, branch] = /^\[(\d+)\]/.exec(placeId.slice(prefix.length)) ?? [];
+  return (
+    keyOf(run, { step, path: branch === undefined ? path : [...path, Number(branch)] }) === key
+  );
 }

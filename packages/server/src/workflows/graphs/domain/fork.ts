@@ -74,6 +74,8 @@ export function advanceFork(run: RunDraft, step: number, action: EachAction): vo
     if (run.values.isRead(step)) run.state.values[step] = { branchCount: fork.count };
     // A reset of the running step may have left a doubt for the step as a whole. All items have results, so that doubt is over.
     if (fork.failed.length === 0) endDoubt(run, stepAddressOf(run, step));
+    if (fork.childless !== undefined)
+      (run.state.childCounts ??= {})[step] = fork.count - fork.childless.length;
     run.settle(step, "succeeded");
     return run.values.moveReadBy(step);
   }
@@ -184,6 +186,7 @@ function branchFailed(
     if (run.values.isTrue(optionalIf, { item })) return;
   }
   fork.failed.push(branch);
+  run.noteFailureOf(step);
   if (error !== undefined) fork.error = error;
   if (fork.failed.length > failuresMax && fork.isStopping !== true) run.cancelWork(step);
 }

@@ -60,6 +60,12 @@ export class GraphRun<Facts extends PlanFacts = PlanFacts> {
     return this.blocksAround(step).filter((block) => this.stepAt(block).action.kind === "loop");
   }
 
+  /** Whether a step starts jobs or child runs. Waits and blocks do not. */
+  startsWork(step: number): boolean {
+    const { action, compensates } = this.stepAt(step);
+    return compensates === undefined && ["job", "run", "each"].includes(action.kind);
+  }
+
   /** See `RunState.kept`. */
   isKept(step: number): boolean {
     return this.state.kept?.includes(step) === true && this.steps.get(step) === "succeeded";

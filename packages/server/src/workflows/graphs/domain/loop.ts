@@ -58,6 +58,7 @@ export function endIteration(run: RunDraft, step: number, action: LoopAction): v
   state.kept &&= state.kept.filter((one) => one <= step || one >= end);
   for (let inner = step + 1; inner < end; inner += 1) {
     run.forget(inner);
+    delete state.held?.[inner];
     // An approval link from this iteration must not approve the next one.
     run.voidLinks(inner);
     // Unlike `change`, this adds nothing to the history. The loop's own change below stands for the new iteration.

@@ -16,17 +16,13 @@ const ITEMS_MAX = 100;
 /**
  * Calls `retry`, and lists the steps that it has reset. A loop is listed with the iteration that runs next.
  *
- * @param repeated the steps to which a rerun or a decision gives new idempotency keys
+ * @param retry returns the steps to which a rerun or an answer has given new idempotency keys
  */
-export function planRetry(
-  run: RunDraft,
-  repeated: ReadonlySet<number>,
-  retry: () => void,
-): readonly PlannedStep[] {
+export function planRetry(run: RunDraft, retry: () => readonly number[]): readonly PlannedStep[] {
   const before = new StepStates(run.steps.toString());
   // Read this first, because the repair forgets which steps were undone.
   const { undone = [], renewed } = run.state.undo ?? {};
-  retry();
+  const repeated = retry();
   if (hasLeftovers(run.state)) return plannedCompensations(run);
   // `undone` also has the steps that an operator has dismissed. Those keep their keys, and `renewed` is false for them. If the plan
   // announced a new key, the operator would expect a new charge, while the provider returns the old one.
@@ -39,7 +35,9 @@ export function planRetry(
     const hadRun = !["pending", "blocked", "skipped"].includes(was);
     // A step that runs for the first time repeats nothing, so the plan leaves it out.
     if (!hadRun || was === run.steps.get(step) || compensates !== undefined) return [];
-    if (run.isSkippedByHand(step)) return [];
+    const { resume = "pending", asks } = run.state.held?.[step] ?? {};
+    const isHeld = resume !== "running" && (resume !== "pending" || asks !== undefined);
+    if (run.isSkippedByHand(step) || isHeld) return [];
     if (action.kind === "wait") {
       // A wait that had received its signal gets the same signal again, so the sender need not repeat it.
       const isReceived = was === "succeeded" && action.signal !== undefined;

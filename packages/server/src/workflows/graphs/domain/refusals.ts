@@ -12,16 +12,8 @@ import { isUnchosen } from "./reset-steps.ts";
 import type { GraphRun } from "./graph-run.ts";
 import { spentRefusal, spentText } from "./spent-keys.ts";
 
-/**
- * Why the run refuses a repair.
- *
- * @param decided see `GraphPlan.permitted`
- */
-export function refusalOf(
-  run: GraphRun,
-  command: Repair,
-  decided?: ReadonlySet<number>,
-): string | undefined {
+/** Why the run refuses a repair. */
+export function refusalOf(run: GraphRun, command: Repair): string | undefined {
   const { state, facts } = run;
   if (state.isRestarting === true || state.repeat === "due") return "The run is restarting.";
   if (state.resolving !== undefined) return "The run is undoing a step. Wait for its end.";
@@ -32,7 +24,7 @@ export function refusalOf(
     // fails once more if its compensation does. Only if it starts another child, as when its workflow's name has changed, would the old
     // child's effects be repeated.
     const risky = hasUndone(run) && !hasLeftovers(state) ? stepWithLeftovers(run) : undefined;
-    if (risky === undefined) return doubtRefusal(run, decided);
+    if (risky === undefined) return doubtRefusal(run);
     return `A child run of step ${run.stepAt(risky).name} has unfinished compensations. Retry that run, then rerun the step.`;
   }
   const { name, action } = run.stepAt(step);
@@ -63,7 +55,7 @@ export function refusalOf(
  * permission to charge a second time. `spendKey` and `retryCompensations` would prevent that charge anyway. But without this refusal the
  * retry would be accepted, would repeat the undone steps, and would then fail at the same step again.
  */
-function doubtRefusal(run: GraphRun, decided: ReadonlySet<number> | undefined): string | undefined {
+function doubtRefusal(run: GraphRun): string | undefined {
   const { state, steps, program } = run;
   if (state.undo !== undefined && hasLeftovers(state)) {
     const { failed, doubted = {}, count, again } = state.undo;
@@ -73,10 +65,10 @@ function doubtRefusal(run: GraphRun, decided: ReadonlySet<number> | undefined): 
     // The retry goes ahead if any other compensation can run. It is refused only if every compensation that is left is in doubt.
     return step === undefined || hasOthers ? undefined : spentText(run, { step, path: [] });
   }
-  if (state.spent === undefined) return undefined;
+  // The repair of any other graph asks about such a step.
+  if (state.spent === undefined || !run.facts.dialect.isRepairPlain) return undefined;
   return [...program.steps.keys()]
     .filter((step) => ["failed", "cancelled"].includes(steps.get(step)) && !isTolerated(run, step))
-    .filter((step) => decided?.has(step) !== true)
     .map((step) => spentRefusal(run, step))
     .find(Boolean);
 }

@@ -3,11 +3,13 @@
  * that is reset becomes pending, and so do the steps that depend on it. A step that is continued keeps its progress, such as the finished
  * items of an `each`, so that those do not run twice. Callers give new idempotency keys; this file gives none.
  */
+import { RefusedChange } from "../../runs/domain/decision.ts";
 import { isBlock } from "../../definitions/domain/program.ts";
 import { hasBegun } from "./block.ts";
 import { prepareDoubt } from "./doubts.ts";
 import { continueFork } from "./fork.ts";
 import type { GraphRun } from "./graph-run.ts";
+import type { Holds } from "./held-steps.ts";
 import { trackKeys } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { takeBack } from "./variables.ts";
@@ -19,6 +21,8 @@ export interface Reset {
   readonly continued?: readonly number[];
   /** Also undoes operators' skips, and resets steps that another of their `needs` has started. */
   readonly isRerun?: boolean;
+  /** The steps whose effects stand. They become pending like the others, but keep their results. */
+  readonly holds?: Holds;
   /** The step or item that a redrive names. Its child run is continued even in a dialect that otherwise starts a new child. */
   readonly kept?: { readonly step: number; readonly branch?: number | undefined } | undefined;
 }
@@ -26,7 +30,7 @@ export interface Reset {
 /** Resets and continues the given steps, and resets the steps that depend on them. Running work in a reset step is cancelled. */
 export function resetSteps(
   run: RunDraft,
-  { reset = [], continued = [], isRerun = false, kept }: Reset,
+  { reset = [], continued = [], isRerun = false, holds, kept }: Reset,
 ): void {
   const { state, steps, graph, facts } = run;
   trackKeys(state);
@@ -45,39 +49,47 @@ export function resetSteps(
   const reopen = (step: number | undefined): void => {
     if (step === undefined || steps.get(step) === "running") return;
     reopen(run.stepAt(step).block);
-    if (state.open[step] === undefined) run.nextExecution(step);
-    delete state.errors[step];
-    if (isBlock(run.stepAt(step).action)) (state.entered ??= {})[step] = true;
-    run.change(step, "running");
+    run.reopen(step);
     changed.add(step);
   };
+
+  /** @returns whether the step keeps its result and progress @throws RefusedChange */
+  const hold = (step: number, isContinued: boolean): boolean => {
+    const { resume, asks, refusal } = holds?.get(step) ?? {};
+    if (refusal !== undefined) throw new RefusedChange(refusal);
+    if (resume === undefined) delete state.held?.[step];
+    if (resume === undefined || (isContinued && resume !== "succeeded")) return false;
+    // A step that only continues follows nothing that runs again, so there is nothing to ask.
+    const mustAsk = asks === true && !isContinued;
+    state.held = { ...state.held, [step]: { resume, asks: mustAsk ? "later" : undefined } };
+    return resume !== "pending";
+  };
+
   /** Resets a step and the steps inside it. @param isSameRequest the step only continues, so its approval links stay valid */
   const wipe = (step: number, isSameRequest = false): void => {
     wiped.add(step);
-    // An operator has said that this step's effect holds, so it must not run again. The steps after it are still reset.
-    if (run.isKept(step)) {
-      // The kept step's block may have succeeded already. The block is reopened, because the steps after the block would otherwise start while
-      // the steps before the kept step are still running again.
-      const { block } = run.stepAt(step);
-      if (block !== undefined && hasRun(run, block)) reopen(block);
-      return void changed.add(step);
+    if (steps.get(step) === "pending") {
+      // The step was continued a moment ago, and now turns out to follow another one.
+      if (holds?.has(step) === true && changed.has(step) && hold(step, isSameRequest)) return;
+      return void delete state.children?.[step];
     }
-    delete state.children?.[step];
-    if (steps.get(step) === "pending") return;
     reopen(run.stepAt(step).block);
     let loopEnd = 0;
     for (let inner = step; inner < run.endOf(step); inner += 1) {
       // An operator's skip, answer or input for one iteration of a loop must not apply to another.
       const isInLoop = inner < loopEnd;
-      if (isInLoop) state.kept &&= state.kept.filter((one) => one !== inner);
-      if (run.isKept(inner)) {
-        changed.add(inner);
+      if (isRerun || isInLoop) state.skips &&= state.skips.filter((one) => one !== inner);
+      state.kept &&= state.kept.filter((one) => one !== inner);
+      changed.add(inner);
+      if (isInLoop) delete state.held?.[inner];
+      else if (hold(inner, isSameRequest)) {
+        if (steps.get(inner) !== "pending") run.change(inner, "pending");
+        delete state.failedAt?.[inner];
         inner = run.endOf(inner) - 1;
         continue;
       }
       const isLoop = run.stepAt(inner).action.kind === "loop";
       if (isLoop) loopEnd = Math.max(loopEnd, run.endOf(inner));
-      if (isRerun || isInLoop) state.skips &&= state.skips.filter((one) => one !== inner);
       if (steps.get(inner) === "running" && run.cancelWork(inner)) abandoned.get(inner)?.();
       const mayHaveSet = isLoop
         ? state.loops[inner] !== undefined || steps.get(inner) === "ignored"
@@ -91,9 +103,9 @@ export function resetSteps(
       run.forget(inner);
       if (input !== undefined) state.inputs[inner] = input;
       if (steps.get(inner) !== "pending") run.change(inner, "pending");
-      changed.add(inner);
     }
   };
+
   /**
    * Continues a failed or cancelled step. One without progress is reset, but remembers its child run, so that it starts no second child.
    */
@@ -138,30 +150,6 @@ export function resetSteps(
   }
   takeBack(run, written);
   run.touchAll();
-}
-
-/**
- * A kept step can have succeeded although its block has not started, was left out, or has chosen another case. If such a step is no longer
- * kept, it takes the state of the steps beside it. An ordinary reset would open its block, without regard to the block's `needs` and `if`.
- *
- * @param steps kept steps that are about to leave `RunState.kept`
- * @returns those of them that need no further reset
- */
-export function releaseKept(run: RunDraft, steps: readonly number[]): readonly number[] {
-  const isAhead = (step: number): boolean =>
-    isUnchosen(run, step) || run.blocksAround(step).some((block) => !hasRun(run, block));
-  const released = steps.filter((step) => run.isKept(step) && isAhead(step));
-  for (const step of released)
-    for (let inner = step; inner < run.endOf(step); inner += 1) {
-      run.forget(inner);
-      run.change(inner, inner === step && isUnchosen(run, step) ? "skipped" : "pending");
-    }
-  return released;
-}
-
-/** Whether a block has started since its last reset. A block that has ended well has forgotten its progress. */
-function hasRun(run: GraphRun, block: number): boolean {
-  return ["succeeded", "ignored"].includes(run.steps.get(block)) || hasBegun(run, block);
 }
 
 /** Whether a step is in a case that its switch did not choose. */

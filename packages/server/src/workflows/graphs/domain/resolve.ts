@@ -5,6 +5,7 @@
  * A finished run is reopened for an `undo`. It then runs only the requested entries (`state.resolving`), and ends again.
  */
 import { RefusedChange, UnchangedRun, type RunEvent } from "../../runs/domain/decision.ts";
+import type { StepAddress } from "../../runs/domain/run-state.ts";
 import { setUnresolved, type UnresolvedStep } from "../../runs/domain/unresolved.ts";
 import { closeEntry, startEntry, withdrawEntry } from "./compensate.ts";
 import { nameOf } from "./keys.ts";
@@ -107,7 +108,11 @@ function list(
       message,
       canUndo,
     } as const;
-    return { shown, entry, dismiss: () => void delete doubts[key] };
+    const dismiss = (): void => {
+      delete doubts[key];
+      noteDismissal(run, { step: address.step, path: address.path });
+    };
+    return { shown, entry, dismiss };
   });
   const { first, count } = openEntries(run);
   const logged = first.map((number): Listed => {
@@ -124,10 +129,20 @@ function list(
     const dismiss = (): void => {
       takeEntry(run, number);
       closeEntry(run, entry, { isUndone: false });
+      noteDismissal(run, entry.place ?? { step: run.stepAt(step).compensates ?? 0, path: [] });
     };
     return { shown, entry: number, dismiss };
   });
   return { listed: [...logged, ...doubted, ...left], unlistedCount: count - first.length };
+}
+
+/** The operator may have reversed a dismissed step by hand, so the next repair must know of the dismissal. */
+function noteDismissal({ state }: RunDraft, address: StepAddress): void {
+  const { dismissed = [] } = state;
+  // Beyond the bound, one entry stands for all executions of the step.
+  const noted = dismissed.length < ABANDONED_MAX ? address : { step: address.step, path: [] };
+  const isKnown = dismissed.some(({ step, path }) => step === noted.step && path.length === 0);
+  if (!isKnown) state.dismissed = [...dismissed, noted];
 }
 
 /** @throws RefusedChange, UnchangedRun */

@@ -26,9 +26,11 @@ import {
   EXECUTIONS_MAX,
   isBlock,
   type Program,
+  type Step,
 } from "../../definitions/domain/program.ts";
 import {
   hasEnded,
+  TOP,
   runningStep,
   type Ending,
   type RunState,
@@ -56,6 +58,7 @@ const OF_EXECUTIONS = [
   "children",
   "entered",
   "requests",
+  "failedAt",
 ] as const;
 
 export class RunDraft extends GraphRun<DialectFacts> {
@@ -66,6 +69,7 @@ export class RunDraft extends GraphRun<DialectFacts> {
   readonly awaited: AwaitedSignal[] = [];
   end: RunEnd | undefined;
   plan: Decided["plan"];
+  askedStep: number | undefined;
   /** What the branches that this decision has started count for in its budget. */
   branchCount = 0;
   readonly #stopped: number[] = [];
@@ -92,6 +96,7 @@ export class RunDraft extends GraphRun<DialectFacts> {
         stopped: this.#stopped,
         changes: this.#changes,
         plan: this.plan,
+        askedStep: this.askedStep,
       },
     };
   }
@@ -215,7 +220,28 @@ export class RunDraft extends GraphRun<DialectFacts> {
   /** Begins an execution of a step. */
   open(step: number): void {
     this.nextExecution(step);
+    this.#noteStart(step);
     this.change(step, "running");
+  }
+
+  /** Lets a step that has failed or was cancelled go on with its progress. */
+  reopen(step: number): void {
+    if (this.state.open[step] === undefined) this.nextExecution(step);
+    delete this.state.errors[step];
+    delete this.state.failedAt?.[step];
+    if (isBlock(this.stepAt(step).action)) (this.state.entered ??= {})[step] = true;
+    this.change(step, "running");
+  }
+
+  /** Records when a step, or with `TOP` the run, has failed. A repair asks its questions if any work has started since. */
+  noteFailureOf(step: number): void {
+    (this.state.failedAt ??= {})[step] ??= this.state.executions;
+  }
+
+  #noteStart(step: number): void {
+    const { state } = this;
+    if (state.failedAt !== undefined && this.startsWork(step))
+      (state.startedAt ??= {})[step] = state.executions;
   }
 
   /** Fences off the jobs, timers and child runs that a step has had so far. */
@@ -229,7 +255,13 @@ export class RunDraft extends GraphRun<DialectFacts> {
     this.change(step, state);
     delete this.state.retries?.[step];
     // A failed or cancelled step keeps its progress, such as its branches or iteration, so that a retry can continue there.
-    if (state === "succeeded" || state === "ignored") this.forget(step);
+    if (state === "failed") this.noteFailureOf(step);
+    if (state !== "succeeded" && state !== "ignored") return;
+    this.forget(step);
+    // A child run that ends after a failure beside it may have started steps since that failure.
+    if (this.state.failedAt === undefined || !hasChildRuns(this.stepAt(step))) return;
+    this.state.executions += 1;
+    this.#noteStart(step);
   }
 
   /** Drops what belongs to the latest execution of a step. */
@@ -292,6 +324,7 @@ export class RunDraft extends GraphRun<DialectFacts> {
    */
   stop(ending: Ending): void {
     this.state.ending ??= ending;
+    this.noteFailureOf(TOP);
     this.touchAll();
     for (const step of this.runningSteps()) {
       const { action } = this.stepAt(step);
@@ -334,4 +367,8 @@ export class RunDraft extends GraphRun<DialectFacts> {
     if (hasWork) this.#stopped.push(packed);
     return hasWork;
   }
+}
+
+export function hasChildRuns({ action }: Step): boolean {
+  return (action.kind === "each" ? action.action : action).kind === "run";
 }

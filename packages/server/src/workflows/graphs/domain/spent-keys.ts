@@ -85,11 +85,13 @@ export function spentRefusal(run: GraphRun, step: number): string | undefined {
 }
 
 export function spentText(run: GraphRun, address: StepAddress): string {
-  const advice =
-    run.stepAt(address.step).action.kind === "each"
-      ? "Redrive its job to repeat it, rerun the step to repeat all items, or skip the step."
-      : "Use rerun to repeat it, or skip to go on without it.";
-  return `${nameOf(run, address)} may have had its effect, and is not idempotent. ${advice}`;
+  const name = nameOf(run, address);
+  const isAsked =
+    !run.facts.dialect.isRepairPlain && run.stepAt(address.step).compensates === undefined;
+  const advice = isAsked
+    ? "Retry the run, and say whether it has happened."
+    : "Use rerun to repeat it, or skip to go on without it.";
+  return `${name} may have had its effect, and is not idempotent. ${advice}`;
 }
 
 function remove({ spent = {} }: RunState, { line, index }: KeySlot): void {

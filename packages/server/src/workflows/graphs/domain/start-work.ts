@@ -43,7 +43,6 @@ export function startWork(
     work.isDetached !== true && {
       keyed: { key, placeId: stepAddressId(run, address) },
       mayExist: run.state.keys !== undefined,
-      isOneOfMany: address.path.length > 0,
     };
   sendWork(run, step, branch, { ...work, ...found, ...(earlier && { earlier }) }, undefined);
 }

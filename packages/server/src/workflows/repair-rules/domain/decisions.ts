@@ -16,12 +16,6 @@ const CHARACTERS_MAX = 256 * 1024;
 /** A decision as it was sent. */
 export type GivenDecision = Omit<RetryDecision, "answer"> & { readonly answer: string };
 
-/**
- * A repair could repeat or lose an effect, and no question can be asked about that. If the owner of an item refuses in this way, the item's
- * repair is refused too. After any other refusal of the owner, the item goes on alone.
- */
-export class UnsafeRepair extends RefusedChange {}
-
 /** A repair is refused until an operator has decided about these steps. */
 export class UndecidedRepair extends RefusedChange {
   readonly steps: readonly PlannedStep[];
@@ -64,7 +58,7 @@ export function undecidedText(
   const reasons = [...Map.groupBy(steps, ({ danger = "in_doubt" }) => danger)].map(
     ([danger, own]) => `${stepsText(own)}: ${DANGER_TEXTS[danger].fact}`,
   );
-  return `This could repeat or lose an effect. ${reasons.join(" ")} ${advice}`;
+  return ["This could repeat or lose an effect.", ...reasons, advice].join(" ");
 }
 
 /** Checks the decisions of a call. @throws AppError invalid_argument */
@@ -81,7 +75,7 @@ export function readDecisions(given: readonly GivenDecision[]): readonly RetryDe
     check(answer !== undefined, `The answer for ${name} must be one of ${ANSWERS.join(", ")}.`);
     check(given.findIndex((one) => one.step === step) === index, `Step ${name} has two decisions.`);
     check(
-      result === undefined || answer === "happened",
+      result === undefined || answer === "happened" || answer === "keep",
       `Step ${name} can have a result only if it has happened.`,
     );
     return answer === undefined ? [] : { step, answer, result };
@@ -100,44 +94,20 @@ export function decisionFinder(
     named.get(name) ?? patterns.find(({ step }) => name.startsWith(step.slice(0, -1)));
 }
 
-/**
- * Finds the decision for a step. If the plan does not ask about the step (`isAsked`), only a decision with its full name counts, and none
- * in a bulk retry. Otherwise `--happened '*'` could mark a function's declined charge as paid. A graph looks up only its questions and the
- * running steps that a repair would stop, so there the rule only keeps a pattern from answering for a running step.
- */
-export type DecisionFor = (step: {
-  readonly name: string;
-  readonly isAsked: boolean;
-  readonly hasSucceeded: boolean;
-}) => RetryDecision | undefined;
-
-/** The decisions of a repair, for one run. @param childId set if that run is below the repaired one */
-export function decisionsOf(
-  { decisions = [], isBulk = false }: RepairOptions,
-  childId?: string,
-): DecisionFor {
-  const find = decisionFinder(decisions);
-  return ({ name, isAsked, hasSucceeded }) => {
-    const fullName = childId === undefined ? name : nameInChild(name, childId);
-    const found = find(fullName);
-    // In a bulk retry, `not_happened` is meant for the charges that are in doubt. It must not repeat the charge of a run in which that step
-    // has succeeded. If the plan asks about that step, the question stays open, and the retry of that run is refused.
-    if (isBulk && hasSucceeded && found?.answer === "not_happened") return undefined;
-    return isAsked || (!isBulk && found?.step === fullName) ? found : undefined;
-  };
+/** Refuses answers that were given to other questions than the run has now. @throws RefusedChange */
+export function requireSameQuestions({ questionsId }: RepairOptions, id: string): void {
+  if (questionsId !== undefined && questionsId !== id)
+    throw new RefusedChange(
+      "The run has other questions than those that were answered. Make a new dry run.",
+    );
 }
 
-/** Whether a decision names one step of the repaired run itself, and is neither a prefix nor a step of a child run. */
-export function namesOwnStep(name: string): boolean {
-  return !name.endsWith("*") && childIdOf(name) === undefined;
+/** Turns `STEP@RUN` into the pattern `STEP@*`, which is the same for all runs of a workflow. */
+export function withoutRunId(name: string): string {
+  return name.replace(/@[\da-f-]{36}$/, "@*");
 }
 
-/** The run of a name such as `STEP@RUN`. */
-function childIdOf(name: string): string | undefined {
-  return /@([\da-f-]{36})$/.exec(name)?.[1];
-}
-
-/** How the plan of a run names a step of a run below it. */
+/** How the plan of a run names a step of another run of its tree. */
 export function nameInChild(step: string, runId: string): string {
   return `${step}@${runId}`;
 }

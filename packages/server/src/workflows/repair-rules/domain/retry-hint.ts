@@ -11,6 +11,12 @@ export interface Pause {
   readonly accept?: { readonly text: string; readonly step: string } | undefined;
 }
 
+/** The pause of a run that has come to a held step. */
+export function heldPause(step: string, prefix = ""): Pause {
+  const text = `${prefix}Step ${step} took effect before the repair, and an earlier step has run again since. If it must take effect again, as a refund must, send --again instead. Only if its old effect is enough:`;
+  return { reason: text, accept: { text, step } };
+}
+
 /** @param accept the member of a worker's result, unchecked @param prefix goes before the worker's words */
 export function readPause(reason: string, accept: unknown, prefix: string): Pause {
   const { text, step } = isJsonObject(accept) ? accept : {};

@@ -2,6 +2,9 @@
  * The operations that steer and repair one run, and the dry runs of repairs. They check the arguments, and leave the work to one
  * transaction. Those that take a run id throw AppError run_not_found. Only Conductor's API calls `runCommand`, `runTell` and `runRemove`.
  */
+import type { Fact } from "@baton/sdk/internal";
+
+import { PLANNED_STEPS_MAX, summaryOf } from "../../repair-rules/domain/plan-view.ts";
 import { AppError } from "../../../base/errors.ts";
 import { isUuid, type RequestId } from "../../../base/job-id.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
@@ -33,6 +36,7 @@ import {
   type ChangedRun,
 } from "../../decisions/transactions/change-runs.ts";
 import {
+  EMPTY_PLAN,
   commandRuns,
   planRepair,
   repairRun,
@@ -41,7 +45,7 @@ import {
 } from "../transactions/repair-run.ts";
 import { resolveStep } from "../transactions/resolve-step.ts";
 import { planRedrive } from "../transactions/redrive-step.ts";
-import { restartRun } from "../transactions/restart-run.ts";
+import { planRestart, restartRun, type Restart } from "../transactions/restart-run.ts";
 import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";
 import type { LockedRun } from "../../decisions/transactions/deciders/decider.ts";
 import { CHANGES_RUN, type WorkflowContext } from "../../context.ts";
@@ -60,7 +64,16 @@ export interface Signal {
   readonly execution?: number | undefined;
 }
 
-export interface RestartOptions {
+/** What a caller sends back from the plan of a repair. */
+export interface GivenAnswers {
+  readonly decisions?: readonly GivenDecision[] | undefined;
+  /** Absent: the repair applies whatever repairs came before it. */
+  readonly repairCount?: number | undefined;
+  /** Absent: the decisions apply to whatever questions the run has. */
+  readonly questionsId?: string | undefined;
+}
+
+export interface RestartOptions extends GivenAnswers {
   /** With the latest version of its workflow; the run must have ended. */
   readonly isLatest?: boolean;
   /** Absent: its own. */
@@ -68,21 +81,19 @@ export interface RestartOptions {
 }
 
 /** A repair as a caller names it. */
-export interface GivenRepair {
+export interface GivenRepair extends GivenAnswers {
   readonly kind: RepairKind;
   /** Of a rerun or a skip. */
   readonly step?: string | undefined;
-  /** Of a rerun: a template in place of the step's own, as JSON text. */
+  /** As JSON text. Of a rerun: a template in place of the step's own. Of a restart: the run's new input. */
   readonly input?: string | undefined;
-  readonly decisions?: readonly GivenDecision[] | undefined;
-  /** From a plan. Absent: the repair applies whatever repairs came before it. */
-  readonly repairCount?: number | undefined;
 }
-
-const PLANNED_STEPS_MAX = 1_000;
 
 /** Of a parsed payload. Larger ones wait for their turn as text. */
 const CONCURRENT_SIGNAL_BYTES_MAX = 256 * 1024;
+
+const RESTART_SUMMARY =
+  "The run begins anew, and every step takes effect again under a new idempotency key. No compensation runs.";
 
 export const RUN_CHANGES = {
   /** No further step starts. @throws AppError run_finished */
@@ -153,8 +164,7 @@ export const RUN_CHANGES = {
       input: string | undefined,
       options?: RestartOptions,
     ) => {
-      await requireValues(context.db, context, [input ?? ""]);
-      return apply(context, runId, restartRun, { input, ...options, by: context.caller });
+      return apply(context, runId, restartRun, await restartOf(context, input, options));
     },
   }),
   /** Continues failed and cancelled steps, and resets what depends on them. @throws AppError change_refused, step_not_found */
@@ -165,7 +175,13 @@ export const RUN_CHANGES = {
       runId: string,
       decisions?: readonly GivenDecision[],
       repairCount?: number,
-    ) => retryRun(context, runId, { ...(await retryOf(context, decisions)), repairCount }),
+      questionsId?: string,
+    ) =>
+      retryRun(context, runId, {
+        ...(await retryOf(context, decisions)),
+        repairCount,
+        questionsId,
+      }),
   }),
   /** What a retry would do now. It locks the run as a retry does, so it needs the same permission. @throws what runRetry throws, but lists undecided steps */
   runRetryPlan: operation({
@@ -174,12 +190,17 @@ export const RUN_CHANGES = {
     run: async (context: WorkflowContext, runId: string, decisions?: readonly GivenDecision[]) =>
       planOf(context, runId, await repairOf(context, { kind: "retry", decisions })),
   }),
-  /** The same for a retry, a rerun or a skip. @throws what that repair throws, but lists undecided steps */
+  /** The same for a retry, a rerun, a skip or a restart. @throws what that repair throws, but lists undecided steps */
   runRepairPlan: operation({
     ...CHANGES_RUN,
     isChange: false,
-    run: async (context: WorkflowContext, runId: string, given: GivenRepair) =>
-      planOf(context, runId, await repairOf(context, given)),
+    run: async (context: WorkflowContext, runId: string, given: GivenRepair) => {
+      if (given.kind !== "restart") return planOf(context, runId, await repairOf(context, given));
+      const restart = await restartOf(context, given.input, given);
+      const plan = await dryRun(context, runId, (run) => planRestart(run, restart));
+      const isOpen = plan.steps.some(({ action }) => action === "decide");
+      return isOpen ? plan : { ...plan, summary: RESTART_SUMMARY };
+    },
   }),
   /** What the redrive of a job would do now. The plan of a job without a run has no steps. @throws what `redrive` throws */
   redrivePlan: operation({
@@ -196,7 +217,7 @@ export const RUN_CHANGES = {
       const owner = await repeatingOwner(context, jobId);
       if (owner?.kind !== "run") {
         await withRetry(db, () => checkRedrive(db, namespaceId, jobId, caller.tasks));
-        return planView({ plan: [], warnings: [], repairCount: 0 });
+        return planView(EMPTY_PLAN);
       }
       const run = { db, dependencies, namespaceId, runId: owner.id };
       return planView(await withRetry(db, () => planRedrive(run, { ...owner, ...checks }, caller)));
@@ -204,7 +225,7 @@ export const RUN_CHANGES = {
   }),
   /** Compensates an unresolved step. @throws AppError step_not_found, change_refused */
   runUndo: resolution("undo"),
-  /** Takes a step off the unresolved ones, and leaves its effect. @throws AppError step_not_found, change_refused */
+  /** Takes a step off the unresolved ones. @param fact what is true of its effect, for later repairs @throws AppError step_not_found, change_refused */
   runDismiss: resolution("dismiss"),
   /** Runs a step and all that follow it again. @param input a template in place of the step's own; JSON text */
   runRerun: operation({
@@ -217,14 +238,10 @@ export const RUN_CHANGES = {
       input: string | undefined,
       decisions?: readonly GivenDecision[],
       repairCount?: number,
+      questionsId?: string,
     ) => {
-      const repair = await repairOf(context, {
-        kind: "rerun",
-        step,
-        input,
-        decisions,
-        repairCount,
-      });
+      const answers = { decisions, repairCount, questionsId };
+      const repair = await repairOf(context, { kind: "rerun", step, input, ...answers });
       return apply(context, runId, repairRun, repair, context.caller);
     },
   }),
@@ -238,8 +255,15 @@ export const RUN_CHANGES = {
       step: string,
       decisions?: readonly GivenDecision[],
       repairCount?: number,
+      questionsId?: string,
     ) => {
-      const repair = await repairOf(context, { kind: "skip", step, decisions, repairCount });
+      const repair = await repairOf(context, {
+        kind: "skip",
+        step,
+        decisions,
+        repairCount,
+        questionsId,
+      });
       return apply(context, runId, repairRun, repair, context.caller);
     },
   }),
@@ -295,9 +319,9 @@ export async function retryOf(
 /** @throws AppError invalid_argument, value_not_found */
 async function repairOf(
   context: WorkflowContext,
-  { kind, step = "", input, decisions, repairCount }: GivenRepair,
+  { kind, step = "", input, decisions, repairCount, questionsId }: GivenRepair,
 ): Promise<(locked: LockedRun) => Repair> {
-  const options = { ...(await optionsOf(context, decisions)), repairCount };
+  const options = { ...(await optionsOf(context, decisions)), repairCount, questionsId };
   if (kind === "retry") return () => ({ kind: "retried", ...options });
   await requireValues(context.db, context, [input ?? ""]);
   return ({ row, program }) => {
@@ -305,6 +329,16 @@ async function repairOf(
     if (kind === "skip") return { kind: "skipped", ...named };
     return { kind: "rerun", ...named, input: input === undefined ? undefined : readJson(input) };
   };
+}
+
+/** @throws AppError invalid_argument, value_not_found */
+async function restartOf(
+  context: WorkflowContext,
+  input: string | undefined,
+  { decisions, ...options }: RestartOptions = {},
+): Promise<Restart> {
+  await requireValues(context.db, context, [input ?? ""]);
+  return { ...options, ...(await optionsOf(context, decisions)), input, by: context.caller };
 }
 
 async function optionsOf(
@@ -325,34 +359,42 @@ export function retryRun(context: WorkflowContext, runId: string, retry: Retry):
   return apply(context, runId, repairRun, () => retry, context.caller);
 }
 
-export async function planOf(
-  { db, runs: dependencies, namespaceId, caller }: WorkflowContext,
+export function planOf(
+  context: WorkflowContext,
   runId: string,
   repair: (locked: LockedRun) => Repair,
 ): Promise<RetryPlanView> {
-  if (!isUuid(runId)) throw runNotFound(runId);
-  return planView(
-    await withRetry(db, () => planRepair({ db, dependencies, namespaceId, runId }, repair, caller)),
-  );
+  return dryRun(context, runId, (run) => planRepair(run, repair, context.caller));
 }
 
-function planView({ plan, warnings, repairCount }: DryRun): RetryPlanView {
-  const steps = plan ?? [];
+async function dryRun(
+  { db, runs: dependencies, namespaceId }: WorkflowContext,
+  runId: string,
+  plan: (run: ChangedRun) => Promise<DryRun>,
+): Promise<RetryPlanView> {
+  if (!isUuid(runId)) throw runNotFound(runId);
+  return planView(await withRetry(db, () => plan({ db, dependencies, namespaceId, runId })));
+}
+
+function planView(plan: DryRun): RetryPlanView {
+  const { steps, questions, questionCount, questionsId, isKnown, warnings, repairCount } = plan;
+  const late = questions.flatMap(({ step, danger }) => (danger === "reaction" ? step : []));
   return {
-    steps: steps.slice(0, PLANNED_STEPS_MAX),
-    stepCount: steps.length,
-    isKnown: plan !== undefined,
-    warnings: [...warnings],
-    repairCount,
+    ...{ steps: steps.slice(0, PLANNED_STEPS_MAX), stepCount: steps.length },
+    ...{ questions: [...questions], questionCount, questionsId },
+    summary: isKnown ? summaryOf(steps, new Set(late)) : "The run goes on by Conductor's rules.",
+    ...{ isKnown, warnings: [...warnings], repairCount },
   };
 }
 
 function resolution(action: "undo" | "dismiss") {
   return operation({
     ...CHANGES_RUN,
-    object: (runId, step) => `${runId} ${step}`,
-    run: (context: WorkflowContext, runId: string, name: string) =>
-      apply(context, runId, resolveStep, { kind: "resolved", name, action }, context.caller.name),
+    object: (runId, step, fact) => [runId, step, fact ?? []].flat().join(" "),
+    run: (context: WorkflowContext, runId: string, name: string, fact?: Fact) =>
+      apply(context, runId, resolveStep, { kind: "resolved", name, action }, context.caller.name, {
+        fact,
+      }),
   });
 }
 

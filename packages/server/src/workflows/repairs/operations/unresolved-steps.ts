@@ -1,4 +1,6 @@
 /** Operations that list and dismiss the unresolved steps of many runs. */
+import type { Fact } from "@baton/sdk/internal";
+
 import { IN_NAMESPACE, operation, resultOfItems } from "../../../base/operation.ts";
 import { checkLimit, refuse, type PageOptions } from "../../../base/pages.ts";
 import { read } from "../../../db/read.ts";
@@ -69,6 +71,7 @@ export const UNRESOLVED_STEPS = {
     run: async (
       context: WorkflowContext,
       steps: readonly ListedStep[],
+      fact?: Fact,
     ): Promise<DismissalsView> => {
       if (steps.length === 0 || steps.length > CHANGED_MAX)
         refuse({
@@ -81,7 +84,10 @@ export const UNRESOLVED_STEPS = {
       for (const listed of steps.toReversed()) {
         const { runId, step } = listed;
         const resolved = { kind: "resolved", name: step, action: "dismiss" } as const;
-        const dismissed = apply(context, runId, resolveStep, resolved, context.caller.name, listed);
+        const dismissed = apply(context, runId, resolveStep, resolved, context.caller.name, {
+          listed,
+          fact,
+        });
         items.push({ runId, step, refusal: await dismissed.then(() => undefined, refusalText) });
       }
       return { items: items.toReversed() };

@@ -33,7 +33,7 @@ import { guardRepair, guardRestart } from "./guard-repair.ts";
 interface AdmittedRepair extends LockedRun {
   readonly repair: Repair | Command;
   readonly startsAgain: boolean;
-  readonly hadFailed: boolean;
+  readonly wasOver: boolean;
   /** The number of repairs that the run has accepted before this one. */
   readonly repairCount: number;
 }
@@ -48,7 +48,7 @@ export async function admitRepair(
   const { dependencies, runId } = run;
   // This reads finished runs, so it must come before the run is revived. Afterwards no run would count as superseded.
   const isSuperseded = await runIsSuperseded(tx, runId);
-  const { row, wasOver, hadFailed } = await lockRevived(tx, run);
+  const { row, wasOver } = await lockRevived(tx, run);
   const program = await dependencies.programs.get(tx, row.program_id);
   const repair = repairOf({ row, program });
   // The count is read under the run's lock, so of two simultaneous repairs with the same count, the second is refused.
@@ -83,7 +83,7 @@ export async function admitRepair(
     if (repair.kind === "rerun" || repair.kind === "skipped") await requireChildrenUndone(tx, row);
   }
   const startsAgain = wasOver && !hasLeftovers(row.state);
-  return { row, program, repair, repairCount, startsAgain, hadFailed };
+  return { row, program, repair, repairCount, startsAgain, wasOver };
 }
 
 /**
@@ -95,11 +95,10 @@ export async function admitRepair(
 export async function lockRevived(
   tx: Transaction,
   run: ChangedRun,
-): Promise<{ readonly row: store.RunRow; readonly wasOver: boolean; readonly hadFailed: boolean }> {
+): Promise<{ readonly row: store.RunRow; readonly wasOver: boolean }> {
   const { namespaceId, runId } = run;
-  let [wasOver, hadFailed] = [false, false];
-  const row = await lockRun(tx, run, async (outcome) => {
-    hadFailed = outcome === "failed";
+  let wasOver = false;
+  const row = await lockRun(tx, run, async () => {
     wasOver = await store.runReopen(tx, namespaceId, runId);
   });
   await timerDeleteTimeouts(tx, runId);
@@ -107,7 +106,7 @@ export async function lockRevived(
     await subscribeRuns(tx, run.dependencies, [
       { id: runId, programId: row.program_id, taken: row.state.taken },
     ]);
-  return { row, wasOver, hadFailed };
+  return { row, wasOver };
 }
 
 /** Checks that a revived run fits into its limit beside the other runs with its key. @throws AppError run_limit_reached */

@@ -46,7 +46,7 @@ async function namingRetry<Result>(
     const [namespace = ""] = (await namespaceNames(db, [namespaceId])).values();
     const flags = { "repair-count": error.cause.repairCount?.toString(), "dry-run": true };
     const command = commandText({ name: "runs retry", operands: [runId], flags }, namespace);
-    const advice = `A redrive takes no decisions, so retry the run with --happened, --not-happened or --again for each of these steps. Start with the dry run, which explains them: ${command}`;
+    const advice = `A redrive takes no decisions, so retry the run with an answer for each of these steps. Start with the dry run, which explains them: ${command}`;
     const message = undecidedText(error.cause.steps, advice);
     throw new AppError(error.code, message, error.details, { cause: error.cause });
   }

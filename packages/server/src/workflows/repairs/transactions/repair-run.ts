@@ -1,6 +1,6 @@
 /**
- * The transaction of a repair. It locks the run, reviving it if it has ended, checks that the repair is allowed, plans the runs above and
- * below, records the command, and lets the run decide. Any refusal rolls all of that back, so a run that had ended stays ended. A dry run
+ * The transaction of a repair. It locks the run, reviving it if it has ended, checks that the repair is allowed, asks the questions of
+ * its tree, records the command, and lets the run decide. Any refusal rolls all of that back, so a run that had ended stays ended. A dry run
  * takes the same steps, and is always rolled back.
  *
  * The commands of Conductor's API for interpreted runs (`commanded`) use the same transaction, without the plan of other runs.
@@ -22,15 +22,12 @@ import { childEnded } from "../../decisions/transactions/child-runs.ts";
 import { batchBudget, decideRun } from "../../decisions/transactions/decide-run.ts";
 import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";
 import type { LockedRun } from "../../decisions/transactions/deciders/decider.ts";
-import { noteWarnedRepair } from "../../decisions/transactions/warned-repair.ts";
+import { leaveQuestion } from "../../decisions/transactions/own-pause.ts";
+import { NOT_YET } from "../../graphs/domain/run-draft.ts";
+import { timerInsert } from "../../runs/store/timer.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import { stepOf } from "../../graphs/domain/refusals.ts";
-import {
-  decisionsText,
-  UndecidedRepair,
-  undecidedText,
-  UnsafeRepair,
-} from "../../repair-rules/domain/decisions.ts";
+import { decisionsText, UndecidedRepair } from "../../repair-rules/domain/decisions.ts";
 import { RefusedChange, UnchangedRun, type Command } from "../../runs/domain/decision.ts";
 import { StepStates, type Repair } from "../../runs/domain/run-state.ts";
 import {
@@ -40,9 +37,10 @@ import {
 } from "../../runs/store/run-command.ts";
 import { runFull } from "../../runs/store/run-read.ts";
 import * as store from "../../runs/store/run.ts";
-import type { DecidedRun } from "../../runs/transactions/run-dependencies.ts";
+import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { admitRepair } from "./admit-repair.ts";
-import { planRelatives, type Relatives } from "./plan-relatives.ts";
+import { askPaused, type PausedQuestions } from "./ask-paused.ts";
+import { askTree, NOTHING_ASKED, type Asked, type Shown } from "./ask-tree.ts";
 
 /**
  * Retries, reruns, skips or redrives, in a transaction of its own.
@@ -80,56 +78,102 @@ export function commandRuns(
   });
 }
 
+/** @param planned the plan of an item's repair, which has asked the questions of the runs above the item too */
 async function repairIn(
   tx: Transaction,
   run: ChangedRun,
   repairOf: (locked: LockedRun) => Repair | Command,
   by?: Approver,
+  planned?: Asked,
 ): Promise<Effects> {
   const { dependencies, namespaceId, runId } = run;
-  const { program, repair, hadFailed, ...admitted } = await admitRepair(tx, run, repairOf, by);
-  const row = admitted.startsAgain
-    ? await readmitTick(tx, dependencies, admitted.row)
-    : admitted.row;
-  const { repairWarningCount: warnedCount } = row.state;
+  const { program, repair, ...admitted } = await admitRepair(tx, run, repairOf, by);
   // A bulk retry takes no repair count, so its refusal must not suggest one.
   const repairCount = repair.kind === "retried" && repair.isBulk ? undefined : admitted.repairCount;
-  const relatives =
-    repair.kind === "commanded"
-      ? undefined
-      : await planRelatives(tx, dependencies, { ...row, hadFailed }, repair);
-  const { questions = [], repair: planned = repair } = relatives ?? {};
-  if (questions.length > 0) throw new UndecidedRepair(questions, repairCount);
+  const paused = await pausedOf(tx, dependencies, admitted, repair);
+  if (paused !== undefined) {
+    if (paused.undecided.length > 0) throw new UndecidedRepair(paused.undecided, repairCount);
+    await runCommandInsert(tx, [runId], commandOf(repair, by));
+    return mergeEffects([await paused.answer(), await keepTimeout(tx, admitted.row)]);
+  }
+
+  const { asked, event } = await ask(tx, run, { row: admitted.row, program }, repair, planned);
+  if (asked.undecided.length > 0) {
+    // An operator is not asked about a repair that would be refused anyway, or that has nothing to do.
+    await decideRun(tx, dependencies, { row: admitted.row, program }, [event], batchBudget());
+    throw new UndecidedRepair(asked.undecided, repairCount);
+  }
+  if (asked !== planned) await asked.store();
+  const readmitted = admitted.startsAgain
+    ? await readmitTick(tx, dependencies, admitted.row)
+    : admitted.row;
+  const { row, resumed } = await leaveQuestion(tx, readmitted);
   const failedSteps = failedStepsOf(row.state, program);
   await runCommandInsert(tx, [runId], commandOf(repair, by));
-  const effects = await advanceRuns(tx, dependencies, [row], () => [planned]).catch(
-    addingCount(repairCount),
-  );
-  const { state: after = {} } = (await runFull(tx, namespaceId, runId)) ?? {};
-  await noteWarnedRepair(tx, row, warnedCount, after);
+  const effects = await advanceRuns(tx, dependencies, [row], () => [event, ...resumed]);
   if (repair.kind === "rerun" || repair.kind === "skipped") {
     // The failed children of the steps that this repair has replaced are marked as superseded, because a later retry of such a child would
     // do work that was skipped or repeated. `runIsSuperseded` also recognises a replacement with the same input by itself. So the mark is
     // needed after a skip, or if the replacement has another input or has not started yet.
+    const { state: after = {} } = (await runFull(tx, namespaceId, runId)) ?? {};
     const still = failedStepsOf(after, program);
     await runCommandSupersede(tx, runId, [repair.step, ...failedSteps.difference(still)]);
   }
-  return mergeEffects([effects, await reopenParent(tx, run, row, by, relatives)]);
+  return mergeEffects([effects, await reopenParent(tx, run, row, by, asked)]);
 }
 
-/** Adds the run's repair count to a decider's refusal that lists questions. */
-function addingCount(repairCount: number | undefined): (error: unknown) => never {
-  return (error) => {
-    throw error instanceof UndecidedRepair ? new UndecidedRepair(error.steps, repairCount) : error;
-  };
+function pausedOf(
+  tx: Transaction,
+  dependencies: RunDependencies,
+  { row, wasOver }: { readonly row: store.RunRow; readonly wasOver: boolean },
+  repair: Repair | Command,
+): Promise<PausedQuestions | undefined> | undefined {
+  return repair.kind === "retried" && !wasOver
+    ? askPaused(tx, dependencies, row, repair)
+    : undefined;
 }
 
-export interface DryRun {
-  /** Absent: an interpreter decides about the run. */
-  readonly plan: DecidedRun["plan"];
+/** Every repair deletes the timer of its run's timeout. A run that has only passed an answer on to a child needs it back. */
+async function keepTimeout(tx: Transaction, { id, state }: store.RunRow): Promise<Effects> {
+  const dueMs = state.timeoutAtMs;
+  if (dueMs === undefined || dueMs === NOT_YET) return NO_EFFECTS;
+  await timerInsert(tx, [{ runId: id, step: 0, what: "run_timeout", dueMs }]);
+  return { timerInMs: 0 };
+}
+
+/** @returns the questions, and the repair as the run's decider takes it */
+async function ask(
+  tx: Transaction,
+  { dependencies, runId }: ChangedRun,
+  { row, program }: LockedRun,
+  repair: Repair | Command,
+  planned: Asked | undefined,
+): Promise<{ readonly asked: Asked; readonly event: Repair | Command }> {
+  // The retry of a function that has not ended changes no step. It only ends a pause.
+  const isLive = program.isFunction === true && row.state.isClosed !== true;
+  if (repair.kind === "commanded" || (isLive && repair.kind !== "skipped"))
+    return { asked: NOTHING_ASKED, event: repair };
+  const asked = planned?.instructions.has(runId)
+    ? planned
+    : await askTree(tx, dependencies, runId, repair);
+  // The plan of a parent's repair is over once an operator repairs the child itself.
+  delete row.state.plan;
+  return { asked, event: { ...repair, instructions: asked.instructions.get(runId) } };
+}
+
+export interface DryRun extends Shown {
+  /** False: an interpreter decides about the run, and lists no steps. */
+  readonly isKnown: boolean;
   readonly warnings: readonly string[];
   readonly repairCount: number;
 }
+
+export const EMPTY_PLAN: DryRun = {
+  ...NOTHING_ASKED.show([]),
+  isKnown: true,
+  warnings: [],
+  repairCount: 0,
+};
 
 /** Decides about a repair, and rolls it back. */
 export async function planRepair(
@@ -138,36 +182,34 @@ export async function planRepair(
   by: Approver,
 ): Promise<DryRun> {
   const { dependencies } = run;
-  let found: DryRun = { plan: [], warnings: [], repairCount: 0 };
+  let found = EMPTY_PLAN;
   await refusable(run, async (tx) => {
-    const { row, program, repairCount, hadFailed } = await admitRepair(tx, run, repairOf, by);
+    const admitted = await admitRepair(tx, run, repairOf, by);
+    const { row, program, repair, repairCount } = admitted;
+    const paused = await pausedOf(tx, dependencies, admitted, repair);
+    found = { ...found, ...paused, repairCount };
+    // This rolls the transaction back.
+    if (paused !== undefined) throw new UnchangedRun();
+
     // The plan shows only the warnings that this repair adds.
     row.state.warnings = [];
-    const repair = repairOf({ row, program });
-    // A redrive takes no decisions. A list of questions would suggest that it does, so its dry run is refused as it is.
-    const isDryRun = repair.kind !== "redriven";
-    const below = await planRelatives(
-      tx,
-      dependencies,
-      { ...row, hadFailed },
-      { ...repair, isDryRun },
-    );
-    if (!isDryRun && below.questions.length > 0)
-      throw new UndecidedRepair(below.questions, repairCount);
+    const { asked, event } = await ask(tx, run, { row, program }, repair, undefined);
     const { plan, state } = await decideRun(
       tx,
       dependencies,
       { row, program },
-      [below.repair],
+      [event],
       batchBudget(),
-    ).catch(addingCount(repairCount));
+    );
+    // A redrive takes no decisions. A list of questions would suggest that it does, so its dry run is refused as it is.
+    if (repair.kind === "redriven" && asked.undecided.length > 0)
+      throw new UndecidedRepair(asked.undecided, repairCount);
     found = {
-      plan: plan && [...below.questions, ...plan],
+      ...asked.show(plan ?? []),
+      isKnown: plan !== undefined,
       warnings: state.warnings ?? [],
       repairCount,
     };
-    if (isItem(row)) await reopenParent(tx, run, row, by, below);
-    // This rolls the transaction back.
     throw new UnchangedRun();
   });
   return found;
@@ -203,15 +245,14 @@ function commandOf(repair: Repair | Command, by: Approver | undefined): NewRunCo
  * Continues the parent's step that had failed because of this run. That applies to an item of an `each`, and to children under Conductor's
  * rules. If the parent refuses, only the savepoint is rolled back, and the child goes on alone.
  *
- * @param relatives the plan of the child's repair
- * @throws RefusedChange if the run is an item and its owner has questions or another danger, because only the owner's own repair takes answers
+ * @param planned the plan of the child's repair
  */
 export async function reopenParent(
   tx: Transaction,
   run: ChangedRun,
   row: store.RunRow,
   by: Approver | undefined,
-  relatives?: Relatives,
+  planned: Asked,
 ): Promise<Effects> {
   const { dependencies, namespaceId } = run;
   const { parent_id: parentId, parent_step: step } = row;
@@ -227,19 +268,12 @@ export async function reopenParent(
     end.outcome !== "succeeded" && { failure: childEnded(step, branch, row.id, end) };
   if (failure && !deciderOf((await runFull(tx, namespaceId, parentId))?.state ?? {}).hasJournal)
     return NO_EFFECTS;
-  const options = isItem(row) && { hasOuterReaction: relatives?.exposesOwner };
-  const child = { childId: row.id, ...options, ...failure };
-  const redriven = { kind: "redriven", step, branch, ...child } as const;
+  const redriven = { kind: "redriven", step, branch, childId: row.id, ...failure } as const;
   try {
     return await tx.savepoint((part) =>
-      repairIn(part, { ...run, runId: parentId }, () => redriven, by),
+      repairIn(part, { ...run, runId: parentId }, () => redriven, by, planned),
     );
   } catch (error) {
-    if (error instanceof UndecidedRepair && isItem(row)) {
-      const advice = `This repair also continues the run ${parentId}. Retry that run instead.`;
-      throw new UnsafeRepair(undecidedText(error.steps, advice));
-    }
-    if (error instanceof UnsafeRepair && isItem(row)) throw error;
     const isGoneOrFull =
       error instanceof AppError &&
       ["run_not_found", "run_limit_reached", "unique_conflict"].includes(error.code);

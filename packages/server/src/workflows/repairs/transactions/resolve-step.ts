@@ -1,4 +1,6 @@
 /** The transaction that settles an unresolved step of a run. */
+import type { Fact } from "@baton/sdk/internal";
+
 import { storableText } from "../../../base/cut-text.ts";
 import { AppError } from "../../../base/errors.ts";
 import type { Effects } from "../../../engine/jobs/transactions/effects.ts";
@@ -11,18 +13,22 @@ import { runFull } from "../../runs/store/run-read.ts";
 import * as store from "../../runs/store/run.ts";
 import { refusable } from "./repair-run.ts";
 
+/** Bounds the facts in a run's state. A repair asks again about a step whose fact was dropped. */
+const FACTS_MAX = 5_000;
+
 /**
  * Undoes or dismisses an unresolved step. A run that has ended is revived for it. It does no new work, so it needs no room in its
  * limit, and its parent stays as it is.
  *
  * @param listed the step as the caller has seen it
+ * @param fact what is true of the effect of a dismissed step. Without one, the next repair asks.
  * @throws AppError run_not_found, step_not_found, change_refused
  */
 export function resolveStep(
   run: ChangedRun,
   resolved: Extract<RunEvent, { readonly kind: "resolved" }>,
   by: string,
-  listed?: ListedStep,
+  { listed, fact }: { readonly listed?: ListedStep; readonly fact?: Fact | undefined } = {},
 ): Promise<Effects> {
   const { dependencies, namespaceId, runId } = run;
   const { name, action } = resolved;
@@ -43,6 +49,9 @@ export function resolveStep(
       throw new RefusedChange(`Step ${name} has changed since it was listed.`);
     const kind = action === "undo" ? "undone" : "dismissed";
     await runCommandInsert(tx, [runId], { kind, by, reason: storableText(name), endedAt });
+    // An earlier answer is out of date, because the step has been undone or looked at since.
+    const others = (row.state.answers ?? []).filter(({ step }) => step !== name).slice(-FACTS_MAX);
+    row.state.answers = fact === undefined ? others : [...others, { step: name, answer: fact }];
     return advanceRuns(tx, dependencies, [row], () => [resolved]);
   });
 }

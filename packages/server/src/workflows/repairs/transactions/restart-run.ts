@@ -1,6 +1,6 @@
 /**
- * Begins a run anew under the same id, with new idempotency keys, so all of its steps take effect again. A restart asks no questions. It
- * can change the run's input or version, and so move the run to another limit. Only Conductor's API asks for the latest version or another
+ * Begins a run anew under the same id, with new idempotency keys, so all of its steps take effect again. So it asks about every effect that may
+ * still stand. It can change the run's input or version, and so move the run to another limit. Only Conductor's API asks for the latest version or another
  * correlation id.
  */
 import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
@@ -25,12 +25,18 @@ import type { RunDependencies } from "../../runs/transactions/run-dependencies.t
 import { resumeEventsOrRefuse } from "../../subscriptions/transactions/missed-events.ts";
 import { reclaimUniqueKey } from "../../mailboxes/transactions/unique-keys.ts";
 import { resubscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
-import { unlessRefused, type ChangedRun } from "../../decisions/transactions/change-runs.ts";
+import type { ChangedRun } from "../../decisions/transactions/change-runs.ts";
 import { readmitTick } from "../../decisions/transactions/awaited-tick.ts";
 import { lockRevived, requireIndependent, requireOwnRoom } from "./admit-repair.ts";
-import { reopenParent } from "./repair-run.ts";
+import { EMPTY_PLAN, refusable, reopenParent, type DryRun } from "./repair-run.ts";
+import { askTree, NOTHING_ASKED, type Asked } from "./ask-tree.ts";
+import { leaveQuestion } from "../../decisions/transactions/own-pause.ts";
+import { repairCountRead } from "../../../engine/jobs/store/repair-count.ts";
+import { requireRepairCount, UndecidedRepair } from "../../repair-rules/domain/decisions.ts";
+import { UnchangedRun } from "../../runs/domain/decision.ts";
+import type { RepairOptions } from "../../runs/domain/retry-plan.ts";
 
-export interface Restart {
+export interface Restart extends RepairOptions {
   /** JSON text; absent: its own. */
   readonly input: string | undefined;
   /** With the latest version of its workflow: the run must have ended. */
@@ -42,19 +48,12 @@ export interface Restart {
 }
 
 /** Begins a run anew, whatever its state is. @throws AppError run_not_found, change_refused, permission_denied, run_limit_reached */
-export function restartRun(
-  run: ChangedRun,
-  { input: given, isLatest = false, correlationId, by }: Restart,
-): Promise<Effects> {
-  const { db, dependencies, namespaceId, runId } = run;
-  return db.transaction(async (tx) => {
-    const isLive = isLatest && (await store.runLock(tx, [runId])).length > 0;
-    if (isLive) throw new AppError("change_refused", `Run ${runId} has not ended.`, { runId });
-    const { row, wasOver } = await lockRevived(tx, run);
-    await guardRestart(
-      { tx, programs: dependencies.programs, row, by },
-      given !== undefined || isLatest,
-    ).catch((error: unknown) => unlessRefused(error, runId));
+export function restartRun(run: ChangedRun, restart: Restart): Promise<Effects> {
+  const { dependencies, namespaceId, runId } = run;
+  const { input: given, isLatest = false, correlationId, by } = restart;
+  return refusable(run, async (tx) => {
+    const { row, wasOver, asked, repairCount } = await admitRestart(tx, run, restart);
+    if (asked.undecided.length > 0) throw new UndecidedRepair(asked.undecided, repairCount);
     await reclaimUniqueKey(tx, row);
     const before = { ...row, input: await store.runInput(tx, row) };
     const latest = isLatest ? await workflowFind(tx, namespaceId, row.workflow) : undefined;
@@ -92,7 +91,8 @@ export function restartRun(
     await resubscribeRuns(tx, dependencies, [runId]);
     await resumeEventsOrRefuse(tx, dependencies, { row, program });
     // Read the row again, because the statements above have changed it.
-    const [read = row] = await store.runLock(tx, [runId]);
+    const [locked = row] = await store.runLock(tx, [runId]);
+    const { row: read } = await leaveQuestion(tx, locked);
     const restarted = wasOver ? await readmitTick(tx, dependencies, read) : read;
     const moved = await withNewLimit(tx, dependencies, before, {
       ...restarted,
@@ -102,8 +102,49 @@ export function restartRun(
     const effects = await (moved === undefined
       ? advanceRuns(tx, dependencies, [restarted], () => [{ kind: "restarted", isLatest }])
       : restartWithLimit(tx, dependencies, row, moved, isLatest));
-    return mergeEffects([effects, await reopenParent(tx, run, row, by)]);
+    return mergeEffects([effects, await reopenParent(tx, run, row, by, asked)]);
   });
+}
+
+/** The dry run of {@link restartRun}. */
+export async function planRestart(run: ChangedRun, restart: Restart): Promise<DryRun> {
+  let found = EMPTY_PLAN;
+  await refusable(run, async (tx) => {
+    const { row, asked, repairCount } = await admitRestart(tx, run, restart);
+    requireIndependent(row, await run.dependencies.programs.get(tx, row.program_id));
+    const { steps, ...shown } = asked.show(undefined);
+    const renewed = steps.map((step) => ({ ...step, isNewKey: step.action === "run" }));
+    found = { ...found, ...shown, steps: renewed, isKnown: asked !== NOTHING_ASKED, repairCount };
+    // This rolls the transaction back.
+    throw new UnchangedRun();
+  });
+  return found;
+}
+
+/** Locks and revives a run, and asks the questions of its restart. */
+async function admitRestart(
+  tx: Transaction,
+  run: ChangedRun,
+  restart: Restart,
+): Promise<{
+  readonly row: store.RunRow;
+  readonly wasOver: boolean;
+  readonly asked: Asked;
+  readonly repairCount: number;
+}> {
+  const { dependencies, runId } = run;
+  const { input, isLatest = false, by } = restart;
+  const isLive = isLatest && (await store.runLock(tx, [runId])).length > 0;
+  if (isLive) throw new AppError("change_refused", `Run ${runId} has not ended.`, { runId });
+  const { row, wasOver } = await lockRevived(tx, run);
+  const repairCount = await repairCountRead(tx, runId);
+  requireRepairCount(restart, repairCount);
+  await guardRestart(
+    { tx, programs: dependencies.programs, row, by },
+    input !== undefined || isLatest,
+  );
+  const asked = await askTree(tx, dependencies, runId, { ...restart, kind: "restarted" });
+  return { row, wasOver, asked, repairCount };
 }
 
 type RowWithInput = store.RunRow & { readonly input: string };

@@ -40,6 +40,8 @@ export type RunEvent =
       readonly isAtMostOnce?: boolean | undefined;
       /** For an at-most-once job that is in doubt: the error of its attempt. */
       readonly cause?: JobError | undefined;
+      /** The job is dead, and the failure hook of its task will run. */
+      readonly hasHook?: boolean | undefined;
       /** The child run has unresolved steps, but no unfinished compensations: it can be retried. */
       readonly hasOnlyDoubts?: boolean | undefined;
       /** The child run that ended. Absent: a job ended. */
@@ -93,11 +95,8 @@ export type RunEvent =
   | { readonly kind: "restarted"; readonly isLatest?: boolean }
   /** The parent of a run that has ended retries it. */
   | { readonly kind: "continued" }
-  /**
-   * Like `continued`, but with another input: all steps of the run execute again, and those that were not undone keep their idempotency
-   * keys.
-   */
-  | { readonly kind: "repeated"; readonly isRepeatPlanned?: boolean }
+  /** Like `continued`, but with another input, so all steps of the run are reset. */
+  | { readonly kind: "repeated" }
   /** An operator undoes or dismisses an unresolved step. A run that has ended is reopened for it, and ends again. */
   | { readonly kind: "resolved"; readonly name: string; readonly action: "undo" | "dismiss" }
   /** The parent of an item that has ended undoes it. */
@@ -237,8 +236,6 @@ export interface StartedChild {
   readonly keyed?: Pick<RunState, "key" | "placeId"> | undefined;
   /** A child with the same `keyed` may exist. Without `earlier`, it is repeated. */
   readonly mayExist?: boolean | undefined;
-  /** Whether the child run is an item of an `each`, or belongs to one iteration of a loop. */
-  readonly isOneOfMany?: boolean;
 }
 
 /** A child run that a step continues or undoes in place of starting one: by its id, or by the step that it belongs to. */
@@ -310,6 +307,8 @@ export interface Decided {
   readonly end: RunEnd | undefined;
   /** For a retry: what it does with each step. */
   readonly plan?: readonly PlannedStep[] | undefined;
+  /** The run must pause, because it has come to this held step. */
+  readonly askedStep?: number | undefined;
   /** Signals that steps of a part have begun to wait for. */
   readonly awaited: readonly AwaitedSignal[];
   /** What it has used of its budget. */

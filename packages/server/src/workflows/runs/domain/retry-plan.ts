@@ -4,7 +4,7 @@
  */
 import type { Answer, Danger } from "@baton/sdk/internal";
 
-export const REPAIR_KINDS = ["retry", "rerun", "skip"] as const;
+export const REPAIR_KINDS = ["retry", "rerun", "skip", "restart"] as const;
 export type RepairKind = (typeof REPAIR_KINDS)[number];
 
 export const RETRY_ACTIONS = [
@@ -40,26 +40,33 @@ export interface RetryDecision {
   readonly result?: string | undefined;
 }
 
+/** An answer as one run carries it out. `step` is the name within that run, and never a pattern. */
+export interface Instruction extends RetryDecision {
+  readonly isNewKey?: boolean | undefined;
+  /**
+   * The step's child runs have instructions of their own. `entered`: if the step is reset, it goes on in the same children. `revisited`: a
+   * child that has succeeded must repeat a step, so this step is reset.
+   */
+  readonly children?: "entered" | "revisited" | undefined;
+}
+
 /** What every kind of repair can have. */
 export interface RepairOptions {
-  /** A run above or below it has reacted to the failure, which may have reversed its effects. */
-  readonly hasOuterReaction?: boolean | undefined;
   readonly decisions?: readonly RetryDecision[] | undefined;
+  /** What the planner has derived from the decisions. A decider holds every effect for which it has no instruction. */
+  readonly instructions?: readonly Instruction[] | undefined;
   /** The decisions are for many runs, so they count only where a plan asks. Otherwise they could mark a declined charge as paid. */
   readonly isBulk?: boolean | undefined;
   /** The repair is refused unless the run has accepted exactly this number of repairs. */
   readonly repairCount?: number | undefined;
-  /** The repair lists the steps that need a decision instead of refusing. The caller discards the changes. */
-  readonly isDryRun?: boolean | undefined;
+  /** The repair is refused unless its questions are those of the plan that had this id. */
+  readonly questionsId?: string | undefined;
 }
 
 export interface Retry extends RepairOptions {
   readonly kind: "retried";
-  /**
-   * Set in the retry of a child graph if the parent has reset the step that started the child. All steps of the child then run again,
-   * except the steps that an operator's decision keeps.
-   */
+  /** The parent has given this child run another input, so all of its steps are reset. */
   readonly isAll?: boolean | undefined;
-  /** Only steps in a graph's `finally` have failed, but an answer repeats a step before them. All of `finally` then runs again afterwards. */
-  readonly repeatsMainStep?: boolean | undefined;
+  /** The run has paused itself with a question. The retry only answers that. */
+  readonly isAnswer?: boolean | undefined;
 }

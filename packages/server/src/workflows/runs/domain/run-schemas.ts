@@ -2,10 +2,18 @@
  * The public schemas of workflows, runs and steps. The REST JSON follows from them, so a change here changes the API. run-view.ts has
  * their types.
  */
-import { DANGERS } from "@baton/sdk/internal";
+import { ANSWERS, DANGERS } from "@baton/sdk/internal";
 import { Type } from "typebox";
 
-import { instant, jsonText, optional, refTo, resource, withDefault } from "../../../base/schema.ts";
+import {
+  instant,
+  jsonText,
+  optional,
+  refTo,
+  resource,
+  withDefault,
+  type View,
+} from "../../../base/schema.ts";
 import { JobError } from "../../../engine/jobs/domain/job-view.ts";
 import { RETRY_ACTIONS } from "./retry-plan.ts";
 import { STEP_STATES } from "./run-state.ts";
@@ -240,6 +248,37 @@ export const Run = resource(
   { $id: "Run" },
 );
 
+const RepairQuestion = resource({
+  step: Type.String({
+    description: "Its name, or STEP@RUN for a step of another run of the tree.",
+  }),
+  danger: Type.Enum(DANGERS, { type: "string" }),
+  hasSucceeded: Type.Boolean({ description: "false: it is in doubt, or is running." }),
+  isDiscarded: Type.Boolean({ description: "The repair resets it even if no answer says so." }),
+  isRequired: Type.Boolean({
+    description:
+      "false: the repair needs no answer, but takes one if the effect was changed by hand.",
+  }),
+  idempotencyKey: optional(Type.String({ description: "The key under which it ran." })),
+  answers: Type.Array(Type.Enum(ANSWERS, { type: "string" }), {
+    description: "The answers that the repair can carry out.",
+  }),
+  answer: optional(
+    Type.Enum(ANSWERS, {
+      type: "string",
+      description:
+        "From the decisions of this call, from a dismissal, or from the step of a rerun.",
+    }),
+  ),
+  result: optional(
+    Type.Enum(["optional", "required"], {
+      type: "string",
+      description: "Whether the answer happened comes with a result. Absent: it takes none.",
+    }),
+  ),
+});
+export type RepairQuestionView = View<typeof RepairQuestion>;
+
 export const RetryPlan = resource(
   {
     steps: Type.Array(
@@ -262,12 +301,20 @@ export const RetryPlan = resource(
       { description: "The first 1,000." },
     ),
     stepCount: Type.Integer({ description: "Of all planned steps." }),
+    questions: Type.Array(RepairQuestion, {
+      description: "The first 1,000 effects of the tree of runs, whether or not they have answers.",
+    }),
+    questionCount: Type.Integer({ description: "Of all effects." }),
+    questionsId: Type.String({
+      description: "Send it with the repair, so that the answers apply only to these questions.",
+    }),
+    summary: Type.String({ description: "One sentence on what runs with the given answers." }),
     isKnown: Type.Boolean({
       description:
         "false for executions of Conductor: the retry would be accepted, but its steps are not listed.",
     }),
     warnings: Type.Array(Type.String(), {
-      description: "Dangers that need no decision. The retry adds them to the run.",
+      description: "The warnings that the repair adds to the run.",
     }),
     repairCount: Type.Integer({
       description:

@@ -6,7 +6,7 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import { unpackStep, type Program, type TakenRules } from "../../definitions/domain/program.ts";
 import type { FunctionState } from "../../functions/domain/function-state.ts";
-import type { RepairOptions, Retry, RetryDecision } from "./retry-plan.ts";
+import type { RepairOptions, Retry, Instruction } from "./retry-plan.ts";
 import type { RunNotices, UnresolvedStep } from "./unresolved.ts";
 import type { Mailbox } from "../../functions/domain/mailbox.ts";
 import type { RunMapping } from "../../../engine/deployments/domain/templates.ts";
@@ -46,9 +46,6 @@ const LETTERS = {
   blocked: "b",
   cancelled: "c",
 } as const satisfies Readonly<Record<StepState, string>>;
-
-/** Matches the stored `RunState.steps` of a graph in which a step has failed or was cancelled. */
-export const FAILED_STEP_PATTERN = `[${LETTERS.failed}${LETTERS.ignored}${LETTERS.cancelled}]`;
 
 const LETTER_CODES = STEP_STATES.map((state) => LETTERS[state].charCodeAt(0));
 const STATE_OF_CODE = new Map(
@@ -206,6 +203,13 @@ export interface Doubt extends StepAddress {
   awaited?: { readonly step: number; count: number };
 }
 
+export interface HeldStep {
+  /** The state that the step takes when the run comes to it. `running`: it goes on where it stopped. `pending`: it starts from its beginning. */
+  resume: StepState;
+  /** Before that, the run must ask an operator. `now`: it has come to the step, and has paused. */
+  asks?: "later" | "now" | undefined;
+}
+
 /** What an approval shows to its approvers. */
 export interface ApprovalRequest {
   readonly title?: string | undefined;
@@ -296,26 +300,30 @@ export interface RunState extends Inherited, RunNotices {
   requests?: Record<number, ApprovalRequest & { readonly execution: number }>;
   /** Steps that an operator has skipped. */
   skips?: number[];
-  /** Steps that were running or had done part of their work when an operator skipped them. An entry counts only while its step is in `skips`. */
+  /** In a state of schema 0199 or earlier: the steps in `skips` that were running, or had done part of their work. */
   skippedEffects?: number[];
-  /** Succeeded steps that an operator has kept while a step before them runs again. Later steps wait for that earlier step through them. */
+  /** In a state of schema 0199 or earlier: succeeded steps that a repair has kept. Later steps wait through them for the steps before them. */
   kept?: number[];
-  /** The run begins again as part of an `each` or loop above it, about which a repair has asked. The run passes that on to its children. */
-  isRepeatPlanned?: true;
-  /** An operator has said that this child's reactions have reversed nothing. That holds only while the run has this number of `executions`. */
-  harmlessAt?: number;
+  /** The steps that a repair has not reset, because their effects stand. See graphs/domain/held-steps.ts. */
+  held?: Record<number, HeldStep>;
+  /** The run's `executions` when each failed step failed, and under `TOP` when the run was stopped. */
+  failedAt?: Record<number, number>;
+  /** The run's `executions` when each step started. It is written only while `failedAt` has an entry. */
+  startedAt?: Record<number, number>;
+  /** How many child runs each `each` has had, once it has succeeded. A repair thereby knows whether retention has deleted some. */
+  childCounts?: Record<number, number>;
+  /** The step addresses that an operator has dismissed since the last repair. */
+  dismissed?: StepAddress[];
   /** For a reopened graph with `onFailure` that has accepted no repair yet. While the run has this number of `executions`, it has no new failure. */
   executionsAtFailure?: number;
-  /** The graph's failure has started its `onFailure` workflow, and no repair has continued its work since. A later cancel changes only its outcome. */
-  isFailureFollowed?: true;
-  /** In a child graph, the decisions that an operator gave when repairing a run above it. They are deleted when the child goes on. */
-  fromParent?: {
-    readonly decisions: readonly RetryDecision[];
-    /** See `RepairOptions.hasOuterReaction`. */
-    readonly hasOuterReaction?: boolean;
-    /** The run's `executions` at that retry. If the run has executed a step since, the decisions are about an earlier failure. */
-    readonly executions: number;
-  };
+  /** The latest dead jobs whose failure hooks have started since the last repair. */
+  hookedJobIds?: string[];
+  /** The run that `onFailure` has started since the last repair. */
+  followerId?: string;
+  /** What an operator has said in a dismissal, or in the repair of a run above. The run carries it out when it goes on. */
+  answers?: readonly Instruction[];
+  /** The repair of a run above has asked this run's questions. `revisited`: the run must go on even if it has succeeded. */
+  plan?: "asked" | "revisited";
   /** The execution of the `set` step, see `packStep`, that wrote each variable. */
   setBy?: Record<string, number>;
   /** What `set` steps have replaced, when it is small. */

@@ -37,8 +37,6 @@ export interface RunNotices {
   unresolvedCount?: number;
   /** Warnings may name steps, but must contain no payloads: callers without `payloads:read` see them. */
   warnings?: string[];
-  /** How often a repair has gone ahead with a warning. It grows also when the text is one that the run has already. */
-  repairWarningCount?: number;
   /** The warnings that can be withdrawn, each with its topic. */
   warningTopics?: (readonly [topic: string, text: string])[];
 }

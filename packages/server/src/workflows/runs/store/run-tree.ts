@@ -11,7 +11,6 @@ import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.
 import type { Db } from "../../../db/db.ts";
 import { readableJson, sql, type Statement } from "../../../db/sql.ts";
 import { isRunPaused } from "./run.ts";
-import { FAILED_STEP_PATTERN } from "../domain/run-state.ts";
 
 /** A subquery of all live and finished runs, with their parents and the steps that started them. */
 export const ALL_RUNS = sql`(
@@ -156,54 +155,6 @@ export async function runProgramsBelow(
   return rows.map((row) => row.program_id);
 }
 
-/** For a finished run: whether it has failed, or was cancelled after its failure had started its `onFailure` workflow. */
-const HAD_FAILED = sql`case when outcome = 'cancelled' then strpos(state::text, '"isFailureFollowed"') > 0
-                             and ${readableJson(sql`state`)} ->> 'isFailureFollowed' is not null
-                            else outcome = 'failed' end`;
-
-export interface SucceededBelow {
-  readonly id: string;
-  readonly parent_id: string;
-  readonly program_id: number;
-  readonly parent_step: number;
-  readonly place_id: string | null;
-  readonly key: string | null;
-  readonly had_failed: boolean;
-  /** See `RunState.spent`. */
-  readonly has_spent: boolean | null;
-  /** A step of this graph has failed or was cancelled, even if the step is optional. */
-  readonly has_failed_step: boolean;
-}
-
-/**
- * The succeeded children of the steps from `first` to before `end`, and the finished runs below those children. Parents come first. The statement needs no limit,
- * because the number of a run's descendants is bounded.
- */
-export function runsBelowSucceeded(
-  db: Db,
-  id: string,
-  first: number,
-  end: number,
-): Promise<readonly SucceededBelow[]> {
-  const state = readableJson(sql`state`);
-  // `spent` has a list of ranges for each name, and keeps the name when its last range is freed.
-  const columns = sql`id, parent_id, parent_step, program_id, ${HAD_FAILED} as had_failed, ${state} ->> 'placeId' as place_id, ${state} ->> 'key' as key,
-                      ${state} ->> 'spent' like '%[[%' as has_spent,
-                      coalesce(${state} ->> 'steps' ~ ${FAILED_STEP_PATTERN}, false) as has_failed_step`;
-  return db.query(sql`
-    with recursive below as (
-      select ${columns}, 0 as depth
-        from baton.run_finished
-       where parent_id = ${id} and outcome = 'succeeded'
-         and parent_step % ${STEP_NUMBERS}::integer >= ${first}::integer and parent_step % ${STEP_NUMBERS}::integer < ${end}::integer
-      union all
-      select child.*, below.depth + 1
-        from below
-       cross join lateral (select ${columns} from baton.run_finished where parent_id = below.id offset 0) as child
-    )
-    select id, parent_id, parent_step, place_id, key, program_id::integer, had_failed, has_spent, has_failed_step from below order by depth, id`);
-}
-
 /**
  * Finds up to `limit` finished runs below a run that ended with the error `code`. It descends only through runs with `code` or
  * `codeAbove`.
@@ -234,8 +185,11 @@ export function runsEndedWith(
     select id from below where is_found limit ${limit}`);
 }
 
-export async function runFinishedStateSet(tx: Db, id: string, state: string): Promise<void> {
-  await tx.query(sql`update baton.run_finished set state = ${state}::json where id = ${id}`);
+/** Whether a repair has told a finished run to repeat a step. See `RunState.plan`. */
+export async function runIsRevisited(db: Db, id: string): Promise<boolean> {
+  const rows = await db.query(sql`
+    select from baton.run_finished where id = ${id} and ${readableJson(sql`state`)} ->> 'plan' = 'revisited'`);
+  return rows.length > 0;
 }
 
 /** What a run, live or finished, was started with. */
@@ -392,40 +346,4 @@ export async function runTreePrune(db: Db, limit: number): Promise<number> {
               limit ${limit}))
     returning root_id`);
   return Math.max(waits.length, trees.length);
-}
-
-export interface FailedBelow {
-  readonly id: string;
-  readonly program_id: number;
-  readonly parent_id: string;
-  readonly parent_step: number;
-  readonly had_failed: boolean;
-}
-
-/**
- * The finished runs below a run that have not succeeded, and have no succeeded run between them and that run. The statement needs no
- * limit, because the number of a run's descendants is bounded.
- */
-export function runsFailedBelow(db: Db, id: string): Promise<readonly FailedBelow[]> {
-  return db.query(sql`
-    with recursive below as (
-      select ${id}::uuid as id, null::integer as program_id, null::uuid as parent_id, null::integer as parent_step, null::boolean as had_failed
-      union all
-      select child.id, child.program_id::integer, below.id, child.parent_step, child.had_failed
-        from below
-       cross join lateral (select id, program_id, parent_step, ${HAD_FAILED} as had_failed from baton.run_finished
-                            where parent_id = below.id and outcome <> 'succeeded' offset 0) as child
-    )
-    select id, program_id, parent_id, parent_step, had_failed from below where parent_id is not null order by id`);
-}
-
-/** The step addresses and idempotency keys with which these finished child runs were started. */
-export function runPlacesRead(
-  db: Db,
-  ids: readonly string[],
-): Promise<readonly Pick<SucceededBelow, "id" | "parent_step" | "place_id" | "key">[]> {
-  const state = readableJson(sql`state`);
-  return db.query(sql`
-    select id, parent_step, ${state} ->> 'placeId' as place_id, ${state} ->> 'key' as key
-      from baton.run_finished where id = any(${uuidArray(ids)}::uuid[])`);
 }

@@ -27,12 +27,6 @@ export const CANCELLED_AGAIN = 2;
  */
 export const RESUME_KINDS = ["resumed", "woken", "continued", "undone", "repeated"] as const;
 
-/**
- * The bit in the column `branch` of a `resume` timer that passes on `RunState.isRepeatPlanned`. Timers of schema 0199 can also have the bit 1,
- * which is ignored, so do not give it a meaning.
- */
-export const REPEAT_PLANNED = 2;
-
 export function resumeTimer(
   runId: string,
   kind: (typeof RESUME_KINDS)[number],

@@ -33,11 +33,6 @@ export type ReadEnvironment = (
 
 /** What runs need from the rest of the engine. */
 export interface RunDependencies extends Translations {
-  /** The `deciderOf` of `choose-decider.ts`. Code that the deciders import gets it here, because importing it would be a cycle. */
-  readonly deciderOf: (
-    state: Partial<RunState>,
-    program: Program,
-  ) => { readonly isResetWithParent: boolean };
   readonly owners: JobOwners;
   readonly programs: Programs;
   readonly values: ValueCache;

@@ -57,8 +57,6 @@ export interface Decider extends StepReader {
   reopensParent(dependencies: RunDependencies, program: Program): boolean;
   /** The step executions that may have live work, packed by `packStep`. If absent, the caller looks up the run's jobs and children. */
   openSteps?(state: RunState): readonly number[];
-  /** Whether all steps of the run start again when its parent's step is reset, even if the input is the same. */
-  readonly isResetWithParent: boolean;
   /** Whether the run has a journal. Such a run also decides at a pause, and when the retry of a child has failed at once. */
   readonly hasJournal: boolean;
   /** Whether the run can reply to a message. */

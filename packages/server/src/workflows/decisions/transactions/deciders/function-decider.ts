@@ -3,10 +3,8 @@
  * events to a `FunctionDraft`, starts a job for the function's code if that has something to react to, and writes what only functions have.
  */
 import { nextStepForget } from "../../../../engine/lease/store/time-fit.ts";
-import { storableText } from "../../../../base/cut-text.ts";
 import { newJobId } from "../../../../base/job-id.ts";
 import type { Transaction } from "../../../../db/transaction.ts";
-import { namespaceNames } from "../../../../engine/jobs/store/namespace.ts";
 import { mergeEffects } from "../../../../engine/jobs/transactions/effects.ts";
 import {
   CHILD_COMPENSATION_FAILED,
@@ -32,7 +30,7 @@ import {
   updatePin,
 } from "../../../functions/domain/pins.ts";
 import { wakeLimitedSteps } from "../../../functions/domain/waits.ts";
-import { pauseReason } from "../../../repair-rules/domain/retry-hint.ts";
+import { endOwnPause, pauseItself } from "../own-pause.ts";
 import { breakOff, copyState, readState } from "../../../runs/domain/run-state.ts";
 import {
   hasOlderFormWorker,
@@ -40,20 +38,10 @@ import {
   recordDelete,
   recordListForDecider,
   runIsMismatched,
-  SELF,
 } from "../../../functions/store/function-record.ts";
-import { repairCountRead } from "../../../../engine/jobs/store/repair-count.ts";
-import { runCommandInsert } from "../../../runs/store/run-command.ts";
 import { outgoingInsert } from "../../../mailboxes/store/run-outgoing.ts";
 import { runDescendantsForget, runsEndedWith } from "../../../runs/store/run-tree.ts";
-import {
-  runEndRead,
-  runInput,
-  runPause,
-  runRestart,
-  runResume,
-  type RunRow,
-} from "../../../runs/store/run.ts";
+import { runEndRead, runInput, runRestart, type RunRow } from "../../../runs/store/run.ts";
 import { claimTakeDue } from "../../../limits/store/step-claim.ts";
 import { timerDeleteTimeouts, timerDeleteWaits } from "../../../runs/store/timer.ts";
 import { startChildren, startFollower } from "../child-runs.ts";
@@ -69,7 +57,6 @@ import { skipDeadJob } from "../../../../engine/limits/transactions/wake-ordered
 
 export const FUNCTION_DECIDER: Decider = {
   ...FUNCTION_STEPS,
-  isResetWithParent: false,
   hasJournal: false,
   canReply: true,
   reopensParent: () => false,
@@ -153,7 +140,7 @@ export const FUNCTION_DECIDER: Decider = {
     if (timers.length > 0) state.hasTimers = true;
     // A run that was only reopened to resolve a step, or has refused its parent's retry, has started its `onFailure` run at its first end.
     if (end !== undefined && !run.isEndedAgain)
-      await startFollower(tx, dependencies, row, program, end, children);
+      await startFollower(tx, dependencies, row, program, end, { children, state });
     const decided = [{ jobs, timers, stopped, withdrawn, values: [], changes: [], awaited: [] }];
     const isContinuedAsNew = run.anew?.input !== undefined;
     return {
@@ -249,25 +236,13 @@ async function callWorkflows(
  */
 async function writeAtOnce(
   tx: Transaction,
-  { id, namespace_id: namespaceId }: RunRow,
+  row: RunRow,
   { expired, pause, isResumed, anew, end }: FunctionDraft,
 ): Promise<void> {
+  const { id } = row;
   if (expired.length > 0 && end === undefined) await timerDeleteWaits(tx, id, expired);
-  if (pause !== undefined) {
-    const [namespace = ""] = (await namespaceNames(tx, [namespaceId])).values();
-    const repairCount = await repairCountRead(tx, id);
-    const reason = pauseReason(pause, { runId: id, namespace, repairCount });
-    const paused = { by: SELF, reason: storableText(reason) };
-    await Promise.all([
-      runPause(tx, id, paused),
-      runCommandInsert(tx, [id], { kind: "paused", ...paused }),
-    ]);
-  }
-  if (isResumed)
-    await Promise.all([
-      runResume(tx, id),
-      runCommandInsert(tx, [id], { kind: "resumed", by: SELF }),
-    ]);
+  if (pause !== undefined) await pauseItself(tx, row, pause);
+  if (isResumed) await endOwnPause(tx, id);
   if (anew === undefined) return;
   await Promise.all([
     recordDelete(tx, id),

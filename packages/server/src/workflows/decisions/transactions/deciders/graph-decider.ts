@@ -22,11 +22,12 @@ import type {
   Writes,
 } from "../../../runs/transactions/run-dependencies.ts";
 import { RUN_BUDGET_MIN, type Decider } from "./decider.ts";
+import { heldPause } from "../../../repair-rules/domain/retry-hint.ts";
+import { pauseItself } from "../own-pause.ts";
 import { GRAPH_STEPS } from "./graph-steps.ts";
 
 export const GRAPH_DECIDER: Decider = {
   ...GRAPH_STEPS,
-  isResetWithParent: true,
   hasJournal: false,
   reopensParent: ({ dialectOf }, program) => dialectOf(program).isReopenedByChild,
   openSteps: ({ open }) =>
@@ -45,6 +46,7 @@ export const GRAPH_DECIDER: Decider = {
     let state = readState(row.state, program);
     let end: RunEnd | undefined;
     let plan: DecidedRun["plan"];
+    let askedStep: number | undefined;
     // An operator can reopen a finished run (`isClosed`) only to undo or dismiss an unresolved step. That command is the event `resolved`,
     // and `resolving` is set while its compensations run. The run then ends again, and without this test would start a second `onFailure`
     // run.
@@ -62,6 +64,7 @@ export const GRAPH_DECIDER: Decider = {
       }
       ({ state, end } = answer);
       plan ??= answer.plan;
+      askedStep ??= answer.askedStep;
       budget.characters -= answer.spent.characters;
       budget.changes -= answer.spent.changes;
       budget.ms -= tookMs;
@@ -86,8 +89,10 @@ export const GRAPH_DECIDER: Decider = {
       values = new ValueReader(row, dependencies.values);
       decided.push({ ...answer, values: [] });
     }
+    if (askedStep !== undefined && end === undefined)
+      await pauseItself(tx, row, heldPause(program.steps[askedStep]?.name ?? ""));
     if (end !== undefined && !hadEnded && state.executionsAtFailure !== state.executions)
-      await startFollower(tx, dependencies, row, program, end, children);
+      await startFollower(tx, dependencies, row, program, end, { children, state });
     return { row, program, decided, children, state, end, plan: plan ?? [] };
   },
 

@@ -15,7 +15,6 @@ import { LockedRunHost } from "./run-host.ts";
 export const INTERPRETER_DECIDER: Decider = {
   // Baton's own views show the outline.
   ...GRAPH_STEPS,
-  isResetWithParent: true,
   hasJournal: true,
   reopensParent: () => true,
   breakOff: async () => undefined,

@@ -1,0 +1,215 @@
+/**
+ * The rule of repairs: whether a repair may go ahead without questions, and otherwise which answer each effect has. README.md of this
+ * feature states it. Nothing here depends on the kind of run, or on what a step is for.
+ */
+import { hash } from "node:crypto";
+
+import { ANSWERS, type Answer, type Danger } from "@baton/sdk/internal";
+
+import { RefusedChange } from "../../runs/domain/decision.ts";
+import type { RepairOptions, RetryDecision } from "../../runs/domain/retry-plan.ts";
+import type { Repair } from "../../runs/domain/run-state.ts";
+import { decisionFinder, nameInChild, withoutRunId } from "./decisions.ts";
+import { isEffect, isGone, raisesQuestions, repeats } from "./survey.ts";
+import { stepsAbove, treeSteps, type RunTree, type TreeStep } from "./tree-steps.ts";
+
+export type AskedRepair = RepairOptions & { readonly kind: Repair["kind"] | "restarted" };
+
+export interface Question {
+  readonly step: TreeStep;
+  readonly danger: Danger;
+  /** False: the repair goes ahead without an answer, but an operator can give one by the step's full name. */
+  readonly isRequired: boolean;
+  readonly decision: RetryDecision | undefined;
+}
+
+export interface Questions {
+  readonly steps: readonly TreeStep[];
+  readonly questions: readonly Question[];
+  /** Equal for two repairs whose questions differ only in the ids of their runs. It does not depend on the answers. */
+  readonly id: string;
+  /** Something may have reversed an effect without Baton's knowledge. */
+  readonly mayBeReversed: boolean;
+  readonly isQuiet: boolean;
+}
+
+/** @throws RefusedChange if an answer fits no step, or cannot be carried out */
+export function questionsOf(tree: RunTree, repair: AskedRepair): Questions {
+  const steps = treeSteps(tree, repair.kind === "restarted");
+  requireNothingUndoneOutside(steps, tree);
+  const askable = steps.filter(isAskable);
+  const known = new Map(askable.map((step) => [step, knownAnswer(step, repair)]));
+  const raises = (step: TreeStep): boolean =>
+    raisesQuestions(known.get(step) ? { ...step, isDismissed: false, isUnsafe: false } : step);
+  const { find, requireAllUsed } = answersOf(repair);
+  const isQuiet =
+    !tree.isUnknown &&
+    !askable.some((step) => raises(step) || changesPath(step, find(step) ?? known.get(step)));
+  const mayBeReversed =
+    tree.isUnknown || askable.some((step) => raises({ ...step, isUnsafe: false }));
+
+  const ask = (step: TreeStep, isRequired: boolean): Question => {
+    // A dismissal that says "it stands" is out of date once anything else may have reversed the effect.
+    const stored = isQuiet || repeats(known.get(step)?.answer) ? known.get(step) : undefined;
+    const decision = find(step, isRequired, stored === undefined) ?? stored;
+    return { step, danger: dangerOf(step, mayBeReversed), isRequired, decision };
+  };
+  const ofSteps = askable
+    .filter(({ state }) => state !== "value")
+    .map((step) => ask(step, !isQuiet && isEffect(step)));
+  const renewed = lastRenewed(ofSteps);
+  const ofValues = askable
+    .filter(({ state }) => state === "value")
+    .map((step) => ask(step, (step.order ?? 0) <= (renewed.get(step.run.id) ?? -1)));
+  const questions = [...ofSteps, ...ofValues];
+
+  requireAllUsed();
+  for (const { step, decision } of questions) {
+    const refusal = decision && refusalOf(step, decision.answer, repair, tree);
+    if (refusal) throw new RefusedChange(refusal);
+    if (decision?.answer === "happened" && step.result === "required" && !decision.result)
+      throw new RefusedChange(
+        `The compensation of ${step.fullName} needs its result. Give the result of ${step.fullName} with your answer, or null if the step returns nothing.`,
+      );
+  }
+  const shown = askable
+    .filter((step) => isEffect(step) || step.state === "value")
+    .map((step) => [withoutRunId(step.fullName), step.state, step.isLate, step.isDiscarded]);
+  const id = hash("sha256", JSON.stringify([tree.isUnknown, shown])).slice(0, 12);
+  return { steps, questions, id, mayBeReversed, isQuiet };
+}
+
+/** The answers that can be carried out for a step. */
+export function possibleAnswers(step: TreeStep, repair: AskedRepair, tree: RunTree): Answer[] {
+  return ANSWERS.filter((answer) => refusalOf(step, answer, repair, tree) === undefined);
+}
+
+/** A running step that the repair leaves alone is no question, unless it has started after the failure. */
+function isAskable(step: TreeStep): boolean {
+  if (step.state === "running") return raisesQuestions(step);
+  return step.rest === undefined || step.rest === "unread";
+}
+
+/** A child that went on alone would ship an order whose charge a run above it has refunded. @throws RefusedChange */
+function requireNothingUndoneOutside(steps: readonly TreeStep[], tree: RunTree): void {
+  const undone = steps.find((one) => one.isOutside && one.state === "undone" && one.isDiscarded);
+  if (undone !== undefined)
+    throw new RefusedChange(
+      `Step ${undone.fullName} was undone, and the repair of this run would not repeat it. Retry the run ${tree.above.at(-1)?.id} instead.`,
+    );
+}
+
+/** The answer that an earlier command has stored, or that this command gives by naming the step. */
+function knownAnswer(step: TreeStep, { kind }: AskedRepair): RetryDecision | undefined {
+  if (kind === "rerun" && step.isNamed === true && step.state === "succeeded")
+    return { step: step.name, answer: "again" };
+  const stored = step.run.answers.find((one) => one.step === step.name);
+  const stands = stored?.answer === "happened" && step.isDismissed && step.result !== "required";
+  return isEffect(step) && (stands === true || isGone(stored?.answer)) ? stored : undefined;
+}
+
+/** Whether an answer resets a step that the repair alone would keep. The steps after it are then discarded too. */
+function changesPath(step: TreeStep, decision: RetryDecision | undefined): boolean {
+  if (decision === undefined) return false;
+  const hasResult = step.state === "succeeded" || step.state === "value";
+  return hasResult ? repeats(decision.answer) : !step.isDiscarded;
+}
+
+/** By run, the start of the last step that takes effect again. It may send any earlier random value as its key. */
+function lastRenewed(questions: readonly Question[]): ReadonlyMap<string, number> {
+  const last = new Map<string, number>();
+  for (const { step, decision } of questions) {
+    const isRenewed =
+      step.state === "undone"
+        ? step.isDiscarded
+        : decision?.answer === "reversed" || (step.state !== "failed" && repeats(decision?.answer));
+    if (isRenewed) last.set(step.run.id, Math.max(step.order ?? -1, last.get(step.run.id) ?? -1));
+  }
+  return last;
+}
+
+function dangerOf(step: TreeStep, mayBeReversed: boolean): Danger {
+  if (step.state === "value") return "reused_value";
+  if (step.state === "running") return "running";
+  if (step.isLate === true) return "reaction";
+  if (step.state !== "succeeded") return "in_doubt";
+  return step.isDiscarded || (!mayBeReversed && step.isRerun) ? "outdated" : "maybe_reversed";
+}
+
+function refusalOf(
+  step: TreeStep,
+  answer: Answer,
+  { kind }: AskedRepair,
+  tree: RunTree,
+): string | undefined {
+  const name = `Step ${step.fullName}`;
+  if (!repeats(answer)) {
+    if (step.state === "undone") return `${name} was undone, so its effect cannot be kept.`;
+    if (step.isOutside) return undefined;
+    if (kind === "restarted")
+      return `${name} cannot be kept, because a restart repeats every step. Answer "again" to repeat it on purpose, or retry the run instead.`;
+    const isRepeated = step.isNamed === true || (step.state === "running" && step.isDiscarded);
+    return kind === "rerun" && isRepeated
+      ? `${name} cannot be kept, because the rerun repeats it. Answer "again" to repeat it on purpose, or retry the run instead.`
+      : undefined;
+  }
+  if (step.isOutside)
+    return `${name} is outside of this run, so this repair cannot repeat it. Retry the run ${tree.above.at(-1)?.id} instead.`;
+  if (step.isFixed === true || (step.state === "running" && !step.isDiscarded))
+    return `This repair cannot repeat ${step.fullName}. If its effect is missing, restore that by hand and answer "happened", or start a new run.`;
+  if (answer !== "again") return undefined;
+  if (kind === "skipped" && step.isNamed === true)
+    return `${name} is skipped, so it cannot run again. Say whether it has happened.`;
+  return step.isSpent === true && step.isRerun !== true
+    ? `${name} has finished work that is not idempotent, and so cannot run again under its old keys. Reverse that work by hand and answer "reversed", or start a run for the work that is left.`
+    : undefined;
+}
+
+/** Looks up the caller's decisions, and remembers which of them have fitted a step. */
+function answersOf({ kind, decisions = [], isBulk = false, questionsId }: AskedRepair): {
+  readonly find: (
+    step: TreeStep,
+    isAsked?: boolean,
+    takesPattern?: boolean,
+  ) => RetryDecision | undefined;
+  readonly requireAllUsed: () => void;
+} {
+  const byName = new Map(decisions.map((one) => [one.step, one]));
+  const byPattern = decisionFinder(decisions.filter(({ step }) => step.endsWith("*")));
+  const used = new Set<RetryDecision>();
+  const named = (step: TreeStep): RetryDecision | undefined => {
+    const own = byName.get(step.fullName);
+    if (own !== undefined || !isEffect(step)) return own;
+    // The name of an `each` answers for its items, and the name of a child's step for the steps in that child.
+    const whole = step.name.replace(/\[\d+\]$/, "");
+    const ofEach = byName.get(
+      step.name === step.fullName ? whole : nameInChild(whole, step.run.id),
+    );
+    const fits = (above: TreeStep): boolean =>
+      byName.has(above.fullName) &&
+      (byName.get(above.fullName)?.answer !== "again" || !above.isPartial);
+    const found = ofEach ?? byName.get(stepsAbove(step).find(fits)?.fullName ?? "");
+    if (found !== undefined) used.add(found);
+    return found && { step: found.step, answer: found.answer };
+  };
+  return {
+    find(step, isAsked = false, takesPattern = true) {
+      if (isBulk && !isAsked) return undefined;
+      // A `*` in a repeated command was meant for other steps, before this one started to run.
+      const mayMatch =
+        isAsked && takesPattern && (step.state !== "running" || kind === "restarted");
+      const found = named(step) ?? (mayMatch ? byPattern(step.fullName) : undefined);
+      if (found !== undefined) used.add(found);
+      // Without a group, `not_happened` is meant for the charges that are in doubt, and must not repeat one that has succeeded.
+      const isMisdirected = isBulk && questionsId === undefined && step.state === "succeeded";
+      return isMisdirected && found?.answer === "not_happened" ? undefined : found;
+    },
+    requireAllUsed() {
+      const left = decisions.find((one) => !used.has(one) && !one.step.endsWith("*"));
+      if (left !== undefined && !isBulk)
+        throw new RefusedChange(
+          `This repair needs no decision about ${JSON.stringify(left.step)}. Check its spelling. An earlier repair may have carried it out already: read the run's history, and make a new dry run.`,
+        );
+    },
+  };
+}
