@@ -40,7 +40,7 @@ export const FEATURES = {
     ["definitions", "reading, checking, compiling and storing definitions"],
     ["runs", "the run itself: its state, rows, timers and reads"],
     ["approvals", "approval links, approvers and waiting approvals"],
-    ["repair-rules", "which steps of a retry, rerun, skip or redrive need an operator's decision"],
+    ["repair-rules", "when a repair asks about the effects of a run, and what the answers do"],
     ["graphs", "the decisions of a run whose steps are a graph"],
     ["functions", "the history and the decisions of a durable function"],
     ["interpreters", "the journals of runs that another system's interpreter decides"],
