@@ -50,7 +50,6 @@ export function restart(run: FunctionDraft, isLatest = false): void {
   own.restarted ??= { generation: facts.generation - 1, isKept };
   run.generation = own.restarted.generation;
   own.firstGeneration = facts.generation;
-  forgetAnswers(state);
   forgetReactions(state);
   cancel(run, { kind: "cancelled", reason: "The run was restarted.", isForced: true });
   Object.assign(state, { isRestarting: true, signals: {}, signalIds: [] });
@@ -152,6 +151,8 @@ export function beginAgain(run: FunctionDraft, input: string | undefined, closin
   run.closing = closing && { ...closing, discarded };
   run.timers.length = 0;
   run.anew = { input };
+  // The names of the next generation stand for other effects. `listUnresolved` needs the answers first, and then forgets them.
+  if (closing === undefined) forgetAnswers(run.state);
   for (const name of [
     "jobId",
     "continued",

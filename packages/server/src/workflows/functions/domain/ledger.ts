@@ -3,6 +3,7 @@
  * the run does not want them. It needs only the records, so no effect is forgotten even if no worker could clean up, as after a forced
  * cancel. It also settles the run's final error, and what happens to unread signals.
  */
+import { forgetAnswers, withoutGone } from "../../repair-rules/domain/survey.ts";
 import { stepsNotRun, unresolvedSteps } from "@baton/sdk/internal";
 
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
@@ -65,7 +66,7 @@ export function listUnresolved(run: FunctionDraft, stored: readonly StepRecord[]
   if (state.mailbox !== undefined) accountForMessages(run, steps, closing);
   if (end === undefined) {
     // The records are about to be deleted, so the list moves to the run's state. No replay can reach these steps to undo them.
-    const earlier = unresolved.map((one) => {
+    const earlier = withoutGone(unresolved, state).map((one) => {
       return { ...one, step: `${one.step} (generation ${run.generation})`, canUndo: false };
     });
     setUnresolved(state, [...(own.carried ?? []), ...earlier]);
@@ -75,6 +76,7 @@ export function listUnresolved(run: FunctionDraft, stored: readonly StepRecord[]
     )
       warn(state, "More steps of earlier generations are unresolved than the run can list.");
     own.carried = state.unresolved;
+    forgetAnswers(state);
     return;
   }
   own.isDurable ||= isDurable || undefined;

@@ -7,7 +7,7 @@ import { RefusedChange, UnchangedRun, type RunEvent } from "../../runs/domain/de
 import { FINALLY, stepsFrom } from "../../runs/domain/program-graph.ts";
 import { approvalOf } from "../../definitions/domain/program.ts";
 import { initialState, startsAtMs, TOP, type Repair } from "../../runs/domain/run-state.ts";
-import { forgetAnswers, forgetReactions } from "../../repair-rules/domain/survey.ts";
+import { forgetAnswers, forgetReactions, withoutGone } from "../../repair-rules/domain/survey.ts";
 import { instruct } from "./graph-instructions.ts";
 import type { Holds } from "./held-steps.ts";
 import { isAll, scopeOf, stepsIn, undoneUnits } from "./repair-scope.ts";
@@ -127,7 +127,8 @@ export function beginAgain(run: RunDraft): void {
  * warnings, because they may be about this repetition.
  */
 function keptEffects(run: RunDraft): object {
-  if (run.state.isRestarting === true) return { abandoned: abandonedSteps(run) };
+  if (run.state.isRestarting === true)
+    return { abandoned: withoutGone(abandonedSteps(run), run.state) };
   forgetUndone(run);
   const { undo, jobIds, doubts, doubtRowCount, abandoned, spent } = run.state;
   const { warnings, warningTopics } = run.state;

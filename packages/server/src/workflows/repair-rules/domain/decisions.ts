@@ -53,7 +53,7 @@ export function requireRepairCount({ repairCount }: RepairOptions, accepted: num
 /** @param advice what the caller should do */
 export function undecidedText(
   steps: readonly PlannedStep[],
-  advice = "Retry with a decision about each of these steps; a dry run explains them.",
+  advice = "Send a decision about each of these steps; a dry run explains them.",
 ): string {
   const reasons = [...Map.groupBy(steps, ({ danger = "in_doubt" }) => danger)].map(
     ([danger, own]) => `${stepsText(own)}: ${DANGER_TEXTS[danger].fact}`,

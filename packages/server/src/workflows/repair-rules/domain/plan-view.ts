@@ -69,7 +69,7 @@ export function plannedSteps(
 }
 
 /**
- * Example: "charge takes effect again under a new idempotency key, ship runs again under its old key, and the run goes on."
+ * Example: "charge takes effect again under a new idempotency key; ship runs again under its old key; then the run goes on."
  *
  * @param late the steps that had started after the failure, to which the run may not come again
  */
@@ -102,5 +102,5 @@ export function summaryOf(steps: readonly PlannedStep[], late: ReadonlySet<strin
   ];
   return parts.length === 0
     ? "No step runs again, and the run goes on."
-    : `${parts.join("; ")}; and the run goes on.`;
+    : `${parts.join("; ")}; then the run goes on.`;
 }

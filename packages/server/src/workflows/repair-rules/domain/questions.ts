@@ -63,7 +63,7 @@ export function questionsOf(tree: RunTree, repair: AskedRepair): Questions {
     .map((step) => ask(step, (step.order ?? 0) <= (renewed.get(step.run.id) ?? -1)));
   const questions = [...ofSteps, ...ofValues];
 
-  requireAllUsed();
+  requireAllUsed(steps);
   for (const { step, decision } of questions) {
     const refusal = decision && refusalOf(step, decision.answer, repair, tree);
     if (refusal) throw new RefusedChange(refusal);
@@ -172,7 +172,7 @@ function answersOf({ kind, decisions = [], isBulk = false, questionsId }: AskedR
     isAsked?: boolean,
     takesPattern?: boolean,
   ) => RetryDecision | undefined;
-  readonly requireAllUsed: () => void;
+  readonly requireAllUsed: (steps: readonly TreeStep[]) => void;
 } {
   const byName = new Map(decisions.map((one) => [one.step, one]));
   const byPattern = decisionFinder(decisions.filter(({ step }) => step.endsWith("*")));
@@ -195,21 +195,43 @@ function answersOf({ kind, decisions = [], isBulk = false, questionsId }: AskedR
   return {
     find(step, isAsked = false, takesPattern = true) {
       if (isBulk && !isAsked) return undefined;
-      // A `*` in a repeated command was meant for other steps, before this one started to run.
-      const mayMatch =
-        isAsked && takesPattern && (step.state !== "running" || kind === "restarted");
-      const found = named(step) ?? (mayMatch ? byPattern(step.fullName) : undefined);
+      const pattern = isAsked && takesPattern ? byPattern(step.fullName) : undefined;
+      const found =
+        named(step) ?? (pattern && fitsPattern(step, pattern, kind) ? pattern : undefined);
       if (found !== undefined) used.add(found);
       // Without a group, `not_happened` is meant for the charges that are in doubt, and must not repeat one that has succeeded.
       const isMisdirected = isBulk && questionsId === undefined && step.state === "succeeded";
       return isMisdirected && found?.answer === "not_happened" ? undefined : found;
     },
-    requireAllUsed() {
-      const left = decisions.find((one) => !used.has(one) && !one.step.endsWith("*"));
-      if (left !== undefined && !isBulk)
+    requireAllUsed(steps) {
+      const parents = new Map(steps.flatMap((one) => (one.children ? [[one.fullName, one]] : [])));
+      const unused = isBulk
+        ? []
+        : decisions.filter((one) => !used.has(one) && !one.step.endsWith("*"));
+      const whole = unused.find(
+        ({ step, answer }) => answer === "again" && parents.get(step)?.isPartial,
+      );
+      if (whole !== undefined)
+        throw new RefusedChange(
+          `Step ${whole.step} is unfinished, so "again" would not say which of its work to repeat. Answer for the steps of its child runs, or answer "keep" to keep all that they have done.`,
+        );
+      const left = unused.find(({ step }) => !parents.has(step));
+      if (left !== undefined)
         throw new RefusedChange(
           `This repair needs no decision about ${JSON.stringify(left.step)}. Check its spelling. An earlier repair may have carried it out already: read the run's history, and make a new dry run.`,
         );
     },
   };
+}
+
+function fitsPattern(
+  step: TreeStep,
+  { answer }: RetryDecision,
+  kind: AskedRepair["kind"],
+): boolean {
+  // A `*` in a repeated command was meant for other steps, before this one started to run.
+  if (step.state === "running") return kind === "restarted";
+  // `--again '*'` is meant for the steps that the repair resets. It must not repeat a charge before them.
+  const isKept = step.state === "succeeded" && !step.isDiscarded && step.isLate !== true;
+  return !isKept || !repeats(answer) || answer === "reversed";
 }

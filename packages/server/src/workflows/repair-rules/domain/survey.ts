@@ -6,6 +6,7 @@ import type { Answer } from "@baton/sdk/internal";
 
 import type { PlannedStep } from "../../runs/domain/retry-plan.ts";
 import type { RunState } from "../../runs/domain/run-state.ts";
+import type { UnresolvedStep } from "../../runs/domain/unresolved.ts";
 import { UndecidedRepair } from "./decisions.ts";
 
 export interface Survey<Step extends SurveyedStep = SurveyedStep> {
@@ -108,6 +109,15 @@ export function unplannedRefusal(
   });
   // Without an effect of its own, the run may still have reversed one of its parent.
   return new UndecidedRepair(questions);
+}
+
+/** Leaves out the unresolved steps of which an operator has said that their effects are gone. Listing one would invite a second refund. */
+export function withoutGone(
+  steps: readonly UnresolvedStep[],
+  { answers = [] }: Partial<RunState>,
+): UnresolvedStep[] {
+  const gone = new Set(answers.flatMap(({ step, answer }) => (isGone(answer) ? step : [])));
+  return steps.filter(({ step }) => !gone.has(step));
 }
 
 /** A run has carried out its stored answers. They would be wrong about its next failure. */

@@ -13,7 +13,8 @@ import type { Approver } from "../../approvals/domain/approvers.ts";
 import { impliedSchemaOf } from "../../definitions/domain/program.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
 import { initialState, writeState } from "../../runs/domain/run-state.ts";
-import { setUnresolved } from "../../runs/domain/unresolved.ts";
+import { isGone } from "../../repair-rules/domain/survey.ts";
+import { setUnresolved, UNRESOLVED_MAX } from "../../runs/domain/unresolved.ts";
 import { runDescendantsForget } from "../../runs/store/run-tree.ts";
 import * as store from "../../runs/store/run.ts";
 import { workflowFind } from "../../definitions/store/workflow.ts";
@@ -93,6 +94,8 @@ export function restartRun(run: ChangedRun, restart: Restart): Promise<Effects> 
     // Read the row again, because the statements above have changed it.
     const [locked = row] = await store.runLock(tx, [runId]);
     const { row: read } = await leaveQuestion(tx, locked);
+    const gone = asked.instructions.get(runId)?.filter(({ answer }) => isGone(answer)) ?? [];
+    read.state.answers = gone.slice(0, UNRESOLVED_MAX);
     const restarted = wasOver ? await readmitTick(tx, dependencies, read) : read;
     const moved = await withNewLimit(tx, dependencies, before, {
       ...restarted,

@@ -41,7 +41,7 @@ export interface RunNotices {
   warningTopics?: (readonly [topic: string, text: string])[];
 }
 
-const UNRESOLVED_MAX = 1_000;
+export const UNRESOLVED_MAX = 1_000;
 /** Only this many steps keep their advice. The state of a run is bounded, and further advice would mostly repeat itself. */
 const ADVISED_MAX = 100;
 const WARNINGS_MAX = 20;
