@@ -27,7 +27,7 @@ const EVENTS = [
   "outdated",
   "reaction",
   "maybe_reversed",
-  "numbered",
+  "held",
   "paused",
   "other list",
 ];
@@ -71,6 +71,8 @@ class ShopStory {
   readonly #first: ShopPlan;
   #plan: ShopPlan;
   #isChanged = false;
+  /** The keys of the steps about which a retry has asked. */
+  readonly #keys = new Map<string, string>();
 
   constructor(draw: Draw, makeWorker: MakeWorker) {
     this.#draw = draw;
@@ -124,9 +126,22 @@ class ShopStory {
       if (turn === incidentTurn && end === undefined) this.#incident();
       // The rest of the order is left to a new run, so this one must only not count as done.
       if (pause?.includes("another list") === true) return void this.events.add("other list");
-      if (pause !== undefined && turn % 500 === 499) this.#mend(pause);
+      if (pause !== undefined && site.root.state.function?.asked?.isHeld === true)
+        this.#answerHeld();
+      else if (pause !== undefined && turn % 500 === 499) this.#mend(pause);
       await site.turn();
     }
+  }
+
+  /** The old effect of a release is not enough, because what it has released may have been taken again. */
+  #answerHeld(): void {
+    const { root } = this.#site;
+    const { step = "" } = root.state.function?.asked ?? {};
+    const answer =
+      this.#business.lookUp(this.#keys.get(step) ?? "") === "release" ? "again" : "happened";
+    this.events.add("held");
+    this.#business.log.push(`(held ${step}=${answer})`);
+    root.decide({ kind: "retried", isAnswer: true, decisions: [{ step, answer }] });
   }
 
   /** The developer rolls back, or declares the renames. If the code was right, the operator lets the run go on. */
@@ -134,15 +149,17 @@ class ShopStory {
     const [plan, { faults, log }] = [this.#plan, this.#business];
     this.events.add("paused");
     if (plan.dropsDeposit) return this.#deploy(this.#first);
-    // After another failure, the way can pass an effect.
+    // After another failure, or with a fresh list, the way can pass an effect.
     const { records } = this.#site.root;
     const since = records.slice(records.findLastIndex(({ state }) => state === "reset"));
-    if (!this.#isChanged && since.every(({ state }) => state !== "failed"))
+    const isRelisted = log.some((line) => /list[^=]*=again/.test(line));
+    if (!this.#isChanged && !isRelisted && since.every(({ state }) => state !== "failed"))
       faults.push(`paused without a cause: ${pause.split("\n")[0]}`);
     else if (plan.renamed !== plan.newNames) this.#deploy({ ...plan, renamed: plan.newNames });
     else if (pause.includes("--happened")) {
       log.push("(go on)");
-      this.#site.root.decide({ kind: "retried", decisions: [{ step: "*", answer: "happened" }] });
+      const decisions = [{ step: "*", answer: "happened" }] as const;
+      this.#site.root.decide({ kind: "retried", isAnswer: true, decisions });
     }
   }
 
@@ -182,7 +199,7 @@ class ShopStory {
         log.push(
           `(retry ${decisions?.map(({ step, answer }) => `${step}=${answer}`).join(" ") ?? ""})`,
         );
-        root.decide({ kind: "retried", decisions });
+        root.retry(decisions);
         return;
       } catch (error) {
         if (!(error instanceof RefusedChange)) throw error;
@@ -196,7 +213,10 @@ class ShopStory {
     list: RetryDecision["answer"],
   ): RetryDecision {
     this.events.add(String(danger));
-    const answers = { held: "happened", absent: "not_happened", release: "again", list } as const;
+    this.#keys.set(step, idempotencyKey);
+    // `happened` is as true of a release as `again` is wise, and leaves the question to the run.
+    const release = hasSucceeded ? oneOf(this.#draw, ["again", "happened"] as const) : "again";
+    const answers = { held: "happened", absent: "not_happened", release, list } as const;
     const found = this.#business.lookUp(idempotencyKey);
     // A list without a result has nothing to keep.
     const result = found === "held" && !hasSucceeded ? "null" : undefined;

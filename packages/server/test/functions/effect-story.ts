@@ -2,7 +2,7 @@
 import { audit, auditAnswers, decideByBooks } from "../../src/torture/effects/bank.ts";
 import * as plans from "../../src/torture/effects/order-plan.ts";
 import { RefusedChange } from "../../src/workflows/runs/domain/decision.ts";
-import { nameInChild } from "../../src/workflows/repair-rules/domain/decisions.ts";
+import type { RetryDecision } from "../../src/workflows/runs/domain/retry-plan.ts";
 import { Deployments } from "./deployments.ts";
 import type { MemoryRun } from "./memory-server.ts";
 import { MemorySite, type Foreign } from "./memory-site.ts";
@@ -56,21 +56,32 @@ export class Story {
   }
 
   #retry(): boolean {
-    const { root, runs, entries } = this.site;
-    const decisionsOf = (run: MemoryRun) =>
-      decideByBooks(entries, run.questions()).map(({ step, answer, result }) => ({
-        step: run === root ? step : nameInChild(step, run.id),
-        ...{ answer, result: result && JSON.stringify(result) },
-      }));
-    for (const run of runs.slice(1).filter(({ end }) => end?.state !== "succeeded"))
-      Object.assign(run.state.function ?? {}, { fromParent: { decisions: decisionsOf(run) } });
-    if (this.#command(root, { kind: "retried", decisions: decisionsOf(root) })) return true;
+    const { root, entries } = this.site;
+    const retry = () => {
+      const decisions: RetryDecision[] = [];
+      // An answer that repeats a step can raise a question about a random value.
+      for (let open = root.questions(); open.length > 0; open = root.questions(decisions))
+        for (const { result, ...one } of decideByBooks(entries, open))
+          decisions.push({ ...one, result: result && JSON.stringify(result) });
+      root.retry(decisions);
+    };
+    if (this.#command("retried", retry)) return true;
     if (this.events.at(-1)?.includes("could repeat")) this.faults.push("asked twice");
     return false;
   }
 
   /** After a retry, another failure or winner can lead the function past an effect. Its operator lets it go on. */
   #acceptBypassed(run: MemoryRun): void {
+    const { step: held = "", isHeld } = run.state.function?.asked ?? {};
+    if (isHeld === true && run.pause !== undefined) {
+      const answer = held.includes("unlock") ? "again" : "happened";
+      this.events.push(`held ${held}`);
+      return void run.decide({
+        kind: "retried",
+        isAnswer: true,
+        decisions: [{ step: held, answer }],
+      });
+    }
     const [, step] = /--happened "(.*)"/.exec(run.pause ?? "") ?? [];
     if (step === undefined || /starts \S+ renamed|step \S+ renamed/.test(run.pause ?? "")) return;
     this.events.push(`bypassed ${step}`);
@@ -82,8 +93,8 @@ export class Story {
     const { root, hasOutage } = this.site;
     const { step: name } = root.state.unresolved?.find(({ canUndo }) => canUndo) ?? {};
     const hadSucceeded = root.end?.state === "succeeded";
-    if (name === undefined || !this.#command(root, { kind: "resolved", action: "undo", name }))
-      return;
+    const undo = () => root.decide({ kind: "resolved", action: "undo", name: name ?? "" });
+    if (name === undefined || !this.#command("resolved", undo)) return;
     this.site.entries.push({ kind: "undo" });
     await this.#runToEnd(0);
     const left = root.state.unresolved?.find(({ step }) => step === name);
@@ -160,15 +171,15 @@ export class Story {
     run.tell({ kind: "signalled", signal: approvalSignal(name), payload: { isApproved: true } });
   }
 
-  #command(run: MemoryRun, happening: Parameters<MemoryRun["decide"]>[0]): boolean {
+  #command(kind: string, give: () => unknown): boolean {
     try {
-      run.decide(happening);
+      give();
     } catch (error) {
       if (!(error instanceof RefusedChange)) throw error;
       this.events.push(`refused: ${error.message}`);
       return false;
     }
-    this.events.push(happening.kind);
+    this.events.push(kind);
     return true;
   }
 }

@@ -17,6 +17,14 @@ import * as history from "../../src/workflows/functions/domain/history.ts";
 import { listUnresolved } from "../../src/workflows/functions/domain/ledger.ts";
 import { answerTo } from "../../src/workflows/functions/domain/step-limit.ts";
 import { wakeLimitedSteps } from "../../src/workflows/functions/domain/waits.ts";
+import { surveyFunction } from "../../src/workflows/functions/domain/function-survey.ts";
+import { leftoversOf } from "../../src/workflows/functions/domain/repairs.ts";
+import { UndecidedRepair } from "../../src/workflows/repair-rules/domain/decisions.ts";
+import { instructionsOf } from "../../src/workflows/repair-rules/domain/instructions.ts";
+import { undecidedOf } from "../../src/workflows/repair-rules/domain/plan-view.ts";
+import { questionsOf } from "../../src/workflows/repair-rules/domain/questions.ts";
+import type { RunTree, TreeRun } from "../../src/workflows/repair-rules/domain/tree-steps.ts";
+import type { RetryDecision } from "../../src/workflows/runs/domain/retry-plan.ts";
 import { copyState, initialState } from "../../src/workflows/runs/domain/run-state.ts";
 
 export const BYTES_MAX = 1024 * 1024;
@@ -121,16 +129,57 @@ export class MemoryRun {
     return { jobId, attempt: 0, ...flags, ...page, plan };
   }
 
-  /** The steps about which a retry needs decisions. */
-  questions() {
-    try {
-      return this.#draft({ kind: "retried", isDryRun: true }).plan.filter(
-        ({ action }) => action === "decide",
-      );
-    } catch (error) {
-      if (error instanceof decision.RefusedChange) return [];
-      throw error;
+  /** The steps of this run and its children about which a retry still needs decisions. */
+  questions(decisions: readonly RetryDecision[] = []) {
+    return undecidedOf(questionsOf(this.#tree(), { kind: "retried", decisions }));
+  }
+
+  /** Retries a run that has ended, as the transaction of a repair does. */
+  retry(decisions: readonly RetryDecision[] = []): void {
+    const tree = this.#tree();
+    const asked = questionsOf(tree, { kind: "retried", decisions });
+    if (undecidedOf(asked).length > 0) throw new UndecidedRepair(undecidedOf(asked));
+    const orders = instructionsOf(asked);
+    const retried = { kind: "retried", instructions: orders.get(tree.top)?.instructions } as const;
+    // A refusal must come before the children are changed.
+    this.#draft(retried);
+    for (const [{ id }, { instructions: answers, isRevisited }] of orders) {
+      const child = this.#world.runs.find((run) => run.id === id && run !== this);
+      Object.assign(child?.state ?? {}, { answers, plan: isRevisited ? "revisited" : "asked" });
     }
+    this.decide(retried);
+  }
+
+  #tree(): RunTree {
+    return { top: this.#node(true), above: [], isUnknown: false, countsSiblings: true };
+  }
+
+  #node(isInvolved: boolean): TreeRun {
+    const { id, generation, records, state, end } = this;
+    const facts = {
+      id,
+      generation,
+      steps: history.stepsOf(records),
+      resets: history.resetsOf(records),
+    };
+    const survey = surveyFunction(facts, state, {});
+    const finishes = this === this.#world.runs[0] && leftoversOf(facts).length > 0;
+    const steps = finishes ? [] : survey.steps;
+    const below = steps.flatMap((step) => {
+      const { where = {}, isContinued = false } = step.children ?? {};
+      const child = this.#world.runs.find((run) => "id" in where && run.id === where.id);
+      const runs = child && [child.#node(isInvolved && (isContinued || step.isDiscarded))];
+      return runs ? [[step, { runs, rest: "none" }] as const] : [];
+    });
+    const answers = state.answers ?? [];
+    return {
+      id,
+      survey: { ...survey, steps },
+      outcome: end?.state ?? null,
+      isInvolved,
+      answers,
+      below: new Map(below),
+    };
   }
 
   #draft(happening: decision.RunEvent): FunctionDraft {
@@ -220,7 +269,8 @@ export class MemoryRun {
           child.tell({ kind: "cancelled", reason: undefined, isForced });
       });
     });
-    if (child.end?.state === "succeeded") child.#onEnd(child.end);
+    if (child.end?.state === "succeeded" && child.state.plan !== "revisited")
+      child.#onEnd(child.end);
     else child.decide({ kind: old === undefined ? "started" : "continued" });
   }
 }

@@ -125,20 +125,22 @@ interface PlannedStep {
 
 interface Decision {
   readonly step: string;
-  readonly answer: "happened" | "not_happened" | "again";
+  readonly answer: "happened" | "keep" | "never_happened" | "again";
   readonly result?: object;
 }
 
-/** What an operator who reads the books answers to the plan of a retry. */
-export function decideByBooks(entries: readonly Entry[], plan: readonly PlannedStep[]): Decision[] {
+/** What an operator who reads the books answers to the plan of a retry. @param stands with `keep`, the run does not ask again */
+export function decideByBooks(
+  entries: readonly Entry[],
+  plan: readonly PlannedStep[],
+  stands: "happened" | "keep" = "happened",
+): Decision[] {
   return plan.flatMap(({ step, action, idempotencyKey: key, danger, hasSucceeded }): Decision[] => {
     if (action !== "decide") return [];
-    // A child run has no key to look up, and goes on from where it is.
-    if (key === undefined && hasSucceeded !== true) return [{ step, answer: "again" }];
     const isCharged = entries.some((one) => one.kind === "charge" && one.key === key);
-    if (isCharged && hasSucceeded !== true) return [{ step, answer: "happened", result: { key } }];
-    const isUnlock = danger === "reaction" && step.includes("unlock");
-    return [{ step, answer: hasSucceeded === true && !isUnlock ? "happened" : "not_happened" }];
+    if (isCharged && hasSucceeded !== true) return [{ step, answer: stands, result: { key } }];
+    if (hasSucceeded !== true) return [{ step, answer: "never_happened" }];
+    return [{ step, answer: danger === "reaction" && step.includes("unlock") ? "again" : stands }];
   });
 }
 

@@ -82,7 +82,7 @@ class Order {
       const retrying = client.runs
         .planRetry(this.id)
         .then(({ steps }) =>
-          client.runs.retry(this.id, { decisions: decideByBooks(bank.entries(), steps) }),
+          client.runs.retry(this.id, { decisions: decideByBooks(bank.entries(), steps, "keep") }),
         );
       if (await failures.tolerate(retrying.then(() => true))) continue;
       // A retry without a response can still take effect during an audit.

@@ -10,7 +10,7 @@ import { NAME_CHARACTERS_MAX } from "../../../base/limits.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { NextStep } from "../../../engine/jobs/domain/time-fit.ts";
 import type { Ended } from "../../runs/domain/decision.ts";
-import { pauseFor } from "./held-steps.ts";
+import { hasReachedHeld, pauseFor } from "./held-steps.ts";
 import { shortened, warn } from "../../runs/domain/unresolved.ts";
 import type { WakeUp } from "./checked-record.ts";
 import { abort, beginAgain, cancel, close, endAgain, fail, stop, stopAgain } from "./endings.ts";
@@ -108,7 +108,8 @@ export function wokenByWorker(run: FunctionDraft, { awaitedMs }: WakeUp): void {
 /** Takes the result of a probe. If the run was resumed meanwhile, the result does not matter. */
 function probed(run: FunctionDraft, result: unknown): void {
   if (!run.facts.isMismatched) return;
-  if (isJsonObject(result) && result["kind"] === "fits") run.isResumed = true;
+  const { kind, accept } = isJsonObject(result) ? result : {};
+  if (kind === "fits" || hasReachedHeld(run, accept)) run.isResumed = true;
   else planProbe(run);
 }
 

@@ -5,7 +5,7 @@
  * Without the marker, a function whose charge was repeated would get the result of its old refund after a second failure, and would keep
  * the new charge.
  */
-import { ACCEPTED, HELD } from "@baton/sdk/internal";
+import { HELD } from "@baton/sdk/internal";
 
 import { decisionFinder } from "../../repair-rules/domain/decisions.ts";
 import { heldPause, readPause, type Pause } from "../../repair-rules/domain/retry-hint.ts";
@@ -32,6 +32,15 @@ export function pauseFor(
 }
 
 /**
+ * Whether a probe has come to a held step, about which the run does not ask yet. The code then fits again. Without a resume, the run would
+ * keep the reason of its earlier pause, and no operator would learn of the question.
+ */
+export function hasReachedHeld({ own: { asked } }: FunctionDraft, accept: unknown): boolean {
+  const { step = "" } = readPause("", accept, "").accept ?? {};
+  return step.startsWith(HELD) && (asked?.isHeld !== true || step !== HELD + asked.step);
+}
+
+/**
  * Continues a run that has paused because its code has come to a held step, does not come back to an effect, or cannot read a given result.
  *
  * @throws RefusedChange, UnchangedRun
@@ -53,7 +62,8 @@ export function continuePaused(run: FunctionDraft, { decisions = [] }: Retry): v
       else release(run, name);
     } else if (repeats(answer) || (isAtHeld && given !== name)) continue;
     if (result !== undefined) replaceResult(run, name, result);
-    else if (!repeats(answer) && !steps.has(ACCEPTED + name)) accept(run, name);
+    // An accepted step is exempt from the worker's check for a changed list, which the question about a held step does not replace.
+    else if (!repeats(answer) && !isAtHeld) accept(run, name);
     run.plan.push({
       step: name,
       action: repeats(answer) ? "run" : "keep",

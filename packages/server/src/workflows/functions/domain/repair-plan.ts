@@ -88,7 +88,8 @@ export class RepairPlan {
 
   /** Whether a step has started after the failure. */
   isLate(step: RecordedStep): boolean {
-    return this.#startsAfter(step, this.#failedAt);
+    // A step that is kept ahead has its place behind the failure too, but its record is older.
+    return step.number > this.#failedAt && this.#startsAfter(step, this.#failedAt);
   }
 
   endsAfterFailure(step: RecordedStep): boolean {
@@ -259,6 +260,21 @@ export class RepairPlan {
   /** Refuses what the records do not allow. Call it before the plan is carried out. @throws RefusedChange */
   requireConsistent(): void {
     requireSameNumbers(this.steps, this.affected);
+    // Suppose that a loop runs `pay` and `mail` for each item, and has gone on after the first `pay` failed. The second item has then
+    // recorded `pay~2` and `mail`. If both are kept and the first `pay` succeeds, the first item takes the record of `mail`: it gets no
+    // mail, and the second item gets two. If the failed and the kept steps all have one base name, the repair is allowed.
+    const { steps } = this.#history;
+    const kept = this.steps.filter(
+      (one) => this.instructions.has(one.name) && this.stands(one) && this.isLate(one),
+    );
+    const numbered = kept.find(({ name }) => steps.has(`${baseOf(name)}~2`));
+    if (
+      numbered &&
+      new Set([...kept.map(({ name }) => name), ...causesOf(steps)].map(baseOf)).size > 1
+    )
+      throw new RefusedChange(
+        `Steps such as ${numbered.name} have followed the failure, and only their positions identify them, so their results could go to other work. Start a new run for the work that is left.`,
+      );
     for (const step of this.steps) {
       if (!isDone(step) || this.instructions.get(step.name)?.result === undefined) continue;
       const isBuiltOn = this.steps.some((one) => this.stands(one) && this.order.follows(one, step));
