@@ -1,8 +1,8 @@
 /**
  * The compiler and the decider with all that surrounds them in memory: rows, jobs, child runs and their messages.
  *
- * It is for the resets of a repair, and answers no questions. So it sends each repair as a dry run, in which the decider resets the steps in spite
- * of open questions, and it keeps the result. graph-repairs.ci.test.ts and test/repairs judge the questions.
+ * It is for the resets of a repair. Its operator lets every effect that a reset meets run again under its old key, so that no step is held.
+ * graph-repairs.ci.test.ts and test/repairs judge the questions.
  */
 import assert from "node:assert/strict";
 
@@ -12,6 +12,9 @@ import { dialectOf } from "../../src/compat/conductor/legacy/dialect.ts";
 import { compileWorkflow } from "../../src/workflows/definitions/domain/compile-workflow.ts";
 import { decide } from "../../src/workflows/graphs/domain/decide.ts";
 import { hasLeftovers, hasOnlyDoubts } from "../../src/workflows/graphs/domain/compensate.ts";
+import { GraphRun } from "../../src/workflows/graphs/domain/graph-run.ts";
+import { surveyGraph } from "../../src/workflows/graphs/domain/graph-survey.ts";
+import type { Instruction } from "../../src/workflows/runs/domain/retry-plan.ts";
 import { trackKeys } from "../../src/workflows/graphs/domain/keys.ts";
 import {
   RefusedChange,
@@ -33,6 +36,7 @@ import {
   runningStep,
   StepStates,
   writeState,
+  type Repair,
 } from "../../src/workflows/runs/domain/run-state.ts";
 import { NO_HISTORY, stepNumber, viewSteps } from "../../src/workflows/graphs/domain/view-steps.ts";
 
@@ -59,7 +63,7 @@ export class DeciderWorld implements World {
   isLagging = () => false;
   /** Told of each job that ends. @returns whether it is in doubt */
   onEnd = (_job: { readonly input: string; readonly key: string }, _state: string) => false;
-  /** A run has refused a repair because an operator must decide first. The reference interpreter knows no such refusals. */
+  /** A run holds a step, or has dropped a repair because an operator must decide first. The reference interpreter knows neither. */
   hasAsked = false;
   readonly #parts: ReadonlyMap<string, Program>;
   readonly #budget: Budget;
@@ -225,21 +229,61 @@ export class DeciderWorld implements World {
   }
 
   #decide(run: Run, happening: RunEvent): void {
+    const { kind } = happening;
+    const isOwn =
+      kind === "retried" || kind === "rerun" || kind === "skipped" || kind === "redriven";
+    if (isOwn) {
+      const instructions = this.#repeatAll(run, happening, happening);
+      this.#carryOut(run, this.#decision(run, { ...happening, instructions }));
+    } else if (kind === "continued" || kind === "repeated") {
+      const answers = this.#repeatAll(run, happening, { kind: "retried" });
+      this.#carryOut(run, this.#decision(run, happening, { answers, plan: "asked" }));
+    } else this.#carryOut(run, this.#decision(run, happening));
+  }
+
+  /** Tries a repair in a paused run, to see which steps it holds. */
+  #repeatAll(run: Run, happening: RunEvent, repair: Repair): Instruction[] {
+    const isAll = happening.kind === "repeated" || stateOf(run).repeat !== undefined;
+    const graph = new GraphRun(
+      run.program,
+      { id: run.id, dialect: dialectOf(run.program) },
+      stateOf(run),
+    );
+    const { steps } = surveyGraph(graph, repair);
+    const entered = steps
+      .filter(({ children }) => children !== undefined)
+      .map(({ name: step, isRerun }): Instruction =>
+        isRerun ? { step, answer: "again" } : { step, answer: "keep", children: "entered" },
+      );
+    const trial = happening === repair ? { ...repair, instructions: entered } : happening;
+    const { held = {} } = this.#decision(
+      run,
+      trial,
+      { answers: entered, plan: "asked" },
+      true,
+    ).state;
+    const isHit = (step: number) =>
+      [step, ...graph.loopsAround(step)].some((one) => held[one]?.asks);
+    const again = steps.filter(
+      ({ state, children, address }) =>
+        state === "succeeded" && !children && (isAll || isHit(address.step)),
+    );
+    return [...entered, ...again.map(({ name: step }) => ({ step, answer: "again" }) as const)];
+  }
+
+  #decision(run: Run, happening: RunEvent, given: object = {}, isTrial = false): Decided {
     const known = new Map<string, KnownValue>();
     const facts = {
       ...{ id: run.id, input: run.input, startedMs: 0, nowMs: 0, payloadBytesMax: 1_000_000 },
-      ...{ isPaused: this.#isRunPaused(run), isWaiting: false, approvalUrl: () => "" },
+      ...{ isPaused: isTrial || this.#isRunPaused(run), isWaiting: false, approvalUrl: () => "" },
       ...{ dialect: dialectOf(run.program), budget: this.#budget },
     };
     for (;;) {
-      const state = storedState(run);
-      // As after the answers that let a child begin again under its old keys.
-      if (happening.kind === "repeated")
-        Object.assign(state, { isRepeatPlanned: true, harmlessAt: state.executions });
+      const state = Object.assign(storedState(run), given);
       const answer = decide(run.program, facts, state, [happening], (ref) =>
         known.get(valueKey(ref)),
       );
-      if (answer.kind === "decided") return this.#carryOut(run, answer);
+      if (answer.kind === "decided") return answer;
       for (const ref of answer.values) known.set(valueKey(ref), read(run, ref));
     }
   }
@@ -247,7 +291,10 @@ export class DeciderWorld implements World {
   #carryOut(run: Run, decided: Decided): void {
     if (!decided.state.ending && this.#isRunPaused(run)) this.#paused.add(run);
     run.state = writeState(decided.state);
-    this.hasAsked ||= run.state.includes("could repeat or lose an effect");
+    const isHeld = Object.values(decided.state.held ?? {}).some(
+      ({ asks, resume }) => asks ?? resume !== "pending",
+    );
+    this.hasAsked ||= isHeld || run.state.includes("could repeat or lose an effect");
     run.end = decided.end;
     for (const { step, what, branch = -1, value } of decided.values) {
       const key = `${step} ${what}`;

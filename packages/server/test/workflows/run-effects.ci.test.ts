@@ -19,12 +19,13 @@ describe("the effects of a graph", () => {
     const { state, error, unresolved } = await bench.over(runId);
     return [state, error?.code, ...unresolved.map(({ step, reason }) => `${step} ${reason}`)];
   };
-  const retry = async (runId: string) => {
+  const retry = async (runId: string, decisions?: { step: string; answer: string }[]) => {
     await bench.over(runId);
-    await bench.operations.runRetry(runId);
+    await bench.operations.runRetry(runId, decisions);
     return endOf(runId);
   };
   const running = (input: string) => until(() => bench.held.get(input) !== undefined);
+  const REPEAT_ALL = { decisions: [{ step: "*", answer: "again" }] };
   const SUCCEEDED = ["succeeded", undefined];
   const SAGA = { a: undoable("a"), b: undoable("b", { needs: "a" }) };
 
@@ -50,9 +51,9 @@ describe("the effects of a graph", () => {
   it("have new keys in a rerun and a restart", async () => {
     const runId = await bench.start({ steps: SAGA });
     await bench.over(runId);
-    await bench.operations.runRerun(runId, "b", undefined);
+    await bench.operations.runRerun(runId, "b", undefined, [{ step: "a", answer: "happened" }]);
     await bench.over(runId);
-    await bench.operations.runRestart(runId, undefined);
+    await bench.operations.runRestart(runId, undefined, REPEAT_ALL);
     assert.deepEqual(await endOf(runId), SUCCEEDED);
     assert.deepEqual(
       [keysOf("a"), keysOf("b")],
@@ -84,16 +85,12 @@ describe("the effects of a graph", () => {
     await bench.operations.runSignal(runId, { name: "paid", payload: "7", id: undefined });
     assert.deepEqual(await endOf(runId), ["failed", "branches_failed", "all[0] in_doubt"]);
 
-    assert.deepEqual(await retry(runId), ["failed", "Error"]);
-    assert.deepEqual(await retry(runId), SUCCEEDED);
+    const mail = { step: "mail*", answer: "keep" };
+    const doubted = { step: "c@*", answer: "again" };
+    assert.deepEqual(await retry(runId, [mail, doubted]), ["failed", "Error"]);
+    assert.deepEqual(await retry(runId, [mail]), SUCCEEDED);
 
-    assert.deepEqual(
-      [keysOf("mail 7"), keysOf("c")],
-      [
-        [0, 0, 0],
-        [0, 0, 2],
-      ],
-    );
+    assert.deepEqual([keysOf("mail 7"), keysOf("c")], [[0], [0, 0, 2]]);
   });
 
   it("keep the signal of an item that was undone as a whole", async () => {
@@ -202,24 +199,24 @@ describe("the effects of a graph", () => {
     );
   });
 
-  it("keep their keys when they are dismissed", async () => {
+  it("do not run again when they are dismissed as standing", async () => {
     const runId = await bench.start({ steps: SAGA }, null, ["b", "undo a"]);
     assert.deepEqual(await endOf(runId), [
       "failed",
       "compensation_failed",
       "a compensation_failed",
     ]);
-    await bench.operations.runDismiss(runId, "a");
+    await bench.operations.runDismiss(runId, "a", "happened");
     assert.deepEqual(await endOf(runId), ["failed", "Error"]);
     assert.deepEqual(await retry(runId), SUCCEEDED);
-    assert.deepEqual(keysOf("a"), [0, 0]);
+    assert.deepEqual(keysOf("a"), [0]);
   });
 
   it("stay named after a restart, until they are dismissed", async () => {
     bench.held.set("b", undefined);
     const runId = await bench.start({ steps: SAGA });
     await running("b");
-    await bench.operations.runRestart(runId, undefined);
+    await bench.operations.runRestart(runId, undefined, REPEAT_ALL);
     await bench.held.get("b")?.("cancelled");
     assert.deepEqual(await endOf(runId), [...SUCCEEDED, "a not_compensated", "b in_doubt"]);
     await assert.rejects(bench.operations.runUndo(runId, "a"), { code: "change_refused" });
@@ -227,16 +224,18 @@ describe("the effects of a graph", () => {
     assert.deepEqual(await endOf(runId), [...SUCCEEDED, "b in_doubt"]);
   });
 
-  it("are named when a running step is skipped", async () => {
+  it("are not in doubt when a running step is skipped as happened", async () => {
     bench.held.set("b", undefined);
     const runId = await bench.start({ steps: SAGA });
     await running("b");
-    await bench.operations.runSkip(runId, "b", [{ step: "b", answer: "happened" }]);
+
+    await bench.operations.runSkip(runId, "b", [
+      { step: "b", answer: "happened" },
+      { step: "a", answer: "happened" },
+    ]);
     await bench.held.get("b")?.("succeeded");
-    assert.deepEqual(await endOf(runId), [...SUCCEEDED, "b in_doubt"]);
-    await bench.operations.runUndo(runId, "b");
-    assert.deepEqual(await endOf(runId), SUCCEEDED);
-    assert.deepEqual(bench.ran, ["a", "b", "b", "undo b"]);
+
+    assert.deepEqual([await endOf(runId), bench.ran], [SUCCEEDED, ["a", "b"]]);
   });
 
   it("are named when the run breaks", async () => {
@@ -255,7 +254,11 @@ describe("the effects of a graph", () => {
       "b in_doubt",
     ]);
     await bench.database.query(sql`alter table baton.run_value drop constraint broken`);
-    assert.deepEqual(await retry(runId), SUCCEEDED);
+    const facts = [
+      { step: "a", answer: "happened" },
+      { step: "b", answer: "never_happened" },
+    ];
+    assert.deepEqual(await retry(runId, facts), SUCCEEDED);
     assert.deepEqual(keysOf("b"), [0, 0]);
   });
 });

@@ -111,6 +111,7 @@ function finish(
   for (let turn = 0; turn < 5_000; turn += 1) {
     const { jobs, end } = world.look();
     const [job] = jobs;
+    if (world.hasAsked) return succeeded;
     if (job !== undefined) {
       const move = endOf(job, fails(job.input));
       if (move.state === "succeeded") succeeded.push(job.input);
