@@ -171,7 +171,7 @@ runs retry $REFUND --dry-run
 runs retry $REFUND
 runs cancel $REFUND
 ~ runs watch $REFUND
-runs restart $REFUND
+runs restart $REFUND --again *
 SAGA=runId runs start saga.json
 ~ runs watch $SAGA
 runs status $SAGA
@@ -189,7 +189,7 @@ streams read $DONE copies
 runs token $ORDER --streams copies
 runs logs $ORDER
 runs rerun $ORDER pay --dry-run
-runs rerun $ORDER pay
+runs rerun $ORDER pay --again *
 workflows delete refund 1
 audit list --operation secretPut
 audit verify

@@ -72,7 +72,17 @@ export async function addOrders({ workflows, runs }: Client): Promise<string> {
     return (await runs.wait(id)).id;
   };
   const [repaired] = await Promise.all([fail(4705), fail(4711)]);
-  await runs.rerun(repaired, "pay", { orderId: 4705, card: "visa" });
+  await runs.rerun(
+    repaired,
+    "pay",
+    { orderId: 4705, card: "visa" },
+    {
+      decisions: [
+        { step: "pay*", answer: "never_happened" },
+        { step: "*", answer: "happened" },
+      ],
+    },
+  );
   return (await runs.wait(repaired)).id;
 }
 

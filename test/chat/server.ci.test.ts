@@ -148,7 +148,9 @@ describe("a conversation on a server", () => {
     const page = await open();
     await page.sendMessage({ text: "one" });
 
-    await site.client.runs.restart(page.lastMessage?.id.split(":")[0] ?? "");
+    await site.client.runs.restart(page.lastMessage?.id.split(":")[0] ?? "", undefined, {
+      decisions: [{ step: "*", answer: "again" }],
+    });
     await (await open()).sendMessage({ text: "two" });
 
     assert.deepEqual(

@@ -140,7 +140,7 @@ export function makeRunTriage({
     const { reason = "", isDryRun = false, ...answers } = options;
     const { decisions, questionsId } = await toWireAnswers(services, answers);
     const request = { kind, filter: strictFilter(given), reason, isDryRun, decisions, questionsId };
-    return allPages((cursor) => once(runs.changeDecided, { ...request, cursor }));
+    return allPages((cursor) => once(runs.changeMany, { ...request, cursor }));
   };
   return {
     count: async (filter = {}) => toView(await ask(runs.count, { filter: strictFilter(filter) })),

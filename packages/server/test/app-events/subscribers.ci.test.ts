@@ -227,7 +227,8 @@ describe("subscribers", () => {
       const run = await runs.start(fulfil, { id: 1 }, debounced(3_600_000));
       await emit(way, { id: 1 });
       if (way === "debounce") await runs.start(fulfil, { id: 2 }, debounced(1));
-      if (way === "restart") await runs.restart(run.id, { id: 2 });
+      if (way === "restart")
+        await runs.restart(run.id, { id: 2 }, { decisions: [{ step: "*", answer: "again" }] });
       await baton.worker({ workflows: [fulfil] });
       await until(async () => (await runs.state(run.id, "id")) === 2);
 

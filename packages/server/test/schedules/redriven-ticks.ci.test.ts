@@ -53,7 +53,12 @@ describe("a redriven tick", () => {
     ["redrive", false, (client: Client, id: string) => client.redrive(id)],
     ["bulk redrive", false, (client: Client) => client.redriveMany({ task: "bill" })],
     ["retry of its run", true, (client: Client, id: string) => client.runs.retry(id)],
-    ["restart of its run", true, (client: Client, id: string) => client.runs.restart(id)],
+    [
+      "restart of its run",
+      true,
+      (client: Client, id: string) =>
+        client.runs.restart(id, undefined, { decisions: [{ step: "*", answer: "again" }] }),
+    ],
   ] as const) {
     it(`waits for the running tick after a ${way}, and says so`, async (t) => {
       const { client, failed, started, tick, finish, idle } = await aFailedSchedule(t, isRun);

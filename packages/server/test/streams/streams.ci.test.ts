@@ -81,9 +81,13 @@ describe("streams", () => {
 
     assert.deepEqual(await sources(), ["items[0]", "items[1]", "turn[0]", "turn[1]"]);
     isSilent = true;
-    await baton.client.runs.rerun(run.id, "again");
+    await baton.client.runs.rerun(run.id, "again", undefined, {
+      decisions: [{ step: "*", answer: "happened" }],
+    });
     assert.deepEqual(await sources(), ["items[0]", "items[1]"]);
-    await baton.client.runs.restart(run.id);
+    await baton.client.runs.restart(run.id, undefined, {
+      decisions: [{ step: "*", answer: "again" }],
+    });
     assert.deepEqual(await sources(), []);
   });
 
@@ -103,10 +107,14 @@ describe("streams", () => {
 
     assert.deepEqual(await valuesOf(run.stream("out")), ["a1", "a2", "a"]);
     version = "b";
-    await baton.client.runs.rerun(run.id, "called");
+    await baton.client.runs.rerun(run.id, "called", undefined, {
+      decisions: [{ step: "*", answer: "happened" }],
+    });
     assert.deepEqual(await valuesOf(run.stream("out")), ["a1", "a2", "b"]);
     version = "c";
-    await baton.client.runs.restart(run.id);
+    await baton.client.runs.restart(run.id, undefined, {
+      decisions: [{ step: "*", answer: "again" }],
+    });
     assert.deepEqual(await valuesOf(run.stream("out")), ["a1", "c2"]);
   });
 

@@ -18,6 +18,8 @@ const act = task({
   name: "act",
   maxAttempts: 1,
   run({ order, step }: { readonly order: string; readonly step: string }) {
+    // Without the result of its charge, an order has nothing to refund.
+    if (step === "refund" && order.endsWith("charge")) return;
     const fails = order.endsWith(step) && !failedOnce.has(order) && Boolean(failedOnce.add(order));
     if (fails && step !== "charge") throw new Fatal("The service is down.");
     effects.set(order, [...(effects.get(order) ?? []), step]);
@@ -39,7 +41,21 @@ const WORKFLOWS: readonly WorkflowDefinition[] = [
   },
   { name: "plain", steps: { charge, ship } },
   { name: "saga", steps: { charge: { ...charge, compensate: acting("refund") }, ship } },
-  { name: "family", steps: { orders: { workflow: "saga", each: "${input}", input: "${item}" } } },
+  {
+    name: "family",
+    steps: {
+      first: { workflow: "plain", input: "${input[0]}" },
+      second: { workflow: "order", input: "${input[1]}", needs: "first" },
+    },
+  },
+  {
+    name: "alerting",
+    steps: {
+      charge: { ...charge, compensate: acting("refund") },
+      alert: { ...acting("alert"), needs: "charge", when: "failed" },
+      ship,
+    },
+  },
 ];
 
 describe("the questions of repairs", () => {
@@ -123,14 +139,17 @@ describe("the questions of repairs", () => {
 
   it("group the steps of children by name, unless they differ", async () => {
     const { runs } = baton.client;
-    await ended("family", ["c1 charge", "c2 charge"], "c");
-    await ended("family", ["c3 charge", "c4 charge"], "c");
-    const mixed = await ended("family", ["c5 charge", "c6"], "c");
+    await ended("family", ["c1", "c2 ship"], "c");
+    await ended("family", ["c3", "c4 ship"], "c");
+    const mixed = await ended("family", ["c5", "c6 charge"], "c");
 
     const { items, groups } = await runs.planRetryMany({ tag: "c" });
 
-    const shown = groups.map(({ count, questions }) => [count, questions.map(({ step }) => step)]);
-    assert.deepEqual(shown, [[2, ["charge@*"]]]);
+    const shown = groups.map(({ count, questions }) => [
+      count,
+      questions.map(({ step }) => step).toSorted(),
+    ]);
+    assert.deepEqual(shown, [[2, ["charge@*", "check@*", "refund@*", "ship@*"]]]);
     assert.match(items.find(({ runId }) => runId === mixed)?.refusal ?? "", /fit no group/);
   });
 
@@ -233,16 +252,16 @@ describe("the questions of repairs", () => {
 
   it("keep the fact of a dismissal against the answer for a group", async () => {
     const { runs } = baton.client;
-    const [id] = [await ended("order", "i1 charge", "i"), await ended("order", "i2 charge", "i")];
+    const [id] = [
+      await ended("alerting", "i1 charge", "i"),
+      await ended("alerting", "i2 charge", "i"),
+    ];
     await runs.dismiss(id, "charge", { answer: "reversed" });
-    const decisions = [
-      ...PAID,
-      { step: "check", answer: "happened" },
-      { step: "refund", answer: "again" },
-    ] as const;
+    const decisions = [...PAID, { step: "alert", answer: "again" }] as const;
 
     const items = await runs.changeMany("retry", { tag: "i" }, { decisions });
 
-    assert.equal(changed(items).includes(id), false);
+    assert.equal(changed(items).length, 1);
+    assert.match(items.find(({ runId }) => runId === id)?.refusal ?? "", /already has the answer/);
   });
 });

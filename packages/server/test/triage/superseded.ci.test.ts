@@ -54,7 +54,9 @@ describe("a child run whose work its parent has repeated or skipped", () => {
         const { runs } = baton.client;
         const order = `${child} ${repair}`;
         const { id, childId } = await aFailedRun(child, order);
-        await (repair === "skip" ? runs.skip(id, "pay") : runs.restart(id));
+        await (repair === "skip"
+          ? runs.skip(id, "pay")
+          : runs.restart(id, undefined, { decisions: [{ step: "*", answer: "again" }] }));
         assert.equal((await runs.wait(id)).state, "succeeded");
         const count = chargesOf(order);
 
@@ -63,7 +65,7 @@ describe("a child run whose work its parent has repeated or skipped", () => {
           message: /superseded/,
         });
 
-        await runs.restart(childId);
+        await runs.restart(childId, undefined, { decisions: [{ step: "*", answer: "again" }] });
         await runs.wait(childId);
         assert.equal(chargesOf(order), count + 1);
       });

@@ -414,7 +414,7 @@ it("a stored value lives exactly as long as a job or run refers to it", async (t
     { definition: { name: "g", steps, output: "${child.output}" } },
     1,
   );
-  await runs.restart(graph.id, LARGE);
+  await runs.restart(graph.id, LARGE, { decisions: [{ step: "*", answer: "again" }] });
   const run = await runs.start(relay, LARGE);
   for (const one of [run, graph])
     await until(async () =>

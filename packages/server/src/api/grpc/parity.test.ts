@@ -193,6 +193,9 @@ const NOT_IN_SDK: Exceptions = {
   "only the SDKs of 0.5 call these": [
     "appEvents.applySubscriptions",
     "jobs.redriveChecked",
+    "runs.changeDecided",
+    "runs.changePinned",
+    "runs.planRetry",
     "runs.rerunDecided",
     "runs.retryChecked",
     "runs.retryDecided",
