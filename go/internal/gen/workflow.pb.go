@@ -3019,7 +3019,9 @@ type RetryRunRequest struct {
 	RunId     string                 `protobuf:"bytes,1,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
 	Decisions *RetryDecisions        `protobuf:"bytes,2,opt,name=decisions,proto3,oneof" json:"decisions,omitempty"`
 	// From a plan. The call is refused if the run has accepted another repair since.
-	RepairCount   *int32 `protobuf:"varint,3,opt,name=repair_count,json=repairCount,proto3,oneof" json:"repair_count,omitempty"`
+	RepairCount *int32 `protobuf:"varint,3,opt,name=repair_count,json=repairCount,proto3,oneof" json:"repair_count,omitempty"`
+	// From a plan. The call is refused if the run has other questions.
+	QuestionsId   *string `protobuf:"bytes,4,opt,name=questions_id,json=questionsId,proto3,oneof" json:"questions_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3073,6 +3075,13 @@ func (x *RetryRunRequest) GetRepairCount() int32 {
 		return *x.RepairCount
 	}
 	return 0
+}
+
+func (x *RetryRunRequest) GetQuestionsId() string {
+	if x != nil && x.QuestionsId != nil {
+		return *x.QuestionsId
+	}
+	return ""
 }
 
 type RetryDecisions struct {
@@ -3132,7 +3141,7 @@ type RetryDecision struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As the plan names it, or a prefix and *.
 	Step string `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
-	// happened, not_happened, again.
+	// happened, never_happened, reversed, again, keep, not_happened.
 	Answer string `protobuf:"bytes,2,opt,name=answer,proto3" json:"answer,omitempty"`
 	// JSON, of a step in doubt that has happened. Empty: none.
 	Result        string `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"`
@@ -3287,10 +3296,18 @@ type RetryPlan struct {
 	StepCount int32 `protobuf:"varint,2,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
 	// False for executions of Conductor: the retry would be accepted, but its steps are not listed.
 	IsKnown bool `protobuf:"varint,3,opt,name=is_known,json=isKnown,proto3" json:"is_known,omitempty"`
-	// Dangers that need no decision. The retry adds them to the run.
+	// The warnings that the repair adds to the run.
 	Warnings []string `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// How many repairs the run has accepted. Send it with the repair, so that the repair applies at most once.
-	RepairCount   int32 `protobuf:"varint,5,opt,name=repair_count,json=repairCount,proto3" json:"repair_count,omitempty"`
+	RepairCount int32 `protobuf:"varint,5,opt,name=repair_count,json=repairCount,proto3" json:"repair_count,omitempty"`
+	// The first 1,000 effects of the tree of runs, whether or not they have answers.
+	Questions []*RepairQuestion `protobuf:"bytes,6,rep,name=questions,proto3" json:"questions,omitempty"`
+	// Of all effects.
+	QuestionCount int32 `protobuf:"varint,7,opt,name=question_count,json=questionCount,proto3" json:"question_count,omitempty"`
+	// Send it with the repair, so that the answers apply only to these questions.
+	QuestionsId string `protobuf:"bytes,8,opt,name=questions_id,json=questionsId,proto3" json:"questions_id,omitempty"`
+	// One sentence on what runs with the given answers.
+	Summary       string `protobuf:"bytes,9,opt,name=summary,proto3" json:"summary,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3360,6 +3377,151 @@ func (x *RetryPlan) GetRepairCount() int32 {
 	return 0
 }
 
+func (x *RetryPlan) GetQuestions() []*RepairQuestion {
+	if x != nil {
+		return x.Questions
+	}
+	return nil
+}
+
+func (x *RetryPlan) GetQuestionCount() int32 {
+	if x != nil {
+		return x.QuestionCount
+	}
+	return 0
+}
+
+func (x *RetryPlan) GetQuestionsId() string {
+	if x != nil {
+		return x.QuestionsId
+	}
+	return ""
+}
+
+func (x *RetryPlan) GetSummary() string {
+	if x != nil {
+		return x.Summary
+	}
+	return ""
+}
+
+type RepairQuestion struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its name, or STEP@RUN for a step of another run of the tree.
+	Step string `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
+	// See PlannedStep.
+	Danger string `protobuf:"bytes,2,opt,name=danger,proto3" json:"danger,omitempty"`
+	// False: it is in doubt, or is running.
+	HasSucceeded bool `protobuf:"varint,3,opt,name=has_succeeded,json=hasSucceeded,proto3" json:"has_succeeded,omitempty"`
+	// The repair resets it even if no answer says so.
+	IsDiscarded bool `protobuf:"varint,4,opt,name=is_discarded,json=isDiscarded,proto3" json:"is_discarded,omitempty"`
+	// False: the repair needs no answer, but takes one if the effect was changed by hand.
+	IsRequired bool `protobuf:"varint,5,opt,name=is_required,json=isRequired,proto3" json:"is_required,omitempty"`
+	// The key under which it ran.
+	IdempotencyKey *string `protobuf:"bytes,6,opt,name=idempotency_key,json=idempotencyKey,proto3,oneof" json:"idempotency_key,omitempty"`
+	// The answers that the repair can carry out.
+	Answers []string `protobuf:"bytes,7,rep,name=answers,proto3" json:"answers,omitempty"`
+	// From the decisions of this call, from a dismissal, or from the step of a rerun.
+	Answer *string `protobuf:"bytes,8,opt,name=answer,proto3,oneof" json:"answer,omitempty"`
+	// Whether the answer happened comes with a result: optional, required. Absent: it takes none.
+	Result        *string `protobuf:"bytes,9,opt,name=result,proto3,oneof" json:"result,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RepairQuestion) Reset() {
+	*x = RepairQuestion{}
+	mi := &file_baton_v1_workflow_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RepairQuestion) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RepairQuestion) ProtoMessage() {}
+
+func (x *RepairQuestion) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_workflow_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RepairQuestion.ProtoReflect.Descriptor instead.
+func (*RepairQuestion) Descriptor() ([]byte, []int) {
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *RepairQuestion) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *RepairQuestion) GetDanger() string {
+	if x != nil {
+		return x.Danger
+	}
+	return ""
+}
+
+func (x *RepairQuestion) GetHasSucceeded() bool {
+	if x != nil {
+		return x.HasSucceeded
+	}
+	return false
+}
+
+func (x *RepairQuestion) GetIsDiscarded() bool {
+	if x != nil {
+		return x.IsDiscarded
+	}
+	return false
+}
+
+func (x *RepairQuestion) GetIsRequired() bool {
+	if x != nil {
+		return x.IsRequired
+	}
+	return false
+}
+
+func (x *RepairQuestion) GetIdempotencyKey() string {
+	if x != nil && x.IdempotencyKey != nil {
+		return *x.IdempotencyKey
+	}
+	return ""
+}
+
+func (x *RepairQuestion) GetAnswers() []string {
+	if x != nil {
+		return x.Answers
+	}
+	return nil
+}
+
+func (x *RepairQuestion) GetAnswer() string {
+	if x != nil && x.Answer != nil {
+		return *x.Answer
+	}
+	return ""
+}
+
+func (x *RepairQuestion) GetResult() string {
+	if x != nil && x.Result != nil {
+		return *x.Result
+	}
+	return ""
+}
+
 type PlannedStep struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Step  string                 `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
@@ -3369,7 +3531,8 @@ type PlannedStep struct {
 	IdempotencyKey *string `protobuf:"bytes,3,opt,name=idempotency_key,json=idempotencyKey,proto3,oneof" json:"idempotency_key,omitempty"`
 	// Its effect was undone, so it takes effect again.
 	IsNewKey bool `protobuf:"varint,4,opt,name=is_new_key,json=isNewKey,proto3" json:"is_new_key,omitempty"`
-	// Why it needs a decision: in_doubt, outdated, numbered, reaction, maybe_reversed, running, reused_value.
+	// Why it needs a decision: in_doubt, outdated, reaction, maybe_reversed, running, reused_value, reused_result,
+	// not_reached.
 	Danger *string `protobuf:"bytes,5,opt,name=danger,proto3,oneof" json:"danger,omitempty"`
 	// Of a step that needs a decision. False: it is in doubt.
 	HasSucceeded  *bool `protobuf:"varint,6,opt,name=has_succeeded,json=hasSucceeded,proto3,oneof" json:"has_succeeded,omitempty"`
@@ -3379,7 +3542,7 @@ type PlannedStep struct {
 
 func (x *PlannedStep) Reset() {
 	*x = PlannedStep{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[47]
+	mi := &file_baton_v1_workflow_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3391,7 +3554,7 @@ func (x *PlannedStep) String() string {
 func (*PlannedStep) ProtoMessage() {}
 
 func (x *PlannedStep) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[47]
+	mi := &file_baton_v1_workflow_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3404,7 +3567,7 @@ func (x *PlannedStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlannedStep.ProtoReflect.Descriptor instead.
 func (*PlannedStep) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{47}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *PlannedStep) GetStep() string {
@@ -3459,7 +3622,7 @@ type UndoStepRequest struct {
 
 func (x *UndoStepRequest) Reset() {
 	*x = UndoStepRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[48]
+	mi := &file_baton_v1_workflow_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3471,7 +3634,7 @@ func (x *UndoStepRequest) String() string {
 func (*UndoStepRequest) ProtoMessage() {}
 
 func (x *UndoStepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[48]
+	mi := &file_baton_v1_workflow_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3484,7 +3647,7 @@ func (x *UndoStepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoStepRequest.ProtoReflect.Descriptor instead.
 func (*UndoStepRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{48}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *UndoStepRequest) GetRunId() string {
@@ -3509,7 +3672,7 @@ type UndoStepResponse struct {
 
 func (x *UndoStepResponse) Reset() {
 	*x = UndoStepResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[49]
+	mi := &file_baton_v1_workflow_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3521,7 +3684,7 @@ func (x *UndoStepResponse) String() string {
 func (*UndoStepResponse) ProtoMessage() {}
 
 func (x *UndoStepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[49]
+	mi := &file_baton_v1_workflow_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3534,20 +3697,22 @@ func (x *UndoStepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoStepResponse.ProtoReflect.Descriptor instead.
 func (*UndoStepResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{49}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{50}
 }
 
 type DismissStepRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	RunId         string                 `protobuf:"bytes,1,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
-	Step          string                 `protobuf:"bytes,2,opt,name=step,proto3" json:"step,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	RunId string                 `protobuf:"bytes,1,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
+	Step  string                 `protobuf:"bytes,2,opt,name=step,proto3" json:"step,omitempty"`
+	// What is true of the effect: happened, never_happened, reversed. Absent: a later repair asks.
+	Answer        *string `protobuf:"bytes,3,opt,name=answer,proto3,oneof" json:"answer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DismissStepRequest) Reset() {
 	*x = DismissStepRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[50]
+	mi := &file_baton_v1_workflow_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3559,7 +3724,7 @@ func (x *DismissStepRequest) String() string {
 func (*DismissStepRequest) ProtoMessage() {}
 
 func (x *DismissStepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[50]
+	mi := &file_baton_v1_workflow_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3572,7 +3737,7 @@ func (x *DismissStepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissStepRequest.ProtoReflect.Descriptor instead.
 func (*DismissStepRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{50}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *DismissStepRequest) GetRunId() string {
@@ -3589,6 +3754,13 @@ func (x *DismissStepRequest) GetStep() string {
 	return ""
 }
 
+func (x *DismissStepRequest) GetAnswer() string {
+	if x != nil && x.Answer != nil {
+		return *x.Answer
+	}
+	return ""
+}
+
 type DismissStepResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -3597,7 +3769,7 @@ type DismissStepResponse struct {
 
 func (x *DismissStepResponse) Reset() {
 	*x = DismissStepResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[51]
+	mi := &file_baton_v1_workflow_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3609,7 +3781,7 @@ func (x *DismissStepResponse) String() string {
 func (*DismissStepResponse) ProtoMessage() {}
 
 func (x *DismissStepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[51]
+	mi := &file_baton_v1_workflow_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3622,7 +3794,7 @@ func (x *DismissStepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissStepResponse.ProtoReflect.Descriptor instead.
 func (*DismissStepResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{51}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{52}
 }
 
 type ListUnresolvedRequest struct {
@@ -3641,7 +3813,7 @@ type ListUnresolvedRequest struct {
 
 func (x *ListUnresolvedRequest) Reset() {
 	*x = ListUnresolvedRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[52]
+	mi := &file_baton_v1_workflow_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3653,7 +3825,7 @@ func (x *ListUnresolvedRequest) String() string {
 func (*ListUnresolvedRequest) ProtoMessage() {}
 
 func (x *ListUnresolvedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[52]
+	mi := &file_baton_v1_workflow_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3666,7 +3838,7 @@ func (x *ListUnresolvedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUnresolvedRequest.ProtoReflect.Descriptor instead.
 func (*ListUnresolvedRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{52}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ListUnresolvedRequest) GetFilter() *RunFilter {
@@ -3716,7 +3888,7 @@ type UnresolvedPage struct {
 
 func (x *UnresolvedPage) Reset() {
 	*x = UnresolvedPage{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[53]
+	mi := &file_baton_v1_workflow_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3728,7 +3900,7 @@ func (x *UnresolvedPage) String() string {
 func (*UnresolvedPage) ProtoMessage() {}
 
 func (x *UnresolvedPage) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[53]
+	mi := &file_baton_v1_workflow_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3741,7 +3913,7 @@ func (x *UnresolvedPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnresolvedPage.ProtoReflect.Descriptor instead.
 func (*UnresolvedPage) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{53}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *UnresolvedPage) GetItems() []*ListedStep {
@@ -3772,7 +3944,7 @@ type ListedStep struct {
 
 func (x *ListedStep) Reset() {
 	*x = ListedStep{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[54]
+	mi := &file_baton_v1_workflow_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3784,7 +3956,7 @@ func (x *ListedStep) String() string {
 func (*ListedStep) ProtoMessage() {}
 
 func (x *ListedStep) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[54]
+	mi := &file_baton_v1_workflow_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3797,7 +3969,7 @@ func (x *ListedStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedStep.ProtoReflect.Descriptor instead.
 func (*ListedStep) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{54}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ListedStep) GetRunId() string {
@@ -3836,15 +4008,17 @@ func (x *ListedStep) GetIdempotencyKey() string {
 }
 
 type DismissStepsRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Steps         []*ListedStep          `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Steps []*ListedStep          `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
+	// What is true of the effect: happened, never_happened, reversed. Absent: a later repair asks.
+	Answer        *string `protobuf:"bytes,2,opt,name=answer,proto3,oneof" json:"answer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DismissStepsRequest) Reset() {
 	*x = DismissStepsRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[55]
+	mi := &file_baton_v1_workflow_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3856,7 +4030,7 @@ func (x *DismissStepsRequest) String() string {
 func (*DismissStepsRequest) ProtoMessage() {}
 
 func (x *DismissStepsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[55]
+	mi := &file_baton_v1_workflow_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3869,7 +4043,7 @@ func (x *DismissStepsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissStepsRequest.ProtoReflect.Descriptor instead.
 func (*DismissStepsRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{55}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *DismissStepsRequest) GetSteps() []*ListedStep {
@@ -3877,6 +4051,13 @@ func (x *DismissStepsRequest) GetSteps() []*ListedStep {
 		return x.Steps
 	}
 	return nil
+}
+
+func (x *DismissStepsRequest) GetAnswer() string {
+	if x != nil && x.Answer != nil {
+		return *x.Answer
+	}
+	return ""
 }
 
 type Dismissals struct {
@@ -3889,7 +4070,7 @@ type Dismissals struct {
 
 func (x *Dismissals) Reset() {
 	*x = Dismissals{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[56]
+	mi := &file_baton_v1_workflow_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3901,7 +4082,7 @@ func (x *Dismissals) String() string {
 func (*Dismissals) ProtoMessage() {}
 
 func (x *Dismissals) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[56]
+	mi := &file_baton_v1_workflow_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3914,7 +4095,7 @@ func (x *Dismissals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Dismissals.ProtoReflect.Descriptor instead.
 func (*Dismissals) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{56}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Dismissals) GetItems() []*Dismissal {
@@ -3936,7 +4117,7 @@ type Dismissal struct {
 
 func (x *Dismissal) Reset() {
 	*x = Dismissal{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[57]
+	mi := &file_baton_v1_workflow_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3948,7 +4129,7 @@ func (x *Dismissal) String() string {
 func (*Dismissal) ProtoMessage() {}
 
 func (x *Dismissal) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[57]
+	mi := &file_baton_v1_workflow_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3961,7 +4142,7 @@ func (x *Dismissal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Dismissal.ProtoReflect.Descriptor instead.
 func (*Dismissal) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{57}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Dismissal) GetRunId() string {
@@ -3989,14 +4170,19 @@ type RestartRunRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	RunId string                 `protobuf:"bytes,1,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
 	// JSON. Empty: its own.
-	Input         string `protobuf:"bytes,2,opt,name=input,proto3" json:"input,omitempty"`
+	Input     string          `protobuf:"bytes,2,opt,name=input,proto3" json:"input,omitempty"`
+	Decisions *RetryDecisions `protobuf:"bytes,3,opt,name=decisions,proto3,oneof" json:"decisions,omitempty"`
+	// From a plan. The call is refused if the run has accepted another repair since.
+	RepairCount *int32 `protobuf:"varint,4,opt,name=repair_count,json=repairCount,proto3,oneof" json:"repair_count,omitempty"`
+	// From a plan. The call is refused if the run has other questions.
+	QuestionsId   *string `protobuf:"bytes,5,opt,name=questions_id,json=questionsId,proto3,oneof" json:"questions_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RestartRunRequest) Reset() {
 	*x = RestartRunRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[58]
+	mi := &file_baton_v1_workflow_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4008,7 +4194,7 @@ func (x *RestartRunRequest) String() string {
 func (*RestartRunRequest) ProtoMessage() {}
 
 func (x *RestartRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[58]
+	mi := &file_baton_v1_workflow_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4021,7 +4207,7 @@ func (x *RestartRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartRunRequest.ProtoReflect.Descriptor instead.
 func (*RestartRunRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{58}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RestartRunRequest) GetRunId() string {
@@ -4038,6 +4224,27 @@ func (x *RestartRunRequest) GetInput() string {
 	return ""
 }
 
+func (x *RestartRunRequest) GetDecisions() *RetryDecisions {
+	if x != nil {
+		return x.Decisions
+	}
+	return nil
+}
+
+func (x *RestartRunRequest) GetRepairCount() int32 {
+	if x != nil && x.RepairCount != nil {
+		return *x.RepairCount
+	}
+	return 0
+}
+
+func (x *RestartRunRequest) GetQuestionsId() string {
+	if x != nil && x.QuestionsId != nil {
+		return *x.QuestionsId
+	}
+	return ""
+}
+
 type RestartRunResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -4046,7 +4253,7 @@ type RestartRunResponse struct {
 
 func (x *RestartRunResponse) Reset() {
 	*x = RestartRunResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[59]
+	mi := &file_baton_v1_workflow_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4058,7 +4265,7 @@ func (x *RestartRunResponse) String() string {
 func (*RestartRunResponse) ProtoMessage() {}
 
 func (x *RestartRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[59]
+	mi := &file_baton_v1_workflow_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4071,7 +4278,7 @@ func (x *RestartRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartRunResponse.ProtoReflect.Descriptor instead.
 func (*RestartRunResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{59}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{60}
 }
 
 type RerunStepRequest struct {
@@ -4082,14 +4289,16 @@ type RerunStepRequest struct {
 	Input     string          `protobuf:"bytes,3,opt,name=input,proto3" json:"input,omitempty"`
 	Decisions *RetryDecisions `protobuf:"bytes,4,opt,name=decisions,proto3,oneof" json:"decisions,omitempty"`
 	// From a plan. The call is refused if the run has accepted another repair since.
-	RepairCount   *int32 `protobuf:"varint,5,opt,name=repair_count,json=repairCount,proto3,oneof" json:"repair_count,omitempty"`
+	RepairCount *int32 `protobuf:"varint,5,opt,name=repair_count,json=repairCount,proto3,oneof" json:"repair_count,omitempty"`
+	// From a plan. The call is refused if the run has other questions.
+	QuestionsId   *string `protobuf:"bytes,6,opt,name=questions_id,json=questionsId,proto3,oneof" json:"questions_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RerunStepRequest) Reset() {
 	*x = RerunStepRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[60]
+	mi := &file_baton_v1_workflow_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4101,7 +4310,7 @@ func (x *RerunStepRequest) String() string {
 func (*RerunStepRequest) ProtoMessage() {}
 
 func (x *RerunStepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[60]
+	mi := &file_baton_v1_workflow_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4114,7 +4323,7 @@ func (x *RerunStepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RerunStepRequest.ProtoReflect.Descriptor instead.
 func (*RerunStepRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{60}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RerunStepRequest) GetRunId() string {
@@ -4152,25 +4361,34 @@ func (x *RerunStepRequest) GetRepairCount() int32 {
 	return 0
 }
 
+func (x *RerunStepRequest) GetQuestionsId() string {
+	if x != nil && x.QuestionsId != nil {
+		return *x.QuestionsId
+	}
+	return ""
+}
+
 type PlanRepairRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	RunId string                 `protobuf:"bytes,1,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
-	// retry, rerun, skip.
+	// retry, rerun, skip, restart.
 	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	// Of a rerun or a skip.
 	Step string `protobuf:"bytes,3,opt,name=step,proto3" json:"step,omitempty"`
-	// Of a rerun.
+	// Of a rerun or a restart.
 	Input     string          `protobuf:"bytes,4,opt,name=input,proto3" json:"input,omitempty"`
 	Decisions *RetryDecisions `protobuf:"bytes,5,opt,name=decisions,proto3,oneof" json:"decisions,omitempty"`
 	// From a plan. The call is refused if the run has accepted another repair since.
-	RepairCount   *int32 `protobuf:"varint,6,opt,name=repair_count,json=repairCount,proto3,oneof" json:"repair_count,omitempty"`
+	RepairCount *int32 `protobuf:"varint,6,opt,name=repair_count,json=repairCount,proto3,oneof" json:"repair_count,omitempty"`
+	// From a plan. The call is refused if the run has other questions.
+	QuestionsId   *string `protobuf:"bytes,7,opt,name=questions_id,json=questionsId,proto3,oneof" json:"questions_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PlanRepairRequest) Reset() {
 	*x = PlanRepairRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[61]
+	mi := &file_baton_v1_workflow_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4182,7 +4400,7 @@ func (x *PlanRepairRequest) String() string {
 func (*PlanRepairRequest) ProtoMessage() {}
 
 func (x *PlanRepairRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[61]
+	mi := &file_baton_v1_workflow_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4195,7 +4413,7 @@ func (x *PlanRepairRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanRepairRequest.ProtoReflect.Descriptor instead.
 func (*PlanRepairRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{61}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *PlanRepairRequest) GetRunId() string {
@@ -4240,6 +4458,13 @@ func (x *PlanRepairRequest) GetRepairCount() int32 {
 	return 0
 }
 
+func (x *PlanRepairRequest) GetQuestionsId() string {
+	if x != nil && x.QuestionsId != nil {
+		return *x.QuestionsId
+	}
+	return ""
+}
+
 type PlanRedriveRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	JobId string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -4252,7 +4477,7 @@ type PlanRedriveRequest struct {
 
 func (x *PlanRedriveRequest) Reset() {
 	*x = PlanRedriveRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[62]
+	mi := &file_baton_v1_workflow_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4264,7 +4489,7 @@ func (x *PlanRedriveRequest) String() string {
 func (*PlanRedriveRequest) ProtoMessage() {}
 
 func (x *PlanRedriveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[62]
+	mi := &file_baton_v1_workflow_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4277,7 +4502,7 @@ func (x *PlanRedriveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanRedriveRequest.ProtoReflect.Descriptor instead.
 func (*PlanRedriveRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{62}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *PlanRedriveRequest) GetJobId() string {
@@ -4309,7 +4534,7 @@ type RerunStepResponse struct {
 
 func (x *RerunStepResponse) Reset() {
 	*x = RerunStepResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[63]
+	mi := &file_baton_v1_workflow_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4321,7 +4546,7 @@ func (x *RerunStepResponse) String() string {
 func (*RerunStepResponse) ProtoMessage() {}
 
 func (x *RerunStepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[63]
+	mi := &file_baton_v1_workflow_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4334,7 +4559,7 @@ func (x *RerunStepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RerunStepResponse.ProtoReflect.Descriptor instead.
 func (*RerunStepResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{63}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{64}
 }
 
 type SkipStepRequest struct {
@@ -4343,14 +4568,16 @@ type SkipStepRequest struct {
 	Step      string                 `protobuf:"bytes,2,opt,name=step,proto3" json:"step,omitempty"`
 	Decisions *RetryDecisions        `protobuf:"bytes,3,opt,name=decisions,proto3,oneof" json:"decisions,omitempty"`
 	// From a plan. The call is refused if the run has accepted another repair since.
-	RepairCount   *int32 `protobuf:"varint,4,opt,name=repair_count,json=repairCount,proto3,oneof" json:"repair_count,omitempty"`
+	RepairCount *int32 `protobuf:"varint,4,opt,name=repair_count,json=repairCount,proto3,oneof" json:"repair_count,omitempty"`
+	// From a plan. The call is refused if the run has other questions.
+	QuestionsId   *string `protobuf:"bytes,5,opt,name=questions_id,json=questionsId,proto3,oneof" json:"questions_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SkipStepRequest) Reset() {
 	*x = SkipStepRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[64]
+	mi := &file_baton_v1_workflow_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4362,7 +4589,7 @@ func (x *SkipStepRequest) String() string {
 func (*SkipStepRequest) ProtoMessage() {}
 
 func (x *SkipStepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[64]
+	mi := &file_baton_v1_workflow_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4375,7 +4602,7 @@ func (x *SkipStepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipStepRequest.ProtoReflect.Descriptor instead.
 func (*SkipStepRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{64}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *SkipStepRequest) GetRunId() string {
@@ -4406,6 +4633,13 @@ func (x *SkipStepRequest) GetRepairCount() int32 {
 	return 0
 }
 
+func (x *SkipStepRequest) GetQuestionsId() string {
+	if x != nil && x.QuestionsId != nil {
+		return *x.QuestionsId
+	}
+	return ""
+}
+
 type SkipStepResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -4414,7 +4648,7 @@ type SkipStepResponse struct {
 
 func (x *SkipStepResponse) Reset() {
 	*x = SkipStepResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[65]
+	mi := &file_baton_v1_workflow_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4426,7 +4660,7 @@ func (x *SkipStepResponse) String() string {
 func (*SkipStepResponse) ProtoMessage() {}
 
 func (x *SkipStepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[65]
+	mi := &file_baton_v1_workflow_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4439,7 +4673,7 @@ func (x *SkipStepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipStepResponse.ProtoReflect.Descriptor instead.
 func (*SkipStepResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{65}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{66}
 }
 
 type GetApprovalLinkRequest struct {
@@ -4452,7 +4686,7 @@ type GetApprovalLinkRequest struct {
 
 func (x *GetApprovalLinkRequest) Reset() {
 	*x = GetApprovalLinkRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[66]
+	mi := &file_baton_v1_workflow_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4464,7 +4698,7 @@ func (x *GetApprovalLinkRequest) String() string {
 func (*GetApprovalLinkRequest) ProtoMessage() {}
 
 func (x *GetApprovalLinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[66]
+	mi := &file_baton_v1_workflow_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4477,7 +4711,7 @@ func (x *GetApprovalLinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetApprovalLinkRequest.ProtoReflect.Descriptor instead.
 func (*GetApprovalLinkRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{66}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *GetApprovalLinkRequest) GetRunId() string {
@@ -4503,7 +4737,7 @@ type GetApprovalLinkResponse struct {
 
 func (x *GetApprovalLinkResponse) Reset() {
 	*x = GetApprovalLinkResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[67]
+	mi := &file_baton_v1_workflow_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4515,7 +4749,7 @@ func (x *GetApprovalLinkResponse) String() string {
 func (*GetApprovalLinkResponse) ProtoMessage() {}
 
 func (x *GetApprovalLinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[67]
+	mi := &file_baton_v1_workflow_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4528,7 +4762,7 @@ func (x *GetApprovalLinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetApprovalLinkResponse.ProtoReflect.Descriptor instead.
 func (*GetApprovalLinkResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{67}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *GetApprovalLinkResponse) GetUrl() string {
@@ -4558,7 +4792,7 @@ type CreateRunTokenRequest struct {
 
 func (x *CreateRunTokenRequest) Reset() {
 	*x = CreateRunTokenRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[68]
+	mi := &file_baton_v1_workflow_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4570,7 +4804,7 @@ func (x *CreateRunTokenRequest) String() string {
 func (*CreateRunTokenRequest) ProtoMessage() {}
 
 func (x *CreateRunTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[68]
+	mi := &file_baton_v1_workflow_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4583,7 +4817,7 @@ func (x *CreateRunTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateRunTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateRunTokenRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{68}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *CreateRunTokenRequest) GetRunId() string {
@@ -4655,7 +4889,7 @@ type TokenKey struct {
 
 func (x *TokenKey) Reset() {
 	*x = TokenKey{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[69]
+	mi := &file_baton_v1_workflow_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4667,7 +4901,7 @@ func (x *TokenKey) String() string {
 func (*TokenKey) ProtoMessage() {}
 
 func (x *TokenKey) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[69]
+	mi := &file_baton_v1_workflow_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4680,7 +4914,7 @@ func (x *TokenKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenKey.ProtoReflect.Descriptor instead.
 func (*TokenKey) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{69}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *TokenKey) GetWorkflow() string {
@@ -4714,7 +4948,7 @@ type RunToken struct {
 
 func (x *RunToken) Reset() {
 	*x = RunToken{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[70]
+	mi := &file_baton_v1_workflow_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4726,7 +4960,7 @@ func (x *RunToken) String() string {
 func (*RunToken) ProtoMessage() {}
 
 func (x *RunToken) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[70]
+	mi := &file_baton_v1_workflow_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4739,7 +4973,7 @@ func (x *RunToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunToken.ProtoReflect.Descriptor instead.
 func (*RunToken) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{70}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *RunToken) GetToken() string {
@@ -4766,7 +5000,7 @@ type DeleteWorkflowRequest struct {
 
 func (x *DeleteWorkflowRequest) Reset() {
 	*x = DeleteWorkflowRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[71]
+	mi := &file_baton_v1_workflow_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4778,7 +5012,7 @@ func (x *DeleteWorkflowRequest) String() string {
 func (*DeleteWorkflowRequest) ProtoMessage() {}
 
 func (x *DeleteWorkflowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[71]
+	mi := &file_baton_v1_workflow_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4791,7 +5025,7 @@ func (x *DeleteWorkflowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteWorkflowRequest.ProtoReflect.Descriptor instead.
 func (*DeleteWorkflowRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{71}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *DeleteWorkflowRequest) GetName() string {
@@ -4816,7 +5050,7 @@ type DeleteWorkflowResponse struct {
 
 func (x *DeleteWorkflowResponse) Reset() {
 	*x = DeleteWorkflowResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[72]
+	mi := &file_baton_v1_workflow_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4828,7 +5062,7 @@ func (x *DeleteWorkflowResponse) String() string {
 func (*DeleteWorkflowResponse) ProtoMessage() {}
 
 func (x *DeleteWorkflowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[72]
+	mi := &file_baton_v1_workflow_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4841,7 +5075,7 @@ func (x *DeleteWorkflowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteWorkflowResponse.ProtoReflect.Descriptor instead.
 func (*DeleteWorkflowResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{72}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{73}
 }
 
 type ListApprovalsRequest struct {
@@ -4854,7 +5088,7 @@ type ListApprovalsRequest struct {
 
 func (x *ListApprovalsRequest) Reset() {
 	*x = ListApprovalsRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[73]
+	mi := &file_baton_v1_workflow_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4866,7 +5100,7 @@ func (x *ListApprovalsRequest) String() string {
 func (*ListApprovalsRequest) ProtoMessage() {}
 
 func (x *ListApprovalsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[73]
+	mi := &file_baton_v1_workflow_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4879,7 +5113,7 @@ func (x *ListApprovalsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListApprovalsRequest.ProtoReflect.Descriptor instead.
 func (*ListApprovalsRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{73}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ListApprovalsRequest) GetLimit() int32 {
@@ -4910,7 +5144,7 @@ type ListApprovalsResponse struct {
 
 func (x *ListApprovalsResponse) Reset() {
 	*x = ListApprovalsResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[74]
+	mi := &file_baton_v1_workflow_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4922,7 +5156,7 @@ func (x *ListApprovalsResponse) String() string {
 func (*ListApprovalsResponse) ProtoMessage() {}
 
 func (x *ListApprovalsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[74]
+	mi := &file_baton_v1_workflow_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4935,7 +5169,7 @@ func (x *ListApprovalsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListApprovalsResponse.ProtoReflect.Descriptor instead.
 func (*ListApprovalsResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{74}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ListApprovalsResponse) GetItems() []*WaitingApproval {
@@ -4983,7 +5217,7 @@ type WaitingApproval struct {
 
 func (x *WaitingApproval) Reset() {
 	*x = WaitingApproval{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[75]
+	mi := &file_baton_v1_workflow_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4995,7 +5229,7 @@ func (x *WaitingApproval) String() string {
 func (*WaitingApproval) ProtoMessage() {}
 
 func (x *WaitingApproval) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[75]
+	mi := &file_baton_v1_workflow_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5008,7 +5242,7 @@ func (x *WaitingApproval) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitingApproval.ProtoReflect.Descriptor instead.
 func (*WaitingApproval) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{75}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *WaitingApproval) GetRunId() string {
@@ -5101,7 +5335,7 @@ type ListStepRecordsRequest struct {
 
 func (x *ListStepRecordsRequest) Reset() {
 	*x = ListStepRecordsRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[76]
+	mi := &file_baton_v1_workflow_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5113,7 +5347,7 @@ func (x *ListStepRecordsRequest) String() string {
 func (*ListStepRecordsRequest) ProtoMessage() {}
 
 func (x *ListStepRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[76]
+	mi := &file_baton_v1_workflow_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5126,7 +5360,7 @@ func (x *ListStepRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStepRecordsRequest.ProtoReflect.Descriptor instead.
 func (*ListStepRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{76}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ListStepRecordsRequest) GetRunId() string {
@@ -5159,7 +5393,7 @@ type InputTemplates struct {
 
 func (x *InputTemplates) Reset() {
 	*x = InputTemplates{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[77]
+	mi := &file_baton_v1_workflow_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5171,7 +5405,7 @@ func (x *InputTemplates) String() string {
 func (*InputTemplates) ProtoMessage() {}
 
 func (x *InputTemplates) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[77]
+	mi := &file_baton_v1_workflow_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5184,7 +5418,7 @@ func (x *InputTemplates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputTemplates.ProtoReflect.Descriptor instead.
 func (*InputTemplates) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{77}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *InputTemplates) GetTemplates() []*InputTemplate {
@@ -5208,7 +5442,7 @@ type InputTemplate struct {
 
 func (x *InputTemplate) Reset() {
 	*x = InputTemplate{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[78]
+	mi := &file_baton_v1_workflow_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5220,7 +5454,7 @@ func (x *InputTemplate) String() string {
 func (*InputTemplate) ProtoMessage() {}
 
 func (x *InputTemplate) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[78]
+	mi := &file_baton_v1_workflow_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5233,7 +5467,7 @@ func (x *InputTemplate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputTemplate.ProtoReflect.Descriptor instead.
 func (*InputTemplate) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{78}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *InputTemplate) GetKind() string {
@@ -5272,7 +5506,7 @@ type ListStepRecordsResponse struct {
 
 func (x *ListStepRecordsResponse) Reset() {
 	*x = ListStepRecordsResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[79]
+	mi := &file_baton_v1_workflow_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5284,7 +5518,7 @@ func (x *ListStepRecordsResponse) String() string {
 func (*ListStepRecordsResponse) ProtoMessage() {}
 
 func (x *ListStepRecordsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[79]
+	mi := &file_baton_v1_workflow_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5297,7 +5531,7 @@ func (x *ListStepRecordsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStepRecordsResponse.ProtoReflect.Descriptor instead.
 func (*ListStepRecordsResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{79}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ListStepRecordsResponse) GetRecords() []*StepRecord {
@@ -5344,7 +5578,7 @@ type GetRunHistoryRequest struct {
 
 func (x *GetRunHistoryRequest) Reset() {
 	*x = GetRunHistoryRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[80]
+	mi := &file_baton_v1_workflow_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5356,7 +5590,7 @@ func (x *GetRunHistoryRequest) String() string {
 func (*GetRunHistoryRequest) ProtoMessage() {}
 
 func (x *GetRunHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[80]
+	mi := &file_baton_v1_workflow_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5369,7 +5603,7 @@ func (x *GetRunHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRunHistoryRequest.ProtoReflect.Descriptor instead.
 func (*GetRunHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{80}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *GetRunHistoryRequest) GetRunId() string {
@@ -5391,7 +5625,7 @@ type RunHistory struct {
 
 func (x *RunHistory) Reset() {
 	*x = RunHistory{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[81]
+	mi := &file_baton_v1_workflow_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5403,7 +5637,7 @@ func (x *RunHistory) String() string {
 func (*RunHistory) ProtoMessage() {}
 
 func (x *RunHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[81]
+	mi := &file_baton_v1_workflow_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5416,7 +5650,7 @@ func (x *RunHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunHistory.ProtoReflect.Descriptor instead.
 func (*RunHistory) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{81}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *RunHistory) GetItems() []*RunHistoryEntry {
@@ -5462,7 +5696,7 @@ type RunHistoryEntry struct {
 
 func (x *RunHistoryEntry) Reset() {
 	*x = RunHistoryEntry{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[82]
+	mi := &file_baton_v1_workflow_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5474,7 +5708,7 @@ func (x *RunHistoryEntry) String() string {
 func (*RunHistoryEntry) ProtoMessage() {}
 
 func (x *RunHistoryEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[82]
+	mi := &file_baton_v1_workflow_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5487,7 +5721,7 @@ func (x *RunHistoryEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunHistoryEntry.ProtoReflect.Descriptor instead.
 func (*RunHistoryEntry) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{82}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *RunHistoryEntry) GetAt() *timestamppb.Timestamp {
@@ -5579,15 +5813,17 @@ type ChangeRunsRequest struct {
 	// 1 to 100, default 100. A page that has taken 5 seconds ends early, so follow next_cursor until it is absent.
 	Limit  *int32 `protobuf:"varint,5,opt,name=limit,proto3,oneof" json:"limit,omitempty"`
 	Cursor string `protobuf:"bytes,6,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// Of a retry. Each counts for the runs whose plans ask about its step.
-	Decisions     *RetryDecisions `protobuf:"bytes,7,opt,name=decisions,proto3,oneof" json:"decisions,omitempty"`
+	// Of a retry. Without questions_id, they must completely answer exactly one group of the runs that match.
+	Decisions *RetryDecisions `protobuf:"bytes,7,opt,name=decisions,proto3,oneof" json:"decisions,omitempty"`
+	// Of a retry: only the runs of this group of a dry run are retried.
+	QuestionsId   *string `protobuf:"bytes,8,opt,name=questions_id,json=questionsId,proto3,oneof" json:"questions_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ChangeRunsRequest) Reset() {
 	*x = ChangeRunsRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[83]
+	mi := &file_baton_v1_workflow_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5599,7 +5835,7 @@ func (x *ChangeRunsRequest) String() string {
 func (*ChangeRunsRequest) ProtoMessage() {}
 
 func (x *ChangeRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[83]
+	mi := &file_baton_v1_workflow_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5612,7 +5848,7 @@ func (x *ChangeRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRunsRequest.ProtoReflect.Descriptor instead.
 func (*ChangeRunsRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{83}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ChangeRunsRequest) GetKind() string {
@@ -5664,6 +5900,13 @@ func (x *ChangeRunsRequest) GetDecisions() *RetryDecisions {
 	return nil
 }
 
+func (x *ChangeRunsRequest) GetQuestionsId() string {
+	if x != nil && x.QuestionsId != nil {
+		return *x.QuestionsId
+	}
+	return ""
+}
+
 type MoveRunsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// It must have run_ids, or workflow and pinned_version.
@@ -5681,7 +5924,7 @@ type MoveRunsRequest struct {
 
 func (x *MoveRunsRequest) Reset() {
 	*x = MoveRunsRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[84]
+	mi := &file_baton_v1_workflow_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5693,7 +5936,7 @@ func (x *MoveRunsRequest) String() string {
 func (*MoveRunsRequest) ProtoMessage() {}
 
 func (x *MoveRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[84]
+	mi := &file_baton_v1_workflow_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5706,7 +5949,7 @@ func (x *MoveRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveRunsRequest.ProtoReflect.Descriptor instead.
 func (*MoveRunsRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{84}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *MoveRunsRequest) GetFilter() *RunFilter {
@@ -5771,7 +6014,7 @@ type RunFilter struct {
 
 func (x *RunFilter) Reset() {
 	*x = RunFilter{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[85]
+	mi := &file_baton_v1_workflow_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5783,7 +6026,7 @@ func (x *RunFilter) String() string {
 func (*RunFilter) ProtoMessage() {}
 
 func (x *RunFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[85]
+	mi := &file_baton_v1_workflow_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5796,7 +6039,7 @@ func (x *RunFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunFilter.ProtoReflect.Descriptor instead.
 func (*RunFilter) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{85}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *RunFilter) GetWorkflow() string {
@@ -5906,7 +6149,7 @@ type CountRunsRequest struct {
 
 func (x *CountRunsRequest) Reset() {
 	*x = CountRunsRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[86]
+	mi := &file_baton_v1_workflow_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5918,7 +6161,7 @@ func (x *CountRunsRequest) String() string {
 func (*CountRunsRequest) ProtoMessage() {}
 
 func (x *CountRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[86]
+	mi := &file_baton_v1_workflow_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5931,7 +6174,7 @@ func (x *CountRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRunsRequest.ProtoReflect.Descriptor instead.
 func (*CountRunsRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{86}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *CountRunsRequest) GetFilter() *RunFilter {
@@ -5954,7 +6197,7 @@ type RunCounts struct {
 
 func (x *RunCounts) Reset() {
 	*x = RunCounts{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[87]
+	mi := &file_baton_v1_workflow_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5966,7 +6209,7 @@ func (x *RunCounts) String() string {
 func (*RunCounts) ProtoMessage() {}
 
 func (x *RunCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[87]
+	mi := &file_baton_v1_workflow_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5979,7 +6222,7 @@ func (x *RunCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunCounts.ProtoReflect.Descriptor instead.
 func (*RunCounts) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{87}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RunCounts) GetCounts() *RunStateCounts {
@@ -6021,7 +6264,7 @@ type WorkflowCounts struct {
 
 func (x *WorkflowCounts) Reset() {
 	*x = WorkflowCounts{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[88]
+	mi := &file_baton_v1_workflow_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6033,7 +6276,7 @@ func (x *WorkflowCounts) String() string {
 func (*WorkflowCounts) ProtoMessage() {}
 
 func (x *WorkflowCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[88]
+	mi := &file_baton_v1_workflow_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6046,7 +6289,7 @@ func (x *WorkflowCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkflowCounts.ProtoReflect.Descriptor instead.
 func (*WorkflowCounts) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{88}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *WorkflowCounts) GetWorkflow() string {
@@ -6083,7 +6326,7 @@ type RunActivityCounts struct {
 
 func (x *RunActivityCounts) Reset() {
 	*x = RunActivityCounts{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[89]
+	mi := &file_baton_v1_workflow_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6095,7 +6338,7 @@ func (x *RunActivityCounts) String() string {
 func (*RunActivityCounts) ProtoMessage() {}
 
 func (x *RunActivityCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[89]
+	mi := &file_baton_v1_workflow_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6108,7 +6351,7 @@ func (x *RunActivityCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunActivityCounts.ProtoReflect.Descriptor instead.
 func (*RunActivityCounts) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{89}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *RunActivityCounts) GetActive() int32 {
@@ -6151,7 +6394,7 @@ type RunStateCounts struct {
 
 func (x *RunStateCounts) Reset() {
 	*x = RunStateCounts{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[90]
+	mi := &file_baton_v1_workflow_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6163,7 +6406,7 @@ func (x *RunStateCounts) String() string {
 func (*RunStateCounts) ProtoMessage() {}
 
 func (x *RunStateCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[90]
+	mi := &file_baton_v1_workflow_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6176,7 +6419,7 @@ func (x *RunStateCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunStateCounts.ProtoReflect.Descriptor instead.
 func (*RunStateCounts) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{90}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *RunStateCounts) GetRunning() int32 {
@@ -6214,14 +6457,16 @@ type RunChanges struct {
 	// Of a dry run: all that match, up to 100,000.
 	MatchedCount *int32 `protobuf:"varint,2,opt,name=matched_count,json=matchedCount,proto3,oneof" json:"matched_count,omitempty"`
 	// Repeat the call with it to change the next runs. Empty on the last page.
-	NextCursor    string `protobuf:"bytes,3,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
+	NextCursor string `protobuf:"bytes,3,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
+	// Of the dry run of a retry: the runs of this page, by their questions.
+	Groups        []*QuestionGroup `protobuf:"bytes,4,rep,name=groups,proto3" json:"groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RunChanges) Reset() {
 	*x = RunChanges{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[91]
+	mi := &file_baton_v1_workflow_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6233,7 +6478,7 @@ func (x *RunChanges) String() string {
 func (*RunChanges) ProtoMessage() {}
 
 func (x *RunChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[91]
+	mi := &file_baton_v1_workflow_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6246,7 +6491,7 @@ func (x *RunChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunChanges.ProtoReflect.Descriptor instead.
 func (*RunChanges) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{91}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *RunChanges) GetItems() []*RunChange {
@@ -6270,6 +6515,84 @@ func (x *RunChanges) GetNextCursor() string {
 	return ""
 }
 
+func (x *RunChanges) GetGroups() []*QuestionGroup {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+type QuestionGroup struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	QuestionsId string                 `protobuf:"bytes,1,opt,name=questions_id,json=questionsId,proto3" json:"questions_id,omitempty"`
+	// Of the runs that have these questions.
+	Count int32 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	// The required ones, without keys. STEP@* stands for that step in all child runs.
+	Questions []*RepairQuestion `protobuf:"bytes,3,rep,name=questions,proto3" json:"questions,omitempty"`
+	// The first 5.
+	RunIds        []string `protobuf:"bytes,4,rep,name=run_ids,json=runIds,proto3" json:"run_ids,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QuestionGroup) Reset() {
+	*x = QuestionGroup{}
+	mi := &file_baton_v1_workflow_proto_msgTypes[93]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QuestionGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QuestionGroup) ProtoMessage() {}
+
+func (x *QuestionGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_workflow_proto_msgTypes[93]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QuestionGroup.ProtoReflect.Descriptor instead.
+func (*QuestionGroup) Descriptor() ([]byte, []int) {
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{93}
+}
+
+func (x *QuestionGroup) GetQuestionsId() string {
+	if x != nil {
+		return x.QuestionsId
+	}
+	return ""
+}
+
+func (x *QuestionGroup) GetCount() int32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *QuestionGroup) GetQuestions() []*RepairQuestion {
+	if x != nil {
+		return x.Questions
+	}
+	return nil
+}
+
+func (x *QuestionGroup) GetRunIds() []string {
+	if x != nil {
+		return x.RunIds
+	}
+	return nil
+}
+
 type RunChange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	RunId         string                 `protobuf:"bytes,1,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
@@ -6277,15 +6600,17 @@ type RunChange struct {
 	CorrelationId *string                `protobuf:"bytes,3,opt,name=correlation_id,json=correlationId,proto3,oneof" json:"correlation_id,omitempty"`
 	// Why it was not changed.
 	Refusal *string `protobuf:"bytes,4,opt,name=refusal,proto3,oneof" json:"refusal,omitempty"`
-	// Of a retry: the warnings that the run has after it. In a dry run, those that the retry would add.
-	Warning       *string `protobuf:"bytes,5,opt,name=warning,proto3,oneof" json:"warning,omitempty"`
+	// Of a retry: the warnings that it adds to the run.
+	Warning *string `protobuf:"bytes,5,opt,name=warning,proto3,oneof" json:"warning,omitempty"`
+	// Of a retry: the group of a run that has required questions.
+	QuestionsId   *string `protobuf:"bytes,6,opt,name=questions_id,json=questionsId,proto3,oneof" json:"questions_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RunChange) Reset() {
 	*x = RunChange{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[92]
+	mi := &file_baton_v1_workflow_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6297,7 +6622,7 @@ func (x *RunChange) String() string {
 func (*RunChange) ProtoMessage() {}
 
 func (x *RunChange) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[92]
+	mi := &file_baton_v1_workflow_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6310,7 +6635,7 @@ func (x *RunChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunChange.ProtoReflect.Descriptor instead.
 func (*RunChange) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{92}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *RunChange) GetRunId() string {
@@ -6348,6 +6673,13 @@ func (x *RunChange) GetWarning() string {
 	return ""
 }
 
+func (x *RunChange) GetQuestionsId() string {
+	if x != nil && x.QuestionsId != nil {
+		return *x.QuestionsId
+	}
+	return ""
+}
+
 // Either run_id, or workflow and key.
 type RunAddress struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -6363,7 +6695,7 @@ type RunAddress struct {
 
 func (x *RunAddress) Reset() {
 	*x = RunAddress{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[93]
+	mi := &file_baton_v1_workflow_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6375,7 +6707,7 @@ func (x *RunAddress) String() string {
 func (*RunAddress) ProtoMessage() {}
 
 func (x *RunAddress) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[93]
+	mi := &file_baton_v1_workflow_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6388,7 +6720,7 @@ func (x *RunAddress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAddress.ProtoReflect.Descriptor instead.
 func (*RunAddress) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{93}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *RunAddress) GetRunId() string {
@@ -6435,7 +6767,7 @@ type SendMessageRequest struct {
 
 func (x *SendMessageRequest) Reset() {
 	*x = SendMessageRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[94]
+	mi := &file_baton_v1_workflow_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6447,7 +6779,7 @@ func (x *SendMessageRequest) String() string {
 func (*SendMessageRequest) ProtoMessage() {}
 
 func (x *SendMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[94]
+	mi := &file_baton_v1_workflow_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6460,7 +6792,7 @@ func (x *SendMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessageRequest.ProtoReflect.Descriptor instead.
 func (*SendMessageRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{94}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *SendMessageRequest) GetTo() *RunAddress {
@@ -6509,7 +6841,7 @@ type SendMessageResponse struct {
 
 func (x *SendMessageResponse) Reset() {
 	*x = SendMessageResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[95]
+	mi := &file_baton_v1_workflow_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6521,7 +6853,7 @@ func (x *SendMessageResponse) String() string {
 func (*SendMessageResponse) ProtoMessage() {}
 
 func (x *SendMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[95]
+	mi := &file_baton_v1_workflow_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6534,7 +6866,7 @@ func (x *SendMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessageResponse.ProtoReflect.Descriptor instead.
 func (*SendMessageResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{95}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *SendMessageResponse) GetRunId() string {
@@ -6564,7 +6896,7 @@ type AskResponse struct {
 
 func (x *AskResponse) Reset() {
 	*x = AskResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[96]
+	mi := &file_baton_v1_workflow_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6576,7 +6908,7 @@ func (x *AskResponse) String() string {
 func (*AskResponse) ProtoMessage() {}
 
 func (x *AskResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[96]
+	mi := &file_baton_v1_workflow_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6589,7 +6921,7 @@ func (x *AskResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskResponse.ProtoReflect.Descriptor instead.
 func (*AskResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{96}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *AskResponse) GetRunId() string {
@@ -6625,7 +6957,7 @@ type GetStateRequest struct {
 
 func (x *GetStateRequest) Reset() {
 	*x = GetStateRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[97]
+	mi := &file_baton_v1_workflow_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6637,7 +6969,7 @@ func (x *GetStateRequest) String() string {
 func (*GetStateRequest) ProtoMessage() {}
 
 func (x *GetStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[97]
+	mi := &file_baton_v1_workflow_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6650,7 +6982,7 @@ func (x *GetStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStateRequest.ProtoReflect.Descriptor instead.
 func (*GetStateRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{97}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *GetStateRequest) GetTo() *RunAddress {
@@ -6677,7 +7009,7 @@ type PublishedState struct {
 
 func (x *PublishedState) Reset() {
 	*x = PublishedState{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[98]
+	mi := &file_baton_v1_workflow_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6689,7 +7021,7 @@ func (x *PublishedState) String() string {
 func (*PublishedState) ProtoMessage() {}
 
 func (x *PublishedState) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[98]
+	mi := &file_baton_v1_workflow_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6702,7 +7034,7 @@ func (x *PublishedState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishedState.ProtoReflect.Descriptor instead.
 func (*PublishedState) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{98}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *PublishedState) GetRunId() string {
@@ -6730,7 +7062,7 @@ type PublishedValue struct {
 
 func (x *PublishedValue) Reset() {
 	*x = PublishedValue{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[99]
+	mi := &file_baton_v1_workflow_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6742,7 +7074,7 @@ func (x *PublishedValue) String() string {
 func (*PublishedValue) ProtoMessage() {}
 
 func (x *PublishedValue) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[99]
+	mi := &file_baton_v1_workflow_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6755,7 +7087,7 @@ func (x *PublishedValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishedValue.ProtoReflect.Descriptor instead.
 func (*PublishedValue) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{99}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *PublishedValue) GetName() string {
@@ -7085,14 +7417,16 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\texecution\x18\x05 \x01(\x05H\x00R\texecution\x88\x01\x01B\f\n" +
 	"\n" +
 	"_execution\"\x13\n" +
-	"\x11SignalRunResponse\"\xac\x01\n" +
+	"\x11SignalRunResponse\"\xe5\x01\n" +
 	"\x0fRetryRunRequest\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12;\n" +
 	"\tdecisions\x18\x02 \x01(\v2\x18.baton.v1.RetryDecisionsH\x00R\tdecisions\x88\x01\x01\x12&\n" +
-	"\frepair_count\x18\x03 \x01(\x05H\x01R\vrepairCount\x88\x01\x01B\f\n" +
+	"\frepair_count\x18\x03 \x01(\x05H\x01R\vrepairCount\x88\x01\x01\x12&\n" +
+	"\fquestions_id\x18\x04 \x01(\tH\x02R\vquestionsId\x88\x01\x01B\f\n" +
 	"\n" +
 	"_decisionsB\x0f\n" +
-	"\r_repair_count\"\x87\x01\n" +
+	"\r_repair_countB\x0f\n" +
+	"\r_questions_id\"\x87\x01\n" +
 	"\x0eRetryDecisions\x12-\n" +
 	"\x05items\x18\x01 \x03(\v2\x17.baton.v1.RetryDecisionR\x05items\x120\n" +
 	"\x11require_decisions\x18\x02 \x01(\bH\x00R\x10requireDecisions\x88\x01\x01B\x14\n" +
@@ -7106,14 +7440,32 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12;\n" +
 	"\tdecisions\x18\x02 \x01(\v2\x18.baton.v1.RetryDecisionsH\x00R\tdecisions\x88\x01\x01B\f\n" +
 	"\n" +
-	"_decisions\"\xb1\x01\n" +
+	"_decisions\"\xcd\x02\n" +
 	"\tRetryPlan\x12+\n" +
 	"\x05steps\x18\x01 \x03(\v2\x15.baton.v1.PlannedStepR\x05steps\x12\x1d\n" +
 	"\n" +
 	"step_count\x18\x02 \x01(\x05R\tstepCount\x12\x19\n" +
 	"\bis_known\x18\x03 \x01(\bR\aisKnown\x12\x1a\n" +
 	"\bwarnings\x18\x04 \x03(\tR\bwarnings\x12!\n" +
-	"\frepair_count\x18\x05 \x01(\x05R\vrepairCount\"\xfd\x01\n" +
+	"\frepair_count\x18\x05 \x01(\x05R\vrepairCount\x126\n" +
+	"\tquestions\x18\x06 \x03(\v2\x18.baton.v1.RepairQuestionR\tquestions\x12%\n" +
+	"\x0equestion_count\x18\a \x01(\x05R\rquestionCount\x12!\n" +
+	"\fquestions_id\x18\b \x01(\tR\vquestionsId\x12\x18\n" +
+	"\asummary\x18\t \x01(\tR\asummary\"\xd1\x02\n" +
+	"\x0eRepairQuestion\x12\x12\n" +
+	"\x04step\x18\x01 \x01(\tR\x04step\x12\x16\n" +
+	"\x06danger\x18\x02 \x01(\tR\x06danger\x12#\n" +
+	"\rhas_succeeded\x18\x03 \x01(\bR\fhasSucceeded\x12!\n" +
+	"\fis_discarded\x18\x04 \x01(\bR\visDiscarded\x12\x1f\n" +
+	"\vis_required\x18\x05 \x01(\bR\n" +
+	"isRequired\x12,\n" +
+	"\x0fidempotency_key\x18\x06 \x01(\tH\x00R\x0eidempotencyKey\x88\x01\x01\x12\x18\n" +
+	"\aanswers\x18\a \x03(\tR\aanswers\x12\x1b\n" +
+	"\x06answer\x18\b \x01(\tH\x01R\x06answer\x88\x01\x01\x12\x1b\n" +
+	"\x06result\x18\t \x01(\tH\x02R\x06result\x88\x01\x01B\x12\n" +
+	"\x10_idempotency_keyB\t\n" +
+	"\a_answerB\t\n" +
+	"\a_result\"\xfd\x01\n" +
 	"\vPlannedStep\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x16\n" +
 	"\x06action\x18\x02 \x01(\tR\x06action\x12,\n" +
@@ -7128,10 +7480,12 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x0fUndoStepRequest\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12\x12\n" +
 	"\x04step\x18\x02 \x01(\tR\x04step\"\x12\n" +
-	"\x10UndoStepResponse\"?\n" +
+	"\x10UndoStepResponse\"g\n" +
 	"\x12DismissStepRequest\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12\x12\n" +
-	"\x04step\x18\x02 \x01(\tR\x04step\"\x15\n" +
+	"\x04step\x18\x02 \x01(\tR\x04step\x12\x1b\n" +
+	"\x06answer\x18\x03 \x01(\tH\x00R\x06answer\x88\x01\x01B\t\n" +
+	"\a_answer\"\x15\n" +
 	"\x13DismissStepResponse\"\xcb\x01\n" +
 	"\x15ListUnresolvedRequest\x12+\n" +
 	"\x06filter\x18\x01 \x01(\v2\x13.baton.v1.RunFilterR\x06filter\x12\x17\n" +
@@ -7153,9 +7507,11 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x04step\x18\x03 \x01(\tR\x04step\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12,\n" +
 	"\x0fidempotency_key\x18\x05 \x01(\tH\x00R\x0eidempotencyKey\x88\x01\x01B\x12\n" +
-	"\x10_idempotency_key\"A\n" +
+	"\x10_idempotency_key\"i\n" +
 	"\x13DismissStepsRequest\x12*\n" +
-	"\x05steps\x18\x01 \x03(\v2\x14.baton.v1.ListedStepR\x05steps\"7\n" +
+	"\x05steps\x18\x01 \x03(\v2\x14.baton.v1.ListedStepR\x05steps\x12\x1b\n" +
+	"\x06answer\x18\x02 \x01(\tH\x00R\x06answer\x88\x01\x01B\t\n" +
+	"\a_answer\"7\n" +
 	"\n" +
 	"Dismissals\x12)\n" +
 	"\x05items\x18\x01 \x03(\v2\x13.baton.v1.DismissalR\x05items\"a\n" +
@@ -7164,45 +7520,58 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x04step\x18\x02 \x01(\tR\x04step\x12\x1d\n" +
 	"\arefusal\x18\x03 \x01(\tH\x00R\arefusal\x88\x01\x01B\n" +
 	"\n" +
-	"\b_refusal\"@\n" +
+	"\b_refusal\"\xfd\x01\n" +
 	"\x11RestartRunRequest\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12\x14\n" +
-	"\x05input\x18\x02 \x01(\tR\x05input\"\x14\n" +
-	"\x12RestartRunResponse\"\xd7\x01\n" +
+	"\x05input\x18\x02 \x01(\tR\x05input\x12;\n" +
+	"\tdecisions\x18\x03 \x01(\v2\x18.baton.v1.RetryDecisionsH\x00R\tdecisions\x88\x01\x01\x12&\n" +
+	"\frepair_count\x18\x04 \x01(\x05H\x01R\vrepairCount\x88\x01\x01\x12&\n" +
+	"\fquestions_id\x18\x05 \x01(\tH\x02R\vquestionsId\x88\x01\x01B\f\n" +
+	"\n" +
+	"_decisionsB\x0f\n" +
+	"\r_repair_countB\x0f\n" +
+	"\r_questions_id\"\x14\n" +
+	"\x12RestartRunResponse\"\x90\x02\n" +
 	"\x10RerunStepRequest\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12\x12\n" +
 	"\x04step\x18\x02 \x01(\tR\x04step\x12\x14\n" +
 	"\x05input\x18\x03 \x01(\tR\x05input\x12;\n" +
 	"\tdecisions\x18\x04 \x01(\v2\x18.baton.v1.RetryDecisionsH\x00R\tdecisions\x88\x01\x01\x12&\n" +
-	"\frepair_count\x18\x05 \x01(\x05H\x01R\vrepairCount\x88\x01\x01B\f\n" +
+	"\frepair_count\x18\x05 \x01(\x05H\x01R\vrepairCount\x88\x01\x01\x12&\n" +
+	"\fquestions_id\x18\x06 \x01(\tH\x02R\vquestionsId\x88\x01\x01B\f\n" +
 	"\n" +
 	"_decisionsB\x0f\n" +
-	"\r_repair_count\"\xec\x01\n" +
+	"\r_repair_countB\x0f\n" +
+	"\r_questions_id\"\xa5\x02\n" +
 	"\x11PlanRepairRequest\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04step\x18\x03 \x01(\tR\x04step\x12\x14\n" +
 	"\x05input\x18\x04 \x01(\tR\x05input\x12;\n" +
 	"\tdecisions\x18\x05 \x01(\v2\x18.baton.v1.RetryDecisionsH\x00R\tdecisions\x88\x01\x01\x12&\n" +
-	"\frepair_count\x18\x06 \x01(\x05H\x01R\vrepairCount\x88\x01\x01B\f\n" +
+	"\frepair_count\x18\x06 \x01(\x05H\x01R\vrepairCount\x88\x01\x01\x12&\n" +
+	"\fquestions_id\x18\a \x01(\tH\x02R\vquestionsId\x88\x01\x01B\f\n" +
 	"\n" +
 	"_decisionsB\x0f\n" +
-	"\r_repair_count\"\xac\x01\n" +
+	"\r_repair_countB\x0f\n" +
+	"\r_questions_id\"\xac\x01\n" +
 	"\x12PlanRedriveRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x120\n" +
 	"\x11require_decisions\x18\x02 \x01(\bH\x00R\x10requireDecisions\x88\x01\x01\x12&\n" +
 	"\frepair_count\x18\x03 \x01(\x05H\x01R\vrepairCount\x88\x01\x01B\x14\n" +
 	"\x12_require_decisionsB\x0f\n" +
 	"\r_repair_count\"\x13\n" +
-	"\x11RerunStepResponse\"\xc0\x01\n" +
+	"\x11RerunStepResponse\"\xf9\x01\n" +
 	"\x0fSkipStepRequest\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12\x12\n" +
 	"\x04step\x18\x02 \x01(\tR\x04step\x12;\n" +
 	"\tdecisions\x18\x03 \x01(\v2\x18.baton.v1.RetryDecisionsH\x00R\tdecisions\x88\x01\x01\x12&\n" +
-	"\frepair_count\x18\x04 \x01(\x05H\x01R\vrepairCount\x88\x01\x01B\f\n" +
+	"\frepair_count\x18\x04 \x01(\x05H\x01R\vrepairCount\x88\x01\x01\x12&\n" +
+	"\fquestions_id\x18\x05 \x01(\tH\x02R\vquestionsId\x88\x01\x01B\f\n" +
 	"\n" +
 	"_decisionsB\x0f\n" +
-	"\r_repair_count\"\x12\n" +
+	"\r_repair_countB\x0f\n" +
+	"\r_questions_id\"\x12\n" +
 	"\x10SkipStepResponse\"C\n" +
 	"\x16GetApprovalLinkRequest\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12\x12\n" +
@@ -7313,7 +7682,7 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x06_titleB\n" +
 	"\n" +
 	"\b_detailsB\b\n" +
-	"\x06_input\"\x92\x02\n" +
+	"\x06_input\"\xcb\x02\n" +
 	"\x11ChangeRunsRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12+\n" +
 	"\x06filter\x18\x02 \x01(\v2\x13.baton.v1.RunFilterR\x06filter\x12\x16\n" +
@@ -7322,10 +7691,12 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"is_dry_run\x18\x04 \x01(\bR\bisDryRun\x12\x19\n" +
 	"\x05limit\x18\x05 \x01(\x05H\x00R\x05limit\x88\x01\x01\x12\x16\n" +
 	"\x06cursor\x18\x06 \x01(\tR\x06cursor\x12;\n" +
-	"\tdecisions\x18\a \x01(\v2\x18.baton.v1.RetryDecisionsH\x01R\tdecisions\x88\x01\x01B\b\n" +
+	"\tdecisions\x18\a \x01(\v2\x18.baton.v1.RetryDecisionsH\x01R\tdecisions\x88\x01\x01\x12&\n" +
+	"\fquestions_id\x18\b \x01(\tH\x02R\vquestionsId\x88\x01\x01B\b\n" +
 	"\x06_limitB\f\n" +
 	"\n" +
-	"_decisions\"\xa9\x01\n" +
+	"_decisionsB\x0f\n" +
+	"\r_questions_id\"\xa9\x01\n" +
 	"\x0fMoveRunsRequest\x12+\n" +
 	"\x06filter\x18\x01 \x01(\v2\x13.baton.v1.RunFilterR\x06filter\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x1c\n" +
@@ -7379,25 +7750,33 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\arunning\x18\x01 \x01(\x05R\arunning\x12\x1c\n" +
 	"\tsucceeded\x18\x02 \x01(\x05R\tsucceeded\x12\x16\n" +
 	"\x06failed\x18\x03 \x01(\x05R\x06failed\x12\x1c\n" +
-	"\tcancelled\x18\x04 \x01(\x05R\tcancelled\"\x94\x01\n" +
+	"\tcancelled\x18\x04 \x01(\x05R\tcancelled\"\xc5\x01\n" +
 	"\n" +
 	"RunChanges\x12)\n" +
 	"\x05items\x18\x01 \x03(\v2\x13.baton.v1.RunChangeR\x05items\x12(\n" +
 	"\rmatched_count\x18\x02 \x01(\x05H\x00R\fmatchedCount\x88\x01\x01\x12\x1f\n" +
 	"\vnext_cursor\x18\x03 \x01(\tR\n" +
-	"nextCursorB\x10\n" +
-	"\x0e_matched_count\"\xd3\x01\n" +
+	"nextCursor\x12/\n" +
+	"\x06groups\x18\x04 \x03(\v2\x17.baton.v1.QuestionGroupR\x06groupsB\x10\n" +
+	"\x0e_matched_count\"\x99\x01\n" +
+	"\rQuestionGroup\x12!\n" +
+	"\fquestions_id\x18\x01 \x01(\tR\vquestionsId\x12\x14\n" +
+	"\x05count\x18\x02 \x01(\x05R\x05count\x126\n" +
+	"\tquestions\x18\x03 \x03(\v2\x18.baton.v1.RepairQuestionR\tquestions\x12\x17\n" +
+	"\arun_ids\x18\x04 \x03(\tR\x06runIds\"\x8c\x02\n" +
 	"\tRunChange\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12\x1a\n" +
 	"\bworkflow\x18\x02 \x01(\tR\bworkflow\x12*\n" +
 	"\x0ecorrelation_id\x18\x03 \x01(\tH\x00R\rcorrelationId\x88\x01\x01\x12\x1d\n" +
 	"\arefusal\x18\x04 \x01(\tH\x01R\arefusal\x88\x01\x01\x12\x1d\n" +
-	"\awarning\x18\x05 \x01(\tH\x02R\awarning\x88\x01\x01B\x11\n" +
+	"\awarning\x18\x05 \x01(\tH\x02R\awarning\x88\x01\x01\x12&\n" +
+	"\fquestions_id\x18\x06 \x01(\tH\x03R\vquestionsId\x88\x01\x01B\x11\n" +
 	"\x0f_correlation_idB\n" +
 	"\n" +
 	"\b_refusalB\n" +
 	"\n" +
-	"\b_warning\"\x82\x01\n" +
+	"\b_warningB\x0f\n" +
+	"\r_questions_id\"\x82\x01\n" +
 	"\n" +
 	"RunAddress\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12\x1a\n" +
@@ -7499,7 +7878,7 @@ func file_baton_v1_workflow_proto_rawDescGZIP() []byte {
 	return file_baton_v1_workflow_proto_rawDescData
 }
 
-var file_baton_v1_workflow_proto_msgTypes = make([]protoimpl.MessageInfo, 100)
+var file_baton_v1_workflow_proto_msgTypes = make([]protoimpl.MessageInfo, 102)
 var file_baton_v1_workflow_proto_goTypes = []any{
 	(*Workflow)(nil),                // 0: baton.v1.Workflow
 	(*PutWorkflowRequest)(nil),      // 1: baton.v1.PutWorkflowRequest
@@ -7548,247 +7927,253 @@ var file_baton_v1_workflow_proto_goTypes = []any{
 	(*RetryRunResponse)(nil),        // 44: baton.v1.RetryRunResponse
 	(*PlanRetryRequest)(nil),        // 45: baton.v1.PlanRetryRequest
 	(*RetryPlan)(nil),               // 46: baton.v1.RetryPlan
-	(*PlannedStep)(nil),             // 47: baton.v1.PlannedStep
-	(*UndoStepRequest)(nil),         // 48: baton.v1.UndoStepRequest
-	(*UndoStepResponse)(nil),        // 49: baton.v1.UndoStepResponse
-	(*DismissStepRequest)(nil),      // 50: baton.v1.DismissStepRequest
-	(*DismissStepResponse)(nil),     // 51: baton.v1.DismissStepResponse
-	(*ListUnresolvedRequest)(nil),   // 52: baton.v1.ListUnresolvedRequest
-	(*UnresolvedPage)(nil),          // 53: baton.v1.UnresolvedPage
-	(*ListedStep)(nil),              // 54: baton.v1.ListedStep
-	(*DismissStepsRequest)(nil),     // 55: baton.v1.DismissStepsRequest
-	(*Dismissals)(nil),              // 56: baton.v1.Dismissals
-	(*Dismissal)(nil),               // 57: baton.v1.Dismissal
-	(*RestartRunRequest)(nil),       // 58: baton.v1.RestartRunRequest
-	(*RestartRunResponse)(nil),      // 59: baton.v1.RestartRunResponse
-	(*RerunStepRequest)(nil),        // 60: baton.v1.RerunStepRequest
-	(*PlanRepairRequest)(nil),       // 61: baton.v1.PlanRepairRequest
-	(*PlanRedriveRequest)(nil),      // 62: baton.v1.PlanRedriveRequest
-	(*RerunStepResponse)(nil),       // 63: baton.v1.RerunStepResponse
-	(*SkipStepRequest)(nil),         // 64: baton.v1.SkipStepRequest
-	(*SkipStepResponse)(nil),        // 65: baton.v1.SkipStepResponse
-	(*GetApprovalLinkRequest)(nil),  // 66: baton.v1.GetApprovalLinkRequest
-	(*GetApprovalLinkResponse)(nil), // 67: baton.v1.GetApprovalLinkResponse
-	(*CreateRunTokenRequest)(nil),   // 68: baton.v1.CreateRunTokenRequest
-	(*TokenKey)(nil),                // 69: baton.v1.TokenKey
-	(*RunToken)(nil),                // 70: baton.v1.RunToken
-	(*DeleteWorkflowRequest)(nil),   // 71: baton.v1.DeleteWorkflowRequest
-	(*DeleteWorkflowResponse)(nil),  // 72: baton.v1.DeleteWorkflowResponse
-	(*ListApprovalsRequest)(nil),    // 73: baton.v1.ListApprovalsRequest
-	(*ListApprovalsResponse)(nil),   // 74: baton.v1.ListApprovalsResponse
-	(*WaitingApproval)(nil),         // 75: baton.v1.WaitingApproval
-	(*ListStepRecordsRequest)(nil),  // 76: baton.v1.ListStepRecordsRequest
-	(*InputTemplates)(nil),          // 77: baton.v1.InputTemplates
-	(*InputTemplate)(nil),           // 78: baton.v1.InputTemplate
-	(*ListStepRecordsResponse)(nil), // 79: baton.v1.ListStepRecordsResponse
-	(*GetRunHistoryRequest)(nil),    // 80: baton.v1.GetRunHistoryRequest
-	(*RunHistory)(nil),              // 81: baton.v1.RunHistory
-	(*RunHistoryEntry)(nil),         // 82: baton.v1.RunHistoryEntry
-	(*ChangeRunsRequest)(nil),       // 83: baton.v1.ChangeRunsRequest
-	(*MoveRunsRequest)(nil),         // 84: baton.v1.MoveRunsRequest
-	(*RunFilter)(nil),               // 85: baton.v1.RunFilter
-	(*CountRunsRequest)(nil),        // 86: baton.v1.CountRunsRequest
-	(*RunCounts)(nil),               // 87: baton.v1.RunCounts
-	(*WorkflowCounts)(nil),          // 88: baton.v1.WorkflowCounts
-	(*RunActivityCounts)(nil),       // 89: baton.v1.RunActivityCounts
-	(*RunStateCounts)(nil),          // 90: baton.v1.RunStateCounts
-	(*RunChanges)(nil),              // 91: baton.v1.RunChanges
-	(*RunChange)(nil),               // 92: baton.v1.RunChange
-	(*RunAddress)(nil),              // 93: baton.v1.RunAddress
-	(*SendMessageRequest)(nil),      // 94: baton.v1.SendMessageRequest
-	(*SendMessageResponse)(nil),     // 95: baton.v1.SendMessageResponse
-	(*AskResponse)(nil),             // 96: baton.v1.AskResponse
-	(*GetStateRequest)(nil),         // 97: baton.v1.GetStateRequest
-	(*PublishedState)(nil),          // 98: baton.v1.PublishedState
-	(*PublishedValue)(nil),          // 99: baton.v1.PublishedValue
-	(*timestamppb.Timestamp)(nil),   // 100: google.protobuf.Timestamp
-	(*Debounce)(nil),                // 101: baton.v1.Debounce
-	(*JobError)(nil),                // 102: baton.v1.JobError
-	(*Attempt)(nil),                 // 103: baton.v1.Attempt
-	(*LogLine)(nil),                 // 104: baton.v1.LogLine
-	(*StepRecord)(nil),              // 105: baton.v1.StepRecord
-	(*RecoverRequest)(nil),          // 106: baton.v1.RecoverRequest
+	(*RepairQuestion)(nil),          // 47: baton.v1.RepairQuestion
+	(*PlannedStep)(nil),             // 48: baton.v1.PlannedStep
+	(*UndoStepRequest)(nil),         // 49: baton.v1.UndoStepRequest
+	(*UndoStepResponse)(nil),        // 50: baton.v1.UndoStepResponse
+	(*DismissStepRequest)(nil),      // 51: baton.v1.DismissStepRequest
+	(*DismissStepResponse)(nil),     // 52: baton.v1.DismissStepResponse
+	(*ListUnresolvedRequest)(nil),   // 53: baton.v1.ListUnresolvedRequest
+	(*UnresolvedPage)(nil),          // 54: baton.v1.UnresolvedPage
+	(*ListedStep)(nil),              // 55: baton.v1.ListedStep
+	(*DismissStepsRequest)(nil),     // 56: baton.v1.DismissStepsRequest
+	(*Dismissals)(nil),              // 57: baton.v1.Dismissals
+	(*Dismissal)(nil),               // 58: baton.v1.Dismissal
+	(*RestartRunRequest)(nil),       // 59: baton.v1.RestartRunRequest
+	(*RestartRunResponse)(nil),      // 60: baton.v1.RestartRunResponse
+	(*RerunStepRequest)(nil),        // 61: baton.v1.RerunStepRequest
+	(*PlanRepairRequest)(nil),       // 62: baton.v1.PlanRepairRequest
+	(*PlanRedriveRequest)(nil),      // 63: baton.v1.PlanRedriveRequest
+	(*RerunStepResponse)(nil),       // 64: baton.v1.RerunStepResponse
+	(*SkipStepRequest)(nil),         // 65: baton.v1.SkipStepRequest
+	(*SkipStepResponse)(nil),        // 66: baton.v1.SkipStepResponse
+	(*GetApprovalLinkRequest)(nil),  // 67: baton.v1.GetApprovalLinkRequest
+	(*GetApprovalLinkResponse)(nil), // 68: baton.v1.GetApprovalLinkResponse
+	(*CreateRunTokenRequest)(nil),   // 69: baton.v1.CreateRunTokenRequest
+	(*TokenKey)(nil),                // 70: baton.v1.TokenKey
+	(*RunToken)(nil),                // 71: baton.v1.RunToken
+	(*DeleteWorkflowRequest)(nil),   // 72: baton.v1.DeleteWorkflowRequest
+	(*DeleteWorkflowResponse)(nil),  // 73: baton.v1.DeleteWorkflowResponse
+	(*ListApprovalsRequest)(nil),    // 74: baton.v1.ListApprovalsRequest
+	(*ListApprovalsResponse)(nil),   // 75: baton.v1.ListApprovalsResponse
+	(*WaitingApproval)(nil),         // 76: baton.v1.WaitingApproval
+	(*ListStepRecordsRequest)(nil),  // 77: baton.v1.ListStepRecordsRequest
+	(*InputTemplates)(nil),          // 78: baton.v1.InputTemplates
+	(*InputTemplate)(nil),           // 79: baton.v1.InputTemplate
+	(*ListStepRecordsResponse)(nil), // 80: baton.v1.ListStepRecordsResponse
+	(*GetRunHistoryRequest)(nil),    // 81: baton.v1.GetRunHistoryRequest
+	(*RunHistory)(nil),              // 82: baton.v1.RunHistory
+	(*RunHistoryEntry)(nil),         // 83: baton.v1.RunHistoryEntry
+	(*ChangeRunsRequest)(nil),       // 84: baton.v1.ChangeRunsRequest
+	(*MoveRunsRequest)(nil),         // 85: baton.v1.MoveRunsRequest
+	(*RunFilter)(nil),               // 86: baton.v1.RunFilter
+	(*CountRunsRequest)(nil),        // 87: baton.v1.CountRunsRequest
+	(*RunCounts)(nil),               // 88: baton.v1.RunCounts
+	(*WorkflowCounts)(nil),          // 89: baton.v1.WorkflowCounts
+	(*RunActivityCounts)(nil),       // 90: baton.v1.RunActivityCounts
+	(*RunStateCounts)(nil),          // 91: baton.v1.RunStateCounts
+	(*RunChanges)(nil),              // 92: baton.v1.RunChanges
+	(*QuestionGroup)(nil),           // 93: baton.v1.QuestionGroup
+	(*RunChange)(nil),               // 94: baton.v1.RunChange
+	(*RunAddress)(nil),              // 95: baton.v1.RunAddress
+	(*SendMessageRequest)(nil),      // 96: baton.v1.SendMessageRequest
+	(*SendMessageResponse)(nil),     // 97: baton.v1.SendMessageResponse
+	(*AskResponse)(nil),             // 98: baton.v1.AskResponse
+	(*GetStateRequest)(nil),         // 99: baton.v1.GetStateRequest
+	(*PublishedState)(nil),          // 100: baton.v1.PublishedState
+	(*PublishedValue)(nil),          // 101: baton.v1.PublishedValue
+	(*timestamppb.Timestamp)(nil),   // 102: google.protobuf.Timestamp
+	(*Debounce)(nil),                // 103: baton.v1.Debounce
+	(*JobError)(nil),                // 104: baton.v1.JobError
+	(*Attempt)(nil),                 // 105: baton.v1.Attempt
+	(*LogLine)(nil),                 // 106: baton.v1.LogLine
+	(*StepRecord)(nil),              // 107: baton.v1.StepRecord
+	(*RecoverRequest)(nil),          // 108: baton.v1.RecoverRequest
 }
 var file_baton_v1_workflow_proto_depIdxs = []int32{
-	100, // 0: baton.v1.Workflow.created_at:type_name -> google.protobuf.Timestamp
+	102, // 0: baton.v1.Workflow.created_at:type_name -> google.protobuf.Timestamp
 	2,   // 1: baton.v1.PutWorkflowRequest.removed:type_name -> baton.v1.RemovedSteps
 	0,   // 2: baton.v1.PutWorkflowResponse.workflow:type_name -> baton.v1.Workflow
 	0,   // 3: baton.v1.ListWorkflowsResponse.workflows:type_name -> baton.v1.Workflow
 	8,   // 4: baton.v1.StartRunRequest.limit:type_name -> baton.v1.RunLimit
-	100, // 5: baton.v1.StartRunRequest.run_at:type_name -> google.protobuf.Timestamp
-	101, // 6: baton.v1.StartRunRequest.debounce:type_name -> baton.v1.Debounce
+	102, // 5: baton.v1.StartRunRequest.run_at:type_name -> google.protobuf.Timestamp
+	103, // 6: baton.v1.StartRunRequest.debounce:type_name -> baton.v1.Debounce
 	11,  // 7: baton.v1.StartEachRequest.calls:type_name -> baton.v1.StartCall
 	7,   // 8: baton.v1.StartCall.run:type_name -> baton.v1.StartRunRequest
 	13,  // 9: baton.v1.StartEachResponse.answers:type_name -> baton.v1.StartAnswer
 	9,   // 10: baton.v1.StartAnswer.run:type_name -> baton.v1.StartRunResponse
 	7,   // 11: baton.v1.StartRunsRequest.runs:type_name -> baton.v1.StartRunRequest
 	9,   // 12: baton.v1.StartRunsResponse.runs:type_name -> baton.v1.StartRunResponse
-	102, // 13: baton.v1.StepDetails.error:type_name -> baton.v1.JobError
-	103, // 14: baton.v1.StepDetails.attempts:type_name -> baton.v1.Attempt
+	104, // 13: baton.v1.StepDetails.error:type_name -> baton.v1.JobError
+	105, // 14: baton.v1.StepDetails.attempts:type_name -> baton.v1.Attempt
 	22,  // 15: baton.v1.ListRunLogsResponse.lines:type_name -> baton.v1.RunLogLine
-	104, // 16: baton.v1.RunLogLine.line:type_name -> baton.v1.LogLine
-	100, // 17: baton.v1.ListRunsRequest.created_after:type_name -> google.protobuf.Timestamp
-	100, // 18: baton.v1.ListRunsRequest.created_before:type_name -> google.protobuf.Timestamp
-	100, // 19: baton.v1.ListRunsRequest.finished_after:type_name -> google.protobuf.Timestamp
-	100, // 20: baton.v1.ListRunsRequest.finished_before:type_name -> google.protobuf.Timestamp
+	106, // 16: baton.v1.RunLogLine.line:type_name -> baton.v1.LogLine
+	102, // 17: baton.v1.ListRunsRequest.created_after:type_name -> google.protobuf.Timestamp
+	102, // 18: baton.v1.ListRunsRequest.created_before:type_name -> google.protobuf.Timestamp
+	102, // 19: baton.v1.ListRunsRequest.finished_after:type_name -> google.protobuf.Timestamp
+	102, // 20: baton.v1.ListRunsRequest.finished_before:type_name -> google.protobuf.Timestamp
 	25,  // 21: baton.v1.ListRunsResponse.runs:type_name -> baton.v1.Run
-	100, // 22: baton.v1.Run.started_at:type_name -> google.protobuf.Timestamp
-	100, // 23: baton.v1.Run.finished_at:type_name -> google.protobuf.Timestamp
-	102, // 24: baton.v1.Run.error:type_name -> baton.v1.JobError
+	102, // 22: baton.v1.Run.started_at:type_name -> google.protobuf.Timestamp
+	102, // 23: baton.v1.Run.finished_at:type_name -> google.protobuf.Timestamp
+	104, // 24: baton.v1.Run.error:type_name -> baton.v1.JobError
 	27,  // 25: baton.v1.Run.pause:type_name -> baton.v1.RunPause
 	28,  // 26: baton.v1.Run.steps:type_name -> baton.v1.RunStep
-	100, // 27: baton.v1.Run.starts_at:type_name -> google.protobuf.Timestamp
+	102, // 27: baton.v1.Run.starts_at:type_name -> google.protobuf.Timestamp
 	26,  // 28: baton.v1.Run.unresolved:type_name -> baton.v1.UnresolvedStep
-	100, // 29: baton.v1.RunPause.at:type_name -> google.protobuf.Timestamp
-	100, // 30: baton.v1.RunStep.started_at:type_name -> google.protobuf.Timestamp
-	100, // 31: baton.v1.RunStep.finished_at:type_name -> google.protobuf.Timestamp
-	102, // 32: baton.v1.RunStep.error:type_name -> baton.v1.JobError
+	102, // 29: baton.v1.RunPause.at:type_name -> google.protobuf.Timestamp
+	102, // 30: baton.v1.RunStep.started_at:type_name -> google.protobuf.Timestamp
+	102, // 31: baton.v1.RunStep.finished_at:type_name -> google.protobuf.Timestamp
+	104, // 32: baton.v1.RunStep.error:type_name -> baton.v1.JobError
 	31,  // 33: baton.v1.RunStep.branches:type_name -> baton.v1.StepBranches
-	100, // 34: baton.v1.RunStep.job_started_at:type_name -> google.protobuf.Timestamp
-	100, // 35: baton.v1.RunStep.due_at:type_name -> google.protobuf.Timestamp
+	102, // 34: baton.v1.RunStep.job_started_at:type_name -> google.protobuf.Timestamp
+	102, // 35: baton.v1.RunStep.due_at:type_name -> google.protobuf.Timestamp
 	29,  // 36: baton.v1.RunStep.approvers:type_name -> baton.v1.StepApprovers
 	30,  // 37: baton.v1.RunStep.decision:type_name -> baton.v1.StepDecision
-	100, // 38: baton.v1.StepDecision.at:type_name -> google.protobuf.Timestamp
+	102, // 38: baton.v1.StepDecision.at:type_name -> google.protobuf.Timestamp
 	32,  // 39: baton.v1.StepBranches.failures:type_name -> baton.v1.BranchFailure
 	42,  // 40: baton.v1.RetryRunRequest.decisions:type_name -> baton.v1.RetryDecisions
 	43,  // 41: baton.v1.RetryDecisions.items:type_name -> baton.v1.RetryDecision
 	42,  // 42: baton.v1.PlanRetryRequest.decisions:type_name -> baton.v1.RetryDecisions
-	47,  // 43: baton.v1.RetryPlan.steps:type_name -> baton.v1.PlannedStep
-	85,  // 44: baton.v1.ListUnresolvedRequest.filter:type_name -> baton.v1.RunFilter
-	54,  // 45: baton.v1.UnresolvedPage.items:type_name -> baton.v1.ListedStep
-	54,  // 46: baton.v1.DismissStepsRequest.steps:type_name -> baton.v1.ListedStep
-	57,  // 47: baton.v1.Dismissals.items:type_name -> baton.v1.Dismissal
-	42,  // 48: baton.v1.RerunStepRequest.decisions:type_name -> baton.v1.RetryDecisions
-	42,  // 49: baton.v1.PlanRepairRequest.decisions:type_name -> baton.v1.RetryDecisions
-	42,  // 50: baton.v1.SkipStepRequest.decisions:type_name -> baton.v1.RetryDecisions
-	69,  // 51: baton.v1.CreateRunTokenRequest.key:type_name -> baton.v1.TokenKey
-	100, // 52: baton.v1.RunToken.expires_at:type_name -> google.protobuf.Timestamp
-	75,  // 53: baton.v1.ListApprovalsResponse.items:type_name -> baton.v1.WaitingApproval
-	29,  // 54: baton.v1.WaitingApproval.approvers:type_name -> baton.v1.StepApprovers
-	100, // 55: baton.v1.WaitingApproval.since:type_name -> google.protobuf.Timestamp
-	100, // 56: baton.v1.WaitingApproval.due_at:type_name -> google.protobuf.Timestamp
-	77,  // 57: baton.v1.ListStepRecordsRequest.code:type_name -> baton.v1.InputTemplates
-	78,  // 58: baton.v1.InputTemplates.templates:type_name -> baton.v1.InputTemplate
-	105, // 59: baton.v1.ListStepRecordsResponse.records:type_name -> baton.v1.StepRecord
-	82,  // 60: baton.v1.RunHistory.items:type_name -> baton.v1.RunHistoryEntry
-	100, // 61: baton.v1.RunHistoryEntry.at:type_name -> google.protobuf.Timestamp
-	85,  // 62: baton.v1.ChangeRunsRequest.filter:type_name -> baton.v1.RunFilter
-	42,  // 63: baton.v1.ChangeRunsRequest.decisions:type_name -> baton.v1.RetryDecisions
-	85,  // 64: baton.v1.MoveRunsRequest.filter:type_name -> baton.v1.RunFilter
-	100, // 65: baton.v1.RunFilter.created_after:type_name -> google.protobuf.Timestamp
-	100, // 66: baton.v1.RunFilter.created_before:type_name -> google.protobuf.Timestamp
-	100, // 67: baton.v1.RunFilter.finished_after:type_name -> google.protobuf.Timestamp
-	100, // 68: baton.v1.RunFilter.finished_before:type_name -> google.protobuf.Timestamp
-	85,  // 69: baton.v1.CountRunsRequest.filter:type_name -> baton.v1.RunFilter
-	90,  // 70: baton.v1.RunCounts.counts:type_name -> baton.v1.RunStateCounts
-	88,  // 71: baton.v1.RunCounts.workflows:type_name -> baton.v1.WorkflowCounts
-	89,  // 72: baton.v1.RunCounts.activities:type_name -> baton.v1.RunActivityCounts
-	90,  // 73: baton.v1.WorkflowCounts.counts:type_name -> baton.v1.RunStateCounts
-	89,  // 74: baton.v1.WorkflowCounts.activities:type_name -> baton.v1.RunActivityCounts
-	92,  // 75: baton.v1.RunChanges.items:type_name -> baton.v1.RunChange
-	7,   // 76: baton.v1.RunAddress.start:type_name -> baton.v1.StartRunRequest
-	93,  // 77: baton.v1.SendMessageRequest.to:type_name -> baton.v1.RunAddress
-	93,  // 78: baton.v1.GetStateRequest.to:type_name -> baton.v1.RunAddress
-	99,  // 79: baton.v1.PublishedState.values:type_name -> baton.v1.PublishedValue
-	1,   // 80: baton.v1.WorkflowService.Put:input_type -> baton.v1.PutWorkflowRequest
-	4,   // 81: baton.v1.WorkflowService.Get:input_type -> baton.v1.GetWorkflowRequest
-	5,   // 82: baton.v1.WorkflowService.List:input_type -> baton.v1.ListWorkflowsRequest
-	71,  // 83: baton.v1.WorkflowService.Delete:input_type -> baton.v1.DeleteWorkflowRequest
-	7,   // 84: baton.v1.RunService.Start:input_type -> baton.v1.StartRunRequest
-	14,  // 85: baton.v1.RunService.StartMany:input_type -> baton.v1.StartRunsRequest
-	14,  // 86: baton.v1.RunService.StartUnique:input_type -> baton.v1.StartRunsRequest
-	10,  // 87: baton.v1.RunService.StartEach:input_type -> baton.v1.StartEachRequest
-	14,  // 88: baton.v1.RunService.StartGroup:input_type -> baton.v1.StartRunsRequest
-	106, // 89: baton.v1.RunService.Recover:input_type -> baton.v1.RecoverRequest
-	16,  // 90: baton.v1.RunService.Get:input_type -> baton.v1.GetRunRequest
-	17,  // 91: baton.v1.RunService.GetStep:input_type -> baton.v1.GetStepRequest
-	19,  // 92: baton.v1.RunService.Watch:input_type -> baton.v1.WatchRunRequest
-	20,  // 93: baton.v1.RunService.ListLogs:input_type -> baton.v1.ListRunLogsRequest
-	23,  // 94: baton.v1.RunService.List:input_type -> baton.v1.ListRunsRequest
-	33,  // 95: baton.v1.RunService.Pause:input_type -> baton.v1.PauseRunRequest
-	35,  // 96: baton.v1.RunService.Resume:input_type -> baton.v1.ResumeRunRequest
-	37,  // 97: baton.v1.RunService.Cancel:input_type -> baton.v1.CancelRunRequest
-	39,  // 98: baton.v1.RunService.Signal:input_type -> baton.v1.SignalRunRequest
-	94,  // 99: baton.v1.RunService.Send:input_type -> baton.v1.SendMessageRequest
-	94,  // 100: baton.v1.RunService.Ask:input_type -> baton.v1.SendMessageRequest
-	97,  // 101: baton.v1.RunService.GetState:input_type -> baton.v1.GetStateRequest
-	41,  // 102: baton.v1.RunService.Retry:input_type -> baton.v1.RetryRunRequest
-	41,  // 103: baton.v1.RunService.RetryDecided:input_type -> baton.v1.RetryRunRequest
-	41,  // 104: baton.v1.RunService.RetryChecked:input_type -> baton.v1.RetryRunRequest
-	45,  // 105: baton.v1.RunService.PlanRetry:input_type -> baton.v1.PlanRetryRequest
-	48,  // 106: baton.v1.RunService.Undo:input_type -> baton.v1.UndoStepRequest
-	50,  // 107: baton.v1.RunService.Dismiss:input_type -> baton.v1.DismissStepRequest
-	58,  // 108: baton.v1.RunService.Restart:input_type -> baton.v1.RestartRunRequest
-	60,  // 109: baton.v1.RunService.Rerun:input_type -> baton.v1.RerunStepRequest
-	64,  // 110: baton.v1.RunService.Skip:input_type -> baton.v1.SkipStepRequest
-	60,  // 111: baton.v1.RunService.RerunDecided:input_type -> baton.v1.RerunStepRequest
-	64,  // 112: baton.v1.RunService.SkipDecided:input_type -> baton.v1.SkipStepRequest
-	61,  // 113: baton.v1.RunService.PlanRepair:input_type -> baton.v1.PlanRepairRequest
-	62,  // 114: baton.v1.RunService.PlanRedrive:input_type -> baton.v1.PlanRedriveRequest
-	66,  // 115: baton.v1.RunService.GetApprovalLink:input_type -> baton.v1.GetApprovalLinkRequest
-	68,  // 116: baton.v1.RunService.CreateToken:input_type -> baton.v1.CreateRunTokenRequest
-	86,  // 117: baton.v1.RunService.Count:input_type -> baton.v1.CountRunsRequest
-	73,  // 118: baton.v1.RunService.ListApprovals:input_type -> baton.v1.ListApprovalsRequest
-	80,  // 119: baton.v1.RunService.GetHistory:input_type -> baton.v1.GetRunHistoryRequest
-	76,  // 120: baton.v1.RunService.ListRecords:input_type -> baton.v1.ListStepRecordsRequest
-	83,  // 121: baton.v1.RunService.ChangeMany:input_type -> baton.v1.ChangeRunsRequest
-	83,  // 122: baton.v1.RunService.ChangePinned:input_type -> baton.v1.ChangeRunsRequest
-	83,  // 123: baton.v1.RunService.ChangeDecided:input_type -> baton.v1.ChangeRunsRequest
-	84,  // 124: baton.v1.RunService.MoveMany:input_type -> baton.v1.MoveRunsRequest
-	52,  // 125: baton.v1.RunService.ListUnresolved:input_type -> baton.v1.ListUnresolvedRequest
-	55,  // 126: baton.v1.RunService.DismissMany:input_type -> baton.v1.DismissStepsRequest
-	3,   // 127: baton.v1.WorkflowService.Put:output_type -> baton.v1.PutWorkflowResponse
-	0,   // 128: baton.v1.WorkflowService.Get:output_type -> baton.v1.Workflow
-	6,   // 129: baton.v1.WorkflowService.List:output_type -> baton.v1.ListWorkflowsResponse
-	72,  // 130: baton.v1.WorkflowService.Delete:output_type -> baton.v1.DeleteWorkflowResponse
-	9,   // 131: baton.v1.RunService.Start:output_type -> baton.v1.StartRunResponse
-	15,  // 132: baton.v1.RunService.StartMany:output_type -> baton.v1.StartRunsResponse
-	15,  // 133: baton.v1.RunService.StartUnique:output_type -> baton.v1.StartRunsResponse
-	12,  // 134: baton.v1.RunService.StartEach:output_type -> baton.v1.StartEachResponse
-	15,  // 135: baton.v1.RunService.StartGroup:output_type -> baton.v1.StartRunsResponse
-	15,  // 136: baton.v1.RunService.Recover:output_type -> baton.v1.StartRunsResponse
-	25,  // 137: baton.v1.RunService.Get:output_type -> baton.v1.Run
-	18,  // 138: baton.v1.RunService.GetStep:output_type -> baton.v1.StepDetails
-	25,  // 139: baton.v1.RunService.Watch:output_type -> baton.v1.Run
-	21,  // 140: baton.v1.RunService.ListLogs:output_type -> baton.v1.ListRunLogsResponse
-	24,  // 141: baton.v1.RunService.List:output_type -> baton.v1.ListRunsResponse
-	34,  // 142: baton.v1.RunService.Pause:output_type -> baton.v1.PauseRunResponse
-	36,  // 143: baton.v1.RunService.Resume:output_type -> baton.v1.ResumeRunResponse
-	38,  // 144: baton.v1.RunService.Cancel:output_type -> baton.v1.CancelRunResponse
-	40,  // 145: baton.v1.RunService.Signal:output_type -> baton.v1.SignalRunResponse
-	95,  // 146: baton.v1.RunService.Send:output_type -> baton.v1.SendMessageResponse
-	96,  // 147: baton.v1.RunService.Ask:output_type -> baton.v1.AskResponse
-	98,  // 148: baton.v1.RunService.GetState:output_type -> baton.v1.PublishedState
-	44,  // 149: baton.v1.RunService.Retry:output_type -> baton.v1.RetryRunResponse
-	44,  // 150: baton.v1.RunService.RetryDecided:output_type -> baton.v1.RetryRunResponse
-	44,  // 151: baton.v1.RunService.RetryChecked:output_type -> baton.v1.RetryRunResponse
-	46,  // 152: baton.v1.RunService.PlanRetry:output_type -> baton.v1.RetryPlan
-	49,  // 153: baton.v1.RunService.Undo:output_type -> baton.v1.UndoStepResponse
-	51,  // 154: baton.v1.RunService.Dismiss:output_type -> baton.v1.DismissStepResponse
-	59,  // 155: baton.v1.RunService.Restart:output_type -> baton.v1.RestartRunResponse
-	63,  // 156: baton.v1.RunService.Rerun:output_type -> baton.v1.RerunStepResponse
-	65,  // 157: baton.v1.RunService.Skip:output_type -> baton.v1.SkipStepResponse
-	63,  // 158: baton.v1.RunService.RerunDecided:output_type -> baton.v1.RerunStepResponse
-	65,  // 159: baton.v1.RunService.SkipDecided:output_type -> baton.v1.SkipStepResponse
-	46,  // 160: baton.v1.RunService.PlanRepair:output_type -> baton.v1.RetryPlan
-	46,  // 161: baton.v1.RunService.PlanRedrive:output_type -> baton.v1.RetryPlan
-	67,  // 162: baton.v1.RunService.GetApprovalLink:output_type -> baton.v1.GetApprovalLinkResponse
-	70,  // 163: baton.v1.RunService.CreateToken:output_type -> baton.v1.RunToken
-	87,  // 164: baton.v1.RunService.Count:output_type -> baton.v1.RunCounts
-	74,  // 165: baton.v1.RunService.ListApprovals:output_type -> baton.v1.ListApprovalsResponse
-	81,  // 166: baton.v1.RunService.GetHistory:output_type -> baton.v1.RunHistory
-	79,  // 167: baton.v1.RunService.ListRecords:output_type -> baton.v1.ListStepRecordsResponse
-	91,  // 168: baton.v1.RunService.ChangeMany:output_type -> baton.v1.RunChanges
-	91,  // 169: baton.v1.RunService.ChangePinned:output_type -> baton.v1.RunChanges
-	91,  // 170: baton.v1.RunService.ChangeDecided:output_type -> baton.v1.RunChanges
-	91,  // 171: baton.v1.RunService.MoveMany:output_type -> baton.v1.RunChanges
-	53,  // 172: baton.v1.RunService.ListUnresolved:output_type -> baton.v1.UnresolvedPage
-	56,  // 173: baton.v1.RunService.DismissMany:output_type -> baton.v1.Dismissals
-	127, // [127:174] is the sub-list for method output_type
-	80,  // [80:127] is the sub-list for method input_type
-	80,  // [80:80] is the sub-list for extension type_name
-	80,  // [80:80] is the sub-list for extension extendee
-	0,   // [0:80] is the sub-list for field type_name
+	48,  // 43: baton.v1.RetryPlan.steps:type_name -> baton.v1.PlannedStep
+	47,  // 44: baton.v1.RetryPlan.questions:type_name -> baton.v1.RepairQuestion
+	86,  // 45: baton.v1.ListUnresolvedRequest.filter:type_name -> baton.v1.RunFilter
+	55,  // 46: baton.v1.UnresolvedPage.items:type_name -> baton.v1.ListedStep
+	55,  // 47: baton.v1.DismissStepsRequest.steps:type_name -> baton.v1.ListedStep
+	58,  // 48: baton.v1.Dismissals.items:type_name -> baton.v1.Dismissal
+	42,  // 49: baton.v1.RestartRunRequest.decisions:type_name -> baton.v1.RetryDecisions
+	42,  // 50: baton.v1.RerunStepRequest.decisions:type_name -> baton.v1.RetryDecisions
+	42,  // 51: baton.v1.PlanRepairRequest.decisions:type_name -> baton.v1.RetryDecisions
+	42,  // 52: baton.v1.SkipStepRequest.decisions:type_name -> baton.v1.RetryDecisions
+	70,  // 53: baton.v1.CreateRunTokenRequest.key:type_name -> baton.v1.TokenKey
+	102, // 54: baton.v1.RunToken.expires_at:type_name -> google.protobuf.Timestamp
+	76,  // 55: baton.v1.ListApprovalsResponse.items:type_name -> baton.v1.WaitingApproval
+	29,  // 56: baton.v1.WaitingApproval.approvers:type_name -> baton.v1.StepApprovers
+	102, // 57: baton.v1.WaitingApproval.since:type_name -> google.protobuf.Timestamp
+	102, // 58: baton.v1.WaitingApproval.due_at:type_name -> google.protobuf.Timestamp
+	78,  // 59: baton.v1.ListStepRecordsRequest.code:type_name -> baton.v1.InputTemplates
+	79,  // 60: baton.v1.InputTemplates.templates:type_name -> baton.v1.InputTemplate
+	107, // 61: baton.v1.ListStepRecordsResponse.records:type_name -> baton.v1.StepRecord
+	83,  // 62: baton.v1.RunHistory.items:type_name -> baton.v1.RunHistoryEntry
+	102, // 63: baton.v1.RunHistoryEntry.at:type_name -> google.protobuf.Timestamp
+	86,  // 64: baton.v1.ChangeRunsRequest.filter:type_name -> baton.v1.RunFilter
+	42,  // 65: baton.v1.ChangeRunsRequest.decisions:type_name -> baton.v1.RetryDecisions
+	86,  // 66: baton.v1.MoveRunsRequest.filter:type_name -> baton.v1.RunFilter
+	102, // 67: baton.v1.RunFilter.created_after:type_name -> google.protobuf.Timestamp
+	102, // 68: baton.v1.RunFilter.created_before:type_name -> google.protobuf.Timestamp
+	102, // 69: baton.v1.RunFilter.finished_after:type_name -> google.protobuf.Timestamp
+	102, // 70: baton.v1.RunFilter.finished_before:type_name -> google.protobuf.Timestamp
+	86,  // 71: baton.v1.CountRunsRequest.filter:type_name -> baton.v1.RunFilter
+	91,  // 72: baton.v1.RunCounts.counts:type_name -> baton.v1.RunStateCounts
+	89,  // 73: baton.v1.RunCounts.workflows:type_name -> baton.v1.WorkflowCounts
+	90,  // 74: baton.v1.RunCounts.activities:type_name -> baton.v1.RunActivityCounts
+	91,  // 75: baton.v1.WorkflowCounts.counts:type_name -> baton.v1.RunStateCounts
+	90,  // 76: baton.v1.WorkflowCounts.activities:type_name -> baton.v1.RunActivityCounts
+	94,  // 77: baton.v1.RunChanges.items:type_name -> baton.v1.RunChange
+	93,  // 78: baton.v1.RunChanges.groups:type_name -> baton.v1.QuestionGroup
+	47,  // 79: baton.v1.QuestionGroup.questions:type_name -> baton.v1.RepairQuestion
+	7,   // 80: baton.v1.RunAddress.start:type_name -> baton.v1.StartRunRequest
+	95,  // 81: baton.v1.SendMessageRequest.to:type_name -> baton.v1.RunAddress
+	95,  // 82: baton.v1.GetStateRequest.to:type_name -> baton.v1.RunAddress
+	101, // 83: baton.v1.PublishedState.values:type_name -> baton.v1.PublishedValue
+	1,   // 84: baton.v1.WorkflowService.Put:input_type -> baton.v1.PutWorkflowRequest
+	4,   // 85: baton.v1.WorkflowService.Get:input_type -> baton.v1.GetWorkflowRequest
+	5,   // 86: baton.v1.WorkflowService.List:input_type -> baton.v1.ListWorkflowsRequest
+	72,  // 87: baton.v1.WorkflowService.Delete:input_type -> baton.v1.DeleteWorkflowRequest
+	7,   // 88: baton.v1.RunService.Start:input_type -> baton.v1.StartRunRequest
+	14,  // 89: baton.v1.RunService.StartMany:input_type -> baton.v1.StartRunsRequest
+	14,  // 90: baton.v1.RunService.StartUnique:input_type -> baton.v1.StartRunsRequest
+	10,  // 91: baton.v1.RunService.StartEach:input_type -> baton.v1.StartEachRequest
+	14,  // 92: baton.v1.RunService.StartGroup:input_type -> baton.v1.StartRunsRequest
+	108, // 93: baton.v1.RunService.Recover:input_type -> baton.v1.RecoverRequest
+	16,  // 94: baton.v1.RunService.Get:input_type -> baton.v1.GetRunRequest
+	17,  // 95: baton.v1.RunService.GetStep:input_type -> baton.v1.GetStepRequest
+	19,  // 96: baton.v1.RunService.Watch:input_type -> baton.v1.WatchRunRequest
+	20,  // 97: baton.v1.RunService.ListLogs:input_type -> baton.v1.ListRunLogsRequest
+	23,  // 98: baton.v1.RunService.List:input_type -> baton.v1.ListRunsRequest
+	33,  // 99: baton.v1.RunService.Pause:input_type -> baton.v1.PauseRunRequest
+	35,  // 100: baton.v1.RunService.Resume:input_type -> baton.v1.ResumeRunRequest
+	37,  // 101: baton.v1.RunService.Cancel:input_type -> baton.v1.CancelRunRequest
+	39,  // 102: baton.v1.RunService.Signal:input_type -> baton.v1.SignalRunRequest
+	96,  // 103: baton.v1.RunService.Send:input_type -> baton.v1.SendMessageRequest
+	96,  // 104: baton.v1.RunService.Ask:input_type -> baton.v1.SendMessageRequest
+	99,  // 105: baton.v1.RunService.GetState:input_type -> baton.v1.GetStateRequest
+	41,  // 106: baton.v1.RunService.Retry:input_type -> baton.v1.RetryRunRequest
+	41,  // 107: baton.v1.RunService.RetryDecided:input_type -> baton.v1.RetryRunRequest
+	41,  // 108: baton.v1.RunService.RetryChecked:input_type -> baton.v1.RetryRunRequest
+	45,  // 109: baton.v1.RunService.PlanRetry:input_type -> baton.v1.PlanRetryRequest
+	49,  // 110: baton.v1.RunService.Undo:input_type -> baton.v1.UndoStepRequest
+	51,  // 111: baton.v1.RunService.Dismiss:input_type -> baton.v1.DismissStepRequest
+	59,  // 112: baton.v1.RunService.Restart:input_type -> baton.v1.RestartRunRequest
+	61,  // 113: baton.v1.RunService.Rerun:input_type -> baton.v1.RerunStepRequest
+	65,  // 114: baton.v1.RunService.Skip:input_type -> baton.v1.SkipStepRequest
+	61,  // 115: baton.v1.RunService.RerunDecided:input_type -> baton.v1.RerunStepRequest
+	65,  // 116: baton.v1.RunService.SkipDecided:input_type -> baton.v1.SkipStepRequest
+	62,  // 117: baton.v1.RunService.PlanRepair:input_type -> baton.v1.PlanRepairRequest
+	63,  // 118: baton.v1.RunService.PlanRedrive:input_type -> baton.v1.PlanRedriveRequest
+	67,  // 119: baton.v1.RunService.GetApprovalLink:input_type -> baton.v1.GetApprovalLinkRequest
+	69,  // 120: baton.v1.RunService.CreateToken:input_type -> baton.v1.CreateRunTokenRequest
+	87,  // 121: baton.v1.RunService.Count:input_type -> baton.v1.CountRunsRequest
+	74,  // 122: baton.v1.RunService.ListApprovals:input_type -> baton.v1.ListApprovalsRequest
+	81,  // 123: baton.v1.RunService.GetHistory:input_type -> baton.v1.GetRunHistoryRequest
+	77,  // 124: baton.v1.RunService.ListRecords:input_type -> baton.v1.ListStepRecordsRequest
+	84,  // 125: baton.v1.RunService.ChangeMany:input_type -> baton.v1.ChangeRunsRequest
+	84,  // 126: baton.v1.RunService.ChangePinned:input_type -> baton.v1.ChangeRunsRequest
+	84,  // 127: baton.v1.RunService.ChangeDecided:input_type -> baton.v1.ChangeRunsRequest
+	85,  // 128: baton.v1.RunService.MoveMany:input_type -> baton.v1.MoveRunsRequest
+	53,  // 129: baton.v1.RunService.ListUnresolved:input_type -> baton.v1.ListUnresolvedRequest
+	56,  // 130: baton.v1.RunService.DismissMany:input_type -> baton.v1.DismissStepsRequest
+	3,   // 131: baton.v1.WorkflowService.Put:output_type -> baton.v1.PutWorkflowResponse
+	0,   // 132: baton.v1.WorkflowService.Get:output_type -> baton.v1.Workflow
+	6,   // 133: baton.v1.WorkflowService.List:output_type -> baton.v1.ListWorkflowsResponse
+	73,  // 134: baton.v1.WorkflowService.Delete:output_type -> baton.v1.DeleteWorkflowResponse
+	9,   // 135: baton.v1.RunService.Start:output_type -> baton.v1.StartRunResponse
+	15,  // 136: baton.v1.RunService.StartMany:output_type -> baton.v1.StartRunsResponse
+	15,  // 137: baton.v1.RunService.StartUnique:output_type -> baton.v1.StartRunsResponse
+	12,  // 138: baton.v1.RunService.StartEach:output_type -> baton.v1.StartEachResponse
+	15,  // 139: baton.v1.RunService.StartGroup:output_type -> baton.v1.StartRunsResponse
+	15,  // 140: baton.v1.RunService.Recover:output_type -> baton.v1.StartRunsResponse
+	25,  // 141: baton.v1.RunService.Get:output_type -> baton.v1.Run
+	18,  // 142: baton.v1.RunService.GetStep:output_type -> baton.v1.StepDetails
+	25,  // 143: baton.v1.RunService.Watch:output_type -> baton.v1.Run
+	21,  // 144: baton.v1.RunService.ListLogs:output_type -> baton.v1.ListRunLogsResponse
+	24,  // 145: baton.v1.RunService.List:output_type -> baton.v1.ListRunsResponse
+	34,  // 146: baton.v1.RunService.Pause:output_type -> baton.v1.PauseRunResponse
+	36,  // 147: baton.v1.RunService.Resume:output_type -> baton.v1.ResumeRunResponse
+	38,  // 148: baton.v1.RunService.Cancel:output_type -> baton.v1.CancelRunResponse
+	40,  // 149: baton.v1.RunService.Signal:output_type -> baton.v1.SignalRunResponse
+	97,  // 150: baton.v1.RunService.Send:output_type -> baton.v1.SendMessageResponse
+	98,  // 151: baton.v1.RunService.Ask:output_type -> baton.v1.AskResponse
+	100, // 152: baton.v1.RunService.GetState:output_type -> baton.v1.PublishedState
+	44,  // 153: baton.v1.RunService.Retry:output_type -> baton.v1.RetryRunResponse
+	44,  // 154: baton.v1.RunService.RetryDecided:output_type -> baton.v1.RetryRunResponse
+	44,  // 155: baton.v1.RunService.RetryChecked:output_type -> baton.v1.RetryRunResponse
+	46,  // 156: baton.v1.RunService.PlanRetry:output_type -> baton.v1.RetryPlan
+	50,  // 157: baton.v1.RunService.Undo:output_type -> baton.v1.UndoStepResponse
+	52,  // 158: baton.v1.RunService.Dismiss:output_type -> baton.v1.DismissStepResponse
+	60,  // 159: baton.v1.RunService.Restart:output_type -> baton.v1.RestartRunResponse
+	64,  // 160: baton.v1.RunService.Rerun:output_type -> baton.v1.RerunStepResponse
+	66,  // 161: baton.v1.RunService.Skip:output_type -> baton.v1.SkipStepResponse
+	64,  // 162: baton.v1.RunService.RerunDecided:output_type -> baton.v1.RerunStepResponse
+	66,  // 163: baton.v1.RunService.SkipDecided:output_type -> baton.v1.SkipStepResponse
+	46,  // 164: baton.v1.RunService.PlanRepair:output_type -> baton.v1.RetryPlan
+	46,  // 165: baton.v1.RunService.PlanRedrive:output_type -> baton.v1.RetryPlan
+	68,  // 166: baton.v1.RunService.GetApprovalLink:output_type -> baton.v1.GetApprovalLinkResponse
+	71,  // 167: baton.v1.RunService.CreateToken:output_type -> baton.v1.RunToken
+	88,  // 168: baton.v1.RunService.Count:output_type -> baton.v1.RunCounts
+	75,  // 169: baton.v1.RunService.ListApprovals:output_type -> baton.v1.ListApprovalsResponse
+	82,  // 170: baton.v1.RunService.GetHistory:output_type -> baton.v1.RunHistory
+	80,  // 171: baton.v1.RunService.ListRecords:output_type -> baton.v1.ListStepRecordsResponse
+	92,  // 172: baton.v1.RunService.ChangeMany:output_type -> baton.v1.RunChanges
+	92,  // 173: baton.v1.RunService.ChangePinned:output_type -> baton.v1.RunChanges
+	92,  // 174: baton.v1.RunService.ChangeDecided:output_type -> baton.v1.RunChanges
+	92,  // 175: baton.v1.RunService.MoveMany:output_type -> baton.v1.RunChanges
+	54,  // 176: baton.v1.RunService.ListUnresolved:output_type -> baton.v1.UnresolvedPage
+	57,  // 177: baton.v1.RunService.DismissMany:output_type -> baton.v1.Dismissals
+	131, // [131:178] is the sub-list for method output_type
+	84,  // [84:131] is the sub-list for method input_type
+	84,  // [84:84] is the sub-list for extension type_name
+	84,  // [84:84] is the sub-list for extension extendee
+	0,   // [0:84] is the sub-list for field type_name
 }
 
 func init() { file_baton_v1_workflow_proto_init() }
@@ -7818,35 +8203,39 @@ func file_baton_v1_workflow_proto_init() {
 	file_baton_v1_workflow_proto_msgTypes[42].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[45].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[47].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[52].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[54].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[57].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[60].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[48].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[51].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[53].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[55].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[56].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[58].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[59].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[61].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[62].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[64].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[68].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[63].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[65].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[69].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[73].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[75].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[70].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[74].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[76].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[78].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[77].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[79].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[82].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[80].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[83].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[84].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[85].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[91].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[86].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[92].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[94].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[97].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[96].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[99].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_baton_v1_workflow_proto_rawDesc), len(file_baton_v1_workflow_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   100,
+			NumMessages:   102,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -348,7 +348,7 @@ type RunServiceClient interface {
 	// The same as Rerun and Skip.
 	RerunDecided(ctx context.Context, in *RerunStepRequest, opts ...grpc.CallOption) (*RerunStepResponse, error)
 	SkipDecided(ctx context.Context, in *SkipStepRequest, opts ...grpc.CallOption) (*SkipStepResponse, error)
-	// As PlanRetry, for a retry, a rerun or a skip.
+	// As PlanRetry, for a retry, a rerun, a skip or a restart.
 	PlanRepair(ctx context.Context, in *PlanRepairRequest, opts ...grpc.CallOption) (*RetryPlan, error)
 	// What JobService.Redrive would do with the run of one job. It changes nothing, and is refused when the redrive would be.
 	PlanRedrive(ctx context.Context, in *PlanRedriveRequest, opts ...grpc.CallOption) (*RetryPlan, error)
@@ -885,7 +885,7 @@ type RunServiceServer interface {
 	// The same as Rerun and Skip.
 	RerunDecided(context.Context, *RerunStepRequest) (*RerunStepResponse, error)
 	SkipDecided(context.Context, *SkipStepRequest) (*SkipStepResponse, error)
-	// As PlanRetry, for a retry, a rerun or a skip.
+	// As PlanRetry, for a retry, a rerun, a skip or a restart.
 	PlanRepair(context.Context, *PlanRepairRequest) (*RetryPlan, error)
 	// What JobService.Redrive would do with the run of one job. It changes nothing, and is refused when the redrive would be.
 	PlanRedrive(context.Context, *PlanRedriveRequest) (*RetryPlan, error)
