@@ -65,7 +65,9 @@ describe("a child run whose work its parent has repeated or skipped", () => {
           message: /superseded/,
         });
 
-        await runs.restart(childId, undefined, { decisions: [{ step: "*", answer: "again" }] });
+        await runs.restart(childId, undefined, {
+          decisions: [{ step: "charge@*", answer: "happened" }],
+        });
         await runs.wait(childId);
         assert.equal(chargesOf(order), count + 1);
       });
