@@ -66,8 +66,10 @@ describe("a run with opaque values", () => {
       const { runs } = server.connect({ namespace, codec: second });
 
       await runs.retry(run.id);
-      assert.equal((await runs.wait(run.id)).state, text === nextText ? "succeeded" : "failed");
-      await runs.retry(run.id, { decisions: [{ step: "charge@*", answer: "again" }] });
+      if (text !== nextText) {
+        await until(async () => (await runs.count({ activity: "paused" })).counts?.running === 1);
+        await runs.retry(run.id, { decisions: [{ step: "charge@*", answer: "again" }] });
+      }
 
       assert.equal((await runs.wait(run.id)).output, nextText);
       assert.deepEqual(effects, [

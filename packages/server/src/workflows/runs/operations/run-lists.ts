@@ -25,7 +25,7 @@ import {
   type RunFilter,
   type RunSelection,
 } from "../domain/run-filter.ts";
-import { type GivenDecision } from "../../repair-rules/domain/decisions.ts";
+import type { GivenDecision } from "../../repair-rules/domain/decisions.ts";
 import type { RunOutcome, RunSummary } from "../domain/run-view.ts";
 import type { SharedRead } from "../../../engine/background/dispatch/shared-reads.ts";
 import type { HealthQuery, WorkHealthList } from "../../../engine/diagnosis/domain/work-health.ts";
