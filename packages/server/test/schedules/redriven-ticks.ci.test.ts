@@ -53,7 +53,12 @@ describe("a redriven tick", () => {
     ["redrive", false, (client: Client, id: string) => client.redrive(id)],
     ["bulk redrive", false, (client: Client) => client.redriveMany({ task: "bill" })],
     ["retry of its run", true, (client: Client, id: string) => client.runs.retry(id)],
-    ["restart of its run", true, (client: Client, id: string) => client.runs.restart(id)],
+    [
+      "restart of its run",
+      true,
+      (client: Client, id: string) =>
+        client.runs.restart(id, undefined, { decisions: [{ step: "*", answer: "again" }] }),
+    ],
   ] as const) {
     it(`waits for the running tick after a ${way}, and says so`, async (t) => {
       const { client, failed, started, tick, finish, idle } = await aFailedSchedule(t, isRun);
@@ -65,7 +70,7 @@ describe("a redriven tick", () => {
       for (const id of [current, ...failed]) await finish(id);
 
       assert.match(holds.map(({ message }) => message).join(), /running tick of its schedule/);
-      assert.doesNotMatch(holds.map(({ message }) => message).join(), /its code cannot continue/);
+      assert.doesNotMatch(holds.map(({ message }) => message).join(), /has paused itself/);
       assert.deepEqual(started, [current, ...failed]);
       assert.equal((await idle()).failureCount, 0);
     });
