@@ -1046,15 +1046,41 @@ export type RetryPlan = {
     /** Its effect was undone, so it takes effect again. */
     readonly isNewKey: boolean;
     /** Why it needs a decision. */
-    readonly danger: "in_doubt" | "outdated" | "numbered" | "reaction" | "maybe_reversed" | "running" | "reused_value" | "changed_list" | null;
+    readonly danger: "in_doubt" | "outdated" | "reaction" | "maybe_reversed" | "running" | "reused_value" | "reused_result" | "not_reached" | null;
     /** Of a step that needs a decision. false: it is in doubt. */
     readonly hasSucceeded: boolean | null;
   })[];
   /** Of all planned steps. */
   readonly stepCount: number;
+  /** The first 1,000 effects of the tree of runs, whether or not they have answers. */
+  readonly questions: readonly ({
+    /** Its name, or STEP@RUN for a step of another run of the tree. */
+    readonly step: string;
+    readonly danger: "in_doubt" | "outdated" | "reaction" | "maybe_reversed" | "running" | "reused_value" | "reused_result" | "not_reached";
+    /** false: it is in doubt, or is running. */
+    readonly hasSucceeded: boolean;
+    /** The repair resets it even if no answer says so. */
+    readonly isDiscarded: boolean;
+    /** false: the repair needs no answer, but takes one if the effect was changed by hand. */
+    readonly isRequired: boolean;
+    /** The key under which it ran. */
+    readonly idempotencyKey: string | null;
+    /** The answers that the repair can carry out. */
+    readonly answers: readonly ("happened" | "never_happened" | "reversed" | "again" | "keep" | "not_happened")[];
+    /** From the decisions of this call, from a dismissal, or from the step of a rerun. */
+    readonly answer: "happened" | "never_happened" | "reversed" | "again" | "keep" | "not_happened" | null;
+    /** Whether the answer happened comes with a result. Absent: it takes none. */
+    readonly result: "optional" | "required" | null;
+  })[];
+  /** Of all effects. */
+  readonly questionCount: number;
+  /** Send it with the repair, so that the answers apply only to these questions. */
+  readonly questionsId: string;
+  /** One sentence on what runs with the given answers. */
+  readonly summary: string;
   /** false for executions of Conductor: the retry would be accepted, but its steps are not listed. */
   readonly isKnown: boolean;
-  /** Dangers that need no decision. The retry adds them to the run. */
+  /** The warnings that the repair adds to the run. */
   readonly warnings: readonly (string)[];
   /** How many repairs the run has accepted. Send it with the repair, so that the repair applies at most once. */
   readonly repairCount: number;
@@ -1229,9 +1255,39 @@ export type RunChanges = {
     readonly correlationId: string | null;
     /** Why it was not changed. */
     readonly refusal: string | null;
+    /** Of a retry: the group of a run that has required questions. */
+    readonly questionsId: string | null;
     /** Of a retry: the warnings that the run has after it. In a dry run, those that the retry would add. */
     readonly warning: string | null;
   })[];
+  /** Of the dry run of a retry: the runs of this page, by their questions. */
+  readonly groups: readonly ({
+    readonly questionsId: string;
+    /** Of the runs of this page that have these questions. */
+    readonly count: number;
+    /** The required ones, without keys. STEP@* stands for that step in all child runs. */
+    readonly questions: readonly ({
+      /** Its name, or STEP@RUN for a step of another run of the tree. */
+      readonly step: string;
+      readonly danger: "in_doubt" | "outdated" | "reaction" | "maybe_reversed" | "running" | "reused_value" | "reused_result" | "not_reached";
+      /** false: it is in doubt, or is running. */
+      readonly hasSucceeded: boolean;
+      /** The repair resets it even if no answer says so. */
+      readonly isDiscarded: boolean;
+      /** false: the repair needs no answer, but takes one if the effect was changed by hand. */
+      readonly isRequired: boolean;
+      /** The key under which it ran. */
+      readonly idempotencyKey: string | null;
+      /** The answers that the repair can carry out. */
+      readonly answers: readonly ("happened" | "never_happened" | "reversed" | "again" | "keep" | "not_happened")[];
+      /** From the decisions of this call, from a dismissal, or from the step of a rerun. */
+      readonly answer: "happened" | "never_happened" | "reversed" | "again" | "keep" | "not_happened" | null;
+      /** Whether the answer happened comes with a result. Absent: it takes none. */
+      readonly result: "optional" | "required" | null;
+    })[];
+    /** The first 5. */
+    readonly runIds: readonly (string)[];
+  })[] | null;
   /** Of a dry run: all that match, up to 100,000. */
   readonly matchedCount: number | null;
   /** Repeat the call with it to change the next runs. */

@@ -13,6 +13,7 @@ import {
   WatchRunRequest,
   WorkflowServiceDefinition,
 } from "@baton/sdk/contract";
+import { FACTS, type Fact } from "@baton/sdk/internal";
 
 import { forDisplay } from "../../app/display.ts";
 import type { Operations } from "../../app/operations.ts";
@@ -71,10 +72,17 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
   const newInput = (input: string): string | undefined =>
     input === "" ? undefined : checkedJson("input", input, payloadBytesMax).text;
   const rerun = (
-    { runId, step, input, decisions, repairCount }: RerunStepRequest,
+    { runId, step, input, decisions, repairCount, questionsId }: RerunStepRequest,
     operations: Operations,
   ): Promise<void> =>
-    operations.runRerun(runId, step, newInput(input), decisionsOf(decisions), repairCount);
+    operations.runRerun(
+      runId,
+      step,
+      newInput(input),
+      decisionsOf(decisions),
+      repairCount,
+      questionsId,
+    );
   const startMany = async (
     { runs }: StartRunsRequest,
     operations: Operations,
@@ -148,7 +156,12 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
         const { items, nextCursor } = await operations.runLogList(request);
         return { lines: items.map(runLogLineMessage), nextCursor };
       },
-      restart: ({ runId, input }, operations) => operations.runRestart(runId, newInput(input)),
+      restart: ({ runId, input, decisions, repairCount, questionsId }, operations) =>
+        operations.runRestart(runId, newInput(input), {
+          decisions: decisionsOf(decisions),
+          repairCount,
+          questionsId,
+        }),
       pause: ({ runId, reason }, operations) => operations.runPause(runId, presentText(reason)),
       resume: ({ runId }, operations) => operations.runResume(runId),
       cancel: ({ runId, reason, force }, operations) =>
@@ -177,14 +190,15 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
       planRetry: ({ runId, decisions }, operations) =>
         operations.runRetryPlan(runId, decisionsOf(decisions)),
       undo: ({ runId, step }, operations) => operations.runUndo(runId, step),
-      dismiss: ({ runId, step }, operations) => operations.runDismiss(runId, step),
+      dismiss: ({ runId, step, answer }, operations) =>
+        operations.runDismiss(runId, step, factOf(answer)),
       rerun,
       rerunDecided: rerun,
       skip,
       skipDecided: skip,
-      planRepair: ({ runId, kind, step, input, decisions, repairCount }, operations) =>
+      planRepair: ({ runId, kind, step, input, decisions, repairCount, questionsId }, operations) =>
         operations.runRepairPlan(runId, {
-          ...{ kind: memberOf(REPAIR_KINDS, kind), step, repairCount },
+          ...{ kind: memberOf(REPAIR_KINDS, kind), step, repairCount, questionsId },
           ...{ input: newInput(input), decisions: decisionsOf(decisions) },
         }),
       planRedrive: ({ jobId, repairCount }, operations) =>
@@ -209,8 +223,11 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
           filter: fromMessage(RunFilterSchema, filter, "filter."),
           reason: reason === undefined ? undefined : memberOf(UNRESOLVED_REASONS, reason),
         }),
-      dismissMany: ({ steps }, operations) =>
-        operations.runDismissMany(steps.map((step) => fromMessage(ListedStep, step, "steps."))),
+      dismissMany: ({ steps, answer }, operations) =>
+        operations.runDismissMany(
+          steps.map((step) => fromMessage(ListedStep, step, "steps.")),
+          factOf(answer),
+        ),
       createToken: ({ key, ...request }, operations) =>
         operations.runTokenCreate({ ...request, key: key && tokenKeyOf(key) }),
       getApprovalLink: ({ runId, step }, operations) => operations.runApprovalLink(runId, step),
@@ -220,17 +237,21 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
 }
 
 function retry(
-  { runId, decisions, repairCount }: RetryRunRequest,
+  { runId, decisions, repairCount, questionsId }: RetryRunRequest,
   operations: Operations,
 ): Promise<void> {
-  return operations.runRetry(runId, decisionsOf(decisions), repairCount);
+  return operations.runRetry(runId, decisionsOf(decisions), repairCount, questionsId);
 }
 
 function skip(
-  { runId, step, decisions, repairCount }: SkipStepRequest,
+  { runId, step, decisions, repairCount, questionsId }: SkipStepRequest,
   operations: Operations,
 ): Promise<void> {
-  return operations.runSkip(runId, step, decisionsOf(decisions), repairCount);
+  return operations.runSkip(runId, step, decisionsOf(decisions), repairCount, questionsId);
+}
+
+function factOf(answer: string | undefined): Fact | undefined {
+  return answer === undefined ? undefined : memberOf(FACTS, answer, "answer");
 }
 
 function decisionsOf(given: RetryRunRequest["decisions"]): readonly GivenDecision[] | undefined {

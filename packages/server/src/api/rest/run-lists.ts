@@ -23,7 +23,7 @@ import { reason } from "./jobs/job-change.ts";
 import { INSTANT } from "./jobs/job-filter.ts";
 import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
-import { decisionFields, decisionsOf } from "./repairs/decisions.ts";
+import { decisionFields, decisionsOf, fact } from "./repairs/decisions.ts";
 
 const time = Type.Optional(Type.String({ description: INSTANT }));
 const times = {
@@ -82,7 +82,7 @@ export function runListRoutes(app: HttpApp): void {
     operationId: "changeRuns",
     summary: "Retries, cancels, pauses or resumes the runs that match a filter",
     description:
-      "Changes up to 100 runs, newest first; repeat it with nextCursor. A retry applies to failed runs, unless states says cancelled.",
+      "Changes up to 100 runs, newest first; repeat it with nextCursor. A retry applies to failed runs, unless states says cancelled or running. With questionsId, it applies only to that group of its dry run. Without it, the decisions must completely answer exactly one group.",
     calls: ["runChangeMany"],
     body: closed({
       kind: Type.Enum(RUN_CHANGE_KINDS, { type: "string" }),
@@ -129,9 +129,10 @@ export function runListRoutes(app: HttpApp): void {
     description:
       "Takes 1 to 100 items of listUnresolvedSteps. A step that has changed since is refused, and does not stop the others.",
     calls: ["runDismissMany"],
-    body: closed({ steps: Type.Array(ListedStep) }),
+    body: closed({ steps: Type.Array(ListedStep), answer: fact }),
     response: { 200: viewOf(Dismissals), ...refusals(400, 415) },
-    handler: ({ body, operations }) => operations.runDismissMany(body.steps.map(withoutNulls)),
+    handler: ({ body, operations }) =>
+      operations.runDismissMany(body.steps.map(withoutNulls), body.answer),
   });
 
   route("POST /runs/moves", {

@@ -37,7 +37,7 @@ import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
 import { runJson } from "./run-json.ts";
 import { REPAIR_KINDS } from "../../workflows/runs/domain/retry-plan.ts";
-import { decisionFields, decisionsOf, repairCount } from "./repairs/decisions.ts";
+import { decisionFields, decisionsOf, fact, repairCount } from "./repairs/decisions.ts";
 
 const Started = Type.Object({
   runId: Type.String({ format: "uuid" }),
@@ -230,11 +230,17 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     calls: ["runRestart"],
     body: closed({
       input: Type.Optional(Type.Unknown({ description: "Default: the original input." })),
+      ...decisionFields,
+      repairCount,
     }),
     isBodyOptional: true,
     response: done,
     handler: (request) =>
-      request.operations.runRestart(request.params.id, memberText(request, "input")),
+      request.operations.runRestart(request.params.id, memberText(request, "input"), {
+        decisions: decisionsOf(request),
+        repairCount: request.body.repairCount,
+        questionsId: request.body.questionsId,
+      }),
   });
 
   route("POST /runs/:id/pause", {
@@ -291,6 +297,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
         request.params.id,
         decisionsOf(request),
         request.body.repairCount,
+        request.body.questionsId,
       ),
   });
 
@@ -305,13 +312,13 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
 
   route("POST /runs/:id/repair-plan", {
     operationId: "planRepair",
-    summary: "What a retry, a rerun or a skip would run, and which decisions it needs",
+    summary: "What a retry, a rerun, a skip or a restart would run, and which decisions it needs",
     description: "It changes nothing.",
     calls: ["runRepairPlan"],
     body: closed({
       kind: Type.Enum(REPAIR_KINDS, { type: "string" }),
       step: optional(Type.String({ description: "Of a rerun or a skip." })),
-      input: Type.Optional(Type.Unknown({ description: "Of a rerun." })),
+      input: Type.Optional(Type.Unknown({ description: "Of a rerun or a restart." })),
       ...decisionFields,
       repairCount,
     }),
@@ -323,6 +330,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
         input: memberText(request, "input"),
         decisions: decisionsOf(request),
         repairCount: request.body.repairCount,
+        questionsId: request.body.questionsId,
       }),
   });
 
@@ -341,10 +349,11 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     operationId: "dismissStep",
     summary: "Dismisses an unresolved step, and leaves its effect as it is",
     calls: ["runDismiss"],
-    body: Empty,
+    body: closed({ answer: fact }),
     isBodyOptional: true,
     response: done,
-    handler: ({ params, operations }) => operations.runDismiss(params.id, params.step),
+    handler: ({ params, body, operations }) =>
+      operations.runDismiss(params.id, params.step, body.answer),
   });
 
   route("POST /runs/:id/signals/:name", {
@@ -393,6 +402,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
         memberText(request, "input"),
         decisionsOf(request),
         request.body.repairCount,
+        request.body.questionsId,
       ),
   });
 
@@ -421,6 +431,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
         request.params.step,
         decisionsOf(request),
         request.body.repairCount,
+        request.body.questionsId,
       ),
   });
 }

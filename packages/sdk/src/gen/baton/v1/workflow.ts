@@ -506,7 +506,11 @@ export interface RetryRunRequest {
     | RetryDecisions
     | undefined;
   /** From a plan. The call is refused if the run has accepted another repair since. */
-  repairCount?: number | undefined;
+  repairCount?:
+    | number
+    | undefined;
+  /** From a plan. The call is refused if the run has other questions. */
+  questionsId?: string | undefined;
 }
 
 export interface RetryDecisions {
@@ -518,7 +522,7 @@ export interface RetryDecisions {
 export interface RetryDecision {
   /** As the plan names it, or a prefix and *. */
   step: string;
-  /** happened, not_happened, again. */
+  /** happened, never_happened, reversed, again, keep, not_happened. */
   answer: string;
   /** JSON, of a step in doubt that has happened. Empty: none. */
   result: string;
@@ -539,10 +543,43 @@ export interface RetryPlan {
   stepCount: number;
   /** False for executions of Conductor: the retry would be accepted, but its steps are not listed. */
   isKnown: boolean;
-  /** Dangers that need no decision. The retry adds them to the run. */
+  /** The warnings that the repair adds to the run. */
   warnings: string[];
   /** How many repairs the run has accepted. Send it with the repair, so that the repair applies at most once. */
   repairCount: number;
+  /** The first 1,000 effects of the tree of runs, whether or not they have answers. */
+  questions: RepairQuestion[];
+  /** Of all effects. */
+  questionCount: number;
+  /** Send it with the repair, so that the answers apply only to these questions. */
+  questionsId: string;
+  /** One sentence on what runs with the given answers. */
+  summary: string;
+}
+
+export interface RepairQuestion {
+  /** Its name, or STEP@RUN for a step of another run of the tree. */
+  step: string;
+  /** See PlannedStep. */
+  danger: string;
+  /** False: it is in doubt, or is running. */
+  hasSucceeded: boolean;
+  /** The repair resets it even if no answer says so. */
+  isDiscarded: boolean;
+  /** False: the repair needs no answer, but takes one if the effect was changed by hand. */
+  isRequired: boolean;
+  /** The key under which it ran. */
+  idempotencyKey?:
+    | string
+    | undefined;
+  /** The answers that the repair can carry out. */
+  answers: string[];
+  /** From the decisions of this call, from a dismissal, or from the step of a rerun. */
+  answer?:
+    | string
+    | undefined;
+  /** Whether the answer happened comes with a result: optional, required. Absent: it takes none. */
+  result?: string | undefined;
 }
 
 export interface PlannedStep {
@@ -557,7 +594,10 @@ export interface PlannedStep {
     | undefined;
   /** Its effect was undone, so it takes effect again. */
   isNewKey: boolean;
-  /** Why it needs a decision: in_doubt, outdated, numbered, reaction, maybe_reversed, running, reused_value. */
+  /**
+   * Why it needs a decision: in_doubt, outdated, reaction, maybe_reversed, running, reused_value, reused_result,
+   * not_reached.
+   */
   danger?:
     | string
     | undefined;
@@ -576,6 +616,8 @@ export interface UndoStepResponse {
 export interface DismissStepRequest {
   runId: string;
   step: string;
+  /** What is true of the effect: happened, never_happened, reversed. Absent: a later repair asks. */
+  answer?: string | undefined;
 }
 
 export interface DismissStepResponse {
@@ -616,6 +658,8 @@ export interface ListedStep {
 
 export interface DismissStepsRequest {
   steps: ListedStep[];
+  /** What is true of the effect: happened, never_happened, reversed. Absent: a later repair asks. */
+  answer?: string | undefined;
 }
 
 export interface Dismissals {
@@ -634,6 +678,15 @@ export interface RestartRunRequest {
   runId: string;
   /** JSON. Empty: its own. */
   input: string;
+  decisions?:
+    | RetryDecisions
+    | undefined;
+  /** From a plan. The call is refused if the run has accepted another repair since. */
+  repairCount?:
+    | number
+    | undefined;
+  /** From a plan. The call is refused if the run has other questions. */
+  questionsId?: string | undefined;
 }
 
 export interface RestartRunResponse {
@@ -648,22 +701,30 @@ export interface RerunStepRequest {
     | RetryDecisions
     | undefined;
   /** From a plan. The call is refused if the run has accepted another repair since. */
-  repairCount?: number | undefined;
+  repairCount?:
+    | number
+    | undefined;
+  /** From a plan. The call is refused if the run has other questions. */
+  questionsId?: string | undefined;
 }
 
 export interface PlanRepairRequest {
   runId: string;
-  /** retry, rerun, skip. */
+  /** retry, rerun, skip, restart. */
   kind: string;
   /** Of a rerun or a skip. */
   step: string;
-  /** Of a rerun. */
+  /** Of a rerun or a restart. */
   input: string;
   decisions?:
     | RetryDecisions
     | undefined;
   /** From a plan. The call is refused if the run has accepted another repair since. */
-  repairCount?: number | undefined;
+  repairCount?:
+    | number
+    | undefined;
+  /** From a plan. The call is refused if the run has other questions. */
+  questionsId?: string | undefined;
 }
 
 export interface PlanRedriveRequest {
@@ -683,7 +744,11 @@ export interface SkipStepRequest {
     | RetryDecisions
     | undefined;
   /** From a plan. The call is refused if the run has accepted another repair since. */
-  repairCount?: number | undefined;
+  repairCount?:
+    | number
+    | undefined;
+  /** From a plan. The call is refused if the run has other questions. */
+  questionsId?: string | undefined;
 }
 
 export interface SkipStepResponse {
@@ -872,8 +937,12 @@ export interface ChangeRunsRequest {
   /** 1 to 100, default 100. A page that has taken 5 seconds ends early, so follow next_cursor until it is absent. */
   limit?: number | undefined;
   cursor: string;
-  /** Of a retry. Each counts for the runs whose plans ask about its step. */
-  decisions?: RetryDecisions | undefined;
+  /** Of a retry. Without questions_id, they must completely answer exactly one group of the runs that match. */
+  decisions?:
+    | RetryDecisions
+    | undefined;
+  /** Of a retry: only the runs of this group of a dry run are retried. */
+  questionsId?: string | undefined;
 }
 
 export interface MoveRunsRequest {
@@ -960,6 +1029,18 @@ export interface RunChanges {
     | undefined;
   /** Repeat the call with it to change the next runs. Empty on the last page. */
   nextCursor: string;
+  /** Of the dry run of a retry: the runs of this page, by their questions. */
+  groups: QuestionGroup[];
+}
+
+export interface QuestionGroup {
+  questionsId: string;
+  /** Of the runs that have these questions. */
+  count: number;
+  /** The required ones, without keys. STEP@* stands for that step in all child runs. */
+  questions: RepairQuestion[];
+  /** The first 5. */
+  runIds: string[];
 }
 
 export interface RunChange {
@@ -973,7 +1054,11 @@ export interface RunChange {
     | string
     | undefined;
   /** Of a retry: the warnings that the run has after it. In a dry run, those that the retry would add. */
-  warning?: string | undefined;
+  warning?:
+    | string
+    | undefined;
+  /** Of a retry: the group of a run that has required questions. */
+  questionsId?: string | undefined;
 }
 
 /** Either run_id, or workflow and key. */
@@ -5037,7 +5122,7 @@ export const SignalRunResponse: MessageFns<SignalRunResponse> = {
 };
 
 function createBaseRetryRunRequest(): RetryRunRequest {
-  return { runId: "", decisions: undefined, repairCount: undefined };
+  return { runId: "", decisions: undefined, repairCount: undefined, questionsId: undefined };
 }
 
 export const RetryRunRequest: MessageFns<RetryRunRequest> = {
@@ -5050,6 +5135,9 @@ export const RetryRunRequest: MessageFns<RetryRunRequest> = {
     }
     if (message.repairCount !== undefined) {
       writer.uint32(24).int32(message.repairCount);
+    }
+    if (message.questionsId !== undefined) {
+      writer.uint32(34).string(message.questionsId);
     }
     return writer;
   },
@@ -5091,6 +5179,14 @@ export const RetryRunRequest: MessageFns<RetryRunRequest> = {
             message.repairCount = reader.int32();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.questionsId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5113,6 +5209,7 @@ export const RetryRunRequest: MessageFns<RetryRunRequest> = {
       ? RetryDecisions.fromPartial(object.decisions)
       : undefined;
     message.repairCount = object.repairCount ?? undefined;
+    message.questionsId = object.questionsId ?? undefined;
     return message;
   },
 };
@@ -5376,7 +5473,17 @@ export const PlanRetryRequest: MessageFns<PlanRetryRequest> = {
 };
 
 function createBaseRetryPlan(): RetryPlan {
-  return { steps: [], stepCount: 0, isKnown: false, warnings: [], repairCount: 0 };
+  return {
+    steps: [],
+    stepCount: 0,
+    isKnown: false,
+    warnings: [],
+    repairCount: 0,
+    questions: [],
+    questionCount: 0,
+    questionsId: "",
+    summary: "",
+  };
 }
 
 export const RetryPlan: MessageFns<RetryPlan> = {
@@ -5395,6 +5502,18 @@ export const RetryPlan: MessageFns<RetryPlan> = {
     }
     if (message.repairCount !== 0) {
       writer.uint32(40).int32(message.repairCount);
+    }
+    for (const v of message.questions ?? []) {
+      RepairQuestion.encode(v!, writer.uint32(50).fork()).join();
+    }
+    if (message.questionCount !== 0) {
+      writer.uint32(56).int32(message.questionCount);
+    }
+    if (message.questionsId !== "") {
+      writer.uint32(66).string(message.questionsId);
+    }
+    if (message.summary !== "") {
+      writer.uint32(74).string(message.summary);
     }
     return writer;
   },
@@ -5452,6 +5571,38 @@ export const RetryPlan: MessageFns<RetryPlan> = {
             message.repairCount = reader.int32();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.questions.push(RepairQuestion.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.questionCount = reader.int32();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.questionsId = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.summary = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5474,6 +5625,171 @@ export const RetryPlan: MessageFns<RetryPlan> = {
     message.isKnown = object.isKnown ?? false;
     message.warnings = object.warnings?.map((e) => e) || [];
     message.repairCount = object.repairCount ?? 0;
+    message.questions = object.questions?.map((e) => RepairQuestion.fromPartial(e)) || [];
+    message.questionCount = object.questionCount ?? 0;
+    message.questionsId = object.questionsId ?? "";
+    message.summary = object.summary ?? "";
+    return message;
+  },
+};
+
+function createBaseRepairQuestion(): RepairQuestion {
+  return {
+    step: "",
+    danger: "",
+    hasSucceeded: false,
+    isDiscarded: false,
+    isRequired: false,
+    idempotencyKey: undefined,
+    answers: [],
+    answer: undefined,
+    result: undefined,
+  };
+}
+
+export const RepairQuestion: MessageFns<RepairQuestion> = {
+  encode(message: RepairQuestion, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.step !== "") {
+      writer.uint32(10).string(message.step);
+    }
+    if (message.danger !== "") {
+      writer.uint32(18).string(message.danger);
+    }
+    if (message.hasSucceeded !== false) {
+      writer.uint32(24).bool(message.hasSucceeded);
+    }
+    if (message.isDiscarded !== false) {
+      writer.uint32(32).bool(message.isDiscarded);
+    }
+    if (message.isRequired !== false) {
+      writer.uint32(40).bool(message.isRequired);
+    }
+    if (message.idempotencyKey !== undefined) {
+      writer.uint32(50).string(message.idempotencyKey);
+    }
+    for (const v of message.answers ?? []) {
+      writer.uint32(58).string(v!);
+    }
+    if (message.answer !== undefined) {
+      writer.uint32(66).string(message.answer);
+    }
+    if (message.result !== undefined) {
+      writer.uint32(74).string(message.result);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RepairQuestion {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRepairQuestion();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.step = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.danger = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.hasSucceeded = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.isDiscarded = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isRequired = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.idempotencyKey = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.answers.push(reader.string());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.answer = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.result = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RepairQuestion>, I>>(base?: I): RepairQuestion {
+    return RepairQuestion.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RepairQuestion>, I>>(object: I): RepairQuestion {
+    const message = createBaseRepairQuestion();
+    message.step = object.step ?? "";
+    message.danger = object.danger ?? "";
+    message.hasSucceeded = object.hasSucceeded ?? false;
+    message.isDiscarded = object.isDiscarded ?? false;
+    message.isRequired = object.isRequired ?? false;
+    message.idempotencyKey = object.idempotencyKey ?? undefined;
+    message.answers = object.answers?.map((e) => e) || [];
+    message.answer = object.answer ?? undefined;
+    message.result = object.result ?? undefined;
     return message;
   },
 };
@@ -5711,7 +6027,7 @@ export const UndoStepResponse: MessageFns<UndoStepResponse> = {
 };
 
 function createBaseDismissStepRequest(): DismissStepRequest {
-  return { runId: "", step: "" };
+  return { runId: "", step: "", answer: undefined };
 }
 
 export const DismissStepRequest: MessageFns<DismissStepRequest> = {
@@ -5721,6 +6037,9 @@ export const DismissStepRequest: MessageFns<DismissStepRequest> = {
     }
     if (message.step !== "") {
       writer.uint32(18).string(message.step);
+    }
+    if (message.answer !== undefined) {
+      writer.uint32(26).string(message.answer);
     }
     return writer;
   },
@@ -5754,6 +6073,14 @@ export const DismissStepRequest: MessageFns<DismissStepRequest> = {
             message.step = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.answer = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5773,6 +6100,7 @@ export const DismissStepRequest: MessageFns<DismissStepRequest> = {
     const message = createBaseDismissStepRequest();
     message.runId = object.runId ?? "";
     message.step = object.step ?? "";
+    message.answer = object.answer ?? undefined;
     return message;
   },
 };
@@ -6096,13 +6424,16 @@ export const ListedStep: MessageFns<ListedStep> = {
 };
 
 function createBaseDismissStepsRequest(): DismissStepsRequest {
-  return { steps: [] };
+  return { steps: [], answer: undefined };
 }
 
 export const DismissStepsRequest: MessageFns<DismissStepsRequest> = {
   encode(message: DismissStepsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.steps ?? []) {
       ListedStep.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.answer !== undefined) {
+      writer.uint32(18).string(message.answer);
     }
     return writer;
   },
@@ -6128,6 +6459,14 @@ export const DismissStepsRequest: MessageFns<DismissStepsRequest> = {
             message.steps.push(ListedStep.decode(reader, reader.uint32()));
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.answer = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6146,6 +6485,7 @@ export const DismissStepsRequest: MessageFns<DismissStepsRequest> = {
   fromPartial<I extends Exact<DeepPartial<DismissStepsRequest>, I>>(object: I): DismissStepsRequest {
     const message = createBaseDismissStepsRequest();
     message.steps = object.steps?.map((e) => ListedStep.fromPartial(e)) || [];
+    message.answer = object.answer ?? undefined;
     return message;
   },
 };
@@ -6285,7 +6625,7 @@ export const Dismissal: MessageFns<Dismissal> = {
 };
 
 function createBaseRestartRunRequest(): RestartRunRequest {
-  return { runId: "", input: "" };
+  return { runId: "", input: "", decisions: undefined, repairCount: undefined, questionsId: undefined };
 }
 
 export const RestartRunRequest: MessageFns<RestartRunRequest> = {
@@ -6295,6 +6635,15 @@ export const RestartRunRequest: MessageFns<RestartRunRequest> = {
     }
     if (message.input !== "") {
       writer.uint32(18).string(message.input);
+    }
+    if (message.decisions !== undefined) {
+      RetryDecisions.encode(message.decisions, writer.uint32(26).fork()).join();
+    }
+    if (message.repairCount !== undefined) {
+      writer.uint32(32).int32(message.repairCount);
+    }
+    if (message.questionsId !== undefined) {
+      writer.uint32(42).string(message.questionsId);
     }
     return writer;
   },
@@ -6328,6 +6677,30 @@ export const RestartRunRequest: MessageFns<RestartRunRequest> = {
             message.input = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.decisions = RetryDecisions.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.repairCount = reader.int32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.questionsId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6347,6 +6720,11 @@ export const RestartRunRequest: MessageFns<RestartRunRequest> = {
     const message = createBaseRestartRunRequest();
     message.runId = object.runId ?? "";
     message.input = object.input ?? "";
+    message.decisions = (object.decisions !== undefined && object.decisions !== null)
+      ? RetryDecisions.fromPartial(object.decisions)
+      : undefined;
+    message.repairCount = object.repairCount ?? undefined;
+    message.questionsId = object.questionsId ?? undefined;
     return message;
   },
 };
@@ -6395,7 +6773,7 @@ export const RestartRunResponse: MessageFns<RestartRunResponse> = {
 };
 
 function createBaseRerunStepRequest(): RerunStepRequest {
-  return { runId: "", step: "", input: "", decisions: undefined, repairCount: undefined };
+  return { runId: "", step: "", input: "", decisions: undefined, repairCount: undefined, questionsId: undefined };
 }
 
 export const RerunStepRequest: MessageFns<RerunStepRequest> = {
@@ -6414,6 +6792,9 @@ export const RerunStepRequest: MessageFns<RerunStepRequest> = {
     }
     if (message.repairCount !== undefined) {
       writer.uint32(40).int32(message.repairCount);
+    }
+    if (message.questionsId !== undefined) {
+      writer.uint32(50).string(message.questionsId);
     }
     return writer;
   },
@@ -6471,6 +6852,14 @@ export const RerunStepRequest: MessageFns<RerunStepRequest> = {
             message.repairCount = reader.int32();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.questionsId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6495,12 +6884,21 @@ export const RerunStepRequest: MessageFns<RerunStepRequest> = {
       ? RetryDecisions.fromPartial(object.decisions)
       : undefined;
     message.repairCount = object.repairCount ?? undefined;
+    message.questionsId = object.questionsId ?? undefined;
     return message;
   },
 };
 
 function createBasePlanRepairRequest(): PlanRepairRequest {
-  return { runId: "", kind: "", step: "", input: "", decisions: undefined, repairCount: undefined };
+  return {
+    runId: "",
+    kind: "",
+    step: "",
+    input: "",
+    decisions: undefined,
+    repairCount: undefined,
+    questionsId: undefined,
+  };
 }
 
 export const PlanRepairRequest: MessageFns<PlanRepairRequest> = {
@@ -6522,6 +6920,9 @@ export const PlanRepairRequest: MessageFns<PlanRepairRequest> = {
     }
     if (message.repairCount !== undefined) {
       writer.uint32(48).int32(message.repairCount);
+    }
+    if (message.questionsId !== undefined) {
+      writer.uint32(58).string(message.questionsId);
     }
     return writer;
   },
@@ -6587,6 +6988,14 @@ export const PlanRepairRequest: MessageFns<PlanRepairRequest> = {
             message.repairCount = reader.int32();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.questionsId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6612,6 +7021,7 @@ export const PlanRepairRequest: MessageFns<PlanRepairRequest> = {
       ? RetryDecisions.fromPartial(object.decisions)
       : undefined;
     message.repairCount = object.repairCount ?? undefined;
+    message.questionsId = object.questionsId ?? undefined;
     return message;
   },
 };
@@ -6739,7 +7149,7 @@ export const RerunStepResponse: MessageFns<RerunStepResponse> = {
 };
 
 function createBaseSkipStepRequest(): SkipStepRequest {
-  return { runId: "", step: "", decisions: undefined, repairCount: undefined };
+  return { runId: "", step: "", decisions: undefined, repairCount: undefined, questionsId: undefined };
 }
 
 export const SkipStepRequest: MessageFns<SkipStepRequest> = {
@@ -6755,6 +7165,9 @@ export const SkipStepRequest: MessageFns<SkipStepRequest> = {
     }
     if (message.repairCount !== undefined) {
       writer.uint32(32).int32(message.repairCount);
+    }
+    if (message.questionsId !== undefined) {
+      writer.uint32(42).string(message.questionsId);
     }
     return writer;
   },
@@ -6804,6 +7217,14 @@ export const SkipStepRequest: MessageFns<SkipStepRequest> = {
             message.repairCount = reader.int32();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.questionsId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6827,6 +7248,7 @@ export const SkipStepRequest: MessageFns<SkipStepRequest> = {
       ? RetryDecisions.fromPartial(object.decisions)
       : undefined;
     message.repairCount = object.repairCount ?? undefined;
+    message.questionsId = object.questionsId ?? undefined;
     return message;
   },
 };
@@ -8371,6 +8793,7 @@ function createBaseChangeRunsRequest(): ChangeRunsRequest {
     limit: undefined,
     cursor: "",
     decisions: undefined,
+    questionsId: undefined,
   };
 }
 
@@ -8396,6 +8819,9 @@ export const ChangeRunsRequest: MessageFns<ChangeRunsRequest> = {
     }
     if (message.decisions !== undefined) {
       RetryDecisions.encode(message.decisions, writer.uint32(58).fork()).join();
+    }
+    if (message.questionsId !== undefined) {
+      writer.uint32(66).string(message.questionsId);
     }
     return writer;
   },
@@ -8469,6 +8895,14 @@ export const ChangeRunsRequest: MessageFns<ChangeRunsRequest> = {
             message.decisions = RetryDecisions.decode(reader, reader.uint32());
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.questionsId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -8497,6 +8931,7 @@ export const ChangeRunsRequest: MessageFns<ChangeRunsRequest> = {
     message.decisions = (object.decisions !== undefined && object.decisions !== null)
       ? RetryDecisions.fromPartial(object.decisions)
       : undefined;
+    message.questionsId = object.questionsId ?? undefined;
     return message;
   },
 };
@@ -9250,7 +9685,7 @@ export const RunStateCounts: MessageFns<RunStateCounts> = {
 };
 
 function createBaseRunChanges(): RunChanges {
-  return { items: [], matchedCount: undefined, nextCursor: "" };
+  return { items: [], matchedCount: undefined, nextCursor: "", groups: [] };
 }
 
 export const RunChanges: MessageFns<RunChanges> = {
@@ -9263,6 +9698,9 @@ export const RunChanges: MessageFns<RunChanges> = {
     }
     if (message.nextCursor !== "") {
       writer.uint32(26).string(message.nextCursor);
+    }
+    for (const v of message.groups ?? []) {
+      QuestionGroup.encode(v!, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -9304,6 +9742,14 @@ export const RunChanges: MessageFns<RunChanges> = {
             message.nextCursor = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.groups.push(QuestionGroup.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -9324,12 +9770,111 @@ export const RunChanges: MessageFns<RunChanges> = {
     message.items = object.items?.map((e) => RunChange.fromPartial(e)) || [];
     message.matchedCount = object.matchedCount ?? undefined;
     message.nextCursor = object.nextCursor ?? "";
+    message.groups = object.groups?.map((e) => QuestionGroup.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseQuestionGroup(): QuestionGroup {
+  return { questionsId: "", count: 0, questions: [], runIds: [] };
+}
+
+export const QuestionGroup: MessageFns<QuestionGroup> = {
+  encode(message: QuestionGroup, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.questionsId !== "") {
+      writer.uint32(10).string(message.questionsId);
+    }
+    if (message.count !== 0) {
+      writer.uint32(16).int32(message.count);
+    }
+    for (const v of message.questions ?? []) {
+      RepairQuestion.encode(v!, writer.uint32(26).fork()).join();
+    }
+    for (const v of message.runIds ?? []) {
+      writer.uint32(34).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): QuestionGroup {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseQuestionGroup();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.questionsId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.count = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.questions.push(RepairQuestion.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.runIds.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<QuestionGroup>, I>>(base?: I): QuestionGroup {
+    return QuestionGroup.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<QuestionGroup>, I>>(object: I): QuestionGroup {
+    const message = createBaseQuestionGroup();
+    message.questionsId = object.questionsId ?? "";
+    message.count = object.count ?? 0;
+    message.questions = object.questions?.map((e) => RepairQuestion.fromPartial(e)) || [];
+    message.runIds = object.runIds?.map((e) => e) || [];
     return message;
   },
 };
 
 function createBaseRunChange(): RunChange {
-  return { runId: "", workflow: "", correlationId: undefined, refusal: undefined, warning: undefined };
+  return {
+    runId: "",
+    workflow: "",
+    correlationId: undefined,
+    refusal: undefined,
+    warning: undefined,
+    questionsId: undefined,
+  };
 }
 
 export const RunChange: MessageFns<RunChange> = {
@@ -9348,6 +9893,9 @@ export const RunChange: MessageFns<RunChange> = {
     }
     if (message.warning !== undefined) {
       writer.uint32(42).string(message.warning);
+    }
+    if (message.questionsId !== undefined) {
+      writer.uint32(50).string(message.questionsId);
     }
     return writer;
   },
@@ -9405,6 +9953,14 @@ export const RunChange: MessageFns<RunChange> = {
             message.warning = reader.string();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.questionsId = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -9427,6 +9983,7 @@ export const RunChange: MessageFns<RunChange> = {
     message.correlationId = object.correlationId ?? undefined;
     message.refusal = object.refusal ?? undefined;
     message.warning = object.warning ?? undefined;
+    message.questionsId = object.questionsId ?? undefined;
     return message;
   },
 };
@@ -10409,7 +10966,7 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** As PlanRetry, for a retry, a rerun or a skip. */
+    /** As PlanRetry, for a retry, a rerun, a skip or a restart. */
     planRepair: {
       name: "PlanRepair",
       requestType: PlanRepairRequest as typeof PlanRepairRequest,
@@ -10828,7 +11385,7 @@ export const RunServiceService = {
     responseSerialize: (value: SkipStepResponse): Buffer => Buffer.from(SkipStepResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SkipStepResponse => SkipStepResponse.decode(value),
   },
-  /** As PlanRetry, for a retry, a rerun or a skip. */
+  /** As PlanRetry, for a retry, a rerun, a skip or a restart. */
   planRepair: {
     path: "/baton.v1.RunService/PlanRepair" as const,
     requestStream: false as const,
@@ -11034,7 +11591,7 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   /** The same as Rerun and Skip. */
   rerunDecided: handleUnaryCall<RerunStepRequest, RerunStepResponse>;
   skipDecided: handleUnaryCall<SkipStepRequest, SkipStepResponse>;
-  /** As PlanRetry, for a retry, a rerun or a skip. */
+  /** As PlanRetry, for a retry, a rerun, a skip or a restart. */
   planRepair: handleUnaryCall<PlanRepairRequest, RetryPlan>;
   /** What JobService.Redrive would do with the run of one job. It changes nothing, and is refused when the redrive would be. */
   planRedrive: handleUnaryCall<PlanRedriveRequest, RetryPlan>;
@@ -11511,7 +12068,7 @@ export interface RunServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SkipStepResponse) => void,
   ): ClientUnaryCall;
-  /** As PlanRetry, for a retry, a rerun or a skip. */
+  /** As PlanRetry, for a retry, a rerun, a skip or a restart. */
   planRepair(
     request: PlanRepairRequest,
     callback: (error: ServiceError | null, response: RetryPlan) => void,

@@ -1,5 +1,5 @@
 /** The decisions in the body of a retry. */
-import { ANSWERS } from "@baton/sdk/internal";
+import { ANSWERS, FACTS } from "@baton/sdk/internal";
 import { Type, type Static } from "@fastify/type-provider-typebox";
 
 import { exactJson } from "../../../base/json/exact-json.ts";
@@ -25,8 +25,21 @@ export const decisionFields = {
         "About the steps whose action in the plan of the repair is decide. The repair is refused until each of them has a decision.",
     }),
   ),
+  questionsId: Type.Optional(
+    Type.String({
+      description: "From the plan. A run that has other questions refuses the decisions.",
+    }),
+  ),
   requireDecisions,
 };
+
+/** The `answer` of a dismissal. */
+export const fact = Type.Optional(
+  Type.Enum(FACTS, {
+    type: "string",
+    description: "What is true of the step's effect. Without it, a later repair asks.",
+  }),
+);
 
 export const repairCount = Type.Optional(
   Type.Integer({

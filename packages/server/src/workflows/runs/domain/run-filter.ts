@@ -6,7 +6,7 @@ import { isUuid } from "../../../base/job-id.ts";
 import type { SpecProblem } from "../../../base/names.ts";
 import { instant, optional, resource, type View } from "../../../base/schema.ts";
 import { checkFilter } from "../../../engine/jobs/domain/check-spec.ts";
-import { RunActivity, RunStateSchema } from "./run-schemas.ts";
+import { RepairQuestion, RunActivity, RunStateSchema } from "./run-schemas.ts";
 
 export const RunFilterSchema = Type.Object(
   {
@@ -110,6 +110,16 @@ export type RunCountsView = View<typeof RunCounts>;
 export const RUN_CHANGE_KINDS = ["retry", "cancel", "pause", "resume"] as const;
 export type RunChangeKind = (typeof RUN_CHANGE_KINDS)[number];
 
+const QuestionGroup = resource({
+  questionsId: Type.String(),
+  count: Type.Integer({ description: "Of the runs of this page that have these questions." }),
+  questions: Type.Array(RepairQuestion, {
+    description: "The required ones, without keys. STEP@* stands for that step in all child runs.",
+  }),
+  runIds: Type.Array(Type.String({ format: "uuid" }), { description: "The first 5." }),
+});
+export type QuestionGroupView = View<typeof QuestionGroup>;
+
 export const RunChanges = resource(
   {
     items: Type.Array(
@@ -118,6 +128,11 @@ export const RunChanges = resource(
         workflow: Type.String(),
         correlationId: optional(Type.String()),
         refusal: optional(Type.String({ description: "Why it was not changed." })),
+        questionsId: optional(
+          Type.String({
+            description: "Of a retry: the group of a run that has required questions.",
+          }),
+        ),
         warning: optional(
           Type.String({
             description:
@@ -126,6 +141,11 @@ export const RunChanges = resource(
         ),
       }),
       { description: "The runs of this page, newest first." },
+    ),
+    groups: optional(
+      Type.Array(QuestionGroup, {
+        description: "Of the dry run of a retry: the runs of this page, by their questions.",
+      }),
     ),
     matchedCount: optional(
       Type.Integer({ description: "Of a dry run: all that match, up to 100,000." }),

@@ -248,7 +248,7 @@ export const Run = resource(
   { $id: "Run" },
 );
 
-const RepairQuestion = resource({
+export const RepairQuestion = resource({
   step: Type.String({
     description: "Its name, or STEP@RUN for a step of another run of the tree.",
   }),
