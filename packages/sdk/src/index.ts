@@ -262,7 +262,10 @@ export { definePlugin, isPlugin } from "./plugins/plugin.ts";
 export type { Plugin, PluginContext, PluginOptions } from "./plugins/plugin.ts";
 export type { SearchHit, SearchOptions, SearchPage } from "./jobs/search.ts";
 export type {
+  ChangeRunsOptions,
   PlannedStep,
+  QuestionGroup,
+  RepairQuestion,
   RetryPlan,
   RunChange,
   RunCounts,
@@ -274,7 +277,12 @@ export type {
   RunTriage,
   WaitingApproval,
 } from "./workflows/run-triage.ts";
-export type { RedriveOptions, RetryOptions, RetryDecision } from "./workflows/step-decisions.ts";
+export type {
+  DismissOptions,
+  RedriveOptions,
+  RetryOptions,
+  RetryDecision,
+} from "./workflows/step-decisions.ts";
 export type { RunToken, RunTokenOptions, RunTokens, TokenKey } from "./workflows/run-tokens.ts";
 export type { RunFilter } from "./workflows/run-filter.ts";
 export type { FunctionCheck } from "./workflows/workflow-views.ts";

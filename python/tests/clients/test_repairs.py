@@ -40,7 +40,7 @@ def test_a_retry_asks_about_a_refunded_charge_and_takes_the_answers(baton):
     with pytest.raises(BatonError, match="decision"):
         run.retry()
 
-    run.retry([Decision("charge", "not_happened"), Decision("refund", "again")])
+    run.retry([Decision("charge", "reversed"), Decision("refund", "again")])
 
     run.result()
     assert effects == ["charge", "refund", "charge", "ship"]
@@ -49,13 +49,31 @@ def test_a_retry_asks_about_a_refunded_charge_and_takes_the_answers(baton):
 def test_a_retry_with_the_count_of_an_old_plan_is_refused(baton):
     run, effects = a_refunded_order(baton)
     count = run.plan_retry([]).repair_count
-    decisions = [Decision("charge", "not_happened"), Decision("refund", "again")]
+    decisions = [Decision("charge", "reversed"), Decision("refund", "again")]
     run.retry(decisions, repair_count=count)
     run.result()
 
     with pytest.raises(BatonError, match="repair count is 1, not 0"):
         run.retry(decisions, repair_count=count)
 
+    assert effects == ["charge", "refund", "charge", "ship"]
+
+
+def test_a_retry_is_refused_with_the_id_of_other_questions(baton):
+    run, effects = a_refunded_order(baton)
+    decisions = [Decision("charge", "reversed"), Decision("refund", "again")]
+    plan = run.plan_retry(decisions)
+    assert {one.step: one.answer for one in plan.questions} == {
+        "charge": "reversed",
+        "refund": "again",
+    }
+    assert "charge takes effect again" in plan.summary
+    with pytest.raises(BatonError, match="other questions"):
+        run.retry(decisions, questions_id="0" * 12)
+
+    run.retry(decisions, questions_id=plan.questions_id)
+
+    run.result()
     assert effects == ["charge", "refund", "charge", "ship"]
 
 

@@ -1257,7 +1257,7 @@ export type RunChanges = {
     readonly refusal: string | null;
     /** Of a retry: the group of a run that has required questions. */
     readonly questionsId: string | null;
-    /** Of a retry: the warnings that the run has after it. In a dry run, those that the retry would add. */
+    /** Of a retry: the warnings that it adds to the run. */
     readonly warning: string | null;
   })[];
   /** Of the dry run of a retry: the runs of this page, by their questions. */

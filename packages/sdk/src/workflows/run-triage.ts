@@ -1,5 +1,6 @@
 /** The part of the client that is about approvals, histories, unresolved steps, and changes of many runs. */
 import { BatonError, refuse } from "../base/errors.ts";
+import { jsonText } from "../base/json-text.ts";
 import { checkOptionNames } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
 import { toView, type View } from "../base/view.ts";
@@ -8,7 +9,7 @@ import { refuseEmpty } from "../jobs/filter.ts";
 import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
 import { toWireRunFilter, type RunFilter } from "./run-filter.ts";
-import { repairCountOf, toWireDecisions, type RetryOptions } from "./step-decisions.ts";
+import { factOf, toWireAnswers, type DismissOptions, type RetryOptions } from "./step-decisions.ts";
 import { toStepDetails } from "./workflow-message.ts";
 import type { StepDetails } from "./workflow-views.ts";
 
@@ -18,6 +19,8 @@ export interface RunChange extends View<wire.RunChange> {}
 export interface RunCounts extends View<wire.RunCounts> {}
 export interface RetryPlan extends View<wire.RetryPlan> {}
 export interface PlannedStep extends View<wire.PlannedStep> {}
+export interface RepairQuestion extends View<wire.RepairQuestion> {}
+export interface QuestionGroup extends View<wire.QuestionGroup> {}
 
 export interface ListedStep extends View<wire.ListedStep> {}
 export interface Dismissal extends View<wire.Dismissal> {}
@@ -30,6 +33,17 @@ export interface UnresolvedFilter extends RunFilter {
 
 /** What a server takes in one call. */
 const DISMISSED_MAX = 100;
+/** As many as a server names for one page. */
+const GROUP_RUN_IDS_MAX = 5;
+
+export interface ChangeRunsOptions {
+  /** Of a retry. Without `questionsId`, they must completely answer exactly one group of the runs that match. */
+  readonly decisions?: RetryOptions["decisions"];
+  /** Of a retry: a group of `planRetryMany`. The other runs are left out, each with a `refusal`. */
+  readonly questionsId?: string | undefined;
+  readonly reason?: string | undefined;
+  readonly isDryRun?: boolean | undefined;
+}
 
 export interface MoveOptions {
   /** A code version that a connected worker has. */
@@ -53,6 +67,8 @@ export interface RunTriage {
   planRerun(id: string, step: string, options?: RetryOptions): Promise<RetryPlan>;
   /** The same for `skip`. */
   planSkip(id: string, step: string, options?: RetryOptions): Promise<RetryPlan>;
+  /** The same for `restart`. */
+  planRestart(id: string, input?: unknown, options?: RetryOptions): Promise<RetryPlan>;
   /**
    * Starts the compensation of an unresolved step. A run that has ended runs until that is done, so `wait` gives the result.
    *
@@ -60,11 +76,14 @@ export interface RunTriage {
    */
   undo(id: string, step: string): Promise<void>;
   /** Takes a step off the unresolved ones, and leaves its effect as it is. @throws BatonError run_not_found, step_not_found, change_refused */
-  dismiss(id: string, step: string): Promise<void>;
+  dismiss(id: string, step: string, options?: DismissOptions): Promise<void>;
   /** The unresolved steps of the runs that match, those of the newest runs first. */
   unresolved(filter?: UnresolvedFilter): AsyncIterable<ListedStep>;
   /** Dismisses steps that `unresolved` has listed. One that has changed since has a `refusal`, and does not stop the others. */
-  dismissMany(steps: readonly ListedStep[]): Promise<readonly Dismissal[]>;
+  dismissMany(
+    steps: readonly ListedStep[],
+    options?: DismissOptions,
+  ): Promise<readonly Dismissal[]>;
   /**
    * Changes all runs that match, newest first. A run that refuses has a `refusal`, and does not stop the others.
    * Without `states`, a retry applies to failed runs.
@@ -72,12 +91,13 @@ export interface RunTriage {
   changeMany(
     kind: "retry" | "cancel" | "pause" | "resume",
     filter: RunFilter,
-    options?: {
-      readonly decisions?: RetryOptions["decisions"];
-      readonly reason?: string | undefined;
-      readonly isDryRun?: boolean | undefined;
-    },
+    options?: ChangeRunsOptions,
   ): Promise<readonly RunChange[]>;
+  /** The dry run of `changeMany("retry")`. It also groups the runs by their questions, because decisions apply to one group at a time. */
+  planRetryMany(
+    filter: RunFilter,
+    options?: Pick<ChangeRunsOptions, "decisions" | "questionsId">,
+  ): Promise<{ readonly items: readonly RunChange[]; readonly groups: readonly QuestionGroup[] }>;
   /** Pins a run to another code version, if that fits its history. @throws BatonError run_not_found, change_refused */
   move(id: string, options: MoveOptions): Promise<void>;
   /**
@@ -98,17 +118,30 @@ export function makeRunTriage({
     checkOptionNames(options, ["to", "isDryRun"]);
     const { to, isDryRun = false } = options;
     if (typeof to !== "string") refuse(`to must be a code version, got ${shown(to)}`);
-    return allChanges((cursor) => once(runs.moveMany, { filter, to, isDryRun, cursor }));
+    return allPages((cursor) => once(runs.moveMany, { filter, to, isDryRun, cursor })).then(
+      changesOf,
+    );
   };
-  const planning =
-    (kind: "retry" | "rerun" | "skip") =>
-    async (runId: string, step: string, options?: RetryOptions): Promise<RetryPlan> => {
-      const decisions = await toWireDecisions(services, options);
-      const repairCount = repairCountOf(options);
-      return toView(
-        await ask(runs.planRepair, { runId, kind, step, input: "", decisions, repairCount }),
-      );
-    };
+  const plan = async (
+    repair: Pick<wire.PlanRepairRequest, "runId" | "kind" | "step">,
+    options: RetryOptions | undefined,
+    input?: unknown,
+  ): Promise<RetryPlan> => {
+    const text = input === undefined ? "" : jsonText("input", input);
+    const request = { ...repair, input: text, ...(await toWireAnswers(services, options)) };
+    return toView(await services.values.sendOne(request, (sealed) => ask(runs.planRepair, sealed)));
+  };
+  const changeAll = async (
+    kind: string,
+    given: RunFilter,
+    options: ChangeRunsOptions,
+  ): Promise<readonly wire.RunChanges[]> => {
+    checkOptionNames(options, ["reason", "isDryRun", "decisions", "questionsId"]);
+    const { reason = "", isDryRun = false, ...answers } = options;
+    const { decisions, questionsId } = await toWireAnswers(services, answers);
+    const request = { kind, filter: strictFilter(given), reason, isDryRun, decisions, questionsId };
+    return allPages((cursor) => once(runs.changeDecided, { ...request, cursor }));
+  };
   return {
     count: async (filter = {}) => toView(await ask(runs.count, { filter: strictFilter(filter) })),
     approvals: async function* () {
@@ -117,44 +150,38 @@ export function makeRunTriage({
     },
     history: async (runId) => toView(await ask(runs.getHistory, { runId })),
     step: async (runId, step) => toStepDetails(await ask(runs.getStep, { runId, step }), parseJson),
-    planRetry: async (runId, options) =>
-      repairCountOf(options) !== undefined
-        ? planning("retry")(runId, "", options)
-        : toView(
-            await ask(runs.planRetry, {
-              runId,
-              decisions: await toWireDecisions(services, options),
-            }),
-          ),
-    planRerun: planning("rerun"),
-    planSkip: planning("skip"),
+    planRetry: (runId, options) => plan({ runId, kind: "retry", step: "" }, options),
+    planRerun: (runId, step, options) => plan({ runId, kind: "rerun", step }, options),
+    planSkip: (runId, step, options) => plan({ runId, kind: "skip", step }, options),
+    planRestart: (runId, input, options) =>
+      plan({ runId, kind: "restart", step: "" }, options, input),
     undo: async (runId, step) => void (await once(runs.undo, { runId, step })),
-    dismiss: async (runId, step) => void (await once(runs.dismiss, { runId, step })),
+    dismiss: async (runId, step, options) =>
+      void (await once(runs.dismiss, { runId, step, answer: factOf(options) })),
     unresolved: async function* ({ step, reason, ...filter } = {}) {
       const request = { filter: strictFilter(filter), step, reason };
       const pages = pagesOf((cursor) => ask(runs.listUnresolved, { ...request, cursor }));
       for await (const page of pages) yield* page.items.map((one) => toView(one));
     },
-    dismissMany: async (steps) => {
+    dismissMany: async (steps, options) => {
+      const answer = factOf(options);
       if (!Array.isArray(steps) || !steps.every(isListedStep))
         refuse(`steps must be a list of what runs.unresolved() returns, got ${shown(steps)}`);
       const dismissals: Dismissal[] = [];
       // The last first: a dismissal can rename the later steps of its run.
       for (let end = steps.length; end > 0; end -= DISMISSED_MAX) {
         const some = steps.slice(Math.max(0, end - DISMISSED_MAX), end);
-        const { items } = await once(runs.dismissMany, { steps: some });
+        const { items } = await once(runs.dismissMany, { steps: some, answer });
         dismissals.unshift(...items.map((one) => toView(one)));
       }
       return dismissals;
     },
-    changeMany: async (kind, given, options = {}) => {
-      checkOptionNames(options, ["reason", "isDryRun", "decisions"]);
-      const { reason = "", isDryRun = false } = options;
-      const decisions = await toWireDecisions(services, { decisions: options.decisions });
-      const request = { kind, filter: strictFilter(given), reason, isDryRun, limit: undefined };
-      const plain = given.pinnedVersion === undefined ? runs.changeMany : runs.changePinned;
-      const method = decisions === undefined ? plain : runs.changeDecided;
-      return allChanges((cursor) => once(method, { ...request, decisions, cursor }));
+    changeMany: async (kind, filter, options = {}) =>
+      changesOf(await changeAll(kind, filter, options)),
+    planRetryMany: async (filter, options = {}) => {
+      checkOptionNames(options, ["decisions", "questionsId"]);
+      const pages = await changeAll("retry", filter, { ...options, isDryRun: true });
+      return { items: changesOf(pages), groups: groupsOf(pages) };
     },
     move: async (runId, options) => {
       const [move] = await moveAll({ ...toWireRunFilter({}), runIds: [runId] }, options);
@@ -172,12 +199,27 @@ function isListedStep(given: Partial<ListedStep> | undefined): boolean {
   return [runId, workflow, step, reason].every((text) => typeof text === "string");
 }
 
-async function allChanges(
+async function allPages(
   pageAt: (cursor: string) => Promise<wire.RunChanges>,
-): Promise<readonly RunChange[]> {
-  const changes: RunChange[] = [];
-  for await (const { items } of pagesOf(pageAt)) changes.push(...items.map((one) => toView(one)));
-  return changes;
+): Promise<readonly wire.RunChanges[]> {
+  const pages: wire.RunChanges[] = [];
+  for await (const page of pagesOf(pageAt)) pages.push(page);
+  return pages;
+}
+
+function changesOf(pages: readonly wire.RunChanges[]): readonly RunChange[] {
+  return pages.flatMap(({ items }) => items.map((one) => toView(one)));
+}
+
+/** Each page has counted only its own runs. */
+function groupsOf(pages: readonly wire.RunChanges[]): readonly QuestionGroup[] {
+  const sums = new Map<string, wire.QuestionGroup>();
+  for (const group of pages.flatMap(({ groups }) => groups)) {
+    const sum = sums.get(group.questionsId) ?? { ...group, count: 0, runIds: [] };
+    const runIds = [...sum.runIds, ...group.runIds].slice(0, GROUP_RUN_IDS_MAX);
+    sums.set(group.questionsId, { ...sum, count: sum.count + group.count, runIds });
+  }
+  return [...sums.values()].map((one) => toView(one));
 }
 
 /** Refuses misspelt and empty conditions, as filters of jobs do: they would match more runs than were meant. */

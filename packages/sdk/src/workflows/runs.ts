@@ -155,8 +155,13 @@ export interface Runs extends RunTriage, RunMessages {
    * @throws BatonError run_not_found, run_finished, change_refused when the step does not wait for a decision
    */
   approve(id: string, step: string, decision?: ApprovalDecision): Promise<void>;
-  /** Begins a run anew, whatever its state is. @param input in place of its own. @throws BatonError run_not_found */
-  restart(id: string, input?: unknown): Promise<void>;
+  /**
+   * Begins a run anew, whatever its state is. Every step takes effect again, so each effect that may still stand needs a decision.
+   *
+   * @param input in place of its own
+   * @throws BatonError run_not_found; change_refused if steps need decisions
+   */
+  restart(id: string, input?: unknown, options?: RetryOptions): Promise<void>;
   /** Runs failed and cancelled steps again, and those behind them; it may need `{ decisions }`. A succeeded run stays as it is. @throws BatonError run_not_found; change_refused if steps need decisions */
   retry(id: string): Promise<void>;
   retry(id: string, options: RetryOptions): Promise<void>;

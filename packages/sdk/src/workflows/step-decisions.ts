@@ -4,13 +4,22 @@ import { jsonText } from "../base/json-text.ts";
 import { checkOptionNames } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
 import type * as wire from "../gen/baton/v1/workflow.ts";
-import { ANSWERS } from "../portable/retry-dangers.ts";
+import { ANSWERS, FACTS } from "../portable/retry-dangers.ts";
 import type { Services } from "../transport/services.ts";
 
 export interface RetryDecision {
   /** As `planRetry` names it. A name that ends with `*` stands for all undecided steps that begin so. */
   readonly step: string;
-  /** `happened`: its effect holds, and it does not run. `not_happened`: it has none, or no longer. `again`: it runs in any case. */
+  /**
+   * A fact about the step's effect, or an order.
+   *
+   * - `happened`: the effect stands, so the step does not run.
+   * - `never_happened`: the step runs under its old idempotency key.
+   * - `reversed`: the effect was taken back, so the step runs under a new key.
+   * - `again`: the step runs, even if that repeats its effect.
+   * - `keep`: the step does not run, and the run reuses its result without asking again.
+   * - `not_happened` leaves open whether the effect never happened or was reversed. Prefer one of those.
+   */
   readonly answer: "happened" | "never_happened" | "reversed" | "again" | "keep" | "not_happened";
   /** What a step in doubt that has happened returns, also to its compensation. */
   readonly result?: unknown;
@@ -24,6 +33,13 @@ export interface RedriveOptions {
 export interface RetryOptions extends RedriveOptions {
   /** About the steps whose effects the retry could repeat or lose. Without them, it is refused: see docs/troubleshooting.md#retry. */
   readonly decisions?: readonly RetryDecision[] | undefined;
+  /** The `questionsId` of a plan. The call is refused if the run has other questions. */
+  readonly questionsId?: string | undefined;
+}
+
+export interface DismissOptions {
+  /** What is true of the step's effect. Without it, a later repair asks. */
+  readonly answer?: "happened" | "never_happened" | "reversed" | undefined;
 }
 
 /** If this SDK reaches a server that is not upgraded yet, a repair without this field could ship a refunded order. */
@@ -33,7 +49,7 @@ const ASKING = { requireDecisions: true };
 const REPAIR_COUNT_MAX = 2 ** 31 - 1;
 
 /** @throws BatonError invalid_argument */
-export function repairCountOf(options: RedriveOptions | undefined): number | undefined {
+function repairCountOf(options: RedriveOptions | undefined): number | undefined {
   const count = options?.repairCount;
   if (count !== undefined && !(Number.isInteger(count) && count >= 0 && count <= REPAIR_COUNT_MAX))
     refuse(`repairCount must be the repairCount of a plan, got ${shown(count)}`);
@@ -49,14 +65,35 @@ export function toRedriveChecks(
   return { ...ASKING, repairCount: repairCountOf(options) };
 }
 
+/** @throws BatonError invalid_argument */
+export function factOf(options: DismissOptions = {}): string | undefined {
+  checkOptionNames(options, ["answer"]);
+  const { answer } = options;
+  if (answer !== undefined && !FACTS.includes(answer))
+    refuse(`answer must be one of ${FACTS.join(", ")}, got ${shown(answer)}`);
+  return answer;
+}
+
+/** The fields that the requests of all repairs have. @throws BatonError invalid_argument */
+export async function toWireAnswers(
+  services: Pick<Services, "values">,
+  options: RetryOptions | undefined,
+): Promise<Omit<wire.RetryRunRequest, "runId">> {
+  const decisions = await toWireDecisions(services, options);
+  const questionsId = options?.questionsId;
+  if (questionsId !== undefined && typeof questionsId !== "string")
+    refuse(`questionsId must be the questionsId of a plan, got ${shown(questionsId)}`);
+  return { decisions, repairCount: repairCountOf(options), questionsId };
+}
+
 /** Their results are sealed as other payloads are. @throws BatonError invalid_argument */
-export async function toWireDecisions(
+async function toWireDecisions(
   { values }: Pick<Services, "values">,
   options: RetryOptions = {},
 ): Promise<wire.RetryDecisions> {
   // `ids.map(runs.retry)` passes an index.
   if (typeof options !== "object") return { ...ASKING, items: [] };
-  checkOptionNames(options, ["decisions", "repairCount"]);
+  checkOptionNames(options, ["decisions", "repairCount", "questionsId"]);
   const { decisions = [] } = options;
   if (!Array.isArray(decisions)) refuse(`decisions must be a list, got ${shown(decisions)}`);
   const items = await Promise.all(

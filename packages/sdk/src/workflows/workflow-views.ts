@@ -19,7 +19,7 @@ export type RunState = "running" | "succeeded" | "failed" | "cancelled";
  *
  * - `active`: it or a run below it has a job that is due.
  * - `waiting`: for a time, a signal, an approval or its limit.
- * - `paused`: by a caller, with its workflow, or because the deployed code does not fit.
+ * - `paused`: by a caller, with its workflow, because the deployed code does not fit, or to ask about a step after a repair.
  * - `stopping`: its end is decided, and it stops its steps or cleans up.
  */
 export type RunActivity = "active" | "waiting" | "paused" | "stopping";

@@ -45,7 +45,7 @@ import {
   type WaitOptions,
 } from "./run-handle.ts";
 import { makeRunTriage } from "./run-triage.ts";
-import { repairCountOf, toWireDecisions, type RetryOptions } from "./step-decisions.ts";
+import { toWireAnswers, type RetryOptions } from "./step-decisions.ts";
 import { extrasOf, isWorkflow, type Workflow } from "./workflow-builder.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
 import { validatedInput } from "./workflow-input.ts";
@@ -303,9 +303,12 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       for await (const page of pages)
         yield* page.lines.map((line) => toRunLogLine(line, parseJson));
     },
-    restart: async (runId, input) => {
+    restart: async (runId, input, options) => {
       const text = input === undefined ? "" : jsonText("input", input);
-      await values.sendOne({ runId, input: text }, (sealed) => once(runs.restart, sealed));
+      const answers = await toWireAnswers(services, options);
+      await values.sendOne({ runId, input: text, ...answers }, (sealed) =>
+        once(runs.restart, sealed),
+      );
     },
     list: async function* (given = {}, { limit = Number.POSITIVE_INFINITY } = {}) {
       const filter = toWireRunFilter(given);
@@ -341,22 +344,19 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       });
     },
     retry: async (runId: string, options?: RetryOptions) => {
-      const decisions = await toWireDecisions(services, options);
-      const repairCount = repairCountOf(options);
-      await once(runs.retry, { runId, decisions, repairCount });
+      const answers = await toWireAnswers(services, options);
+      await once(runs.retry, { runId, ...answers });
     },
     rerun: async (runId, step, input, options) => {
       const text = input === undefined ? "" : jsonText("input", input);
-      const decisions = await toWireDecisions(services, options);
-      const repairCount = repairCountOf(options);
-      await values.sendOne({ runId, step, input: text, decisions, repairCount }, (sealed) =>
+      const answers = await toWireAnswers(services, options);
+      await values.sendOne({ runId, step, input: text, ...answers }, (sealed) =>
         once(runs.rerun, sealed),
       );
     },
     skip: async (runId, step, options) => {
-      const decisions = await toWireDecisions(services, options);
-      const repairCount = repairCountOf(options);
-      await once(runs.skip, { runId, step, decisions, repairCount });
+      const answers = await toWireAnswers(services, options);
+      await once(runs.skip, { runId, step, ...answers });
     },
     approvalLink: async (runId, step) => (await ask(runs.getApprovalLink, { runId, step })).url,
   };

@@ -65,7 +65,7 @@ describe("a redriven tick", () => {
       for (const id of [current, ...failed]) await finish(id);
 
       assert.match(holds.map(({ message }) => message).join(), /running tick of its schedule/);
-      assert.doesNotMatch(holds.map(({ message }) => message).join(), /its code cannot continue/);
+      assert.doesNotMatch(holds.map(({ message }) => message).join(), /has paused itself/);
       assert.deepEqual(started, [current, ...failed]);
       assert.equal((await idle()).failureCount, 0);
     });

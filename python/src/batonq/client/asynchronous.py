@@ -279,10 +279,14 @@ class AsyncRunHandle(Handle, Generic[R]):
         await self._run.cancel({"reason": reason, "force": force})
 
     async def retry(
-        self, decisions: Sequence[Decision] | None = None, *, repair_count: int | None = None
+        self,
+        decisions: Sequence[Decision] | None = None,
+        *,
+        repair_count: int | None = None,
+        questions_id: str | None = None,
     ) -> None:
         """Continues a failed or cancelled run. Raises `change_refused` if steps need decisions."""
-        await repairs.retry(self._run, decisions, repair_count)
+        await repairs.retry(self._run, decisions, repair_count, questions_id)
 
     async def plan_retry(self, decisions: Sequence[Decision] | None = None) -> RetryPlan:
         """Returns what `retry` would do, and which steps need decisions. It changes nothing."""

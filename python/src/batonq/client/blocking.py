@@ -273,10 +273,14 @@ class RunHandle(Handle, Generic[R]):
         block(self._run.cancel({"reason": reason, "force": force}))
 
     def retry(
-        self, decisions: Sequence[Decision] | None = None, *, repair_count: int | None = None
+        self,
+        decisions: Sequence[Decision] | None = None,
+        *,
+        repair_count: int | None = None,
+        questions_id: str | None = None,
     ) -> None:
         """Continues a failed or cancelled run. Raises `change_refused` if steps need decisions."""
-        block(repairs.retry(self._run, decisions, repair_count))
+        block(repairs.retry(self._run, decisions, repair_count, questions_id))
 
     def plan_retry(self, decisions: Sequence[Decision] | None = None) -> RetryPlan:
         """Returns what `retry` would do, and which steps need decisions. It changes nothing."""

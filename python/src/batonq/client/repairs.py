@@ -10,7 +10,7 @@ from .http.transport import Request
 from .remote import Remote
 from .views import view_of
 
-Answer = Literal["happened", "not_happened", "again"]
+Answer = Literal["happened", "never_happened", "reversed", "again", "keep", "not_happened"]
 
 
 class Decision(NamedTuple):
@@ -34,6 +34,22 @@ class PlannedStep(NamedTuple):
     has_succeeded: bool | None
 
 
+class RepairQuestion(NamedTuple):
+    """An effect of a run's tree. If it is required and has no `answer`, it needs a `Decision`."""
+
+    step: str
+    danger: str
+    has_succeeded: bool
+    is_discarded: bool
+    is_required: bool
+    idempotency_key: str | None
+    answers: list[str]
+    """Those that the repair can carry out."""
+    answer: str | None
+    result: Literal["optional", "required"] | None
+    """Whether the answer `happened` comes with a result."""
+
+
 class RetryPlan(NamedTuple):
     """The dry run of a retry or a redrive. It lists the first 1,000 steps."""
 
@@ -43,13 +59,25 @@ class RetryPlan(NamedTuple):
     warnings: list[str]
     repair_count: int
     """Pass it to the repair, which is then refused if the run has accepted another one since."""
+    questions: list[RepairQuestion]
+    question_count: int
+    questions_id: str
+    """Pass it to the retry, which is then refused if the run has other questions."""
+    summary: str
+    """One sentence on what runs with the given decisions."""
 
 
 async def retry(
-    run: Remote, decisions: Sequence[Decision] | None, repair_count: int | None
+    run: Remote,
+    decisions: Sequence[Decision] | None,
+    repair_count: int | None,
+    questions_id: str | None,
 ) -> None:
     await run.locate()
-    body = body_of(_check_fields(repair_count), decisions=await _json_of(run.api, decisions))
+    fields = _check_fields(repair_count)
+    if questions_id is not None:
+        fields["questionsId"] = questions_id
+    body = body_of(fields, decisions=await _json_of(run.api, decisions))
     # If the run had failed again by then, a repeated request would retry it a second time.
     await run.api.call(Request("POST", f"{run.path}/retry", body, is_repeatable=False))
 

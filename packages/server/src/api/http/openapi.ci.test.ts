@@ -335,6 +335,20 @@ function fullOperations(): Operations {
     runRetryPlan: async () => ({
       steps: [{ step: "a", action: "run", isNewKey: false }],
       stepCount: 1,
+      questions: [
+        {
+          step: "b",
+          danger: "in_doubt",
+          hasSucceeded: false,
+          isDiscarded: true,
+          isRequired: true,
+          answers: ["again"],
+          answer: "again",
+        },
+      ],
+      questionCount: 1,
+      questionsId: "q",
+      summary: "s",
       isKnown: true,
       repairCount: 0,
       warnings: [],
@@ -342,6 +356,10 @@ function fullOperations(): Operations {
     redrivePlan: async () => ({
       steps: [],
       stepCount: 0,
+      questions: [],
+      questionCount: 0,
+      questionsId: "",
+      summary: "s",
       isKnown: true,
       warnings: [],
       repairCount: 0,

@@ -1,7 +1,8 @@
 /** `baton runs dismiss` */
 import { createHash } from "node:crypto";
 
-import type { Client, Dismissal, ListedStep, UnresolvedFilter } from "@baton/sdk";
+import type { Client, Dismissal, DismissOptions, ListedStep, UnresolvedFilter } from "@baton/sdk";
+import { FACTS } from "@baton/sdk/internal";
 import { Command, Option } from "commander";
 
 import { UNRESOLVED_REASONS } from "../../workflows/runs/domain/unresolved.ts";
@@ -14,7 +15,7 @@ import { printable } from "../output/terminal.ts";
 import { usageError, CliError } from "../../base/shell/cli-error.ts";
 
 interface DismissFlags
-  extends ClientFlags, RunFilterFlags, Pick<UnresolvedFilter, "step" | "reason"> {
+  extends ClientFlags, DismissOptions, RunFilterFlags, Pick<UnresolvedFilter, "step" | "reason"> {
   readonly confirm?: string;
   readonly yes?: true;
 }
@@ -34,6 +35,12 @@ export function dismissCommand(): Command {
     .addOption(
       new Option("--reason <reason>", "only steps with this reason").choices(UNRESOLVED_REASONS),
     )
+    .addOption(
+      new Option(
+        "--answer <fact>",
+        "what is true of the effect; without it, a later repair asks",
+      ).choices(FACTS),
+    )
     .option(
       "--confirm <code>",
       "dismiss them if they are still those of the dry run that printed this code",
@@ -49,7 +56,9 @@ export function dismissCommand(): Command {
         throw usageError(
           "Expected either a run and a step, or a filter such as --workflow. --unresolved matches all.",
         );
-      await useClient(flags, (client) => client.runs.dismiss(runId, step));
+      await useClient(flags, (client) =>
+        client.runs.dismiss(runId, step, { answer: flags.answer }),
+      );
       if (flags.json) return writeJson({ runId });
       await writeLine(printable(`Run ${runId} has dismissed step ${step}.`));
     },
@@ -74,7 +83,7 @@ async function dismissMany(
       "The steps that match are not those of the dry run, so none was dismissed. Repeat it. --finished-before leaves out runs that end meanwhile.",
     );
   const isDryRun = (flags.yes ?? flags.confirm) === undefined;
-  const dismissals = isDryRun ? [] : await client.runs.dismissMany(steps);
+  const dismissals = isDryRun ? [] : await client.runs.dismissMany(steps, { answer: flags.answer });
   const items = steps.map((step, index) => ({ ...step, refusal: dismissals[index]?.refusal }));
   const refusedCount = items.filter(({ refusal }) => refusal !== undefined).length;
   if (flags.json) await writeView({ items, isDryRun, code });

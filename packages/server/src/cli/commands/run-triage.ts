@@ -4,10 +4,12 @@ import { Argument, Command } from "commander";
 
 import { RUN_ACTIVITIES, RUN_STATES } from "../../workflows/runs/domain/run-schemas.ts";
 import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../client.ts";
-import { decisionsOf, withDecisionOptions, type DecisionFlags } from "../input/decision-options.ts";
+import { answersOf, withDecisionOptions, type DecisionFlags } from "../input/decision-options.ts";
 import { runFilterOf, withRunFilter, type RunFilterFlags } from "../input/run-filter-options.ts";
 import { countText } from "../../base/count-text.ts";
 import { note, writeLine, writeView } from "../output/output.ts";
+import { hintText } from "../output/hint-text.ts";
+import { questionGroupsText } from "../output/repair-text.ts";
 import { stepText } from "../output/run-text.ts";
 import { tableText, type Column } from "../output/table.ts";
 import { printable } from "../output/terminal.ts";
@@ -121,31 +123,53 @@ export function changeCommand(): Command {
   return withClientOptions(command).action(
     async (kind: (typeof KINDS)[number], flags: ChangeFlags) => {
       const isDryRun = flags.yes !== true;
-      const items = await useClient(flags, (client) =>
-        client.runs.changeMany(kind, runFilterOf(flags), {
-          reason: flags.reason,
-          isDryRun,
-          decisions: decisionsOf(flags),
-        }),
-      );
+      const [filter, answers] = [runFilterOf(flags), answersOf(flags)];
+      const { items, groups } = await useClient(flags, async (client) => {
+        if (isDryRun && kind === "retry") return client.runs.planRetryMany(filter, answers);
+        const options = { ...answers, reason: flags.reason, isDryRun };
+        return { items: await client.runs.changeMany(kind, filter, options), groups: undefined };
+      });
       const refusedCount = items.filter(({ refusal }) => refusal !== undefined).length;
-      if (flags.json) await writeView({ items, isDryRun });
+      if (flags.json) await writeView({ items, groups, isDryRun });
       else if (items.length === 0) note("No run matches.");
       else {
         await writeLine(tableText(CHANGE_COLUMNS, items));
+        if (groups !== undefined && groups.length > 0)
+          await writeLine(`\n${questionGroupsText(groups, (id) => groupCommand(flags, id))}`);
         const count = countText(items.length - refusedCount, "run");
         note(
           isDryRun ? `Nothing was changed. Add --yes to ${kind} ${count}.` : `Changed: ${count}.`,
         );
       }
       if (!flags.json) noteWarnings(items);
-      if (refusedCount > 0)
+      // The runs outside of a named group are left out on purpose, unless the group has no runs at all.
+      const group = items.filter(({ questionsId }) => questionsId === flags.questions);
+      const meant = flags.questions === undefined || group.length === 0 ? items : group;
+      const failedCount = meant.filter(({ refusal }) => refusal !== undefined).length;
+      if (failedCount > 0)
         throw new CliError(
           "change_refused",
-          `${countText(refusedCount, "run")} refused the change.`,
+          `${countText(failedCount, "run")} refused the change.`,
         );
     },
   );
+}
+
+/** The dry run of one group's retry, with the filter of this command. */
+function groupCommand(flags: ChangeFlags, questions: string): string {
+  const filter = withRunFilter(new Command()).options.map((option) => {
+    const value: unknown = Reflect.get(flags, option.attributeName());
+    return [option.name(), value === true || [value ?? []].flat().map(flagText)] as const;
+  });
+  const command = {
+    name: "runs change retry",
+    flags: { ...Object.fromEntries(filter), questions },
+  };
+  return hintText(command, flags);
+}
+
+function flagText(value: unknown): string {
+  return value instanceof Date ? value.toISOString() : String(value);
 }
 
 /** Runs that have failed in the same way have the same warning, so each text is printed once. */

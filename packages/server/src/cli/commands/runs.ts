@@ -6,7 +6,7 @@ import { Command } from "commander";
 import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { onlyApproval } from "../find-approval.ts";
 import {
-  decisionsOf,
+  answersOf,
   withDecisionOptions,
   withRepairCount,
   type DecisionFlags,
@@ -195,11 +195,14 @@ function logsCommand(): Command {
 }
 
 function restartCommand(): Command {
-  return withRun("restart", "Restarts a run in any state.")
+  return withRepair("restart", "Restarts a run in any state. Every step takes effect again.")
     .argument("[input]", "JSON that replaces the run's input")
-    .action(async (run: string, text: string | undefined, flags: ClientFlags) => {
+    .action((run: string, text: string | undefined, flags: RepairFlags) => {
       const input = text === undefined ? undefined : parseJsonText(text, "the input");
-      await change(run, flags, "is restarted", (client) => client.runs.restart(run, input));
+      const options = { ...answersOf(flags), repairCount: flags.repairCount };
+      return flags.dryRun
+        ? showPlan("restart", flags, (client) => client.runs.planRestart(run, input, options))
+        : change(run, flags, "is restarted", (client) => client.runs.restart(run, input, options));
     });
 }
 
@@ -285,7 +288,7 @@ function retryCommand(): Command {
     "retry",
     "Retries a run's failed and cancelled steps and their downstream steps.",
   ).action((run: string, flags: RepairFlags) => {
-    const options = { decisions: decisionsOf(flags), repairCount: flags.repairCount };
+    const options = { ...answersOf(flags), repairCount: flags.repairCount };
     return flags.dryRun
       ? showPlan("retry", flags, (client) => client.runs.planRetry(run, options))
       : repair("retry", run, undefined, flags, (client) => client.runs.retry(run, options));
@@ -293,7 +296,7 @@ function retryCommand(): Command {
 }
 
 async function showPlan(
-  command: keyof typeof REPAIR_RULES,
+  command: keyof typeof REPAIR_RULES | "restart",
   flags: ClientFlags,
   read: (client: Client) => Promise<RetryPlan>,
 ): Promise<void> {
@@ -334,7 +337,7 @@ function rerunCommand(): Command {
     .argument("[input]", "JSON that replaces the step's input")
     .action((run: string, step: string, text: string | undefined, flags: RepairFlags) => {
       const input = text === undefined ? undefined : parseJsonText(text, "the input");
-      const options = { decisions: decisionsOf(flags), repairCount: flags.repairCount };
+      const options = { ...answersOf(flags), repairCount: flags.repairCount };
       return flags.dryRun
         ? showPlan("rerun", flags, (client) => client.runs.planRerun(run, step, options))
         : repair("rerun", run, step, flags, (client) =>
@@ -347,7 +350,7 @@ function skipCommand(): Command {
   return withRepair("skip", "Skips a step, as if it had succeeded without an output.")
     .argument("<step>", "name of the step")
     .action((run: string, step: string, flags: RepairFlags) => {
-      const options = { decisions: decisionsOf(flags), repairCount: flags.repairCount };
+      const options = { ...answersOf(flags), repairCount: flags.repairCount };
       return flags.dryRun
         ? showPlan("skip", flags, (client) => client.runs.planSkip(run, step, options))
         : repair("skip", run, step, flags, (client) => client.runs.skip(run, step, options));
@@ -387,11 +390,8 @@ async function repair(
   await writeLine(`Run ${printable(run)} accepted the ${command}.${state}`);
   for (const text of new Set(after?.warnings).difference(new Set(before?.warnings)))
     note(`warning: ${printable(text)}`);
-  if (endedMs === undefined && after?.finishedAt === undefined) {
-    await writeLine(
-      `${REPAIR_RULES[command]} If the run is ending, the ${command} can take effect later.`,
-    );
-  }
+  if (endedMs === undefined && after?.finishedAt === undefined && before?.pause === undefined)
+    await writeLine(REPAIR_RULES[command]);
 }
 
 function resumeCommand(): Command {

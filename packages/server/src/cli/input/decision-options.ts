@@ -1,5 +1,5 @@
 /** The flags with which an operator decides about steps in a repair. */
-import type { RetryDecision } from "@baton/sdk";
+import type { RetryDecision, RetryOptions } from "@baton/sdk";
 import { Option, type Command } from "commander";
 
 import { parseInteger } from "./option-values.ts";
@@ -9,7 +9,11 @@ import { CliError } from "../../base/shell/cli-error.ts";
 export interface DecisionFlags {
   readonly notHappened?: readonly string[];
   readonly happened?: readonly string[];
+  readonly neverHappened?: readonly string[];
+  readonly reversed?: readonly string[];
   readonly again?: readonly string[];
+  readonly keep?: readonly string[];
+  readonly questions?: string;
   /** By the index in `happened`. */
   readonly result?: ReadonlyMap<number, unknown>;
 }
@@ -23,10 +27,22 @@ export function withDecisionOptions(command: Command): Command {
     return new Map(earlier).set(index, parseJsonText(text, "--result"));
   };
   return command
-    .option("--happened <step>", "its effect holds, so it does not run; * ends a prefix", collect)
+    .option("--happened <step>", "its effect stands, so it does not run; * ends a prefix", collect)
     .option("--result <json>", "what the step of the preceding --happened returns", collectResult)
-    .option("--not-happened <step>", "it has no effect, or no longer, so it runs", collect)
+    .option("--never-happened <step>", "it had no effect, so it runs under its old key", collect)
+    .option("--reversed <step>", "its effect was taken back, so it runs under a new key", collect)
     .option("--again <step>", "it runs, even if that repeats its effect", collect)
+    .option(
+      "--keep <step>",
+      "it does not run, and the run reuses its result without asking again",
+      collect,
+    )
+    .option(
+      "--not-happened <step>",
+      "prefer --never-happened or --reversed, which say which key it needs",
+      collect,
+    )
+    .option("--questions <id>", "as the dry run prints it; a run that has other questions refuses")
     .addOption(requireDecisionsOption());
 }
 
@@ -48,17 +64,19 @@ export function withRepairCount(command: Command): Command {
   );
 }
 
-export function decisionsOf({
-  happened = [],
-  notHappened = [],
-  again = [],
-  result,
-}: DecisionFlags): readonly RetryDecision[] {
-  return [
-    ...happened.map(
-      (step, index) => ({ step, answer: "happened", result: result?.get(index) }) as const,
-    ),
-    ...notHappened.map((step) => ({ step, answer: "not_happened" }) as const),
-    ...again.map((step) => ({ step, answer: "again" }) as const),
+export function answersOf(flags: DecisionFlags): Omit<RetryOptions, "repairCount"> {
+  const those = (answer: RetryDecision["answer"], steps: readonly string[] = []): RetryDecision[] =>
+    steps.map((step) => ({ step, answer }));
+  const decisions = [
+    ...those("happened", flags.happened).map((one, index) => ({
+      ...one,
+      result: flags.result?.get(index),
+    })),
+    ...those("never_happened", flags.neverHappened),
+    ...those("reversed", flags.reversed),
+    ...those("again", flags.again),
+    ...those("keep", flags.keep),
+    ...those("not_happened", flags.notHappened),
   ];
+  return { decisions, questionsId: flags.questions };
 }

@@ -1,14 +1,23 @@
 /** The tools that change work. A change takes only the id of a dry run, so it reaches nothing that the dry run has not shown. */
 import { randomUUID } from "node:crypto";
 
-import { BatonError, type Client, type RetryDecision, type RetryPlan } from "@baton/sdk";
+import {
+  BatonError,
+  type Client,
+  type RepairQuestion,
+  type RetryDecision,
+  type RetryOptions,
+  type RetryPlan,
+} from "@baton/sdk";
 import { ANSWERS, DANGER_TEXTS, DANGERS } from "@baton/sdk/internal";
 import { z } from "zod";
 
 import { clientTool, type ClientTool } from "./client-tool.ts";
 import { CliError } from "../../base/shell/cli-error.ts";
 
-const ACTION_NAMES = ["retry_runs", "cancel_runs", "redrive_jobs", "cancel_jobs"] as const;
+const REPAIR_NAMES = ["retry_runs", "rerun_step", "restart_runs"] as const;
+type RepairName = (typeof REPAIR_NAMES)[number];
+const ACTION_NAMES = [...REPAIR_NAMES, "cancel_runs", "redrive_jobs", "cancel_jobs"] as const;
 /** As many as one answer shows. */
 const TARGETS_MAX = 50;
 const STEPS_MAX = 20;
@@ -25,7 +34,9 @@ const Decisions = z
       result: z.unknown().optional(),
     }),
   )
-  .describe("For retry_runs. Only the user knows these answers: ask, and never guess.");
+  .describe(
+    "For a retry, rerun or restart. Only the user knows these answers: ask, and never guess.",
+  );
 
 interface Target {
   readonly id: string;
@@ -36,8 +47,12 @@ interface Target {
   readonly runId?: string | undefined;
   /** Why it is left as it is. */
   readonly refusal?: string;
-  /** The first ones of its retry or redrive. */
+  readonly summary?: string;
+  /** The first ones of its repair. */
   readonly steps?: readonly object[];
+  readonly questions?: readonly object[];
+  readonly questionCount?: number;
+  readonly questionsId?: string;
   readonly warnings?: readonly string[];
   readonly repairCount?: number;
 }
@@ -55,8 +70,31 @@ interface Plan {
   readonly expiresAtMs: number;
 }
 
-const ACTIONS: Readonly<Record<(typeof ACTION_NAMES)[number], Action>> = {
-  retry_runs: retrying([]),
+type RepairCall<Result> = (
+  client: Client,
+  id: string,
+  options: RetryOptions,
+  step: string,
+) => Promise<Result>;
+
+const REPAIRS: Readonly<
+  Record<RepairName, { readonly plan: RepairCall<RetryPlan>; readonly repair: RepairCall<void> }>
+> = {
+  retry_runs: {
+    plan: ({ runs }, id, options) => runs.planRetry(id, options),
+    repair: ({ runs }, id, options) => runs.retry(id, options),
+  },
+  rerun_step: {
+    plan: ({ runs }, id, options, step) => runs.planRerun(id, step, options),
+    repair: ({ runs }, id, options, step) => runs.rerun(id, step, undefined, options),
+  },
+  restart_runs: {
+    plan: ({ runs }, id, options) => runs.planRestart(id, undefined, options),
+    repair: ({ runs }, id, options) => runs.restart(id, undefined, options),
+  },
+};
+
+const ACTIONS: Readonly<Record<Exclude<(typeof ACTION_NAMES)[number], RepairName>, Action>> = {
   cancel_runs: {
     states: ["running"],
     read: readRun,
@@ -74,19 +112,31 @@ const ACTIONS: Readonly<Record<(typeof ACTION_NAMES)[number], Action>> = {
   },
 };
 
-function retrying(given: z.infer<typeof Decisions>): Action {
+function isRepair(name: string): name is RepairName {
+  return name in REPAIRS;
+}
+
+function repairing(name: RepairName, given: z.infer<typeof Decisions>, step: string): Action {
   const decisionsOf = (id: string): RetryDecision[] =>
     given.flatMap(({ runId, ...one }) => (runId.toLowerCase() === id ? one : []));
-  const states = ["failed", "cancelled"];
+  const { plan, repair } = REPAIRS[name];
+  const isRetry = name === "retry_runs";
+  const states = ["failed", "cancelled", "running", ...(isRetry ? [] : ["succeeded"])];
   return {
     states,
     read: async (client, id) => {
       const run = await readRun(client, id);
       if (!states.includes(run.state ?? "")) return run;
-      return withPlan(run, await client.runs.planRetry(id, { decisions: decisionsOf(id) }));
+      const planned = await plan(client, id, { decisions: decisionsOf(id) }, step);
+      const isAsking = planned.questions.some(
+        ({ danger }) => danger === "reused_result" || danger === "not_reached",
+      );
+      return isRetry && run.state === "running" && !isAsking
+        ? { ...run, refusal: "It must be failed or cancelled, or have paused to ask a question." }
+        : withPlan(run, planned);
     },
-    apply: (client, id, { repairCount }) =>
-      client.runs.retry(id, { decisions: decisionsOf(id), repairCount }),
+    apply: (client, id, { repairCount, questionsId }) =>
+      repair(client, id, { decisions: decisionsOf(id), repairCount, questionsId }, step),
   };
 }
 
@@ -100,16 +150,22 @@ async function readRedrive(client: Client, id: string): Promise<Target> {
   );
 }
 
-function withPlan(target: Target, { steps: all, warnings, repairCount }: RetryPlan): Target {
-  const steps = all.slice(0, STEPS_MAX).map((step) => {
-    const danger = DANGERS.find((one) => one === step.danger);
-    return { ...step, ...(danger && DANGER_TEXTS[danger]) };
-  });
-  const refusal = "It needs the user's decision about each step whose action is decide.";
+function withPlan(target: Target, plan: RetryPlan): Target {
+  const { steps, warnings, repairCount, questionsId, questionCount, summary } = plan;
+  const isOpen = ({ isRequired, answer }: RepairQuestion): boolean => isRequired && !answer;
+  // The open questions come first, so that a user can answer more of them than one plan shows.
+  const questions = plan.questions
+    .toSorted((a, b) => Number(isOpen(b)) - Number(isOpen(a)))
+    .slice(0, STEPS_MAX)
+    .map((question) => {
+      const danger = DANGERS.find((one) => one === question.danger && isOpen(question));
+      return { ...question, ...(danger && DANGER_TEXTS[danger]) };
+    });
+  const refusal = "It needs the user's decision about each required question that has no answer.";
   return {
     ...target,
-    steps,
-    repairCount,
+    ...{ summary, steps: steps.slice(0, STEPS_MAX), repairCount },
+    ...(questionCount > 0 && { questions, questionCount, questionsId }),
     ...(warnings.length > 0 && { warnings }),
     ...(steps.some(({ action }) => action === "decide") && { refusal }),
   };
@@ -121,16 +177,22 @@ export function changeTools(): readonly ClientTool[] {
   const planChange = clientTool({
     name: "plan_change",
     description:
-      "Dry run of a retry, redrive or cancel. Show the result to the user before you call apply_change.",
+      "Dry run of a retry, rerun, restart, redrive or cancel. Show its questions and its summary to the user before you call apply_change.",
     input: {
       action: z.enum(ACTION_NAMES),
       ids: z.array(z.guid()).min(1).max(TARGETS_MAX),
+      step: z.string().optional().describe("For rerun_step."),
       decisions: Decisions.optional(),
     },
-    run: async (client, { action: name, ids, decisions }) => {
-      if (decisions && name !== "retry_runs")
-        throw new CliError("invalid_argument", "Only retry_runs takes decisions.");
-      const action = decisions ? retrying(decisions) : ACTIONS[name];
+    run: async (client, { action: name, ids, step, decisions }) => {
+      if ((step !== undefined) !== (name === "rerun_step"))
+        throw new CliError(
+          "invalid_argument",
+          "rerun_step needs a step, and no other action takes one.",
+        );
+      if (decisions && !isRepair(name))
+        throw new CliError("invalid_argument", `Only ${REPAIR_NAMES.join(", ")} take decisions.`);
+      const action = isRepair(name) ? repairing(name, decisions ?? [], step ?? "") : ACTIONS[name];
       const unique = new Set(ids.map((id) => id.toLowerCase()));
       const targets = await Promise.all([...unique].map((id) => examine(client, action, id)));
       const planId = randomUUID();

@@ -228,6 +228,19 @@ describe("baton mcp", () => {
     });
     await operator.text("apply_change", { planId });
     assert.equal((await admin.runs.wait(id)).output, 7);
+
+    for (const repair of [{ action: "restart_runs" }, { action: "rerun_step", step: "reserve" }]) {
+      const failed = await aFailedRun(2);
+      const asked = { ...repair, ids: [failed] };
+      assert.match(await operator.text("plan_change", asked), /"summary".*"questions".*reserve/);
+      const again = [{ runId: failed, step: "reserve", answer: "again" }];
+      const answered = await operator.data<{ planId: string }>("plan_change", {
+        ...asked,
+        decisions: again,
+      });
+      const applied = await operator.text("apply_change", { planId: answered.planId });
+      assert.match(applied, RegExp(`"changed":\\["${failed}"`));
+    }
   });
 
   it("cuts large payloads and logs, says so, and keeps their text inside the data", async () => {

@@ -1053,7 +1053,7 @@ export interface RunChange {
   refusal?:
     | string
     | undefined;
-  /** Of a retry: the warnings that the run has after it. In a dry run, those that the retry would add. */
+  /** Of a retry: the warnings that it adds to the run. */
   warning?:
     | string
     | undefined;

@@ -5,7 +5,13 @@ import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
 import { refuse } from "../../../base/pages.ts";
+import { commandWords, shellText } from "../../../base/shell/command-line.ts";
 import { checkRunOptions } from "../../../engine/jobs/domain/check-spec.ts";
+import {
+  UndecidedRepair,
+  undecidedText,
+} from "../../../workflows/repair-rules/domain/decisions.ts";
+import type { RepairKind } from "../../../workflows/runs/domain/retry-plan.ts";
 import type { RunView } from "../../../workflows/runs/domain/run-view.ts";
 import { workflowStatus } from "../domain/execution.ts";
 import { Payload } from "../domain/json-schemas.ts";
@@ -49,11 +55,13 @@ export async function rerun(
   refuse(checkRunOptions({ correlationId }));
   await requireEnded(operations, id);
   if (!(await hasJournal(operations, id))) {
-    if (taskId === undefined) return operations.runRestart(id, input, { correlationId });
-    return operations.runRerun(
-      id,
-      await stepOfTask(operations, id, taskId),
-      taskInput && JSON.stringify(taskInput),
+    if (taskId === undefined)
+      return pointingTo("restart", [id], operations.runRestart(id, input, { correlationId }));
+    const step = await stepOfTask(operations, id, taskId);
+    return pointingTo(
+      "rerun",
+      [id, step],
+      operations.runRerun(id, step, taskInput && JSON.stringify(taskInput)),
     );
   }
   const own = { input, correlationId };
@@ -135,7 +143,7 @@ export async function retry(operations: Operations, id: string, isInChild = fals
   if (status === "COMPLETED") {
     throw new AppError("change_refused", NOT_RETRYABLE);
   }
-  await operations.runRetry(id);
+  await pointingTo("retry", [id], operations.runRetry(id));
 }
 
 /** @throws AppError run_not_found, change_refused */
@@ -148,8 +156,10 @@ export async function skip(
     taskOutput,
   }: z.infer<typeof SkipRequest> & { readonly reference: string },
 ): Promise<void> {
-  if (!(await hasJournal(operations, id)))
-    return operations.runSkip(id, stepOf(await operations.runGet(id), reference));
+  if (!(await hasJournal(operations, id))) {
+    const step = stepOf(await operations.runGet(id), reference);
+    return pointingTo("skip", [id, step], operations.runSkip(id, step));
+  }
   const command = {
     kind: "skip",
     reference,
@@ -182,7 +192,7 @@ export async function restart(
       runId: id,
     });
   }
-  await operations.runRestart(id, undefined, { isLatest });
+  await pointingTo("restart", [id], operations.runRestart(id, undefined, { isLatest }));
 }
 
 export async function terminate(
@@ -213,6 +223,24 @@ async function untilEnded(operations: Operations, id: string, late: AbortSignal)
     limit: LIST_LIMIT_MAX,
   });
   for (const child of items) if (!late.aborted) await untilEnded(operations, child.id, late);
+}
+
+/** Baton's own runs ask about their effects, and the calls of Conductor's API have no field for the answers. */
+async function pointingTo(
+  kind: RepairKind,
+  operands: readonly string[],
+  repair: Promise<void>,
+): Promise<void> {
+  try {
+    await repair;
+  } catch (error) {
+    if (!(error instanceof AppError && error.cause instanceof UndecidedRepair)) throw error;
+    const command = shellText(
+      commandWords({ name: `runs ${kind}`, operands, flags: { "dry-run": true } }, undefined),
+    );
+    const advice = `Conductor's API cannot answer these questions. See them with: ${command}`;
+    throw new AppError("change_refused", undecidedText(error.cause.steps, advice), error.details);
+  }
 }
 
 async function requireEnded(operations: Operations, id: string): Promise<RunView> {

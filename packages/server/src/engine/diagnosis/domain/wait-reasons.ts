@@ -293,8 +293,8 @@ function blockerReason(rule: string, blocker: Blocker, namespace: string): WaitR
 export function pauseWaitReason(pause: Pause, namespace: string): WaitReason {
   const { at, by, until } = pause;
   if (pause.kind === "run" && by === PAUSED_BY_BATON) {
-    // It has no command, because after a resume the same code would pause the run again. The reason comes last: it can end in a command.
-    const advice = `The run "${pause.name}" is paused, because its code cannot continue it. Deploy code that fits the run's history, and the run continues by itself.`;
+    // It has no command, because after a resume the run would pause itself again. The reason comes last: it can end in a command.
+    const advice = `The run "${pause.name}" has paused itself. If it asks about a step, answer with the command below. Otherwise deploy code that fits the run's history, and the run continues by itself.`;
     const message = pause.reason === undefined ? advice : `${advice}\n${pause.reason}`;
     return { kind: "run_paused", message, since: at, by };
   }

@@ -16,7 +16,7 @@ export const PAUSABLE_KINDS = [
 ] as const;
 export type PausableKind = (typeof PAUSABLE_KINDS)[number];
 
-/** The `by` of a run that has paused itself, because the code does not fit its history. */
+/** The `by` of a run that has paused itself, because the code does not fit its history, or to ask about a step after a repair. */
 export const PAUSED_BY_BATON = "baton";
 
 export const PauseSchema = resource(

@@ -314,9 +314,9 @@ const RULES = {
   },
   runs_paused: {
     harm: "stalled",
-    what: "Runs were paused because their code cannot continue them",
+    what: "Runs have paused themselves, and need an answer or other code",
     remedy:
-      "Open a run to see where the code differs from the run's history. Deploy code that fits the history, and the runs continue by themselves.",
+      "Open a run to see why. If it asks about a step after a repair, answer with the command in its reason. If the code differs from the run's history, deploy code that fits, and the run continues by itself.",
     needs: ["runs:read"],
     blocks: "These runs",
   },
@@ -324,7 +324,7 @@ const RULES = {
     harm: "effects",
     what: "Steps are unresolved, so their effects may remain",
     remedy:
-      "Look each step up at its service. Undoing a step runs its compensation. Dismissing a step leaves its effect as it is, and removes the step from this list.",
+      "Look each step up at its service. Undoing a step runs its compensation. Dismissing a step leaves its effect as it is, and removes the step from this list. If you have undone the effect by hand, dismiss the step with --answer reversed, so that a retry repeats it.",
     needs: ["runs:read"],
   },
   code_version_missing: {

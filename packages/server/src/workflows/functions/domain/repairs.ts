@@ -181,10 +181,10 @@ function whyNoUndo({ step: name, reason }: UnresolvedStep, step: RecordedStep | 
   if (reason === "not_run")
     return `Step ${name} has not run. Do its work by hand if it is needed, and dismiss it.`;
   if (step?.state === "succeeded")
-    return `The retry ended before it came back to ${name}, so the code cannot reach that step's compensation. Retry the run again, or undo the step by hand and dismiss it.`;
+    return `The retry ended before it came back to ${name}, so the code cannot reach that step's compensation. Retry the run again, or undo the step by hand and dismiss it with --answer reversed.`;
   return step?.isIdempotent === false
-    ? `Only another attempt of ${name} could give its compensation a result, and it is not declared idempotent. Look its key up at the provider, undo it by hand, and dismiss it.`
-    : `The records of ${name} were discarded. Undo it by hand, and dismiss it.`;
+    ? `Only another attempt of ${name} could give its compensation a result, and it is not declared idempotent. Look its key up at the provider, undo it by hand, and dismiss it with --answer reversed.`
+    : `The records of ${name} were discarded. Undo it by hand, and dismiss it with --answer reversed.`;
 }
 
 /**

@@ -18,7 +18,8 @@ import {
 import { runMoves } from "../store/run-pin.ts";
 import { beginMove, type MoveRequest } from "../../deployments/transactions/move-runs.ts";
 import { CHANGES_RUN, type WorkflowContext } from "../../context.ts";
-import { CHANGED_MAX, listRuns, refusalText } from "../../runs/operations/run-lists.ts";
+import { CHANGED_MAX, listRuns } from "../../runs/operations/run-lists.ts";
+import { refusalText } from "../../repairs/operations/run-changes.ts";
 
 export interface RunMoveOptions extends PageOptions {
   readonly filter: RunFilter;

@@ -164,7 +164,9 @@ export function resolve(
   }
   if (action === "dismiss") return dismiss();
   if (entry === undefined)
-    throw new RefusedChange(`The run cannot undo step ${name}. Undo it by hand, then dismiss it.`);
+    throw new RefusedChange(
+      `The run cannot undo step ${name}. Undo it by hand, then dismiss it with --answer reversed.`,
+    );
   entries.push(entry);
 }
 

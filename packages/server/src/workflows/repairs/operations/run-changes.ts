@@ -5,6 +5,7 @@
 import type { Fact } from "@baton/sdk/internal";
 
 import { PLANNED_STEPS_MAX, summaryOf } from "../../repair-rules/domain/plan-view.ts";
+import { reasonOf } from "../../../base/error-reason.ts";
 import { AppError } from "../../../base/errors.ts";
 import { isUuid, type RequestId } from "../../../base/job-id.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
@@ -429,4 +430,10 @@ export async function apply<Given extends readonly unknown[]>(
   announce(
     await withConflictRetry(db, () => change({ db, dependencies, namespaceId, runId }, ...given)),
   );
+}
+
+/** The text for the refusal of one run. It rethrows `unavailable`, which is not that run's fault and must fail the whole call. */
+export function refusalText(error: unknown): string {
+  if (error instanceof AppError && error.code === "unavailable") throw error;
+  return reasonOf(error);
 }

@@ -13,8 +13,8 @@ import { checkNoneEmpty, type RunFilter } from "../../runs/domain/run-filter.ts"
 import { unresolvedRead } from "../../runs/store/run-unresolved.ts";
 import { resolveStep } from "../transactions/resolve-step.ts";
 import { CHANGES_RUN, type WorkflowContext } from "../../context.ts";
-import { apply } from "./run-changes.ts";
-import { CHANGED_MAX, listRuns, refusalText } from "../../runs/operations/run-lists.ts";
+import { apply, refusalText } from "./run-changes.ts";
+import { CHANGED_MAX, listRuns } from "../../runs/operations/run-lists.ts";
 
 export interface UnresolvedListOptions extends PageOptions {
   readonly filter: RunFilter;

@@ -135,8 +135,7 @@ export const RunChanges = resource(
         ),
         warning: optional(
           Type.String({
-            description:
-              "Of a retry: the warnings that the run has after it. In a dry run, those that the retry would add.",
+            description: "Of a retry: the warnings that it adds to the run.",
           }),
         ),
       }),

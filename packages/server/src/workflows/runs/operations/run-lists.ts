@@ -2,8 +2,6 @@
  * Operations that list, count and change the runs that match a filter. A bulk change handles one page for each call, and each run in a
  * transaction of its own, so a run that refuses does not stop the others.
  */
-import { reasonOf } from "../../../base/error-reason.ts";
-import { AppError } from "../../../base/errors.ts";
 import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../../base/limits.ts";
 import { IN_NAMESPACE, operation, resultOfItems } from "../../../base/operation.ts";
 import type { Page } from "../../../base/page.ts";
@@ -27,30 +25,32 @@ import {
   type RunFilter,
   type RunSelection,
 } from "../domain/run-filter.ts";
-import { undecidedText, type GivenDecision } from "../../repair-rules/domain/decisions.ts";
-import type { Retry } from "../domain/retry-plan.ts";
+import { type GivenDecision } from "../../repair-rules/domain/decisions.ts";
 import type { RunOutcome, RunSummary } from "../domain/run-view.ts";
 import type { SharedRead } from "../../../engine/background/dispatch/shared-reads.ts";
 import type { HealthQuery, WorkHealthList } from "../../../engine/diagnosis/domain/work-health.ts";
 import { HEALTH_BOUNDS } from "../../../engine/diagnosis/store/work-health.ts";
 import { workflowHealthList } from "../store/workflow-health.ts";
 import { lookUpByIndex, runCount, runList, type RunCountRow } from "../store/run-list.ts";
-import { runFull, toSummary } from "../store/run-read.ts";
+import { toSummary } from "../store/run-read.ts";
 import { changeRun } from "../../decisions/transactions/change-runs.ts";
 import { CHANGES_RUN, type WorkflowContext } from "../../context.ts";
 import {
-  apply,
-  planOf,
-  retryOf,
-  retryRun,
-  RUN_CHANGES,
-} from "../../repairs/operations/run-changes.ts";
+  answeredGroups,
+  groupsOf,
+  retryInGroup,
+  SURVEYED_RUNS_MAX,
+  type RetriedRun,
+} from "../../repairs/operations/retry-groups.ts";
+import { apply, refusalText, retryOf, RUN_CHANGES } from "../../repairs/operations/run-changes.ts";
 import { SUMMARY_PAYLOADS } from "./run-reads.ts";
 
 /** Counting stops at this many live runs, and at this many finished ones. */
 const COUNTED_MAX = 100_000;
 /** Runs that one call changes, each in a transaction of its own. */
 export const CHANGED_MAX = 100;
+/** The ids of groups, and the cursor of the list. */
+const SURVEYED_CURSOR = /^([\da-f-]{0,100})~(.+)$/;
 
 export interface RunListOptions extends PageOptions {
   readonly filter?: RunFilter | undefined;
@@ -62,8 +62,10 @@ export interface RunChangeOptions extends PageOptions {
   readonly filter: RunFilter;
   /** The reason for a cancel or a pause. */
   readonly reason?: string | undefined;
-  /** The operator's decisions for a retry. Each applies only to the runs whose plans ask about its step. */
+  /** The operator's decisions for a retry. They apply to one group of runs, see retry-groups.ts. */
   readonly decisions?: readonly GivenDecision[] | undefined;
+  /** The group to retry. Absent: the only one that the decisions answer completely, and the runs without questions. */
+  readonly questionsId?: string | undefined;
   /** Changes nothing, and counts. */
   readonly isDryRun?: boolean | undefined;
   /** After this time, the page ends with the current run, and has a cursor for the rest. Absent: only `limit` ends it. */
@@ -89,52 +91,7 @@ export const RUN_LISTS = {
     object: ({ kind, filter, isDryRun }) =>
       `${kind}${isDryRun === true ? " (dry run)" : ""} ${JSON.stringify(filter)}`,
     auditResult: resultOfItems,
-    run: async (context: WorkflowContext, options: RunChangeOptions): Promise<RunChangesView> => {
-      const { kind, reason, cursor, limit = CHANGED_MAX, isDryRun = false } = options;
-      const endsAtMs = performance.now() + (options.pageMsMax ?? Infinity);
-      checkLimit(limit, CHANGED_MAX);
-      refuse(checkReason(reason));
-      const retry = { ...(await retryOf(context, options.decisions)), isBulk: true };
-      if (kind !== "retry")
-        refuse(retry.decisions && { field: "decisions", message: "Only a retry takes decisions." });
-      const filter = selectionOf(kind, options.filter);
-      const listed = await listRuns(context, { filter, limit, cursor });
-      const mayWarn = kind === "retry";
-      const items = [];
-      for (const { id: runId, workflow, correlationId, parentId } of listed.items) {
-        // A bulk retry refuses child runs, which match only if the filter names a workflow, a parent or run ids. `retryRun` accepts most of
-        // them, even if the parent has since done the work in another way, as with a fallback step; the child would then do it a second
-        // time. The effect on the parent varies too: it stays failed, except that an item of an `each` or a child under Conductor's rules
-        // also continues its parent, which the filter may not match (`reopenParent`).
-        let refusal =
-          kind === "retry" && parentId !== undefined
-            ? `It is a step of run ${parentId}. Retry that run.`
-            : undefined;
-        let warnings: readonly string[] = [];
-        if (refusal === undefined && !isDryRun) {
-          refusal = await change(context, runId, kind, reason, retry).then(
-            () => undefined,
-            refusalText,
-          );
-          if (mayWarn && refusal === undefined) warnings = await warningsOf(context, runId);
-        } else if (refusal === undefined && kind === "retry")
-          ({ refusal, warnings = [] } = await previewRetry(context, runId, retry));
-        const warning = mayWarn && warnings.length > 0 ? warnings.join(" ") : undefined;
-        items.push({ runId, workflow, correlationId, refusal, warning });
-        if (performance.now() >= endsAtMs) break;
-      }
-      // If the time limit has ended the loop early, the cursor must follow the last handled run. Otherwise the rest of the page would be
-      // skipped.
-      const handled = page(listOf(filter), listed.items, items.length, ({ id }) => id);
-      const nextCursor = handled.nextCursor ?? listed.nextCursor;
-      if (!isDryRun) return { items, nextCursor };
-      const { counts } = await countRuns(context, filter);
-      return {
-        items,
-        nextCursor,
-        matchedCount: Object.values(counts).reduce((sum, count) => sum + count),
-      };
-    },
+    run: changeRuns,
   }),
 };
 
@@ -214,9 +171,10 @@ function selectionOf(kind: RunChangeKind, filter: RunFilter): RunSelection {
   return { ...filter, isRoot, states: statesOf(kind, filter) };
 }
 
-/** Cancelled runs were stopped on purpose, so a retry includes them only on request. @throws AppError invalid_argument */
+/** Cancelled runs were stopped on purpose, so a retry includes them only on request, like the running ones that have paused to ask. @throws AppError invalid_argument */
 function statesOf(kind: RunChangeKind, { states = [] }: RunFilter): readonly RunOutcome[] {
-  const possible: readonly RunOutcome[] = kind === "retry" ? ["failed", "cancelled"] : ["running"];
+  const possible: readonly RunOutcome[] =
+    kind === "retry" ? ["failed", "cancelled", "running"] : ["running"];
   const bad = states.find((state) => !possible.includes(state));
   refuse(
     bad && {
@@ -227,44 +185,81 @@ function statesOf(kind: RunChangeKind, { states = [] }: RunFilter): readonly Run
   return states.length > 0 ? states : possible.slice(0, 1);
 }
 
-/**
- * The dry run of one run's retry. It reports a refusal if steps need a decision. Other refusals, such as a full limit, can be over by the
- * time of the retry, and are reported only if the caller has sent decisions.
- */
-async function previewRetry(
+/** Handles one page of a bulk change. */
+async function changeRuns(
   context: WorkflowContext,
-  runId: string,
-  retry: Retry,
-): Promise<{ readonly refusal?: string | undefined; readonly warnings?: readonly string[] }> {
-  try {
-    const { steps, warnings } = await planOf(context, runId, () => retry);
-    const questions = steps.filter(({ action }) => action === "decide");
-    return questions.length === 0 ? { warnings } : { refusal: undecidedText(questions) };
-  } catch (error) {
-    const refusal = refusalText(error);
-    return retry.decisions === undefined ? {} : { refusal };
+  options: RunChangeOptions,
+): Promise<RunChangesView> {
+  const { kind, reason, questionsId, limit = CHANGED_MAX, isDryRun = false } = options;
+  checkLimit(limit, CHANGED_MAX);
+  refuse(checkReason(reason));
+  refuse(checkNoneEmpty({ questionsId }, ""));
+  const retry = { ...(await retryOf(context, options.decisions)), isBulk: true, questionsId };
+  if (kind !== "retry" && (retry.decisions ?? questionsId) !== undefined)
+    refuse({ field: "decisions", message: "Only a retry takes decisions and a questionsId." });
+  const filter = selectionOf(kind, options.filter);
+  // The first page finds the groups that the decisions answer, and its cursor passes them on. Otherwise every page would plan all runs
+  // again, and could find other groups once the first runs have been retried.
+  const isSurveyed = retry.decisions !== undefined && questionsId === undefined;
+  const [, found, cursor = options.cursor] = SURVEYED_CURSOR.exec(options.cursor ?? "") ?? [];
+  const listed = await listRuns(context, { filter, limit, cursor });
+  const groupIds = isSurveyed
+    ? (found?.split("-").filter(Boolean) ??
+      (await answeredGroups(context, await surveyedRuns(context, filter), retry)))
+    : [questionsId ?? []].flat();
+
+  const endsAtMs = performance.now() + (options.pageMsMax ?? Infinity);
+  const items = [];
+  const retried: RetriedRun[] = [];
+  for (const run of listed.items) {
+    const item = { runId: run.id, workflow: run.workflow, correlationId: run.correlationId };
+    if (kind === "retry") {
+      const one = await retryInGroup(context, run, { retry, groupIds, isDryRun });
+      const warning = one.warnings?.join(" ") || undefined;
+      retried.push(one);
+      items.push({ ...item, refusal: one.refusal, questionsId: one.questionsId, warning });
+    } else if (isDryRun) items.push(item);
+    else {
+      const changed = change(context, run.id, kind, reason);
+      items.push({ ...item, refusal: await changed.then(() => undefined, refusalText) });
+    }
+    if (performance.now() >= endsAtMs) break;
   }
+  // If the time limit has ended the loop early, the cursor must follow the last handled run. Otherwise the rest of the page would be
+  // skipped.
+  const handled = page(listOf(filter), listed.items, items.length, ({ id }) => id);
+  const next = handled.nextCursor ?? listed.nextCursor;
+  const nextCursor = next && isSurveyed ? `${groupIds.join("-")}~${next}` : next;
+  if (!isDryRun) return { items, nextCursor };
+  const { counts } = await countRuns(context, filter);
+  const matchedCount = Object.values(counts).reduce((sum, count) => sum + count);
+  return {
+    items,
+    nextCursor,
+    matchedCount,
+    ...(kind === "retry" && { groups: groupsOf(retried) }),
+  };
 }
 
-/** The retry is already committed, so a failed read must not fail the call. The run keeps its warnings either way. */
-async function warningsOf(
-  { db, namespaceId }: WorkflowContext,
-  runId: string,
-): Promise<readonly string[]> {
-  const run = await runFull(db, namespaceId, runId).catch(() => undefined);
-  return run?.state.warnings ?? [];
+/** All runs that match, or more than a bulk retry surveys. */
+async function surveyedRuns(context: WorkflowContext, filter: RunFilter): Promise<RunSummary[]> {
+  const runs: RunSummary[] = [];
+  let cursor: string | undefined;
+  do {
+    const listed = await listRuns(context, { filter, limit: LIST_LIMIT_MAX, cursor });
+    runs.push(...listed.items);
+    cursor = listed.nextCursor;
+  } while (cursor !== undefined && runs.length <= SURVEYED_RUNS_MAX);
+  return runs;
 }
 
 function change(
   context: WorkflowContext,
   runId: string,
-  kind: RunChangeKind,
+  kind: Exclude<RunChangeKind, "retry">,
   reason: string | undefined,
-  retry: Retry,
 ): Promise<void> {
   switch (kind) {
-    case "retry":
-      return retryRun(context, runId, retry);
     case "pause":
       return RUN_CHANGES.runPause.run(context, runId, reason);
     case "resume":
@@ -278,10 +273,4 @@ function change(
         isForced: false,
       });
   }
-}
-
-/** The text for the refusal of one run. It rethrows `unavailable`, which is not that run's fault and must fail the whole call. */
-export function refusalText(error: unknown): string {
-  if (error instanceof AppError && error.code === "unavailable") throw error;
-  return reasonOf(error);
 }

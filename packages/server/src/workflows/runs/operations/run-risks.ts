@@ -70,7 +70,8 @@ const UNRESOLVED: RiskSource = {
             flags: { wait: true },
           };
           const dismiss = {
-            summary: "If you have settled it yourself, dismiss it",
+            summary:
+              "If you have settled it yourself, dismiss it. Add --answer reversed if you have undone it, happened if it stands, or never_happened",
             name: "runs dismiss",
             operands,
           };
