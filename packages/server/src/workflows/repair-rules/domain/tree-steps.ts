@@ -59,15 +59,16 @@ export function treeSteps(tree: RunTree, isRestart: boolean): readonly TreeStep[
       const children = run.below.get(own);
       const has = (flag: keyof Inherited): boolean =>
         from[flag] === true || (run.isInvolved && own[flag] === true);
+      // The step that a rerun names starts a new child, which repeats even the work of the old child's earlier generations.
+      const isReplaced = from.isNamed === true && from.isRerun === true;
+      const isFixed = (own.isFixed === true && !isReplaced) || (run !== tree.top && !run.outcome);
       const step: TreeStep = {
         ...own,
         ...{ run, parent, isOutside, rest: own.children && (children?.rest ?? "unread") },
         fullName: run === tree.top ? own.name : nameInChild(own.name, run.id),
         ...{ isDiscarded: has("isDiscarded"), isLate: has("isLate"), isUnsafe: has("isUnsafe") },
         ...{ isNamed: has("isNamed"), isRerun: has("isRerun") },
-        isFixed:
-          !isRestart &&
-          (from.isFixed === true || own.isFixed === true || (run !== tree.top && !run.outcome)),
+        isFixed: !isRestart && (from.isFixed === true || isFixed),
       };
       found.push(step);
       // A step that is running cannot be reset for the sake of a child that has already ended.
