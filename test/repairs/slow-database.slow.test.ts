@@ -87,7 +87,6 @@ describe("a repair with a slow database", { timeout: 600_000 }, () => {
     );
 
     for (const { faults, report } of plays) assert.deepEqual(faults, [], report);
-    assert.ok(plays.filter(({ isRepaired }) => isRepaired).length > TREE_COUNT / 4);
   });
 
   for (const kind of ["graph", "function"] as const)

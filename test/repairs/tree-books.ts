@@ -1,130 +1,161 @@
 /** The services that a generated tree calls, and their laws. They know nothing of Baton: only requests and idempotency keys. */
 import {
-  areParallel,
-  isRepeated,
+  branchesAround,
   lineTo,
+  relationOf,
   resourcesOf,
   type Branch,
-  type Request,
+  type Resource,
 } from "./tree-plan.ts";
+import type { Request } from "./tree-workflows.ts";
 
-/** The first request for a resource fails. A `lost` request takes effect, and only its response is lost. */
+/** One request for a resource fails. A `lost` request takes effect, and only its response is lost. A `declined` one returns `{ ok: false }`. */
 export interface Outage {
-  resource: string;
-  fault: "refused" | "lost";
+  resource: Resource;
+  fault: "refused" | "lost" | "declined";
 }
 
 export class TreeBooks {
   readonly faults: string[] = [];
   readonly log: string[] = [];
-  readonly held = new Set<string>();
-  /** The resources that a reaction has released, and that were not taken again. */
-  readonly refunded = new Set<string>();
-  readonly outages: Outage[];
-  /** The resources whose requests have failed since the last repair. */
-  failed: string[] = [];
-  /** Since the last repair, a resource has been taken that had never been taken before. */
-  hasAdvanced = false;
+  readonly held = new Set<Resource>();
+  /** Each resource that has been requested. It is `true` once it has been taken. */
+  readonly requested = new Map<Resource, boolean>();
+  /** The resource of each key, also if the request has failed. */
+  readonly resourceOfKey = new Map<string, Resource>();
+  /** The operator has asked for these resources to be taken once more, although they are held. */
+  readonly allowed = new Set<Resource>();
+  /** The operator has skipped the steps of these resources, so nothing needs them. */
+  readonly waived = new Set<Resource>();
+  /** The operator has ordered that the refunds of these nodes do not run again. */
+  readonly keptRefunds = new Set<string>();
+  /** The requests that have failed since the last repair. */
+  failures: Outage[] = [];
+  /** The failure hooks that have yet to run. Beside a parallel step, a job may be cancelled instead, so its hook does not count. */
+  dueHookCount = 0;
   readonly #root: Branch;
-  readonly #wanted: string[];
-  readonly #keys = new Set<string>();
-  readonly #everHeld = new Set<string>();
-  readonly #allowed = new Set<string>();
-  /** The resources that may be requested again under their old keys. */
-  readonly #repeatable = new Set<string>();
+  readonly #wanted: Resource[];
+  readonly #outages: Outage[];
+  /** What the service has answered to each key that it has applied. */
+  readonly #results = new Map<string, "declined" | undefined>();
+  #isUndoDown: boolean;
 
-  constructor(root: Branch, outages: Outage[]) {
-    [this.#root, this.#wanted, this.outages] = [root, resourcesOf(root), [...outages]];
+  /** @param isUndoDown the first compensation fails */
+  constructor(root: Branch, outages: Outage[], isUndoDown: boolean) {
+    [this.#root, this.#wanted] = [root, resourcesOf(root)];
+    [this.#outages, this.#isUndoDown] = [[...outages], isUndoDown];
   }
 
   serve({ verb, name, path }: Request, key: string): Outage["fault"] | undefined {
     const resource = `${name} ${path}`;
-    const { kind } = lineTo(this.#root, name).at(-1) ?? {};
-    const isSeen = this.#keys.has(key) && kind !== "once";
-    const at = verb === "take" ? this.outages.findIndex((one) => one.resource === resource) : -1;
-    const [{ fault } = { fault: undefined }] = at < 0 || isSeen ? [] : this.outages.splice(at, 1);
-    this.log.push(`${verb} ${resource}${isSeen ? " (old key)" : ""}${fault ? ` ${fault}` : ""}`);
-    if (fault !== undefined) this.failed.push(resource);
+    if (this.#results.has(key) && lineTo(this.#root, name).at(-1)?.node.kind !== "once") {
+      this.log.push(`${verb} ${resource} (old key)`);
+      return this.#results.get(key);
+    }
+    const fault = this.#faultOf(verb, resource);
+    this.log.push(`${verb} ${resource} ${fault ?? ""}`);
+    if (verb !== "refund") this.resourceOfKey.set(key, resource);
+    const around = branchesAround(this.#root, resource);
+    if (around[0]?.refund?.at === "hook" && around.every(({ isParallel }) => !isParallel)) {
+      if (verb === "refund") this.dueHookCount -= 1;
+      if (verb === "take" && (fault === "refused" || fault === "lost")) this.dueHookCount += 1;
+    }
     if (fault === "refused") return fault;
-    this.#keys.add(key);
-    if (verb === "take") this.#take(resource, isSeen);
-    else if (!isSeen)
-      for (const one of this.#releasedBy(verb, name, path))
-        if (this.held.delete(one) && verb !== "undo") this.refunded.add(one);
-    // Only a repetition under the same key can find out what has become of a lost request.
-    if (fault === "lost" && kind !== "once") this.#repeatable.add(resource);
+    this.#results.set(key, fault === "declined" ? fault : undefined);
+    if (verb === "undo") this.held.delete(resource);
+    else if (verb === "refund") for (const one of this.#refundedBy(resource)) this.held.delete(one);
+    else if (fault !== "declined") this.#take(resource);
     return fault;
   }
 
-  /** The operator has asked for these resources to be taken once more, even if they are held. */
-  allow(resources: string[]): void {
-    for (const one of resources) this.#allowed.add(one);
-  }
-
-  /** The operator has agreed that these resources are requested again under their old keys. */
-  allowOldKeys(resources: string[]): void {
-    for (const one of resources) this.#repeatable.add(one);
-  }
-
-  beginRepair(): void {
-    [this.failed, this.hasAdvanced] = [[], false];
-  }
-
   /** The resources of the node with this name, within one path. */
-  below(name: string, path: string): string[] {
+  below(name: string, path: string): Resource[] {
     return this.#wanted.filter((one) => one.startsWith(name) && one.includes(` ${path}`));
   }
 
-  /** The tree has been reported as succeeded. */
-  audit(): void {
-    const missing = this.#firstMissing(this.#wanted, "");
-    if (missing !== undefined) this.faults.push(`succeeded without: ${missing}`);
+  /** The first resource that the finished order lacks. */
+  missing(): Resource | undefined {
+    return this.#wanted.find((one) => !this.held.has(one) && this.#needs("", one));
   }
 
-  #take(resource: string, isSeen: boolean): void {
-    const isAllowed = this.#allowed.delete(resource) || (isSeen && this.#repeatable.has(resource));
-    if (this.held.has(resource) && !isAllowed)
-      this.faults.push(`${isSeen ? "requested again unasked" : "taken twice"}: ${resource}`);
-    if (isSeen) return;
-    const earlier = this.#wanted
+  /**
+   * Checks that each refund to which a new failure has led has taken effect. Call it when the runs have ended.
+   *
+   * @param depth the number of branches around a failure that were running
+   */
+  auditRefunds(depth: number): void {
+    for (const { resource, fault } of this.failures) {
+      const around = branchesAround(this.#root, resource);
+      // A failure beside a parallel step can cancel the refund.
+      if (around.some(({ isParallel }) => isParallel)) continue;
+      let isResult = fault === "declined";
+      for (const [at, branch] of around.slice(0, depth).entries()) {
+        const returns: boolean = branch.returns && (isResult || branch.kind === "function");
+        const isReached = {
+          ...{ result: isResult, catch: !(isResult && returns), finally: true },
+          ...{ hook: at === 0 && !isResult, onFailure: !returns },
+        };
+        const isDue =
+          branch.refund && isReached[branch.refund.at] && !this.keptRefunds.has(branch.name);
+        const left = this.#refundedBy(`${branch.name} ${branch.path}`).find((one) =>
+          this.held.has(one),
+        );
+        if (isDue && left) this.faults.push(`the refund of ${branch.name} has left ${left}`);
+        if (branch.isOptional) break;
+        isResult = returns;
+      }
+    }
+  }
+
+  #faultOf(verb: Request["verb"], resource: Resource): Outage["fault"] | undefined {
+    if (verb === "undo" && this.#isUndoDown) {
+      this.#isUndoDown = false;
+      return "refused";
+    }
+    if (verb !== "take") return undefined;
+    this.requested.set(resource, this.requested.get(resource) ?? false);
+    const at = this.#outages.findIndex((one) => one.resource === resource);
+    const outages = at < 0 ? [] : this.#outages.splice(at, 1);
+    this.failures.push(...outages);
+    return outages[0]?.fault;
+  }
+
+  #take(resource: Resource): void {
+    if (!this.allowed.delete(resource) && this.held.has(resource))
+      this.faults.push(`taken twice: ${resource}`);
+    const missing = this.#wanted
       .slice(0, this.#wanted.indexOf(resource))
-      .filter((one) => !areParallel(this.#root, one, resource));
-    const missing = this.#firstMissing(earlier, resource);
+      .filter((one) => !relationOf(this.#root, one, resource).areParallel)
+      .find((one) => !this.held.has(one) && this.#needs(resource, one));
     if (missing !== undefined) this.faults.push(`taken too early: ${resource} without ${missing}`);
-    this.hasAdvanced ||= !this.#everHeld.has(resource);
-    for (const set of [this.held, this.#everHeld]) set.add(resource);
-    this.refunded.delete(resource);
+    this.held.add(resource);
+    this.requested.set(resource, true);
   }
 
-  /** A resource in an optional step is needed only by the later resources of that step. */
-  #firstMissing(resources: string[], neededBy: string): string | undefined {
-    return resources.find((one) => !this.held.has(one) && this.#needs(neededBy, one));
-  }
-
-  /** A reaction releases nothing if its own work is complete, and nothing that an optional step or a parallel one still needs. */
-  #releasedBy(verb: Request["verb"], name: string, path: string): string[] {
-    if (verb === "undo") return [`${name} ${path}`];
+  /**
+   * What the refund of a branch releases. That is nothing if the branch's work is complete, as for a `finally` after a success. It is never the
+   * work of a sibling item, nor anything that the run needs when it goes on after an optional step or beside a parallel one.
+   */
+  #refundedBy(place: string): Resource[] {
+    const around = branchesAround(this.#root, place);
+    const [{ name, path, refund } = { ...this.#root, path: "" }] = around;
     const own = this.below(name, path);
-    const isMissing = (one: string) => !this.held.has(one) || this.failed.includes(one);
-    const hasFailed = own.some((one) => isMissing(one) && this.#needs(`${name} ${path}`, one));
-    if (verb === "alert" || !hasFailed) return [];
-    const isAlone = lineTo(this.#root, name).every((one) => !("body" in one && one.isParallel));
-    const scope = this.#optionalStepOf(`${name} ${path}`);
-    return verb === "rollback" && isAlone ? this.below(scope.name, scope.path) : own;
+    const isMissing = (one: Resource) =>
+      this.failures.some(({ resource }) => resource === one) || !this.held.has(one);
+    const isComplete = !own.some((one) => isMissing(one) && this.#needs(`${name} ${path}`, one));
+    if (isComplete || refund?.releases === "nothing") return [];
+    if (refund?.releases === "own" || around.some(({ isParallel }) => isParallel)) return own;
+    const scope = around.find(({ isOptional }) => isOptional);
+    return this.below(scope?.name ?? "", scope?.path ?? "")
+      .filter((one) => own.includes(one) || !relationOf(this.#root, one, place).areSiblingItems)
+      .slice(0, refund?.releases === "first" ? 1 : undefined);
   }
 
-  /** Whether a request depends on a resource. That is not so if the resource is in an optional step, and the request is outside that step. */
-  #needs(request: string, resource: string): boolean {
-    const { name, path } = this.#optionalStepOf(resource);
-    return name === "" || (request.startsWith(name) && request.includes(` ${path}`));
-  }
-
-  /** The innermost optional step around a resource, in that resource's iteration or item. The name is empty if there is no such step. */
-  #optionalStepOf(resource: string): Pick<Request, "name" | "path"> {
-    const [name = "", path = ""] = resource.split(" ");
-    const line = lineTo(this.#root, name);
-    const at = line.findLastIndex((one) => "body" in one && one.isOptional);
-    const depth = line.slice(0, Math.max(at, 0)).filter(isRepeated).length;
-    return { name: line[at]?.name ?? "", path: path.slice(0, 2 * depth) };
+  /** Whether a request depends on a resource. A resource in an optional step is needed only inside that step. */
+  #needs(request: string, resource: Resource): boolean {
+    const scope = branchesAround(this.#root, resource).find(({ isOptional }) => isOptional);
+    const isInside =
+      !scope || (request.startsWith(scope.name) && request.includes(` ${scope.path}`));
+    return isInside && !this.waived.has(resource);
   }
 }

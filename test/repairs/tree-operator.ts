@@ -1,164 +1,207 @@
-/** An operator who repairs a generated tree, and answers each question from the books of its services. */
-import { BatonError, type Client, type RetryDecision } from "@baton/sdk";
+/**
+ * An operator who repairs a generated tree. The operator answers from the services' books, and only what a dry run asks. The exceptions
+ * are facts that Baton cannot know: a refund by hand, and that a declined request has had no effect.
+ */
+import { BatonError, type Client, type RetryDecision, type RetryPlan } from "@baton/sdk";
 
 import type { TreeBooks } from "./tree-books.ts";
-import { isRepeated, lineTo, type Branch, type Request } from "./tree-plan.ts";
+import { lineTo, type Branch, type Resource } from "./tree-plan.ts";
 
 /** The operator gives up on a repair that needs more dry runs than this. */
-const PLANS_MAX = 30;
+const PLANS_MAX = 40;
 
-export interface Call extends Request {
+type Question = RetryPlan["questions"][number];
+type Answer = RetryDecision["answer"];
+
+export interface Habits {
+  /** The answer for a resource that is held, and for a refund that has run. */
+  forHeld: "happened" | "keep" | "again";
+  forRefund: "happened" | "keep" | "again";
+  /** The operator sends one of the answers as `*`. */
+  usesPattern: boolean;
+}
+
+export interface Repair {
+  kind: "retry" | "rerun" | "skip" | "restart";
+  runId: string;
+  step?: string;
+  input?: unknown;
+}
+
+/** A request for a resource, with its job's run and the runs above it. */
+export interface Call {
+  resource: Resource;
   jobId: string;
-  /** The job's run, and the runs above it. */
   runIds: string[];
 }
 
-/** What the operator can look at. */
-export interface Scene {
-  root: Branch;
-  books: TreeBooks;
-  calls: Call[];
-}
+export class TreeOperator {
+  readonly calls: Call[] = [];
+  /** The resources whose absence the operator states without being asked. */
+  readonly toTell = new Set<Resource>();
+  readonly #runs: Client["runs"];
+  readonly #root: Branch;
+  readonly #books: TreeBooks;
 
-export interface Habits {
-  /** If all answers are the same, the operator sends them as `*`. */
-  usesPattern: boolean;
-  /** The operator sends the repair count with the answers. */
-  usesCount: boolean;
-}
-
-/** Repairs a run once, by a retry or a rerun. The operator makes dry runs until every question has an answer, and then sends the repair. */
-export class AnsweredRepair {
-  readonly #scene: Scene;
-  readonly #id: string;
-  readonly #rerunStep: string | undefined;
-  readonly #answers = new Map<string, RetryDecision["answer"]>();
-  /** The steps of functions for which the answer `happened` needs a result. */
-  readonly #resultNames = new Set<string>();
-  /** The refusals that have advised `again` for a step only if nothing in it was refunded without a question. */
-  readonly #conditions = new Map<string, string>();
-  #repairCount = 0;
-
-  constructor(scene: Scene, id: string, rerunStep?: string) {
-    [this.#scene, this.#id, this.#rerunStep] = [scene, id, rerunStep];
+  constructor({ runs }: Client, root: Branch, books: TreeBooks) {
+    [this.#runs, this.#root, this.#books] = [runs, root, books];
   }
 
-  /** @returns the refusal */
-  async send(
-    { runs }: Pick<Client, "runs">,
-    { usesPattern, usesCount }: Habits,
-  ): Promise<string | undefined> {
-    const refusal = await this.#answerQuestions(runs);
-    if (refusal !== undefined) return refusal;
-    const { books } = this.#scene;
-    const [id, step] = [this.#id, this.#rerunStep];
-    const repair = (decisions: RetryDecision[]) => {
-      const hasCount = usesCount && decisions.length > 0;
-      const options = { decisions, ...(hasCount && { repairCount: this.#repairCount }) };
-      books.log.push(`> ${step ? `rerun ${step}` : "retry"} ${JSON.stringify(options)}`);
-      return refusalOf(step ? runs.rerun(id, step, undefined, options) : runs.retry(id, options));
-    };
-    books.beginRepair();
-    for (const [name, answer] of this.#answers)
-      if (answer === "again") books.allowOldKeys(this.#resourcesOf(name));
-    const [answer, ...others] = new Set(this.#answers.values());
-    const fitsPattern = answer !== undefined && others.length + this.#resultNames.size === 0;
-    // Some questions take only a full name, so a refused pattern is no fault.
-    if (usesPattern && fitsPattern && !(await repair([{ step: "*", answer }]))) return undefined;
-    return repair(this.#decisions());
-  }
+  /** Makes dry runs until every question has an answer, and sends the repair. @returns the last plan, or the refusal */
+  async repair(repair: Repair, habits: Habits): Promise<RetryPlan | string> {
+    const books = this.#books;
+    const { plan, send } = this.#commandsOf(repair);
+    const asked = new Map<string, Question & { resources: Resource[] }>();
+    /** The answers that follow the advice of a refusal. */
+    const advised = new Map<string, Answer>();
+    const answers = () =>
+      [...asked.values()].map((one) => ({
+        ...one,
+        answer: advised.get(one.step) ?? this.#answerTo(one, one.resources, habits, repair),
+      }));
 
-  /** Makes dry runs until no question is left. @returns the refusal */
-  async #answerQuestions(runs: Client["runs"]): Promise<string | undefined> {
-    const [id, step] = [this.#id, this.#rerunStep];
-    for (let planCount = 0; planCount < PLANS_MAX; planCount += 1) {
-      const options = { decisions: this.#decisions() };
-      const planning = step ? runs.planRerun(id, step, options) : runs.planRetry(id, options);
-      const refusal = await refusalOf(planning);
-      if (refusal !== undefined) {
-        this.#scene.books.log.push(`> dry run ${JSON.stringify(options)}: ${refusal}`);
-        if (this.#followAdvice(refusal)) continue;
-        return refusal;
+    for (let count = 0; count < PLANS_MAX; count += 1) {
+      const given = answers();
+      const decisions = decisionsOf(given, habits);
+      const said = `> ${repair.kind} ${repair.step ?? repair.runId.slice(-4)}: ${decisions.map(({ step, answer }) => `${step.replace(/@.{32}/, "@")} ${answer}`).join(", ")}`;
+      const found = await orRefusal(plan({ decisions }));
+      if (typeof found === "string") {
+        books.log.push(`${said}\n  refused: ${found}`);
+        const [, unkept, fixed] =
+          /^Step (.+?) cannot be kept|cannot repeat (.+?)\. If/.exec(found) ?? [];
+        const [, spent] = /^Step (.+?) has finished work that is not idempotent/.exec(found) ?? [];
+        const question = asked.get(unkept ?? fixed ?? spent ?? "");
+        if (question === undefined) return found;
+        this.byHand(fixed ? "restore" : "reverse", question.resources);
+        const repeated = question.resources.length === 0 ? "again" : "reversed";
+        advised.set(question.step, fixed ? "happened" : repeated);
+        continue;
       }
-      const { steps, repairCount } = await planning;
-      this.#repairCount = repairCount;
-      const asked = steps.filter(({ action }) => action === "decide");
-      if (asked.length === 0) return this.#unmetCondition();
-      for (const one of asked) this.#answers.set(one.step, this.#answerTo(one.step));
+
+      const countBefore = asked.size;
+      for (const question of found.questions.filter(({ step }) => !asked.has(step))) {
+        const resources = await this.resourcesOf(question, repair.runId);
+        const isUnknown = resources.some((one) => this.toTell.has(one) && !books.held.has(one));
+        if (question.answer !== undefined || !(question.isRequired || isUnknown)) continue;
+        // No answer is true of a loop that is partly refunded, so the operator reverses the rest.
+        if (resources.some((one) => !books.held.has(one))) this.byHand("reverse", resources);
+        asked.set(question.step, { ...question, resources });
+      }
+      if (asked.size > countBefore) continue;
+
+      const named = repair.kind === "rerun" ? books.below(repair.step ?? "", "") : [];
+      const again = given.flatMap(({ answer, resources }) => (answer === "again" ? resources : []));
+      for (const one of [...named, ...again]) if (books.held.has(one)) books.allowed.add(one);
+      for (const { step, answer } of given)
+        if (answer === "keep") books.keptRefunds.add(/^refund_(n\d*)/.exec(step)?.[1] ?? "");
+      books.log.push(said);
+      const { repairCount, questionsId } = found;
+      const checks = { repairCount, ...(questionsId && { questionsId }) };
+      const refusal = await orRefusal(send({ decisions, ...checks }));
+      if (typeof refusal === "string")
+        books.faults.push(`only the dry run was accepted: ${refusal}`);
+      return refusal ?? found;
     }
     return "The questions do not end.";
   }
 
-  /** A loop repeats its earlier iterations in one way, so no answer is true if only some of them were refunded. @returns that refusal */
-  #unmetCondition(): string | undefined {
-    const { root, books } = this.#scene;
-    const renewed = [...this.#answers].flatMap(([step, answer]) =>
-      answer === "not_happened" ? this.#resourcesOf(step) : [],
-    );
-    const isLost = (one: string) => books.refunded.has(one) && !renewed.includes(one);
-    const isLoop = (step: string) => lineTo(root, step.split("@")[0] ?? "").at(-1)?.kind === "loop";
-    return this.#conditions
-      .entries()
-      .find(([step]) => isLoop(step) && this.#resourcesOf(step).some(isLost))?.[1];
+  /** Changes the books without Baton. */
+  byHand(action: "reverse" | "restore", resources: Resource[]): void {
+    const { held, log } = this.#books;
+    for (const one of resources.filter((own) => held.has(own) === (action === "reverse"))) {
+      log.push(`> ${action} ${one} by hand`);
+      if (action === "restore") held.add(one);
+      else held.delete(one);
+    }
   }
 
-  #decisions(): RetryDecision[] {
-    return [...this.#answers].map(([step, answer]) => {
-      const hasResult = answer === "happened" && this.#resultNames.has(step.split("@")[0] ?? "");
-      return { step, answer, ...(hasResult && { result: null }) };
-    });
+  factOf(resources: Resource[]): "happened" | "reversed" | "never_happened" {
+    const { held, requested } = this.#books;
+    if (resources.every((one) => held.has(one))) return "happened";
+    const isUntouched = resources.length === 1 && requested.get(resources[0] ?? "") === false;
+    return isUntouched ? "never_happened" : "reversed";
   }
 
-  /** A reaction may always run again. If a step has lost only a part of its resources, the plan asks about that part separately. */
-  #answerTo(step: string): RetryDecision["answer"] {
-    if (step.startsWith("after_")) return "again";
-    const isHeld = this.#resourcesOf(step).some((one) => this.#scene.books.held.has(one));
-    return isHeld ? "happened" : "not_happened";
+  /** What a question is about: the resource of its key, or what its step has requested in the latest item or iteration of its run. */
+  async resourcesOf({ step, idempotencyKey }: Question, topId: string): Promise<Resource[]> {
+    const books = this.#books;
+    const [name = "", runId = topId] = step.split("@");
+    if (name.startsWith("refund_") || name.startsWith("stop_")) return [];
+    const ofKey = books.resourceOfKey.get(idempotencyKey ?? "");
+    if (ofKey !== undefined) return [ofKey];
+    const run = await this.#runs.get<{ node: Branch }>(runId);
+    const own =
+      name === "(earlier generations)" ? `${(run.input as { node: Branch }).node.name}0` : name;
+    const { resource = "" } =
+      this.calls.findLast((one) => one.resource.startsWith(own) && one.runIds.includes(runId)) ??
+      {};
+    const [parent, self] = lineTo(this.#root, resource).slice(own.length - 2);
+    const all = books.below(own, parent?.path ?? "").filter((one) => books.requested.has(one));
+    // The steps of a loop's unfinished iteration have questions of their own.
+    const { state = "" } = run.steps.find((one) => one.name === name) ?? {};
+    const isUnfinished = self?.node.kind === "loop" && ["failed", "cancelled"].includes(state);
+    return isUnfinished ? all.filter((one) => !one.includes(` ${self.path}`)) : all;
   }
 
-  /** The resources of a step, in the iteration or item in which its run has last worked. */
-  #resourcesOf(step: string): string[] {
-    const { root, books, calls } = this.#scene;
-    const [name = "", runId = this.#id] = step.split("@");
-    const { path = "" } =
-      calls.findLast(
-        (one) => one.verb === "take" && one.name.startsWith(name) && one.runIds.includes(runId),
-      ) ?? {};
-    const depth = lineTo(root, name).slice(0, -1).filter(isRepeated).length;
-    return books.below(name, path.slice(0, 2 * depth));
+  #answerTo(
+    { step, danger }: Question,
+    resources: Resource[],
+    habits: Habits,
+    { kind }: Repair,
+  ): Answer {
+    // If the run has come to a refund again, there is something new to refund.
+    if (step.startsWith("refund_") && danger === "reused_result") return "again";
+    if (danger === "not_reached") return "happened";
+    if (step.startsWith("refund_")) return kind === "restart" ? "again" : habits.forRefund;
+    const fact = this.factOf(resources);
+    if (fact !== "happened" || kind === "skip") return fact;
+    return kind === "restart" ? "again" : habits.forHeld;
   }
 
-  /** @returns whether the reaction of a succeeded item has released nothing that is still missing */
-  #keepIfHarmless(reaction: string): boolean {
-    this.#answers.set(reaction, "happened");
-    const { books } = this.#scene;
-    const name = /^after_(n\d)/.exec(reaction)?.[1] ?? "n";
-    return !books.below(name, "").some((one) => books.refunded.has(one));
-  }
-
-  /** @returns whether the refusal has said what to change */
-  #followAdvice(refusal: string): boolean {
-    const [, withoutResult] = /Give the result of (\w+)/.exec(refusal) ?? [];
-    const [, replaced] = /continues no step "(.*?)"/.exec(refusal) ?? [];
-    const [, unkept] = /Step (\S+) cannot be kept/.exec(refusal) ?? [];
-    const [, reaction] = /If (\S+) has reversed nothing/.exec(refusal) ?? [];
-    if (reaction !== undefined) return this.#keepIfHarmless(reaction);
-    if (withoutResult !== undefined) this.#resultNames.add(withoutResult);
-    if (replaced !== undefined) this.#answers.delete(replaced);
-    if (unkept !== undefined) this.#answers.set(unkept, "again");
-    if (unkept !== undefined && refusal.includes("only if each reversed step"))
-      this.#conditions.set(unkept, refusal);
-    return (withoutResult ?? replaced ?? unkept) !== undefined;
+  #commandsOf({ kind, runId, step = "", input }: Repair) {
+    const runs = this.#runs;
+    type Options = { decisions: RetryDecision[] };
+    const commands = {
+      retry: {
+        plan: (options: Options) => runs.planRetry(runId, options),
+        send: (options: Options) => runs.retry(runId, options),
+      },
+      rerun: {
+        plan: (options: Options) => runs.planRerun(runId, step, options),
+        send: (options: Options) => runs.rerun(runId, step, undefined, options),
+      },
+      skip: {
+        plan: (options: Options) => runs.planSkip(runId, step, options),
+        send: (options: Options) => runs.skip(runId, step, options),
+      },
+      restart: {
+        plan: (options: Options) => runs.planRestart(runId, input, options),
+        send: (options: Options) => runs.restart(runId, input, options),
+      },
+    };
+    return commands[kind];
   }
 }
 
-/** @returns undefined if the repair is accepted */
-export function refusalOf(repair: Promise<unknown>): Promise<string | undefined> {
-  return repair.then(
-    () => undefined,
-    (error: unknown) => {
-      if (error instanceof BatonError && error.code === "change_refused") return error.message;
-      throw error;
-    },
-  );
+function decisionsOf(
+  answers: (Question & { answer: Answer })[],
+  { usesPattern }: Habits,
+): RetryDecision[] {
+  const common = usesPattern ? answers.at(-1)?.answer : undefined;
+  const named = answers.flatMap(({ step, answer, result, isRequired }): RetryDecision | [] => {
+    if (answer === "happened" && result !== undefined)
+      return { step, answer, result: { ok: true } };
+    return answer === common && isRequired ? [] : { step, answer };
+  });
+  return common && named.length < answers.length
+    ? [...named, { step: "*", answer: common }]
+    : named;
+}
+
+/** @returns the result of a call, or the message of its refusal */
+export function orRefusal<Result>(call: Promise<Result>): Promise<Result | string> {
+  return call.catch((error: unknown) => {
+    if (error instanceof BatonError && error.code === "change_refused") return error.message;
+    throw error;
+  });
 }

@@ -1,21 +1,43 @@
-/** Runs a generated tree into its outages, lets an operator repair it, and reports the laws that were broken. */
+/** Runs a generated tree into its outages, lets an operator repair it until the order is complete, and reports the laws that were broken. */
 import { before } from "node:test";
 
-import { createClient, Fatal, task, type Client, type Run } from "@baton/sdk";
+import { Fatal, type Client } from "@baton/sdk";
 import fc from "fast-check";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { until } from "../../packages/server/test/until.ts";
 import { TreeBooks, type Outage } from "./tree-books.ts";
-import { AnsweredRepair, refusalOf, type Scene } from "./tree-operator.ts";
-import {
-  type Node,
-  resourcesOf,
-  treeFunction,
-  trees,
-  workflowsOf,
-  type Request,
-} from "./tree-plan.ts";
+import { orRefusal, TreeOperator, type Habits, type Repair } from "./tree-operator.ts";
+import { branchesAround, lineTo, outline, resourcesOf, trees } from "./tree-plan.ts";
+import { FOLLOWER, treeCode, workflowsOf } from "./tree-workflows.ts";
+
+const MOVES = [
+  "retry the root",
+  "retry the child",
+  "rerun the step",
+  "rerun the first step",
+  "skip",
+  "redrive",
+  "restart",
+  "refund by hand",
+  "dismiss",
+  "dismiss with a fact",
+] as const;
+
+/** What the operator tries after a failure. Whatever that leaves open, the plain repair must finish. */
+export type Move = Habits & { does: (typeof MOVES)[number] };
+
+const moves = fc.record<Move>({
+  does: fc.constantFrom("retry the root", "retry the child", ...MOVES),
+  forHeld: fc.constantFrom("happened", "happened", "happened", "keep", "again"),
+  forRefund: fc.constantFrom("happened", "happened", "again", "again", "keep"),
+  usesPattern: fc.boolean(),
+});
+
+export const PLAIN: Move = {
+  ...{ does: "retry the root", usesPattern: false },
+  ...{ forHeld: "happened", forRefund: "happened" },
+};
 
 export const stories = (mayBeParallel: boolean) =>
   fc.record({
@@ -24,179 +46,272 @@ export const stories = (mayBeParallel: boolean) =>
       fc.record({
         /** Counts the resources from the last. */
         at: fc.nat(20),
-        fault: fc.constantFrom<Outage["fault"]>("refused", "lost"),
+        fault: fc.constantFrom<Outage["fault"]>("refused", "lost", "declined"),
       }),
       { minLength: 1, maxLength: 4 },
     ),
-    /** What the operator tries first. If that is refused, or the root has not gone on, the operator retries the root. */
-    first: fc.constantFrom(
-      "retry the root",
-      "retry the root",
-      "retry the item",
-      "redrive the job",
-      "rerun the step",
-    ),
-    usesPattern: fc.boolean(),
-    usesCount: fc.boolean(),
+    isUndoDown: fc.constantFrom(false, false, true),
+    moves: fc.array(moves, { minLength: 1, maxLength: 4 }),
   });
 export type Story = ReturnType<typeof stories> extends fc.Arbitrary<infer Value> ? Value : never;
-
-/** Refusals that leave the work to a new run. They stop visibly, and so break no law. */
-const DEAD_ENDS = /start a run for the work that is left|is not idempotent/;
-
-interface Play extends Scene {
-  story: Story;
-}
 
 export class TreeJudge {
   readonly #baton: TestedBaton;
   readonly #plays = new Map<string, Play>();
-  #client!: Client;
 
   /** Call it in a suite. */
   constructor(baton = new TestedBaton()) {
     this.#baton = baton;
     before(async () => {
-      this.#client = createClient({ address: this.#baton.server.address });
-      this.#baton.cleanup.after(() => this.#client.close());
-      const act = task({
-        name: "act",
-        run: async (request: Request, { job, idempotencyKey }) => {
-          const play = this.#plays.get(request.story);
-          play?.calls.push({ ...request, jobId: job.id, runIds: await this.#runsAbove(job.id) });
-          const fault = play?.books.serve(request, idempotencyKey);
-          if (fault !== undefined) throw fault === "lost" ? new Error("Lost.") : new Fatal("No.");
-        },
+      await baton.client.workflows.put(FOLLOWER);
+      const code = treeCode(async (request, { job, idempotencyKey }) => {
+        const play = this.#plays.get(request.story);
+        if (request.verb === "take")
+          await play?.noteCall(`${request.name} ${request.path}`, job.id);
+        const fault = play?.books.serve(request, idempotencyKey);
+        if (fault === "lost") throw new Error("Lost.");
+        if (fault === "refused") throw new Fatal("Refused.");
+        return { ok: fault === undefined };
       });
-      await this.#baton.worker({ tasks: [act], workflows: [treeFunction(act)] });
+      await baton.worker(code);
     });
   }
 
-  async play(story: Story) {
-    const { runs, workflows } = this.#client;
+  async play(story: Story): Promise<{ faults: string[]; report: string }> {
     const name = `tree${this.#plays.size}`;
-    const wanted = resourcesOf(story.root).toReversed();
-    const outages = story.outages.map(({ at, fault }) => ({
-      resource: wanted[at % wanted.length] ?? "",
-      fault,
-    }));
-    const play: Play = {
-      story,
-      root: story.root,
-      books: new TreeBooks(story.root, outages),
-      calls: [],
-    };
-    const { books } = play;
+    const play = new Play(this.#baton.client, story, name);
     this.#plays.set(name, play);
-    const { graphs, workflow, input } = workflowsOf(story.root, name);
+    const { faults, log } = play.books;
+    await play.run().catch((error: unknown) => faults.push(String(error)));
+    return { faults, report: [...faults, outline(story.root), ...log].join("\n") };
+  }
+}
+
+class Play {
+  readonly books: TreeBooks;
+  readonly #client: Client;
+  readonly #story: Story;
+  readonly #operator: TreeOperator;
+  readonly #workflows: ReturnType<typeof workflowsOf>;
+  /** The failures that no repair of the root has got past yet. */
+  #open: Outage[] = [];
+  #id = "";
+
+  constructor(client: Client, story: Story, name: string) {
+    const wanted = resourcesOf(story.root).toReversed();
+    const outages = story.outages.map(({ at, fault }): Outage => {
+      const resource = wanted[at % wanted.length] ?? "";
+      const { node } = lineTo(story.root, resource).at(-1) ?? {};
+      const isEach = node && "isEach" in node && node.isEach;
+      return { resource, fault: isEach && fault === "declined" ? "refused" : fault };
+    });
+    const declined = outages.filter(({ fault }) => fault === "declined").map((one) => one.resource);
+    [this.#client, this.#story] = [client, story];
+    this.books = new TreeBooks(story.root, outages, story.isUndoDown);
+    this.#operator = new TreeOperator(client, story.root, this.books);
+    this.#workflows = workflowsOf(
+      story.root,
+      name,
+      declined.map((one) => one.split(" ")[0] ?? ""),
+    );
+    for (const one of declined) this.#operator.toTell.add(one);
+  }
+
+  async noteCall(resource: string, jobId: string): Promise<void> {
+    const runIds: string[] = [];
+    let id = (await this.#client.getJob(jobId)).runId;
+    for (; id; id = (await this.#client.runs.get(id)).parentId) runIds.push(id);
+    this.#operator.calls.push({ resource, jobId, runIds });
+  }
+
+  async run(): Promise<void> {
+    const { books } = this;
+    const { runs, workflows } = this.#client;
+    const { graphs, workflow, input } = this.#workflows;
     for (const graph of graphs) await workflows.put(graph);
-    const { id } = await runs.start(workflow, input);
-    let run = await this.#end(id);
-    let spareRetryCount = hasParallel(story.root) ? outages.length : 0;
-    while (run.state === "failed" && books.faults.length === 0) {
-      // In a parallel tree, a repair can leave another failure, or can continue a function that was cancelled while it handled a failure.
-      const mayRetryAgain = books.failed.length === 0 && spareRetryCount-- > 0;
-      if (books.failed.length === 0 && !mayRetryAgain) {
-        if (!isDocumentedFailure(run, books))
-          books.faults.push(`a repair was accepted, and has not worked: ${run.error?.message}`);
+    this.#id = (await runs.start(workflow, input)).id;
+    await this.#settle(this.#id);
+    const moves = [...this.#story.moves];
+    while (books.faults.length === 0 && !(await this.#isComplete())) {
+      const move = moves.shift() ?? PLAIN;
+      if (await this.#tryMove(move)) continue;
+      if (books.faults.length === 0 && !(await this.#isComplete())) await this.#goForward(move);
+    }
+  }
+
+  /** Whether the root reports success. Then the order must be complete. */
+  async #isComplete(): Promise<boolean> {
+    const { state, output } = await this.#client.runs.get(this.#id);
+    const isComplete = state === "succeeded" && JSON.stringify(output) === '{"ok":true}';
+    const missing = isComplete ? this.books.missing() : undefined;
+    if (missing !== undefined) this.books.faults.push(`succeeded without ${missing}`);
+    return isComplete;
+  }
+
+  /** The plain repair must be accepted, and must lead to success or to the next outage. */
+  async #goForward(habits: Habits): Promise<void> {
+    const { books } = this;
+    const { root } = this.#story;
+    // One repair may only finish compensations. In a parallel tree, each failure may need a repair of its own.
+    for (let spare = this.#open.length; spare > 0; spare -= 1) {
+      const { resource = "" } = this.#open[spare - 1] ?? {};
+      // A retry does not go back behind a run that has returned `{ ok: false }`.
+      const hasReturned = branchesAround(root, resource).some(({ returns }) => returns);
+      const repair: Repair = hasReturned
+        ? { kind: "rerun", runId: this.#id, step: resource.slice(0, 2) }
+        : { kind: "retry", runId: this.#id };
+      await this.#finishCompensations();
+      const plan = await this.#repair(repair, habits);
+      if (typeof plan === "string") return void books.faults.push(`no way forward: ${plan}`);
+      if (books.faults.length + books.failures.length > 0 || (await this.#isComplete())) return;
+    }
+    const { error } = await this.#client.runs.get(this.#id);
+    books.faults.push(`a repair was accepted, and has not worked: ${error?.message}`);
+  }
+
+  /** While a compensation has failed, a retry does nothing but run it again. */
+  async #finishCompensations(): Promise<void> {
+    const { runs } = this.#client;
+    for (const id of this.#runIds()) {
+      const plan = await orRefusal(runs.planRetry(id));
+      if (typeof plan === "string" || plan.steps.every(({ action }) => action !== "compensate"))
+        continue;
+      this.books.log.push(`> finish the compensations of ${id.slice(-4)}`);
+      await runs.retry(id);
+      await this.#settle(id);
+    }
+  }
+
+  /** @returns whether the move has led to a new failure */
+  async #tryMove(move: Move): Promise<boolean> {
+    const { books } = this;
+    const { runs } = this.#client;
+    const { resource = "", fault } = this.#open.at(-1) ?? {};
+    const { jobId = "", runIds = [] } =
+      this.#operator.calls.findLast((one) => one.resource === resource) ?? {};
+    const [runId = this.#id] = runIds;
+    const [step = ""] = resource.split(" ");
+    const { root } = this.#story;
+    books.failures = [];
+    switch (move.does) {
+      case "retry the root":
+        break;
+      case "retry the child":
+        await this.#repair({ kind: "retry", runId }, move);
+        break;
+      case "rerun the step":
+        await this.#repair({ kind: "rerun", runId, step }, move);
+        break;
+      case "rerun the first step":
+        await this.#repair(
+          { kind: "rerun", runId: this.#id, step: root.continues ? resource.slice(0, 2) : "n0" },
+          move,
+        );
+        break;
+      case "skip": {
+        // A skip of an `each` would waive all its items.
+        const { node } = lineTo(root, resource).at(-1) ?? {};
+        if (fault === "declined" || (node && "isEach" in node && node.isEach)) break;
+        books.waived.add(resource);
+        const plan = await this.#repair({ kind: "skip", runId, step }, move);
+        if (typeof plan === "string") books.waived.delete(resource);
         break;
       }
-      if (!(await this.#repair(play, id))) break;
-      run = await this.#end(id);
+      case "redrive": {
+        if (fault === "declined") break;
+        // To redrive a job is to ask for it again.
+        const mayRepeat = books.held.has(resource) && !books.allowed.has(resource);
+        if (mayRepeat) books.allowed.add(resource);
+        books.log.push(`> redrive ${resource}`);
+        const refusal = await orRefusal(this.#client.redrive(jobId));
+        if (typeof refusal === "string") books.log.push(`  refused: ${refusal}`);
+        else await this.#settle(runId);
+        if (mayRepeat) books.allowed.delete(resource);
+        break;
+      }
+      case "restart":
+        await this.#repair(
+          { kind: "restart", runId: this.#id, input: this.#workflows.input },
+          move,
+        );
+        break;
+      case "refund by hand": {
+        const plan = await orRefusal(runs.planRetry(this.#id));
+        const [question] = typeof plan === "string" ? [] : plan.questions;
+        const resources = question ? await this.#operator.resourcesOf(question, this.#id) : [];
+        this.#operator.byHand("reverse", resources);
+        for (const one of resources) this.#operator.toTell.add(one);
+        break;
+      }
+      case "dismiss":
+      case "dismiss with a fact":
+        for (const id of this.#runIds()) await this.#dismiss(id, move);
     }
-    if (run.state === "succeeded") books.audit();
-    if (run.pause !== undefined) books.faults.push(`paused: ${run.pause.reason}`);
-    const { faults } = books;
-    const report = [...faults, outline(story.root), ...books.log].join("\n");
-    return { faults, report, isRepaired: run.state === "succeeded" };
+    return books.failures.length > 0;
   }
 
-  /** Waits until a run has ended or has paused itself. */
-  async #end(id: string) {
+  /** Dismisses the unresolved steps of a run. An operator who would repeat or keep them leaves their effects, and any other refunds them first. */
+  async #dismiss(id: string, { does, forHeld }: Move): Promise<void> {
     const { runs } = this.#client;
+    for (const { step, idempotencyKey = "" } of (await runs.get(id)).unresolved.toReversed()) {
+      const resource = this.books.resourceOfKey.get(idempotencyKey);
+      if (resource === undefined) continue;
+      if (forHeld === "happened") this.#operator.byHand("reverse", [resource]);
+      const answer = does === "dismiss" ? undefined : this.#operator.factOf([resource]);
+      this.books.log.push(`> dismiss ${step} ${answer ?? ""}`);
+      await runs.dismiss(id, step, { answer });
+      await this.#settle(id);
+    }
+  }
+
+  async #repair(repair: Repair, habits: Habits) {
+    this.books.failures = [];
+    const plan = await this.#operator.repair(repair, habits);
+    if (typeof plan !== "string") await this.#settle(repair.runId);
+    return plan;
+  }
+
+  /** The runs that have worked on the open failures, children first. */
+  #runIds(): Set<string> {
+    const ids = this.#open.flatMap(
+      ({ resource }) =>
+        this.#operator.calls.findLast((one) => one.resource === resource)?.runIds ?? [],
+    );
+    return new Set(ids);
+  }
+
+  /** Waits until a run, the root and their hooks have ended, and answers each pause on the way. */
+  async #settle(runId: string): Promise<void> {
+    const { books } = this;
+    const { runs } = this.#client;
+    for (const id of new Set([runId, this.#id])) {
+      let seen = -1;
+      await until(async () => {
+        const isRunning = (await runs.get(id)).state === "running";
+        const isBusy = seen < (seen = books.log.length);
+        if (isRunning && isBusy) return false;
+        const plan = await orRefusal(runs.planRetry(id));
+        if (typeof plan === "string") return !isRunning && !/has not ended, and may/.test(plan);
+        if (
+          plan.questions.some(({ danger }) => ["reused_result", "not_reached"].includes(danger))
+        ) {
+          const answered = await this.#operator.repair({ kind: "retry", runId: id }, PLAIN);
+          if (typeof answered === "string") throw new Error(`no way out of a pause: ${answered}`);
+        }
+        return !isRunning;
+      });
+    }
+    await until(() => books.dueHookCount <= 0);
     await until(async () => {
-      const { state, pause } = await runs.get(id);
-      return state !== "running" || pause !== undefined;
+      const followers = runs.list({ workflow: FOLLOWER.name, states: ["running"] });
+      return (await Array.fromAsync(followers)).length === 0;
     });
-    return runs.get(id);
+    books.auditRefunds(runId === this.#id ? Infinity : 1);
+    const fatal = books.failures.filter(({ resource }) =>
+      branchesAround(this.#story.root, resource).every(({ isOptional }) => !isOptional),
+    );
+    const isParallel = ({ resource }: Outage) =>
+      branchesAround(this.#story.root, resource).some((one) => one.isParallel);
+    if (fatal.length > 0) this.#open = [...new Set([...this.#open.filter(isParallel), ...fatal])];
   }
-
-  async #runsAbove(jobId: string): Promise<string[]> {
-    const ids: string[] = [];
-    let id = (await this.#client.getJob(jobId)).runId;
-    for (; id; id = (await this.#client.runs.get(id)).parentId) ids.push(id);
-    return ids;
-  }
-
-  /** @returns whether the root goes on */
-  async #repair(play: Play, id: string): Promise<boolean> {
-    const { books, calls, story } = play;
-    const { jobId = "", runIds = [] } =
-      calls.findLast(
-        (one) => one.verb === "take" && books.failed.includes(`${one.name} ${one.path}`),
-      ) ?? {};
-    const [runId = id] = runIds;
-    const runs = await Promise.all(runIds.map((one) => this.#client.runs.get(one)));
-    // Only items continue their owners. Any other child would go on alone, which the manual allows with a warning.
-    const reachesRoot = runs.slice(0, -1).every(({ workflow }) => workflow === "");
-    // The habits of the operator are for a single failure.
-    const first = books.failed.length === 1 ? story.first : "retry the root";
-    if (reachesRoot && first === "redrive the job") {
-      books.allow(books.failed);
-      books.beginRepair();
-      const refusal = await refusalOf(this.#client.redrive(jobId));
-      books.log.push(`> redrive: ${refusal ?? "accepted"}`);
-      if (refusal === undefined) return this.#goesOn(play, id, runId);
-    }
-    if (reachesRoot && first === "retry the item" && runId !== id) {
-      if ((await this.#retry(play, runId)) === undefined) return this.#goesOn(play, id, runId);
-    }
-    if (first === "rerun the step") {
-      const step = books.failed.at(-1)?.slice(0, 2) ?? "";
-      books.allow(books.below(step, ""));
-      if ((await this.#retry(play, id, step)) === undefined) return true;
-    }
-    const refusal = await this.#retry(play, id);
-    if (refusal !== undefined && !DEAD_ENDS.test(refusal))
-      books.faults.push(`no repair is left: ${refusal}`);
-    return refusal === undefined;
-  }
-
-  /** After the repair of a run below the root, the root must run again. Otherwise the item works for an order that stays failed. */
-  async #goesOn({ books }: Play, id: string, runId: string): Promise<boolean> {
-    await this.#end(runId);
-    const { state, error } = await this.#end(id);
-    if (state !== "succeeded" && books.failed.length === 0 && !DEAD_ENDS.test(error?.message ?? ""))
-      books.faults.push("went on alone");
-    return true;
-  }
-
-  #retry(play: Play, id: string, rerunStep?: string): Promise<string | undefined> {
-    return new AnsweredRepair(play, id, rerunStep).send(this.#client, play.story);
-  }
-}
-
-/**
- * The retry of an `each` runs its other items, and fails again at an item that is in doubt and not idempotent. Any other repair that
- * ends with such an error must have warned of that.
- */
-function isDocumentedFailure({ error, warnings }: Run, books: TreeBooks): boolean {
-  if (!DEAD_ENDS.test(error?.message ?? "")) return false;
-  if (warnings.some((text) => text.includes("will fail again"))) return true;
-  return books.hasAdvanced && /Redrive its job/.test(error?.message ?? "");
-}
-
-function hasParallel(node: Node): boolean {
-  return "body" in node && (node.isParallel || node.body.some(hasParallel));
-}
-
-/** A tree as indented text. */
-function outline(node: Node, indent = ""): string {
-  if (!("body" in node)) return `${indent}${node.name}: ${node.isEach ? "each " : ""}${node.kind}`;
-  const { does, isFinally } = node.reaction ?? {};
-  return [
-    `${indent}${node.name}: ${node.isOptional ? "optional " : ""}${node.isParallel ? "parallel " : ""}${node.kind}`,
-    ...node.body.map((one) => outline(one, `${indent}  `)),
-    ...(does ? [`${indent}  ${isFinally ? "finally" : "on failure"}: ${does}`] : []),
-  ].join("\n");
 }

@@ -5,173 +5,108 @@ import { describe, it } from "node:test";
 import fc from "fast-check";
 
 import { SEED, sized } from "../../packages/server/test/seed.ts";
-import { named, type Branch, type Leaf, type Node, type Reaction } from "./tree-plan.ts";
-import { stories, TreeJudge, type Story } from "./tree-story.ts";
+import { named, type Branch, type Leaf, type Node, type Refund } from "./tree-plan.ts";
+import { PLAIN, stories, TreeJudge, type Move, type Story } from "./tree-story.ts";
 
-const CASES = Number(process.env["BATON_TEST_CASES"] || sized({ usual: 30, full: 600 }));
+const CASES = Number(process.env["BATON_TEST_CASES"] || sized({ usual: 40, full: 600 }));
 
 /** The seed does not fix the order of parallel jobs, so only the long run has them. */
 const MAY_BE_PARALLEL = sized({ usual: 0, full: 1 }) === 1;
 
 const leaf = (kind: Leaf["kind"], isEach = false): Leaf => ({ kind, isEach, name: "" });
 const [job, once, undone] = [leaf("job"), leaf("once"), leaf("undone")];
-const branch = (kind: Branch["kind"], body: Node[], does?: Reaction["does"]): Branch => ({
-  ...{ kind, body, name: "", isOptional: false, isParallel: false },
-  reaction: does && { does, isFinally: false },
+const branch = (kind: Branch["kind"], body: Node[], more: Partial<Branch> = {}): Branch => ({
+  ...{ kind, body, name: "", refund: undefined, returns: false, continues: false },
+  ...{ isOptional: false, isParallel: false, ...more },
 });
-const optional = (node: Branch): Branch => ({ ...node, isOptional: true });
+const refund = (at: Refund["at"], releases: Refund["releases"] = "all") => ({
+  refund: { at, releases },
+});
+const move = (does: Move["does"], habits: Partial<Move> = {}): Move => ({
+  ...PLAIN,
+  ...habits,
+  does,
+});
 /** Counts the resources from the last. */
 const refused = (at: number) => ({ at, fault: "refused" }) as const;
 const lost = (at: number) => ({ at, fault: "lost" }) as const;
+const declined = (at: number) => ({ at, fault: "declined" }) as const;
 
-/** Trees that the generator rarely makes. With `isGivenUp`, Baton must refuse, and leave the work to a new run. */
-const EXAMPLES: Record<string, Partial<Story> & Pick<Story, "root"> & { isGivenUp?: true }> = {
-  "an each of a child graph whose item has refunded": {
-    root: branch("graph", [branch("graph", [job, branch("items", [job], "rollback")])]),
+type Example = Partial<Story> & Pick<Story, "root">;
+
+const ofBothKinds = (kind: "graph" | "function"): Record<string, Example> => ({
+  [`the rerun of a ${kind}'s step whose result has led to a refund`]: {
+    root: branch(kind, [job, job, job], { ...refund("result"), returns: true }),
+    outages: [declined(1)],
   },
-  "an undone each with a job in doubt, below a function that has refunded": {
-    root: branch("function", [branch("graph", [leaf("undone", true)])], "rollback"),
+  [`a ${kind} that fails again after a refund that stands`]: {
+    root: branch(kind, [job, job], refund("catch")),
+    outages: [refused(0), refused(0)],
+  },
+  [`a ${kind} whose job has refunded in its failure hook`]: {
+    root: branch(kind, [job, job], refund("hook")),
+  },
+  [`a ${kind}'s refund by hand before a dismissal`]: {
+    root: branch(kind, [undone, job]),
+    isUndoDown: true,
+    moves: [move("dismiss")],
+  },
+  [`a ${kind}'s refund by hand before a retry`]: {
+    root: branch(kind, [once, job]),
     outages: [lost(0)],
+    moves: [move("refund by hand")],
   },
-  "an item in doubt of an undone each, whose owner has refunded": {
-    root: branch("graph", [branch("items", [undone])], "rollback"),
-    outages: [lost(0)],
+});
+
+/** Stories that every run should have, and those that have once found a fault. */
+const EXAMPLES: Record<string, Example> = {
+  ...ofBothKinds("graph"),
+  ...ofBothKinds("function"),
+  "a refund after continueAsNew": {
+    root: branch("function", [job, job], { ...refund("catch"), continues: true }),
   },
-  "an item that has refunded the item before it": {
-    root: branch("graph", [branch("items", [job], "rollback")]),
-    first: "retry the item",
+  "a child that refunds in a catch, and returns": {
+    root: branch("graph", [job, branch("function", [job], { ...refund("catch"), returns: true })]),
+  },
+  "the rerun of a child that has continued as new": {
+    root: branch("graph", [branch("function", [job, job], { continues: true, returns: true })]),
+  },
+  "an item that has refunded the work of its owner": {
+    root: branch("graph", [job, branch("items", [job], refund("catch"))]),
+    moves: [move("retry the child")],
   },
   "a refund in the second iteration of a loop that starts again": {
-    root: branch("graph", [branch("loop", [job, job, undone], "refund")]),
+    root: branch("graph", [branch("loop", [job, job, undone], refund("catch", "own"))]),
     outages: [refused(1)],
-  },
-  "a refund inside the step that is rerun": {
-    root: branch("graph", [job, branch("group", [job], "rollback")]),
-    first: "rerun the step",
-  },
-  "a charge that was answered as happened, and is refunded later": {
-    root: branch("graph", [once, branch("graph", [job], "rollback")]),
-    outages: [lost(1), refused(0)],
-  },
-  "a charge that was answered as happened, in a child that begins again": {
-    root: branch("graph", [undone, branch("graph", [once, job])]),
-    outages: [lost(1), refused(0)],
-  },
-  "a loop that has succeeded, and whose steps were partly undone": {
-    root: branch("graph", [branch("loop", [undone, job]), job]),
-  },
-  "an optional child with a job in doubt, whose parent has refunded": {
-    root: branch("graph", [job, optional(branch("function", [job, job])), job], "rollback"),
-    outages: [lost(2), refused(0)],
-  },
-  "the redrive of a job in a group, after a refund behind that group": {
-    root: branch("graph", [job, branch("group", [job])], "refund"),
-    first: "redrive the job",
-  },
-  "a refunded job in doubt, whose earlier iteration was undone": {
-    root: branch("graph", [branch("loop", [job, undone], "refund")]),
-    outages: [lost(0)],
-  },
-  "an each behind an optional group that has sent an alert": {
-    root: branch("graph", [
-      optional(branch("group", [undone, job], "alert")),
-      branch("items", [job]),
-    ]),
-    outages: [refused(2), refused(0)],
-  },
-  "a child's job in doubt, answered with a repair count": {
-    root: branch("graph", [branch("graph", [once])]),
-    outages: [lost(0)],
-    usesCount: true,
-  },
-  "a refunded each that is not idempotent, and has a job in doubt": {
-    root: branch("graph", [leaf("once", true)], "refund"),
-    outages: [lost(0)],
-  },
-  ...Object.fromEntries(
-    (["loop", "items", "graphs"] as const).map((kind) => [
-      `a step of the kind ${kind} that cannot start again, because it has a job that is not idempotent`,
-      { root: branch("graph", [undone, branch(kind, [once])]), isGivenUp: true },
-    ]),
-  ),
-  "an optional loop that has ended after an alert": {
-    root: branch("graph", [undone, optional(branch("loop", [job, job], "alert")), job]),
-    outages: [refused(1), refused(0)],
-  },
-  "an optional loop that has refunded all its work": {
-    root: branch("graph", [undone, optional(branch("loop", [job, job], "rollback")), job]),
-    outages: [refused(1), refused(0)],
-  },
-  "an optional loop that has refunded one of its iterations": {
-    root: branch("graph", [undone, optional(branch("loop", [job, job], "refund")), job]),
-    outages: [refused(1), refused(0)],
-    isGivenUp: true,
-  },
-  "a failed loop whose earlier iteration has refunded": {
-    root: branch("graph", [
-      undone,
-      branch("loop", [optional(branch("group", [job, job], "refund")), job]),
-    ]),
-    outages: [refused(4), refused(0)],
-    isGivenUp: true,
-  },
-  ...Object.fromEntries(
-    (["group", "graph"] as const).map((kind) => [
-      `an item that has succeeded after a refund in an optional ${kind}, and begins again`,
-      {
-        root: branch("graph", [
-          undone,
-          branch("items", [optional(branch(kind, [job, job], "refund")), job]),
-        ]),
-        outages: [refused(4), refused(0)],
-        isGivenUp: true,
-      },
-    ]),
-  ),
-  "an optional function whose work a later child has rolled back": {
-    root: branch("graph", [
-      job,
-      optional(branch("function", [job, job])),
-      branch("graph", [job], "rollback"),
-    ]),
-    outages: [refused(1), refused(0)],
-  },
-  "a child that would refuse the retry of its parent": {
-    root: branch("graph", [undone, branch("graph", [leaf("once", true)])]),
-    outages: [lost(0)],
-    isGivenUp: true,
   },
 };
 
 describe(
   "the repairs of trees of runs",
-  { concurrency: 4, timeout: 300_000 + 2_000 * CASES },
+  { concurrency: 4, timeout: 300_000 + 3_000 * CASES },
   () => {
     const judge = new TreeJudge();
+    const keepsLaws = async (story: Story) => {
+      const { faults, report } = await judge.play(story);
+      assert.deepEqual(faults, [], report);
+    };
 
-    for (const [what, { root, isGivenUp = false, ...given }] of Object.entries(EXAMPLES))
-      it(`keep the laws for ${what}`, async () => {
-        const story = { outages: [refused(0)], usesPattern: false, usesCount: false, ...given };
+    for (const [what, { root, ...given }] of Object.entries(EXAMPLES))
+      it(`keep the laws for ${what}`, () =>
+        keepsLaws({
+          root: named(root, "n"),
+          outages: [refused(0)],
+          isUndoDown: false,
+          moves: [],
+          ...given,
+        }));
 
-        const { faults, isRepaired, report } = await judge.play({
-          ...{ first: "retry the root", root: named(root, "n") },
-          ...story,
-        });
-
-        assert.deepEqual([faults, isRepaired], [[], !isGivenUp], report);
-      });
-
-    it("neither lose nor repeat an effect when the operator answers truthfully", async () => {
-      let repairedCount = 0;
-
-      const keepsLaws = fc.asyncProperty(stories(MAY_BE_PARALLEL), async (story) => {
-        const { faults, isRepaired, report } = await judge.play(story);
-        assert.deepEqual(faults, [], report);
-        if (isRepaired) repairedCount += 1;
-      });
-      await fc.assert(keepsLaws, { seed: SEED, numRuns: CASES, includeErrorInReport: true });
-
-      assert.ok(repairedCount > CASES / 4, `only ${repairedCount} trees were repaired`);
-    });
+    it("neither lose nor repeat an effect when the operator answers truthfully", () =>
+      fc.assert(fc.asyncProperty(stories(MAY_BE_PARALLEL), keepsLaws), {
+        ...{ seed: SEED, numRuns: CASES, includeErrorInReport: true },
+        // Each attempt at a smaller story takes about a second.
+        interruptAfterTimeLimit: 200_000 + 3_000 * CASES,
+        markInterruptAsFailure: true,
+      }));
   },
 );
