@@ -37,6 +37,12 @@ export function instruct(run: RunDraft, command: Repair, canRefuse: boolean): In
   const holds = new Map<number, Hold>();
   for (const [step, instruction] of told)
     if (!repeats(instruction?.answer)) noteStanding(run, step, instruction, holds);
+  // A loop with new keys starts new children, which would repeat the effects that stand in the children of its present iteration.
+  const renewed = again.flatMap(([{ address }, one]) => (one?.isNewKey ? address.step : []));
+  for (const [{ address, name }, one] of told)
+    if (one?.isStanding && run.loopsAround(address.step).some((loop) => renewed.includes(loop)))
+      for (const loop of run.loopsAround(address.step))
+        holds.set(loop, { resume: "pending", asks: true, refusal: cannotKeep(name) });
   // A dismissal has taken a step off the undo log. Without a new entry, the next failure would leave its effect in place unlisted.
   for (const [{ address, isDismissed, state }] of scopeOf(run, command).isFinally ? [] : told) {
     const isJob = run.stepAt(address.step).action.kind === "job";

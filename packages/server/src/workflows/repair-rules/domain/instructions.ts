@@ -76,7 +76,8 @@ function ofChildren({ name, isRerun }: TreeStep, { stands, isRevisited }: Below)
   // A new key starts new children, which know nothing of the effects of the old ones.
   if (isRerun === true && stands === undefined)
     return { step: name, answer: "again", isNewKey: true };
-  return { step: name, answer: stands ?? "keep", children: isRevisited ? "revisited" : "entered" };
+  const children = isRevisited ? "revisited" : "entered";
+  return { step: name, answer: stands ?? "keep", children, isStanding: stands !== undefined };
 }
 
 /** A step with unread children can only be kept or repeated as a whole. @throws RefusedChange */

@@ -48,6 +48,8 @@ export interface Instruction extends RetryDecision {
    * child that has succeeded must repeat a step, so this step is reset.
    */
   readonly children?: "entered" | "revisited" | undefined;
+  /** An effect in one of those children stands. */
+  readonly isStanding?: boolean | undefined;
 }
 
 /** What every kind of repair can have. */
