@@ -67,14 +67,20 @@ export class TreeOperator {
       const found = await orRefusal(plan({ decisions }));
       if (typeof found === "string") {
         books.log.push(`${said}\n  refused: ${found}`);
-        const [, unkept, fixed] =
-          /^Step (.+?) cannot be kept|cannot repeat (.+?)\. If/.exec(found) ?? [];
-        const [, spent] = /^Step (.+?) has finished work that is not idempotent/.exec(found) ?? [];
-        const question = asked.get(unkept ?? fixed ?? spent ?? "");
-        if (question === undefined) return found;
-        this.byHand(fixed ? "restore" : "reverse", question.resources);
-        const repeated = question.resources.length === 0 ? "again" : "reversed";
-        advised.set(question.step, fixed ? "happened" : repeated);
+        const [, unkept] = /^Step (.+?) (?:cannot be kept|has finished work)/.exec(found) ?? [];
+        const [, fixed] = /cannot repeat (.+?)\. If its effect is missing/.exec(found) ?? [];
+        const name = unkept ?? fixed ?? "none";
+        // The refusal may name the step whose children have the questions.
+        const isMeant = (step: string) =>
+          asked.has(name)
+            ? step === name
+            : step.replace("refund_", "").startsWith(name.split("@")[0] ?? "");
+        const meant = [...asked.values()].filter(({ step }) => isMeant(step));
+        if (meant.length === 0) return found;
+        for (const { step, resources } of meant) {
+          this.byHand(fixed ? "restore" : "reverse", resources);
+          advised.set(step, fixed ? "happened" : resources.length === 0 ? "again" : "reversed");
+        }
         continue;
       }
 

@@ -161,7 +161,9 @@ class Play {
         ? { kind: "rerun", runId: this.#id, step: resource.slice(0, 2) }
         : { kind: "retry", runId: this.#id };
       await this.#finishCompensations();
-      const plan = await this.#repair(repair, habits);
+      let plan = await this.#repair(repair, habits);
+      const [, step] = /step (\w+) has .* then rerun the step/.exec(String(plan)) ?? [];
+      if (step) plan = await this.#repair({ kind: "rerun", runId: this.#id, step }, habits);
       if (typeof plan === "string") return void books.faults.push(`no way forward: ${plan}`);
       if (books.faults.length + books.failures.length > 0 || (await this.#isComplete())) return;
     }
@@ -312,6 +314,8 @@ class Play {
     );
     const isParallel = ({ resource }: Outage) =>
       branchesAround(this.#story.root, resource).some((one) => one.isParallel);
+    // An optional step stops its run too if one of its compensations fails.
+    if (this.#open.length === 0) this.#open = [...books.failures];
     if (fatal.length > 0) this.#open = [...new Set([...this.#open.filter(isParallel), ...fatal])];
   }
 }

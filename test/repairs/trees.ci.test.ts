@@ -71,6 +71,9 @@ const EXAMPLES: Record<string, Example> = {
   "the rerun of a child that has continued as new": {
     root: branch("graph", [branch("function", [job, job], { continues: true, returns: true })]),
   },
+  "a loop that starts again under new keys, with a child's effect in its last iteration": {
+    root: branch("graph", [branch("loop", [undone, branch("graph", [job, job])])]),
+  },
   "an item that has refunded the work of its owner": {
     root: branch("graph", [job, branch("items", [job], refund("catch"))]),
     moves: [move("retry the child")],
