@@ -32,6 +32,7 @@ import {
   runsWaitingInTree,
   type AddressedChildRow,
 } from "../../runs/store/run-tree.ts";
+import { repairedRunRead } from "../../runs/store/repaired-run.ts";
 import { runReceivedCopy } from "../../runs/store/run-value.ts";
 import * as store from "../../runs/store/run.ts";
 import { resumeTimer, timerDeleteCancels } from "../../runs/store/timer.ts";
@@ -237,6 +238,9 @@ async function changedInput(
   const [child] = await runStartRead(tx, childId);
   if (child === undefined) return undefined;
   const program = await dependencies.programs.get(tx, child.program_id);
+  // `continueAsNew` has replaced the child's input. With its parent's input, it would repeat the effects of its earlier generations.
+  const stored = program.isFunction === true ? await repairedRunRead(tx, childId) : undefined;
+  if (stored && stored.generation > (stored.state.function?.firstGeneration ?? 1)) return undefined;
   const [input = run.input] = await checkedInputs(dependencies, row, [
     [run, { name: child.workflow, program }],
   ]);
