@@ -252,6 +252,8 @@ function apply(
   }
   if (!isFinally) leaveEnd(run, holds);
   if (!isFinally) keepDelay(run);
+  const loops = command.kind === "skipped" ? run.loopsAround(command.step) : [];
+  const advanced = loops.filter((loop) => (state.loops[loop]?.iteration ?? 0) > 1);
   const renewed = command.kind === "rerun" ? rerun(run, command.step, holds) : [];
   const reset = [...undone, ...repeated, ...(command.kind === "skipped" ? [command.step] : [])];
   const kept = command.kind === "redriven" ? { ...command, step: step ?? 0 } : undefined;
@@ -259,6 +261,10 @@ function apply(
   if (kept !== undefined && run.facts.dialect.isRepairPlain)
     freeKey(run, stepAddressOf(run, kept.step, kept.branch));
   resetSteps(run, { reset, continued, kept, holds, isRerun: isAll(command) });
+  if (canRefuse && advanced.some((loop) => state.loops[loop] === undefined))
+    throw new RefusedChange(
+      "The step is in a loop that must start from its beginning, so the skip would apply to another iteration. Retry the run instead.",
+    );
   const answered = finish();
   if (command.kind === "skipped") skipStep(run, command.step);
   if (command.kind === "rerun") {
