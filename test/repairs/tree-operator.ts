@@ -60,9 +60,11 @@ export class TreeOperator {
         answer: advised.get(one.step) ?? this.#answerTo(one, one.resources, habits, repair),
       }));
 
+    let { usesPattern } = habits;
+
     for (let count = 0; count < PLANS_MAX; count += 1) {
       const given = answers();
-      const decisions = decisionsOf(given, habits);
+      const decisions = decisionsOf(given, usesPattern);
       const said = `> ${repair.kind} ${repair.step ?? repair.runId.slice(-4)}: ${decisions.map(({ step, answer }) => `${step.replace(/@.{32}/, "@")} ${answer}`).join(", ")}`;
       const found = await orRefusal(plan({ decisions }));
       if (typeof found === "string") {
@@ -94,6 +96,11 @@ export class TreeOperator {
         asked.set(question.step, { ...question, resources });
       }
       if (asked.size > countBefore) continue;
+      // Some answers count only with a full name.
+      if (usesPattern && found.steps.some(({ action }) => action === "decide")) {
+        usesPattern = false;
+        continue;
+      }
 
       const named = repair.kind === "rerun" ? books.below(repair.step ?? "", "") : [];
       const again = given.flatMap(({ answer, resources }) => (answer === "again" ? resources : []));
@@ -191,7 +198,7 @@ export class TreeOperator {
 
 function decisionsOf(
   answers: (Question & { answer: Answer })[],
-  { usesPattern }: Habits,
+  usesPattern: boolean,
 ): RetryDecision[] {
   const common = usesPattern ? answers.at(-1)?.answer : undefined;
   const named = answers.flatMap(({ step, answer, result, isRequired }): RetryDecision | [] => {

@@ -74,6 +74,13 @@ const EXAMPLES: Record<string, Example> = {
   "a loop that starts again under new keys, with a child's effect in its last iteration": {
     root: branch("graph", [branch("loop", [undone, branch("graph", [job, job])])]),
   },
+  "a function's child that fails after continueAsNew": {
+    root: branch("function", [undone, branch("function", [job, job], { continues: true })]),
+  },
+  "a skip in the second iteration of a loop that starts again": {
+    root: branch("graph", [branch("loop", [job], refund("hook"))]),
+    moves: [move("skip")],
+  },
   "an item that has refunded the work of its owner": {
     root: branch("graph", [job, branch("items", [job], refund("catch"))]),
     moves: [move("retry the child")],
