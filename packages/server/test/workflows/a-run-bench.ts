@@ -18,6 +18,12 @@ export const job = (input: unknown, more: object = {}) => ({
   ...more,
 });
 
+export const deciding = (answers: Record<string, string>) =>
+  Object.entries(answers).map(([step, answer]) => ({ step, answer }));
+
+/** Repeats on purpose every step that a repair resets. */
+export const AGAIN = deciding({ "*": "again" });
+
 export class RunBench {
   database!: Database;
   engine!: StartedEngine;
@@ -61,6 +67,13 @@ export class RunBench {
 
   over(runId: string): Promise<RunView> {
     return runEnd(this.operations, runId);
+  }
+
+  /** Waits until the run has paused at a step whose effect stands. @returns the steps that it asks about */
+  async asked(runId: string): Promise<readonly string[]> {
+    await until(async () => (await this.operations.runGet(runId)).activity === "paused");
+    const { steps } = await this.operations.runRetryPlan(runId, []);
+    return steps.flatMap(({ step, danger }) => (danger === "reused_result" ? step : []));
   }
 
   /**

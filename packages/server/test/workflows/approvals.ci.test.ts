@@ -13,7 +13,7 @@ import { linkKey } from "../../src/workflows/approvals/store/link-key.ts";
 import { aPlayedWorker, refOf } from "../an-engine.ts";
 import { startGrpc } from "../grpc.ts";
 import { until } from "../until.ts";
-import { job, RunBench } from "./a-run-bench.ts";
+import { AGAIN, deciding, job, RunBench } from "./a-run-bench.ts";
 
 const LINK = /\/approvals\/[\w-]+\.([\w-]+)/;
 const ASK = job("Decide: ${links.approve}");
@@ -281,7 +281,12 @@ describe("approvals", () => {
     await assert.rejects(bob.runRerun(runId, "prepare", undefined), DENIED);
     await assert.rejects(bob.runRerun(itemId, "one", undefined), DENIED);
     await assert.rejects(bob.runRestart(itemId, undefined), DENIED);
-    await bob.runRerun(runId, "approve", undefined);
+    await bob.runRerun(
+      runId,
+      "approve",
+      undefined,
+      deciding({ prepare: "happened", "*": "again" }),
+    );
 
     await untilState(runId, "approve", "running");
     assert.deepEqual(bench.ran, [1, 5]);
@@ -352,12 +357,12 @@ describe("approvals", () => {
     const runId = await bench.start({ steps });
     await sent(1);
     await untilState(runId, "ask", "succeeded");
-    await bench.operations.runRerun(runId, "quote", "6");
+    await bench.operations.runRerun(runId, "quote", "6", AGAIN);
     await assert.rejects(decide(await sent(1)), VOID);
     await decide(await sent(2));
     await bench.over(runId);
 
-    await bench.operations.runRerun(runId, "quote", "999999");
+    await bench.operations.runRerun(runId, "quote", "999999", AGAIN);
 
     await decide(await sent(3), false);
     await bench.over(runId);

@@ -10,7 +10,7 @@ import fc from "fast-check";
 import type { GivenDecision } from "../../src/workflows/repair-rules/domain/decisions.ts";
 import { SEED, sized } from "../seed.ts";
 import { until } from "../until.ts";
-import { job, RunBench } from "./a-run-bench.ts";
+import { deciding, job, RunBench } from "./a-run-bench.ts";
 
 const stories = fc.record({
   /** Before `ship`: `take` is a charge or a lock, which a reaction can release. A `mail` must be sent once. */
@@ -79,15 +79,12 @@ describe("the repairs of graphs", () => {
   const bench = new RunBench();
 
   /** Knows the truth about each effect, and lets each reaction run again. */
-  function answerTo(step: string, story: Story, held: ReadonlySet<string>): GivenDecision {
+  function answerTo(step: string, held: ReadonlySet<string>): GivenDecision {
     const [, kind, index = ""] = /^([a-z]+)(\d?)/.exec(step) ?? [];
     if (kind === "release" || kind === "alert") return { step, answer: "again" };
-    // An unfinished child run cannot be continued behind a step that runs again.
-    const hasLost = story.earlier.some((one, at) => one === "take" && !held.has(String(at)));
-    if (kind === "ship" && hasLost) return { step, answer: "again" };
-    // In a child run, only a cancelled `ship` is asked about. The cancel has come in time.
-    if (step.startsWith("ship@")) return { step, answer: "not_happened" };
-    return { step, answer: kind === "take" && !held.has(index) ? "not_happened" : "happened" };
+    // Only a cancelled `ship` is asked about. The cancel has come in time.
+    if (kind === "ship") return { step, answer: "never_happened" };
+    return { step, answer: kind === "take" && !held.has(index) ? "reversed" : "keep" };
   }
 
   async function play(story: Story) {
@@ -118,7 +115,7 @@ describe("the repairs of graphs", () => {
       const plan = await operations.runRepairPlan(id, { kind, step });
       const { held } = judge(story, bench.calls);
       const asked = plan.steps.filter(({ action }) => action === "decide");
-      const decisions = asked.map((one) => answerTo(one.step, story, held));
+      const decisions = asked.map((one) => answerTo(one.step, held));
       if (kind === "retry") await operations.runRetry(id, decisions);
       else if (kind === "skip") await operations.runSkip(id, step, decisions);
       else await operations.runRerun(id, step, undefined, decisions);
@@ -152,17 +149,12 @@ describe("the repairs of graphs", () => {
     await bench.over(id);
     const refused = {
       code: "change_refused",
-      message: /charge: A step that ran after the failure/,
+      message: /charge: Baton cannot tell .* refund: The step began after the failure/,
     };
 
     await assert.rejects(operations.runRetry(id), refused);
     await assert.rejects(operations.runRerun(id, "ship", undefined), refused);
     await assert.rejects(operations.runSkip(id, "ship"), refused);
-    const lopsided = [
-      { step: "charge", answer: "not_happened" },
-      { step: "refund", answer: "happened" },
-    ];
-    await assert.rejects(operations.runRetry(id, lopsided), { message: /could never reverse/ });
     assert.deepEqual(bench.ran, ["charge", "ship", "refund"]);
   });
 
@@ -204,8 +196,7 @@ describe("the repairs of graphs", () => {
       return id;
     };
     const retry = async (id: string, answers: Record<string, string>) => {
-      const items = Object.entries(answers).map(([step, answer]) => ({ step, answer }));
-      await bench.operations.runRetry(id, items);
+      await bench.operations.runRetry(id, deciding(answers));
       return (await bench.over(id)).state;
     };
     const countOf = (input: string) => bench.ran.filter((one) => one === input).length;
@@ -224,36 +215,36 @@ describe("the repairs of graphs", () => {
       const id = await aFailedRun({ steps: { inner: { workflow: "middle" } } });
 
       await assert.rejects(retry(id, {}), /mail@/);
-      assert.equal(await retry(id, { "mail*": "happened" }), "succeeded");
+      assert.equal(await retry(id, { "mail*": "keep" }), "succeeded");
 
       assert.deepEqual([countOf("reserve"), countOf("mail")], [2, 1]);
     });
 
-    it("refuse to keep the mail of a child that a new one replaces", async () => {
+    it("keep the mail of a child behind a lock that is taken again", async () => {
       const steps = { lock: job("lock"), order: { workflow: "mailing", needs: "lock" } };
       const id = await aFailedRun({ steps, finally: { unlock: job("unlock") } });
-      const [child] = await bench.children(id);
-      const answers = { lock: "again", unlock: "again", order: "not_happened" };
 
-      await assert.rejects(
-        retry(id, { ...answers, [`mail@${child?.id}`]: "happened" }),
-        /continues no step/,
+      assert.equal(
+        await retry(id, { lock: "reversed", unlock: "again", order: "keep" }),
+        "succeeded",
       );
-      assert.equal(await retry(id, answers), "succeeded");
+
+      assert.deepEqual([countOf("lock"), countOf("mail")], [2, 1]);
     });
 
-    it("refuse to begin a child again that has refunded, and has unfinished compensations", async () => {
+    it("neither charge nor ship in a child that has refunded, and has unfinished compensations", async () => {
       const hold = job("hold", { compensate: job("unhold") });
       const charge = job("charge", { needs: "hold" });
       await bench.operations.workflowPut({ name: "held", steps: { hold, ...paid.steps, charge } });
       const steps = { lock: job("lock"), order: { workflow: "held", needs: "lock" } };
       const graph = { steps, finally: { unlock: job("unlock") } };
       const id = await aFailedRun(graph, ["ship", "unhold"]);
-      const answers = { lock: "again", unlock: "again", order: "again" };
+      const answers = { lock: "reversed", "charge@*": "reversed", "*": "again" };
 
-      await assert.rejects(retry(id, answers), /would then begin again/);
+      await assert.rejects(retry(id, { ...answers, order: "again" }), /order is unfinished/);
+      assert.equal(await retry(id, answers), "failed");
 
-      assert.equal(countOf("charge"), 1);
+      assert.deepEqual(["unhold", "charge", "ship"].map(countOf), [2, 1, 1]);
     });
   });
 
@@ -266,7 +257,7 @@ describe("the repairs of graphs", () => {
         finally: { unlock: job("unlock") },
       },
       doubted: ["work"],
-      asked: ["lock: maybe_reversed", "work: maybe_reversed", "unlock: reaction"],
+      asked: ["lock: maybe_reversed", "work: in_doubt", "unlock: reaction"],
     },
     {
       what: "a failure without a reaction",
@@ -283,7 +274,7 @@ describe("the repairs of graphs", () => {
         },
       },
       kind: "rerun" as const,
-      asked: ["a: maybe_reversed"],
+      asked: ["a: maybe_reversed", "alert: reaction"],
     },
     {
       what: "a mail behind an undone step",
@@ -311,14 +302,28 @@ describe("the repairs of graphs", () => {
       );
     });
 
-  it("do not repeat a reaction that has happened", async () => {
+  it("do not repeat a reaction that is kept", async () => {
     const id = await bench.start(paid, null, ["ship", "ship"]);
     await bench.over(id);
 
-    await bench.operations.runRetry(id, [{ step: "*", answer: "happened" }]);
+    await bench.operations.runRetry(id, deciding({ "*": "keep" }));
 
     await bench.over(id);
     assert.deepEqual(bench.ran, ["charge", "ship", "refund", "ship"]);
+  });
+
+  it("ask before the old refund stands for that of a new charge", async () => {
+    const id = await bench.start(paid, null, ["ship", "ship"]);
+    await bench.over(id);
+
+    await bench.operations.runRetry(id, deciding({ charge: "reversed", refund: "happened" }));
+
+    assert.deepEqual(await bench.asked(id), ["refund"]);
+    await bench.operations.runRetry(id, deciding({ refund: "again" }));
+    await bench.over(id);
+    assert.deepEqual(bench.ran.slice(3), ["charge", "ship", "refund"]);
+    const refunds = bench.calls.filter(({ input }) => input === "refund");
+    assert.notEqual(refunds[0]?.key, refunds[1]?.key);
   });
 
   for (const [answer, expected] of [

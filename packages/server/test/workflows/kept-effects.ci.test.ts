@@ -3,13 +3,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { until } from "../until.ts";
-import { job, RunBench } from "./a-run-bench.ts";
+import { deciding, job, RunBench } from "./a-run-bench.ts";
 
 describe("an effect behind an undone step", () => {
   const bench = new RunBench();
   const reserve = job("reserve", { compensate: job("free") });
-  const deciding = (answers: Record<string, string>) =>
-    Object.entries(answers).map(([step, answer]) => ({ step, answer }));
   const keysOf = (input: string) =>
     bench.calls.filter((one) => one.input === input).map(({ key }) => key);
 
@@ -41,7 +39,7 @@ describe("an effect behind an undone step", () => {
         const id = await aFailedRun({ reserve, pay, ship: { ...ship, needs } });
         bench.held.set("reserve", undefined);
 
-        await bench.operations.runRetry(id, deciding({ charge: "happened" }));
+        await bench.operations.runRetry(id, deciding({ charge: "keep" }));
 
         await until(() => bench.held.get("reserve") !== undefined);
         const { steps } = await bench.operations.runGet(id);
@@ -55,8 +53,8 @@ describe("an effect behind an undone step", () => {
     const id = await aFailedRun({ reserve, pay: blocks["a group"], ship });
     bench.failing = ["reserve"];
 
-    assert.equal(await retry(id, { charge: "happened" }), "failed");
-    assert.equal(await retry(id, { "*": "happened" }), "succeeded");
+    assert.equal(await retry(id, { charge: "keep" }), "failed");
+    assert.equal(await retry(id, { charge: "keep" }), "succeeded");
 
     assert.deepEqual(bench.ran.slice(4), ["reserve", "reserve", "ship charge"]);
   });
@@ -113,26 +111,27 @@ describe("an effect behind an undone step", () => {
     const pay = job("pay ${item}", { ...each, needs: ["a", "b"], needsAny: true });
     const id = await aFailedRun({ a: job("a"), b: job("b"), pay }, ["a", "pay 2"]);
 
-    assert.deepEqual([await retry(id, {}), keysOf("pay 1").length], ["succeeded", 1]);
+    assert.deepEqual([await retry(id, { "*": "keep" }), keysOf("pay 1").length], ["succeeded", 1]);
   });
 
-  it("does not lock again in a loop while the unlock is kept", async () => {
+  it("asks about the old unlock after a loop has locked again", async () => {
     const orders = { loop: { items: [1] }, steps: { lock: job("lock"), reserve } };
     const steps = { orders, ship: job("ship", { needs: "orders" }) };
     const id = await bench.start({ steps, finally: { unlock: job("unlock") } }, null, ["ship"]);
     await bench.over(id);
 
-    await assert.rejects(
-      retry(id, { orders: "not_happened", unlock: "happened" }),
-      /could never reverse/,
-    );
+    await bench.operations.runRetry(id, deciding({ orders: "reversed", unlock: "happened" }));
+
+    assert.deepEqual(await bench.asked(id), ["unlock"]);
+    assert.equal(await retry(id, { unlock: "again" }), "succeeded");
+    assert.deepEqual([new Set(keysOf("lock")).size, new Set(keysOf("unlock")).size], [2, 2]);
   });
 
   it("is no question in a group that was undone after a rerun inside it", async () => {
     const pay = { steps: { charge, ship }, compensate: job("refund") };
     const id = await aFailedRun({ pay }, []);
     bench.failing = ["ship charge"];
-    await bench.operations.runRerun(id, "ship", undefined);
+    await bench.operations.runRerun(id, "ship", undefined, deciding({ charge: "happened" }));
     await bench.over(id);
 
     assert.equal(await retry(id, {}), "succeeded");
@@ -171,7 +170,7 @@ describe("an effect behind an undone step", () => {
     const failing = ["check", "ship charge"];
     const id = await aFailedRun({ reserve, pay, ship: { ...ship, needs: "pay" } }, failing);
 
-    assert.equal(await retry(id, { charge: "happened" }), "failed");
+    assert.equal(await retry(id, { charge: "keep" }), "failed");
     assert.equal(await retry(id, {}), "succeeded");
 
     assert.equal(new Set(keysOf("charge")).size, 2);
@@ -198,7 +197,7 @@ describe("an effect behind an undone step", () => {
 
     const state = await retry(id, {
       lock: "again",
-      charge: "happened",
+      charge: "keep",
       unlock: "again",
       "*": "happened",
     });
@@ -210,37 +209,27 @@ describe("an effect behind an undone step", () => {
   });
 
   describe("in an each whose list is computed again", () => {
-    const each = { each: "${reserve.output}", parallelMax: 1 };
-    const WARNING = /keep their idempotency keys by position/;
+    const each = { each: "${reserve.output}", parallelMax: 1, idempotent: true };
 
-    for (const { what, more, doubted, failing } of [
-      { what: "an item in doubt", more: {}, doubted: ["pay a"], failing: [] },
-      { what: "idempotent items", more: { idempotent: true }, doubted: [], failing: ["pay b"] },
-      {
-        what: "succeeded idempotent items",
-        more: { idempotent: true },
-        doubted: [],
-        failing: ["end"],
-      },
+    for (const { what, doubted = [], failing = [], asked } of [
+      { what: "an item in doubt", doubted: ["pay a"], asked: "pay[0]: in_doubt" },
+      { what: "a finished item", failing: ["pay b"], asked: "pay[0]: outdated" },
+      { what: "succeeded", failing: ["end"], asked: "pay: outdated" },
     ])
       it(`is asked about if it has ${what}`, async () => {
         bench.results.set("reserve", () => ["a", "b"]);
         bench.doubted = doubted;
-        const pay = job("pay ${item}", { ...each, ...more });
+        const pay = job("pay ${item}", each);
         const id = await aFailedRun({ reserve, pay, end: job("end", { needs: "pay" }) }, failing);
 
         const plan = await bench.operations.runRetryPlan(id, deciding({}));
-        const again = await bench.operations.runRetryPlan(id, deciding({ pay: "again" }));
 
         assert.deepEqual(
           plan.steps.flatMap(({ step, danger }) => (danger ? `${step}: ${danger}` : [])),
-          ["pay: changed_list"],
+          [asked],
         );
-        // The answer `again` gives new keys to an `each` that has succeeded.
-        assert.equal(WARNING.test(again.warnings.join()), !what.startsWith("succeeded"));
-        assert.equal(await retry(id, { pay: "not_happened" }), "succeeded");
+        assert.equal(await retry(id, { pay: "reversed" }), "succeeded");
         assert.equal(new Set(keysOf("pay a")).size, 2);
-        assert.doesNotMatch((await bench.over(id)).warnings.join(), WARNING);
       });
   });
 });

@@ -7,7 +7,7 @@ import { clockSkip } from "../../src/db/clock.ts";
 import { sql } from "../../src/db/sql.ts";
 import { pruneRuns } from "../../src/workflows/module.ts";
 import { until } from "../until.ts";
-import { job, RunBench } from "./a-run-bench.ts";
+import { AGAIN, deciding, job, RunBench } from "./a-run-bench.ts";
 
 describe("a run that is repaired", () => {
   const bench = new RunBench();
@@ -22,7 +22,7 @@ describe("a run that is repaired", () => {
     const runId = await bench.start({ steps: ASKING });
     await decide(0);
     await bench.over(runId);
-    await bench.operations.runRestart(runId, "99999");
+    await bench.operations.runRestart(runId, "99999", { decisions: AGAIN });
     await assert.rejects(decide(0), { code: "approval_link_invalid" });
     await decide(1);
   });
@@ -40,7 +40,7 @@ describe("a run that is repaired", () => {
     await bench.operations.runSkip(runId, "approve");
     await asked(2);
     await assert.rejects(decide(0), { code: "approval_link_invalid" });
-    await bench.operations.runRerun(runId, "ask", undefined);
+    await bench.operations.runRerun(runId, "ask", undefined, deciding({ all: "happened" }));
     await asked(3);
     await assert.rejects(decide(1), { code: "approval_link_invalid" });
     await decide(2);
@@ -98,7 +98,7 @@ describe("a run that is repaired", () => {
     const { runId } = await bench.operations.runStart({ workflow: "generations", input: "null" });
     await bench.over(runId);
     bench.failing = [1];
-    await bench.operations.runRestart(runId, undefined, { isLatest: true });
+    await bench.operations.runRestart(runId, undefined, { isLatest: true, decisions: AGAIN });
     assert.equal((await bench.over(runId)).output, "[null,2]");
   });
 
@@ -144,7 +144,7 @@ describe("a run that is repaired", () => {
 
     it("lets the child begin anew under another key", async () => {
       const { runId, childId } = await waitingChild("keyed");
-      await bench.operations.runRestart(childId, '{"key":2}');
+      await bench.operations.runRestart(childId, '{"key":2}', { decisions: AGAIN });
       await bench.over(runId);
       assert.equal(bench.ran.join(), "a 1,b 1,a 2,b 2");
     });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { until } from "../until.ts";
-import { job, RunBench } from "./a-run-bench.ts";
+import { deciding, job, RunBench } from "./a-run-bench.ts";
 
 describe("a step that the run has gone on without", () => {
   const bench = new RunBench();
@@ -12,31 +12,30 @@ describe("a step that the run has gone on without", () => {
     // Without the condition, the refund would also follow a failed charge.
     refund: job("refund", { needs: "ship", if: "ship.state == 'failed'", when: "failed" }),
   };
-  const deciding = (answers: Record<string, string>) =>
-    Object.entries(answers).map(([step, answer]) => ({ step, answer }));
   const keysOf = (input: string) =>
     bench.calls.filter((one) => one.input === input).map(({ key }) => key);
 
   async function questionsOf(id: string) {
     await bench.over(id);
     const { steps } = await bench.operations.runRetryPlan(id, deciding({}));
-    return steps.flatMap(({ step, danger }) => (danger ? `${step}: ${danger}` : []));
+    return steps.flatMap(({ step, danger }) => (danger ? step.replace(/@.*/, "") : []));
   }
 
   /** Answers that the charge was refunded. @returns the number of different keys with which `input` was sent */
   async function chargeAgain(id: string, input: string) {
-    await bench.operations.runRetry(id, deciding({ charge: "not_happened", refund: "again" }));
+    await bench.operations.runRetry(id, deciding({ "*": "reversed", refund: "again" }));
     assert.equal((await bench.over(id)).state, "succeeded");
     return new Set(keysOf(input)).size;
   }
 
-  const REFUNDED = ["charge: maybe_reversed", "refund: reaction"];
+  const REFUNDED = ["charge", "refund"];
+  const STANDING = deciding({ "*": "happened" });
 
-  it("is a reaction, if it is a skipped refund in doubt", async () => {
+  it("is asked about, if it is a skipped refund in doubt", async () => {
     bench.doubted = ["refund"];
     const id = await bench.start({ steps: { charge: job("charge"), ...later } }, null, ["ship"]);
     await bench.over(id);
-    await bench.operations.runSkip(id, "refund");
+    await bench.operations.runSkip(id, "refund", STANDING);
 
     assert.deepEqual(await questionsOf(id), REFUNDED);
     assert.equal(await chargeAgain(id, "charge"), 2);
@@ -53,20 +52,24 @@ describe("a step that the run has gone on without", () => {
     assert.equal(await chargeAgain(id, "charge"), 2);
   });
 
-  for (const [what, charge] of Object.entries({
-    "an each": job("pay ${item}", { each: [1, 2], parallelMax: 1 }),
-    "a group": { steps: { first: job("pay 1"), second: job("pay 2", { needs: "first" }) } },
-    "a child run": { workflow: "pay" },
-  }))
+  for (const [what, paid, charge] of [
+    ["an each", "charge[0]", job("pay ${item}", { each: [1, 2], parallelMax: 1 })],
+    [
+      "a group",
+      "first",
+      { steps: { first: job("pay 1"), second: job("pay 2", { needs: "first" }) } },
+    ],
+    ["a child run", "first", { workflow: "pay" }],
+  ] as const)
     it(`is asked about after a refund, if it is ${what} that was skipped halfway`, async () => {
       const steps = { first: job("pay 1"), second: job("pay 2", { needs: "first" }) };
       await bench.operations.workflowPut({ name: "pay", steps });
       const graph = { steps: { charge, ...later } };
       const id = await bench.start(graph, null, ["pay 2", "ship"]);
       await bench.over(id);
-      await bench.operations.runSkip(id, "charge");
+      await bench.operations.runSkip(id, "charge", STANDING);
 
-      assert.deepEqual(await questionsOf(id), REFUNDED);
+      assert.deepEqual(await questionsOf(id), [paid, "refund"]);
       assert.equal(await chargeAgain(id, "pay 1"), 2);
     });
 
@@ -76,7 +79,7 @@ describe("a step that the run has gone on without", () => {
     await bench.over(id);
     await bench.operations.runSkip(id, "charge");
 
-    assert.deepEqual(await questionsOf(id), ["refund: reaction"]);
+    assert.deepEqual(await questionsOf(id), ["refund"]);
   });
 
   it("is covered by the question about its loop, once that loop has ended", async () => {
@@ -84,12 +87,12 @@ describe("a step that the run has gone on without", () => {
     bench.doubted = ["pay 2"];
     const id = await bench.start({ steps: { charge, ...later } }, null, ["ship"]);
     await bench.over(id);
-    await bench.operations.runSkip(id, "pay");
+    await bench.operations.runSkip(id, "pay", STANDING);
 
     assert.deepEqual(await questionsOf(id), REFUNDED);
   });
 
-  it("stays skipped when its loop starts again", async () => {
+  it("must be reversed if it has happened in a loop that starts again", async () => {
     const steps = {
       reserve: job("reserve", { compensate: job("free") }),
       charge: job("charge", { needs: "reserve", idempotent: false }),
@@ -97,14 +100,16 @@ describe("a step that the run has gone on without", () => {
     };
     bench.doubted = ["charge"];
     const graph = { steps: { orders: { loop: { items: [1] }, steps } } };
-    const id = await bench.start(graph, null, ["ship"]);
+    const id = await bench.start(graph);
     await bench.over(id);
-    await bench.operations.runRetry(id, deciding({ charge: "happened" }));
 
-    assert.deepEqual(await questionsOf(id), ["charge: outdated"]);
-    await bench.operations.runRetry(id, deciding({ charge: "happened" }));
+    await assert.rejects(bench.operations.runRetry(id, STANDING), /charge cannot be kept/);
+    await bench.operations.runRetry(id, deciding({ charge: "reversed" }));
 
-    assert.deepEqual([(await bench.over(id)).state, keysOf("charge").length], ["succeeded", 1]);
+    assert.deepEqual(
+      [(await bench.over(id)).state, new Set(keysOf("charge")).size],
+      ["succeeded", 2],
+    );
   });
 
   it("is asked about after a refund, if it is an item in doubt that failuresMax has tolerated", async () => {
@@ -117,7 +122,7 @@ describe("a step that the run has gone on without", () => {
     assert.equal(await chargeAgain(id, "pay 2"), 2);
   });
 
-  it("does not block the redrive in another item, if it is in doubt and not idempotent", async () => {
+  it("does not block the retry of another item, if it is in doubt and not idempotent", async () => {
     const pay = job("pay ${name.output}", { each: [1], idempotent: false });
     const steps = { name: { pass: "${item}" }, pay };
     bench.doubted = ["pay a", "pay b"];
@@ -125,11 +130,10 @@ describe("a step that the run has gone on without", () => {
       steps: { orders: { each: ["a", "b"], failuresMax: 1, steps } },
     });
     await bench.over(id);
-    const { warnings } = await bench.operations.runRetryPlan(id, deciding({}));
+    const [item] = await bench.children(id);
 
-    await bench.operations.redrive(bench.jobIds.get("pay a") ?? "");
+    await bench.operations.runRetry(item?.id ?? "", deciding({ pay: "never_happened" }));
 
-    assert.equal((await bench.over(id)).state, "succeeded");
-    assert.match(warnings.join(), /cannot go on/);
+    assert.deepEqual([(await bench.over(id)).state, bench.ran.length], ["succeeded", 3]);
   });
 });

@@ -10,7 +10,7 @@ import { TestedBaton } from "../functions/a-baton.ts";
 import { until } from "../until.ts";
 
 const REFUSAL = /may have had its effect.*rerun.*skip/;
-const QUESTION = /\ba\S*: The step may have taken effect, and is not idempotent/;
+const QUESTION = /\ba\S*: The step has ended without a result/;
 const pay = (input: string) => ({ task: "pay", input });
 
 describe("a step that runs at most once", () => {
@@ -44,16 +44,25 @@ describe("a step that runs at most once", () => {
     return id;
   }
 
-  for (const command of ["rerun", "skip", "redrive"] as const)
-    it(`refuses retry and undo in doubt, and takes ${command}`, async () => {
+  for (const [command, answer] of [
+    ["retry", "never_happened"],
+    ["rerun", "again"],
+    ["skip", "happened"],
+  ] as const)
+    it(`is not redriven or undone in doubt, and takes a ${command} only with an answer`, async () => {
       const { client } = baton;
       const id = await aFailedRun({ steps: { a: { ...pay("lost"), compensate: pay("paid") } } });
+      const repair = (options: Parameters<typeof client.runs.retry>[1]) => {
+        if (command === "retry") return client.runs.retry(id, options);
+        return command === "skip"
+          ? client.runs.skip(id, "a", options)
+          : client.runs.rerun(id, "a", undefined, options);
+      };
 
-      await assert.rejects(client.runs.retry(id), QUESTION);
+      await assert.rejects(client.redrive(jobIds.get("lost") ?? ""), QUESTION);
       await assert.rejects(client.runs.undo(id, "a"), { code: "change_refused" });
-      await (command === "redrive"
-        ? client.redrive(jobIds.get("lost") ?? "")
-        : client.runs[command](id, "a"));
+      await assert.rejects(repair({}), QUESTION);
+      await repair({ decisions: [{ step: "a", answer }] });
 
       assert.equal(await stateOf(id), "succeeded");
       assert.deepEqual(calls, command === "skip" ? ["lost"] : ["lost", "lost"]);
@@ -82,7 +91,7 @@ describe("a step that runs at most once", () => {
     const id = await aFailedRun({ steps: { a: pay("declined") }, finally: { fee: pay("paid") } });
 
     await assert.rejects(baton.client.runs.retry(id), /fee: The step began after the failure/);
-    await baton.client.runs.retry(id, { decisions: [{ step: "fee", answer: "happened" }] });
+    await baton.client.runs.retry(id, { decisions: [{ step: "fee", answer: "keep" }] });
 
     assert.equal(await stateOf(id), "succeeded");
     assert.deepEqual(calls, ["declined", "paid", "declined"]);
@@ -98,18 +107,17 @@ describe("a step that runs at most once", () => {
     assert.deepEqual(calls, ["lost"]);
   });
 
-  it("lets the other items go on, and repeats only the item that is named", async () => {
+  it("lets the other items go on, and repeats only the item that has never happened", async () => {
     const each = ["paid 1", "lost 2", "lost 3", "paid 4"];
     const id = await aFailedRun({ steps: { a: { each, parallelMax: 1, ...pay("${item}") } } });
+    const { runs } = baton.client;
 
-    for (const count of [3, 4]) {
-      await baton.client.runs.retry(id);
-      assert.deepEqual([await stateOf(id), calls], ["failed", each.slice(0, count)]);
-    }
-    await assert.rejects(baton.client.runs.retry(id), REFUSAL);
-    await baton.client.redrive(jobIds.get("lost 3") ?? "");
+    await assert.rejects(runs.retry(id), QUESTION);
+    await runs.retry(id, { decisions: [{ step: "a[1]", answer: "happened" }] });
+    assert.deepEqual([await stateOf(id), calls], ["failed", each.slice(0, 3)]);
+    await runs.retry(id, { decisions: [{ step: "a[2]", answer: "never_happened" }] });
 
-    assert.deepEqual([await stateOf(id), calls], ["failed", [...each, "lost 3"]]);
+    assert.deepEqual([await stateOf(id), calls.slice(3)], ["succeeded", ["lost 3", "paid 4"]]);
   });
 
   it("is not repeated as a compensation until it is named", async () => {

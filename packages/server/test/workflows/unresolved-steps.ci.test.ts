@@ -235,14 +235,9 @@ describe("the retry of a Conductor execution", () => {
     const id = await response.text();
     await runs.cancel(id, { force: true });
 
-    assert.deepEqual(await runs.planRetry(id), {
-      steps: [],
-      stepCount: 0,
-      isKnown: false,
-      repairCount: 0,
-      warnings: [],
-    });
+    const { steps, questions, isKnown } = await runs.planRetry(id);
 
+    assert.deepEqual([steps, questions, isKnown], [[], [], false]);
     assert.equal((await runs.get(id)).state, "cancelled");
     await runs.retry(id);
     assert.equal((await runs.get(id)).state, "running");

@@ -336,7 +336,7 @@ describe("workflows", () => {
     const { runId } = await operations.runStart({ definition: { name: "say", steps }, input: "1" });
     await worker.succeed(await worker.job());
     await over(runId);
-    await operations.runRestart(runId, "2");
+    await operations.runRestart(runId, "2", { decisions: [{ step: "say", answer: "again" }] });
     const job = await worker.job();
     assert.equal(job.input, "2");
     await worker.succeed(job);

@@ -436,11 +436,11 @@ describe("a run", () => {
     const run = new Rehearsal({ steps, finally: { clean: task("clean") } }, { b }).start();
     assert.equal(run.end?.state, "failed");
     isBroken = false;
-    const decisions = [
+    const instructions = [
       { step: "a", answer: "happened" },
-      { step: "clean", answer: "again" },
+      { step: "clean", answer: "again", isNewKey: true },
     ] as const;
-    const retried = run.tell({ kind: "retried", decisions }).work();
+    const retried = run.tell({ kind: "retried", instructions }).work();
     assert.equal(retried.end?.state, "succeeded");
     assert.deepEqual(run.ran, ["a", "b", "clean", "b", "c", "clean"]);
   });
