@@ -167,7 +167,7 @@ def test_a_loop_over_another_list_pauses_before_it_reuses_a_key(baton, runs):
     with pytest.raises(Exception, match="was lost"):
         run.result(60)
 
-    run.retry([Decision("list", "not_happened")])
+    run.retry([Decision("list", "again"), Decision("pay", "happened")])
 
     runs.until(run, lambda view: view.activity == "paused")
     assert list(paid.values()) == ["ann"]

@@ -108,8 +108,14 @@ describe("an ordered limit", () => {
   const repairs: Record<string, (runId: string, dead: string) => Promise<unknown>> = {
     redrive: (_, dead) => operations.redrive(dead),
     retry: (runId) => operations.runRetry(runId),
-    rerun: (runId) => operations.runRerun(runId, "s", '{"key":"a","isFixed":true}'),
-    restart: (runId) => operations.runRestart(runId, undefined),
+    rerun: (runId) =>
+      operations.runRerun(runId, "s", '{"key":"a","isFixed":true}', [
+        { step: "*", answer: "never_happened" },
+      ]),
+    restart: (runId) =>
+      operations.runRestart(runId, undefined, {
+        decisions: [{ step: "*", answer: "never_happened" }],
+      }),
   };
   for (const [name, repair] of Object.entries(repairs)) {
     it(`keeps the place of a graph's dead step through a ${name}`, async () => {

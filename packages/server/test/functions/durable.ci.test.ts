@@ -74,7 +74,7 @@ describe("durable on a server", () => {
     await worker.stop();
     const next = await deploy(name, version("pay"), { codeVersion: "2" });
 
-    await runs.retry(id);
+    await runs.retry(id, { decisions: [{ step: "charge", answer: "happened" }] });
     await pausedOrEnded(id);
     await next.stop();
     await deploy(name, version("charge"), { codeVersion: "1" });
@@ -275,7 +275,9 @@ describe("durable on a server", () => {
 
     await baton.client.runs.retry(id);
     await baton.client.runs.wait(id);
-    await baton.client.runs.rerun(id, "n");
+    await baton.client.runs.rerun(id, "n", undefined, {
+      decisions: [{ step: "work@*", answer: "never_happened" }],
+    });
 
     assert.equal((await baton.client.runs.wait(id)).state, "succeeded");
     assert.deepEqual([seen[0] === seen[1], seen[2]?.[0]], [true, "2"]);

@@ -27,16 +27,14 @@ describe("a durable function on a server", () => {
   };
   const lose = () => Promise.reject(new Error("the response was lost"));
 
-  it("keeps keys, jobs, ids, signals and decisions in a retry, as its dry run says", async () => {
-    const seen: string[] = [];
-    const pay = task({
-      name: "pay",
-      run: (id: string, ctx) => void seen.push(`${ctx.idempotencyKey} ${ctx.fence.jobId} ${id}`),
-    });
+  it("keeps keys, results, ids, signals and decisions in a retry, as its dry run says", async () => {
+    const [paid, seen]: [string[], string[]] = [[], []];
+    const pay = task({ name: "pay", run: (id: string) => void paid.push(id) });
     await baton.worker({ tasks: [pay] });
     const { id } = await start(async (ctx) => {
       await ctx.step("reserve", () => 1, { compensate: () => 0 });
-      await ctx.call("pay", pay, await ctx.uuid(), { idempotent: true });
+      const uuid = await ctx.uuid();
+      await ctx.call("pay", pay, uuid, { idempotent: true });
       const approved = ctx.approval("review");
       await ctx.step(
         "link",
@@ -44,24 +42,34 @@ describe("a durable function on a server", () => {
         { idempotent: true },
       );
       const received = [(await approved).comment, await ctx.waitFor("paid")];
-      return ctx.step("ship", () => (seen.length > 1 ? received : lose()), { maxAttempts: 1 });
+      return ctx.step(
+        "ship",
+        ({ idempotencyKey }) => (seen.push(`${idempotencyKey} ${uuid}`) > 1 ? received : lose()),
+        { maxAttempts: 1 },
+      );
     });
     await baton.suspendedAt(id, "review");
     await baton.client.runs.signal(id, { name: "paid", payload: 5 });
     await baton.client.runs.approve(id, "review", { comment: "fine" });
     await endOf(id);
 
-    const plan = await baton.client.runs.planRetry(id);
-    await baton.client.runs.retry(id);
+    const answers = {
+      decisions: [
+        { step: "ship", answer: "never_happened" },
+        { step: "*", answer: "keep" },
+      ],
+    } as const;
+    const plan = await baton.client.runs.planRetry(id, answers);
+    await baton.client.runs.retry(id, answers);
 
     assert.deepEqual((await baton.client.runs.wait(id)).output, ["fine", 5]);
-    assert.deepEqual(seen, [seen[0], seen[0]]);
-    assert.equal(seen[0]?.split(" ")[0], plan.steps[2]?.idempotencyKey);
+    const shipped = `${plan.steps.at(-1)?.idempotencyKey} ${paid.join()}`;
+    assert.deepEqual(seen, [shipped, shipped]);
     assert.equal(
       plan.steps
         .map(({ step, action, isNewKey }) => `${action} ${step}${isNewKey ? " anew" : ""}`)
         .join(),
-      "run reserve anew,redeliver uuid,run pay,run link,redeliver review,redeliver signal:paid,run ship",
+      "keep pay,keep link,run reserve anew,redeliver uuid,redeliver review,redeliver signal:paid,run ship",
     );
   });
 
@@ -137,7 +145,9 @@ describe("a durable function on a server", () => {
     });
     await baton.suspendedAt(id, "long");
 
-    await baton.client.runs.restart(id);
+    await baton.client.runs.restart(id, undefined, {
+      decisions: [{ step: "charge", answer: "again" }],
+    });
 
     assert.deepEqual(await endOf(id), [
       "succeeded",
@@ -213,7 +223,7 @@ describe("a durable function on a server", () => {
     const fixed = { name: made.name, run: version("pay") };
     const second = await baton.worker({ workflows: [durable(fixed)] });
 
-    await baton.client.runs.retry(id);
+    await baton.client.runs.retry(id, { decisions: [{ step: "charge", answer: "keep" }] });
     await until(async () => keys.size > 1 || (await baton.client.runs.get(id)).pause !== undefined);
     await second.drain();
     await baton.worker({ workflows: [durable({ ...fixed, renamed: { charge: "pay" } })] });

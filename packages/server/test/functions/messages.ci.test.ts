@@ -208,7 +208,7 @@ describe("messages", () => {
     await runs.restart(run.id);
     assert.equal(await run.state("texts"), undefined);
     await run.send({ name: "other" });
-    await runs.restart(run.id);
+    await runs.restart(run.id, undefined, { decisions: [{ step: "*", answer: "again" }] });
     await runs.ask(at("rerun"), add("c", "end"));
     assert.match((await runs.wait(run.id)).warnings.join(), /1, named "other"/);
   });

@@ -6,6 +6,7 @@ import { describe, it } from "node:test";
 import { durable, Fatal, RateLimited, type WorkflowContext } from "@baton/sdk";
 
 import { runInProcess } from "../cli-in-process.ts";
+import { until } from "../until.ts";
 import { TestedBaton } from "./a-baton.ts";
 
 type Code = (ctx: WorkflowContext) => Promise<unknown>;
@@ -40,6 +41,10 @@ describe("the undo of an unresolved step", () => {
     await runs.wait(id);
     isRetried = true;
     await runs.retry(id, { decisions: [{ step: "charge", answer: "happened", result: "ch_1" }] });
+    if (inRetry === "waits after") {
+      await until(async () => (await runs.get(id)).pause !== undefined);
+      await runs.retry(id, { decisions: [{ step: "charge", answer: "happened" }] });
+    }
     if (inRetry !== "sold out")
       await baton.suspendedAt(id, inRetry === "waits before" ? "reserve" : "signal:go");
     return { id, refunds };

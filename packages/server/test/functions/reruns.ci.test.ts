@@ -40,13 +40,16 @@ describe("the rerun of a function that has refunded its charge", () => {
     const { steps } = await client.runs.planRerun(id, "ship", undecided);
     assert.deepEqual(
       steps.flatMap(({ step, danger }) => (danger ? `${step}: ${danger}` : [])),
-      ["charge: maybe_reversed"],
+      ["charge: maybe_reversed", "refund: reaction"],
     );
     await assert.rejects(client.runs.rerun(id, "ship", undefined, undecided), {
       code: "change_refused",
     });
 
-    const decisions = [{ step: "charge", answer: "not_happened" }] as const;
+    const decisions = [
+      { step: "charge", answer: "reversed" },
+      { step: "refund", answer: "happened" },
+    ] as const;
     await client.runs.rerun(id, "ship", undefined, { decisions });
 
     assert.equal((await client.runs.wait(id)).state, "succeeded");
