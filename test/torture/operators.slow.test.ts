@@ -57,16 +57,18 @@ const OPERATED: WorkflowDefinition = {
   finally: { clean: { task: "work", input: 5 } },
 };
 const STEPS = ["first", "parts", "child", "children", "again", "turn", "signal", "approve", "last"];
+const KEEP = { decisions: [{ step: "*", answer: "keep" }] } as const;
+const AGAIN = { decisions: [{ step: "*", answer: "again" }] } as const;
 
 const DEEDS: readonly ((client: Client, run: string, step: string) => Promise<void>)[] = [
   ({ runs }, run) => runs.pause(run),
   ({ runs }, run) => runs.resume(run),
   ({ runs }, run) => runs.resume(run),
   ({ runs }, run) => runs.cancel(run),
-  ({ runs }, run) => runs.retry(run),
-  ({ runs }, run) => runs.restart(run, undefined, { decisions: [{ step: "*", answer: "again" }] }),
-  ({ runs }, run, step) => runs.rerun(run, step),
-  ({ runs }, run, step) => runs.skip(run, step),
+  ({ runs }, run) => runs.retry(run, KEEP),
+  ({ runs }, run) => runs.restart(run, undefined, AGAIN),
+  ({ runs }, run, step) => runs.rerun(run, step, undefined, KEEP),
+  ({ runs }, run, step) => runs.skip(run, step, KEEP),
   ({ runs }, run) => runs.signal(run, { name: "go" }),
   ({ runs }, run) => runs.approve(run, "approve", { isApproved: Math.random() < 0.7 }),
 ];
@@ -142,6 +144,8 @@ test("runs that people steer while a server is killed", async (t) => {
 /** Does what runs wait for. */
 async function finish(client: Client): Promise<void> {
   for await (const { id, workflow } of client.runs.list({ states: ["running"] })) {
+    const { pause } = await client.runs.get(id);
+    if (pause?.by === "baton") await client.runs.retry(id, AGAIN).catch(codeOf);
     await client.runs.resume(id).catch(codeOf);
     if (workflow !== "operated") continue;
     await client.runs.signal(id, { name: "go" }).catch(codeOf);

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import type { Run } from "@baton/sdk";
 
 import { WAIT } from "./release.ts";
-import { eventually, outcomeOf, type Site, type Work } from "./upgrade.ts";
+import { eventually, outcomeOf, retryOldRun, type Site, type Work } from "./upgrade.ts";
 
 interface FunctionCase {
   /** The values of its calls after "before": those before the upgrade, and those after it. */
@@ -25,7 +25,6 @@ const RETRIES = {
   end: succeeded({ value: "fail" }),
 } as const;
 const pay = ({ client }: Site, id: string) => client.runs.signal(id, { name: "paid", payload: 9 });
-const retry = ({ client }: Site, id: string) => client.runs.retry(id);
 const cancel = ({ client }: Site, id: string) => client.runs.cancel(id);
 const hasFailed = ({ state }: Run): boolean => state === "failed";
 
@@ -39,7 +38,7 @@ const CASES: Readonly<Record<string, FunctionCase>> = {
   failure: {
     calls: [["fatal"], ["fatal", "after"]],
     isHalted: hasFailed,
-    resume: retry,
+    resume: retryOldRun,
     end: succeeded({ value: "fatal" }),
   },
   call: HALTS,
@@ -77,7 +76,7 @@ const CASES: Readonly<Record<string, FunctionCase>> = {
   "failed-compensation": {
     calls: [["charge", "fatal"], ["fatal"]],
     isHalted: hasFailed,
-    resume: retry,
+    resume: retryOldRun,
     end: { state: "failed" },
   },
   "later-cancel": {

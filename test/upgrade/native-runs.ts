@@ -5,7 +5,7 @@ import type { Run, StepDefinition, WorkflowDefinition } from "@baton/sdk";
 
 import { readJob, RETRY_LATER } from "./jobs.ts";
 import { WAIT } from "./release.ts";
-import { eventually, LATER_MS, outcomeOf, type Site, type Work } from "./upgrade.ts";
+import { eventually, LATER_MS, outcomeOf, retryOldRun, type Site, type Work } from "./upgrade.ts";
 
 /** The step `main` runs between a job and a step that reads the outputs of both. The input of the run is its name. */
 interface RunCase {
@@ -177,7 +177,7 @@ const CASES: Readonly<Record<string, RunCase>> = {
   failure: {
     main: call("fatal"),
     isHalted: ({ state }) => state === "failed",
-    resume: ({ client }, id) => client.runs.retry(id),
+    resume: retryOldRun,
     calls: [["fatal"], ["fatal"]],
     output: { value: "fatal" },
   },
@@ -193,7 +193,7 @@ export function leaveFailedItem(site: Site): Promise<Work> {
   return leaveRun(site, "failure-in-item", {
     main: { each: [1], steps: { get: call("a"), put: call("fatal", { needs: "get" }) } },
     isHalted: ({ state }) => state === "failed",
-    resume: ({ client }, id) => client.runs.retry(id),
+    resume: retryOldRun,
     calls: [["a", "fatal"], ["fatal"]],
     output: [{ value: "fatal" }],
   });

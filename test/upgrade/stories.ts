@@ -45,7 +45,7 @@ const RETRY = { strategy: "fixed", baseMs: 1, jitter: "none" } as const;
 
 export const STORIES = { events, batches, order, pins, chats, retries };
 
-/** Retries that repeat and lose no effect need no decision. */
+/** Today's server asks about every effect of a run that began before the upgrade. With the answers, its retry does what the release's does. */
 function retries({ name, draw, numbers }: Plot): Story {
   const orders = numbers.map((id) => ({ id, isSaga: draw(2) === 0, isLost: draw(2) === 0 }));
   const [calls, runIds] = [numbers.map(() => new Array<string>()), new Array<string>()];
@@ -61,8 +61,8 @@ function retries({ name, draw, numbers }: Plot): Story {
             const compensate = isSaga
               ? (_: unknown, step: Sdk.StepContext) => call(step)
               : undefined;
-            await ctx.step("charge", call, { idempotent: true, compensate });
             await ctx.step("mail", call, { idempotent: isSaga });
+            await ctx.step("charge", call, { idempotent: true, compensate });
             const ship = (step: Sdk.StepContext) => {
               call(step);
               if (isDown) throw isLost ? new Error("lost") : new sdk.Fatal("down");
@@ -77,7 +77,14 @@ function retries({ name, draw, numbers }: Plot): Story {
     },
     async finish({ runs }) {
       isDown = false;
-      const ends = await Promise.all(runIds.map((id) => runs.retry(id).then(() => runs.wait(id))));
+      const answers = {
+        decisions: [
+          { step: "ship*", answer: "again" },
+          { step: "*", answer: "happened" },
+        ],
+      } as const;
+      const retry = (id: string) => runs.retry(id).catch(() => runs.retry(id, answers));
+      const ends = await Promise.all(runIds.map((id) => retry(id).then(() => runs.wait(id))));
       return { calls, ends: ends.map(({ state, warnings }) => ({ state, warnings })) };
     },
   };

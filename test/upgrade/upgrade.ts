@@ -182,6 +182,14 @@ async function finishTwins(stage: Stage, upgrade: Upgrade): Promise<ReadonlyMap<
   return outcomes;
 }
 
+/** Retries a run of the release. Today's server asks about all its effects, and the release's own would refuse needless answers. */
+export function retryOldRun({ client: { runs } }: Site, id: string): Promise<void> {
+  return runs.retry(id).catch((error: unknown) => {
+    assert.match(String(error), /could repeat or lose an effect/);
+    return runs.retry(id, { decisions: [{ step: "*", answer: "happened" }] });
+  });
+}
+
 /** What a run and the steps that did work have come to, without ids and times. */
 export function outcomeOf({ id, state, output, error, steps }: Run, calls: unknown): unknown {
   const ends = steps

@@ -54,8 +54,7 @@ const PAGE = 1_000;
 const LASTING: ReadonlySet<string> = new Set(["invalid_workflow", "run_not_found"]);
 const REFUSALS: ReadonlySet<string> = new Set(["change_refused", "run_finished"]);
 /** The refusals of a repair that could repeat or lose an effect. */
-const NEEDS_OPERATOR =
-  /could repeat or lose an effect|is still stopping|Retry the parent instead|would then begin again/;
+const NEEDS_OPERATOR = /could repeat or lose an effect|is still stopping|Retry the run \S+ instead/;
 
 export async function driveModelRuns(options: ModelRunsOptions): Promise<ModelVerdict> {
   const { directory, seed, concurrency, hasMore, signal } = options;
@@ -146,6 +145,10 @@ class ModelRun {
         return [`${JSON.stringify(command)} was ${isAccepted ? "refused" : "accepted"}`];
       }
       const run = await (this.plan.isRetried ? this.#retryToEnd(round) : this.#untilEnd(round));
+      if (run === undefined) {
+        verdict.askedCount += 1;
+        return [];
+      }
       const faults = await this.#judge(round, run);
       if (faults.length > 0 && command !== undefined && (await this.#hasAsked(this.id))) {
         verdict.askedCount += 1;
@@ -184,12 +187,18 @@ class ModelRun {
     }
   }
 
-  /** Once jobs no longer fail, one retry must be enough, and one more for each call that got no answer. */
-  async #retryToEnd(round: Round): Promise<Run> {
+  /**
+   * Once jobs no longer fail, one retry must be enough, and one more for each call that got no answer.
+   *
+   * @returns undefined if a retry needs an operator's answers
+   */
+  async #retryToEnd(round: Round): Promise<Run | undefined> {
     const { client, directory } = this.#around;
     let triesMax = ROUGH_TRIES + 1;
-    const ask = async (call: Promise<void>): Promise<void> => {
-      if ((await this.#ask(call)) === "unknown") triesMax = Math.max(triesMax, tries) + 1;
+    const ask = async (call: Promise<void>): Promise<Answer> => {
+      const answer = await this.#ask(call);
+      if (answer === "unknown") triesMax = Math.max(triesMax, tries) + 1;
+      return answer;
     };
     let tries = 1;
     for (; ; tries += 1) {
@@ -199,7 +208,7 @@ class ModelRun {
       });
       if (run.state === "succeeded" || tries >= triesMax) return run;
       await writeLuck(directory, this.#tag, roughLuck(round, tries));
-      await ask(client.runs.retry(this.id));
+      if ((await ask(client.runs.retry(this.id))) === "asked") return undefined;
     }
   }
 

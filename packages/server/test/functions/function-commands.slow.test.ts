@@ -13,7 +13,7 @@ type Code = (ctx: WorkflowContext) => Promise<unknown>;
 const RELEASE_AGAIN = {
   decisions: [
     { step: "release", answer: "again" },
-    { step: "*", answer: "happened" },
+    { step: "*", answer: "keep" },
   ],
 } as const;
 
@@ -287,9 +287,14 @@ describe("the run of a durable function", () => {
     assert.equal(await endOf(id), "failed Fatal");
     await baton.client.runs.skip(id, "broken");
     assert.equal(await endOf(id), "succeeded");
-    await baton.client.runs.rerun(id, "b");
+    await baton.client.runs.rerun(id, "b", undefined, {
+      decisions: [
+        { step: "a", answer: "happened" },
+        { step: "*", answer: "again" },
+      ],
+    });
     await baton.suspendedAt(id, "long");
-    await baton.client.runs.restart(id);
+    await baton.client.runs.restart(id, undefined, { decisions: [{ step: "*", answer: "again" }] });
     await until(() => effects.length === 5);
 
     assert.deepEqual(effects, ["a 0", "b 0", "b 1", "a 0", "b 0"]);

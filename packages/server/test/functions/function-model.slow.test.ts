@@ -158,7 +158,14 @@ describe("generated functions", () => {
           [id],
         );
         // These steps only compute.
-        await baton.client.runs.retry(id, { decisions: [{ step: "*", answer: "not_happened" }] });
+        const { questions } = await baton.client.runs.planRetry(id);
+        const decisions = questions
+          .filter(({ isRequired }) => isRequired)
+          .map(
+            ({ step, hasSucceeded, isDiscarded }) =>
+              ({ step, answer: hasSucceeded && !isDiscarded ? "keep" : "never_happened" }) as const,
+          );
+        await baton.client.runs.retry(id, { decisions });
         const { state, output, error } = await baton.client.runs.wait(id);
 
         const about = `seed ${SEED}: ${JSON.stringify(input)}`;

@@ -148,7 +148,7 @@ describe("limited steps", () => {
 
     await runs.pause(paused);
     await runs.cancel(cancelled, { force: true });
-    await runs.skip(skipped, "work", { decisions: [{ step: "work", answer: "not_happened" }] });
+    await runs.skip(skipped, "work", { decisions: [{ step: "work", answer: "never_happened" }] });
     await runs.cancel(holder, { force: true });
     await ends(others);
     await runs.resume(paused);
@@ -280,7 +280,8 @@ describe("limited steps", () => {
     await until(() => seen.length === 1);
     const ids = await Promise.all([2, 2, 2, 2, 2].map((left) => startWaiting(made.name, left)));
 
-    await Promise.all(ids.slice(0, 2).map((id) => baton.client.runs.restart(id)));
+    const again = { decisions: [{ step: "*", answer: "again" }] } as const;
+    await Promise.all(ids.slice(0, 2).map((id) => baton.client.runs.restart(id, undefined, again)));
     await baton.client.runs.cancel(held);
 
     assert.deepEqual(new Set(await ends(ids)), new Set(["succeeded"]));

@@ -72,8 +72,10 @@ describe("a message that a wait has got", { concurrency: 2 }, () => {
     const { runs } = baton.client;
     if (event === "cancel" || event === "force")
       return runs.handle(id).cancel({ force: event === "force" });
-    if (event === "restart") return runs.restart(id, null);
-    if (event === "rerun") return runs.rerun(id, "work");
+    if (event === "restart")
+      return runs.restart(id, null, { decisions: [{ step: "*", answer: "again" }] });
+    if (event === "rerun")
+      return runs.rerun(id, "work", undefined, { decisions: [{ step: "*", answer: "keep" }] });
     if (event === "retry") return runs.retry(id);
     if (event !== "timeout") return runs.signal(id, { name: "end", payload: event });
     return baton.pool.query(

@@ -39,6 +39,7 @@ async function aBench(t: TestContext) {
 }
 
 const PAY = { task: "pay", maxAttempts: 1 };
+const UNPAID = [{ step: "*", answer: "never_happened" }] as const;
 
 describe("errors", () => {
   it("are grouped by what went wrong, and one group is redriven alone", async (t) => {
@@ -103,7 +104,7 @@ describe("a repaired run", () => {
     const jobId = await end("No such card");
     assert.equal((await groups())[0]?.stepCount, 1);
 
-    await (await as("ann")).runRerun(id, "pay", '{"card":12345678901234567891}');
+    await (await as("ann")).runRerun(id, "pay", '{"card":12345678901234567891}', UNPAID);
     await end();
 
     const { items } = await operations.runHistoryGet(id);
@@ -194,9 +195,9 @@ describe("a dead step in a run below another", () => {
       it(`is neither an error nor retried in bulk after a ${repair} (${name})`, async (t) => {
         const { operations, end, id, reaches, groups } = await aFailedTree(t, nested);
 
-        if (repair === "restart") await operations.runRestart(id, undefined);
-        else if (repair === "skip") await operations.runSkip(id, "x");
-        else await operations.runRerun(id, repair === "rerun" ? "x" : "first", undefined);
+        if (repair === "restart") await operations.runRestart(id, undefined, { decisions: UNPAID });
+        else if (repair === "skip") await operations.runSkip(id, "x", UNPAID);
+        else await operations.runRerun(id, repair === "rerun" ? "x" : "first", undefined, UNPAID);
         if (repair !== "skip") await end();
         await reaches("succeeded");
 
