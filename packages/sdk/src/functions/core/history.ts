@@ -6,7 +6,7 @@
  */
 import type { StepRecord } from "../../gen/baton/v1/function.ts";
 import { isInDoubt } from "../../portable/step-effects.ts";
-import { ACCEPTED, FAILURE, fitsHeader, foldDoubt, foldRecord, isMarker } from "./fold-record.ts";
+import { ACCEPTED, FAILURE, fitsHeader, foldDoubt, foldRecord, INPUT, isMarker } from "./fold-record.ts";
 
 /** All records of one step, folded into one. Its target, `after` and compensation come from the first record, its state from the last. */
 export interface RecordedStep extends StepRecord {
@@ -99,6 +99,8 @@ export class History {
         this.behindOtherList.delete(name);
       }
       this.#repaired.from = Math.min(this.#repaired.from, before?.number ?? Infinity);
+      // With another input, the code may rightly leave out even its first step.
+      if (name === INPUT) this.#repaired.from = 0;
       this.#repaired.to = record.number;
       // A step can run, be discarded, be cancelled before it begins again, and be discarded again. The entry of the time when it ran must
       // stay, or kept-effects.ts would forget that the step had begun, and how it had ended. If its reset has no doubt, as after a fatal

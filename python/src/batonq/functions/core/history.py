@@ -217,6 +217,9 @@ class History:
         if record.state == "reset":
             self.resets[name] = record
             self.last_reset = record.number
+            # With another input, the code may rightly leave out even its first step.
+            if name == INPUT:
+                self._first_discarded = 0
             # A reset without doubt leaves no effect open under the step's key, so what was noted
             # about that key is obsolete.
             if not record.is_in_doubt:

@@ -226,6 +226,8 @@ function apply(
   delete state.isForced;
   delete state.isCancelled;
   delete state.isCancelledAgain;
+  // The run may take another path now. It asks again if it comes to a held step.
+  for (const held of Object.values(state.held ?? {})) held.asks &&= "later";
   // While compensations are unfinished, a repair only finishes them. If it ran the steps again, it would charge before the first charge is
   // refunded.
   if (hasLeftovers(state)) {

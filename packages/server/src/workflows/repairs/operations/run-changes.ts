@@ -393,7 +393,7 @@ function resolution(action: "undo" | "dismiss") {
     ...CHANGES_RUN,
     object: (runId, step, fact) => [runId, step, fact ?? []].flat().join(" "),
     run: (context: WorkflowContext, runId: string, name: string, fact?: Fact) =>
-      apply(context, runId, resolveStep, { kind: "resolved", name, action }, context.caller.name, {
+      apply(context, runId, resolveStep, { kind: "resolved", name, action }, context.caller, {
         fact,
       }),
   });

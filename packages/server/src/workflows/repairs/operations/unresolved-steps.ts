@@ -84,7 +84,7 @@ export const UNRESOLVED_STEPS = {
       for (const listed of steps.toReversed()) {
         const { runId, step } = listed;
         const resolved = { kind: "resolved", name: step, action: "dismiss" } as const;
-        const dismissed = apply(context, runId, resolveStep, resolved, context.caller.name, {
+        const dismissed = apply(context, runId, resolveStep, resolved, context.caller, {
           listed,
           fact,
         });

@@ -11,6 +11,8 @@ import { isAsListed, type ListedStep } from "../../runs/domain/dismissal.ts";
 import { runCommandInsert } from "../../runs/store/run-command.ts";
 import { runFull } from "../../runs/store/run-read.ts";
 import * as store from "../../runs/store/run.ts";
+import type { Approver } from "../../approvals/domain/approvers.ts";
+import { guardRestart } from "./guard-repair.ts";
 import { refusable } from "./repair-run.ts";
 
 /** Bounds the facts in a run's state. A repair asks again about a step whose fact was dropped. */
@@ -27,7 +29,7 @@ const FACTS_MAX = 5_000;
 export function resolveStep(
   run: ChangedRun,
   resolved: Extract<RunEvent, { readonly kind: "resolved" }>,
-  by: string,
+  by: Approver,
   { listed, fact }: { readonly listed?: ListedStep; readonly fact?: Fact | undefined } = {},
 ): Promise<Effects> {
   const { dependencies, namespaceId, runId } = run;
@@ -47,8 +49,10 @@ export function resolveStep(
       );
     if (listed !== undefined && !isAsListed(found, listed))
       throw new RefusedChange(`Step ${name} has changed since it was listed.`);
+    // A later retry acts on the fact without a decision, so it could repeat a payment under an approval that was given for one.
+    if (fact !== undefined) await guardRestart({ tx, programs: dependencies.programs, row, by }, true);
     const kind = action === "undo" ? "undone" : "dismissed";
-    await runCommandInsert(tx, [runId], { kind, by, reason: storableText(name), endedAt });
+    await runCommandInsert(tx, [runId], { kind, by: by.name, reason: storableText(name), endedAt });
     // An earlier answer is out of date, because the step has been undone or looked at since.
     const others = (row.state.answers ?? []).filter(({ step }) => step !== name).slice(-FACTS_MAX);
     row.state.answers = fact === undefined ? others : [...others, { step: name, answer: fact }];
