@@ -5,6 +5,9 @@ import type { TestContext } from "node:test";
 import { createClient, Fatal, task, type RetryDecision } from "@baton/sdk";
 
 import type { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
+import { until } from "../../packages/server/test/until.ts";
+
+type Runs = TestedBaton["client"]["runs"];
 
 let count = 0;
 
@@ -44,33 +47,48 @@ export async function aShop(
     return (await client.runs.start(`${name}-parent`, null)).id;
   };
   const stateOf = async (id: string) => (await client.runs.wait(id)).state;
-  return { name, act, step, start, stateOf, calls, effects, gates, runs: client.runs };
+  const { runs } = client;
+  /** Waits for the end of the `onFailure` workflow `NAME-refund`. A repair is refused until then. */
+  const refundEnded = async () => {
+    await until(() => effects.includes("refund"));
+    for await (const { id } of runs.list({ workflow: `${name}-refund` })) await runs.wait(id);
+  };
+  return { name, act, step, start, stateOf, refundEnded, calls, effects, gates, runs };
 }
 
-/** Deletes the answers that a repair has stored in its child runs. Their states are then those that a repair without questions left in schema 0199. */
-export async function forgetAnswers({ pool }: TestedBaton): Promise<void> {
-  await pool.query(`
-    update baton.run_finished
-       set state = ((state::jsonb - 'fromParent' - 'harmlessAt') #- '{function,fromParent}')::json
-     where state::text ~ '"(fromParent|harmlessAt)"'`);
+/** Waits until a run, or a run below it, has paused at held steps. @returns their names */
+export async function heldSteps(runs: Runs, id: string): Promise<string[]> {
+  let held: string[] = [];
+  await until(async () => {
+    const { questions = [] } = await runs.planRetry(id).catch(() => ({ questions: [] }));
+    held = questions.flatMap(({ step, danger }) => (danger === "reused_result" ? step : []));
+    return held.length > 0;
+  });
+  return held;
 }
 
-/**
- * Retries a run whose child runs then go on without answers.
- *
- * @param change applies to the stored children before the run continues them
- */
+/** Answers `happened` for these steps at every pause of a run, until it has ended. */
+export async function confirmAtPauses(runs: Runs, id: string, steps: string): Promise<void> {
+  await until(async () => {
+    const { state, pause } = await runs.get(id);
+    if (pause !== undefined) await runs.retry(id, deciding({ [steps]: "happened" }));
+    return state !== "running";
+  });
+}
+
+/** Retries a run whose child runs then go on without answers, as after a repair without questions in schema 0199. */
 export async function retryWithoutAnswers(
   baton: TestedBaton,
   id: string,
   answers: Parameters<typeof deciding>[0],
-  change: (baton: TestedBaton) => Promise<unknown> = forgetAnswers,
 ): Promise<void> {
   const { runs, holds } = baton.client;
   const { workflow } = await runs.get(id);
   await holds.pause("workflow", workflow);
   await runs.retry(id, deciding(answers));
-  await change(baton);
+  await baton.pool.query(`
+    update baton.run_finished set state = (state::jsonb - 'answers' - 'plan')::json
+     where state::text ~ '"(answers|plan)"'`);
   await holds.resume("workflow", workflow);
 }
 

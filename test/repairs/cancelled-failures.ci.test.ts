@@ -12,7 +12,8 @@ describe("a cancelled run that has failed in a compensation", () => {
   const baton = new TestedBaton();
 
   it("does not refund again when it refuses its parent's retry", async (t) => {
-    const { name, step, start, stateOf, calls, runs } = await aShop(baton, t, [], ["ship"]);
+    const shop = await aShop(baton, t, [], ["ship"]);
+    const { name, step, start, stateOf, calls, runs } = shop;
     const { workflows } = baton.client;
     const onFailure = `${name}-refund`;
     await workflows.put({ name: onFailure, steps: { refund: step("refund") } });
@@ -29,8 +30,9 @@ describe("a cancelled run that has failed in a compensation", () => {
     await until(() => calls.includes("ship"));
     await runs.cancel(id);
     await stateOf(id);
+    await shop.refundEnded();
 
-    await baton.client.runs.retry(id);
+    await runs.retry(id, deciding({ "reserve*": "happened", "ship*": "never_happened" }));
 
     assert.equal(await stateOf(id), "failed");
     assert.equal((await Array.fromAsync(runs.list({ workflow: onFailure }))).length, 1);
@@ -38,7 +40,7 @@ describe("a cancelled run that has failed in a compensation", () => {
 
   it("is asked about its refunded charge after a retry has finished the compensation", async (t) => {
     const shop = await aShop(baton, t, ["free"], ["ship"]);
-    const { name, step, start, stateOf, calls, effects, runs } = shop;
+    const { name, step, start, stateOf, calls, runs } = shop;
     const onFailure = `${name}-refund`;
     await baton.client.workflows.put({ name: onFailure, steps: { refund: step("refund") } });
     const steps = {
@@ -49,11 +51,11 @@ describe("a cancelled run that has failed in a compensation", () => {
     const id = await start({ onFailure, steps });
     await until(() => calls.includes("ship"));
     await runs.cancel(id);
-    await until(() => effects.includes("refund"));
+    await shop.refundEnded();
     await runs.retry(id, deciding({}));
     assert.equal(await stateOf(id), "cancelled");
 
-    await assert.rejects(runs.retry(id, deciding({})), /charge.*may have reversed/);
+    await assert.rejects(runs.retry(id, deciding({})), /charge: Baton cannot tell/);
   });
 });
 

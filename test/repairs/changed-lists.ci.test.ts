@@ -5,7 +5,7 @@ import { describe, it } from "node:test";
 import { durable } from "@baton/sdk";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
-import { until } from "../../packages/server/test/until.ts";
+import { confirmAtPauses, deciding, heldSteps } from "./a-shop.ts";
 
 describe("a rerun of the step that lists the items of a loop", () => {
   const baton = new TestedBaton();
@@ -37,42 +37,27 @@ describe("a rerun of the step that lists the items of a loop", () => {
     const { runs } = baton.client;
     const { id } = await runs.start(payroll.name, null);
     await runs.wait(id);
-    const settled = async () => {
-      await until(async () => {
-        const { state, pause } = await runs.get(id);
-        return state !== "running" || pause !== undefined;
-      });
-      return runs.get(id);
-    };
-    return { id, runs, settled, payees: () => [...paid.values()], keepAnn: () => (isStale = true) };
+    return { id, runs, payees: () => [...paid.values()], keepAnn: () => (isStale = true) };
   }
 
-  it("pauses the function before another item gets the first item's key", async () => {
-    const { id, runs, settled, payees } = await aFailedPayroll();
+  it("asks about the first item, and pauses before another item gets its result", async () => {
+    const { id, runs, payees } = await aFailedPayroll();
+    await assert.rejects(runs.rerun(id, "list"), /pay: The step has ended without a result/);
 
-    await runs.rerun(id, "list");
+    await runs.rerun(id, "list", undefined, deciding({ pay: "happened" }));
 
-    assert.match((await settled()).pause?.reason ?? "succeeded", /list has returned another list/);
-    assert.deepEqual(payees(), ["ann"]);
+    assert.deepEqual([await heldSteps(runs, id), payees()], [["pay"], ["ann"]]);
+    await runs.retry(id, deciding({ pay: "again" }));
+    assert.deepEqual([(await runs.wait(id)).state, payees()], ["succeeded", ["ann", "bob"]]);
   });
 
   it("goes on when an operator confirms that the first item is the same", async () => {
-    const { id, runs, settled, payees, keepAnn } = await aFailedPayroll();
+    const { id, runs, payees, keepAnn } = await aFailedPayroll();
     keepAnn();
-    await runs.rerun(id, "list");
-    await settled();
+    await runs.rerun(id, "list", undefined, deciding({ pay: "happened" }));
 
-    await runs.retry(id, { decisions: [{ step: "pay*", answer: "happened" }] });
+    await confirmAtPauses(runs, id, "pay*");
 
-    assert.equal((await runs.wait(id)).state, "succeeded");
-    assert.deepEqual(payees(), ["ann", "bob", "cy"]);
-  });
-
-  it("has a warning in its dry run", async () => {
-    const { id, runs } = await aFailedPayroll();
-
-    const { warnings } = await runs.planRerun(id, "list");
-
-    assert.match(warnings.join(), /list may give another result, but pay keeps its key/);
+    assert.deepEqual([(await runs.wait(id)).state, payees()], ["succeeded", ["ann", "bob", "cy"]]);
   });
 });

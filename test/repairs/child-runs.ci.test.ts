@@ -9,7 +9,7 @@ import { durable, task, type Task } from "@baton/sdk";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { until } from "../../packages/server/test/until.ts";
-import { aShop, deciding, retryWithoutAnswers } from "./a-shop.ts";
+import { aShop, deciding, heldSteps, retryWithoutAnswers } from "./a-shop.ts";
 
 describe("a child run that has refunded", () => {
   const baton = new TestedBaton();
@@ -31,11 +31,11 @@ describe("a child run that has refunded", () => {
     return (await baton.client.runs.start(name, null)).id;
   }
 
-  const paidAgain = deciding({ "charge*": "not_happened", "refund*": "again" });
+  const paidAgain = deciding({ "charge*": "reversed", "refund*": "again" });
   const unshipped = deciding({
-    "charge*": "not_happened",
+    "charge*": "reversed",
     "refund*": "again",
-    "ship*": "not_happened",
+    "ship*": "never_happened",
   });
   const PAID = ["charge", "refund", "charge", "ship"];
   const ofOrder = (effects: string[]) => effects.filter((one) => PAID.includes(one));
@@ -62,8 +62,8 @@ describe("a child run that has refunded", () => {
     const id = await start({ steps: { charge: step("charge"), ship, refund } });
     await stateOf(id);
 
-    await assert.rejects(runs.retry(id), /charge: A step that ran after the failure/);
-    await runs.retry(id, paidAgain);
+    await assert.rejects(runs.retry(id), /charge: Baton cannot tell/);
+    await runs.retry(id, deciding({ charge: "reversed", "back*": "again" }));
 
     assert.deepEqual([await stateOf(id), effects], ["succeeded", PAID]);
   });
@@ -163,7 +163,7 @@ describe("a child run that has refunded", () => {
     await stateOf(id);
     const [failed] = await Array.fromAsync(runs.list({ parentId: id, states: ["failed"] }));
 
-    const refusal = /charge@.*Retry that run instead/;
+    const refusal = /charge@.*Retry the run \S+ instead/;
     await assert.rejects(runs.planRetry(failed?.id ?? "", paidAgain), refusal);
     await assert.rejects(runs.retry(failed?.id ?? "", paidAgain), refusal);
 
@@ -189,16 +189,14 @@ describe("a child run that has refunded", () => {
     const { id } = await runs.start(parent.name, null);
     await stateOf(id);
 
-    await runs.rerun(id, "seat");
+    await assert.rejects(runs.rerun(id, "seat"), /mail@/);
+    await runs.rerun(id, "seat", undefined, deciding({ "mail*": "keep" }));
 
-    assert.equal(await stateOf(id), "failed");
-    await assert.rejects(runs.retry(id), /mail@/);
-    await runs.retry(id, deciding({ "mail*": "happened" }));
     assert.equal(await stateOf(id), "succeeded");
     assert.deepEqual(calls, ["seat", "mail", "ship", "seat", "ship"]);
   });
 
-  it("fails instead of mailing again if it has succeeded, and gets another input", async (t) => {
+  it("does not mail again if it has succeeded, and gets another input", async (t) => {
     const { name, act, step, stateOf, calls, runs } = await aShop(baton, t, ["ship"]);
     await baton.client.workflows.put({ name, steps: { mail: step("mail") } });
     const parent = durable({
@@ -213,13 +211,11 @@ describe("a child run that has refunded", () => {
     const { id } = await runs.start(parent.name, null);
     await stateOf(id);
 
-    await runs.retry(id);
-
-    assert.equal(await stateOf(id), "failed");
     await assert.rejects(runs.retry(id), /mail@/);
-    await runs.retry(id, deciding({ "mail*": "happened" }));
+    await runs.retry(id, deciding({ "mail*": "keep" }));
+
     assert.equal(await stateOf(id), "succeeded");
-    assert.deepEqual(calls, ["seat", "mail", "ship", "seat", "seat", "ship"]);
+    assert.deepEqual(calls, ["seat", "mail", "ship", "seat", "ship"]);
   });
 
   it("is asked about its charge if the function above it has refunded", async (t) => {
@@ -271,14 +267,14 @@ describe("a child run that has refunded", () => {
     await stateOf(id);
     const [item] = await Array.fromAsync(runs.list({ parentId: id }));
 
-    const alone = runs.retry(item?.id ?? "", deciding({ refund: "again" }));
-    await assert.rejects(alone, /Retry that run instead/);
+    await assert.rejects(runs.retry(item?.id ?? "", deciding({ refund: "again" })), /charge@/);
+    await assert.rejects(runs.retry(item?.id ?? "", paidAgain), /Retry the run \S+ instead/);
     await runs.retry(id, paidAgain);
 
     assert.deepEqual([await stateOf(id), effects], ["succeeded", PAID]);
   });
 
-  it("asks before an each behind an undone step repeats its succeeded items", async (t) => {
+  it("asks about the succeeded items of an each behind an undone step", async (t) => {
     const { step, start, stateOf, calls, runs } = await aShop(baton, t, ["mail 2"]);
     const steps = { mail: step("mail ${item}") };
     const mails = { each: [1, 2], parallelMax: 1, needs: ["reserve"], steps };
@@ -286,12 +282,12 @@ describe("a child run that has refunded", () => {
     const id = await start({ steps: { reserve, mails } });
     await stateOf(id);
 
-    await assert.rejects(runs.retry(id), /mails: /);
-    await assert.rejects(runs.retry(id, deciding({ mails: "happened" })), /cannot be kept/);
-    await runs.retry(id, deciding({ mails: "again" }));
+    await assert.rejects(runs.retry(id), /mail@/);
+    await assert.rejects(runs.retry(id, deciding({ mails: "again" })), /mails is unfinished/);
+    await runs.retry(id, deciding({ mails: "keep" }));
 
     assert.equal(await stateOf(id), "succeeded");
-    assert.deepEqual(calls.slice(-3), ["reserve", "mail 1", "mail 2"]);
+    assert.deepEqual(calls.slice(-2), ["reserve", "mail 2"]);
   });
 
   it("asks an item about its charge if a function above its owner has refunded", async (t) => {
@@ -313,7 +309,7 @@ describe("a child run that has refunded", () => {
     await assert.rejects(runs.retry(await childOf(await childOf(id))), /charge: /);
   });
 
-  it("asks before an answer makes an each repeat its succeeded items", async (t) => {
+  it("pauses at an each with succeeded items if an answer repeats the step before it", async (t) => {
     const { step, start, stateOf, effects, runs } = await aShop(baton, t, ["ship 2"]);
     const refund = step("refund", { needs: ["ship"], when: "failed" });
     const steps = { ship: step("ship ${item}"), refund };
@@ -321,12 +317,12 @@ describe("a child run that has refunded", () => {
     const id = await start({ steps: { charge: step("charge"), parcels } });
     await stateOf(id);
 
-    await assert.rejects(runs.retry(id, paidAgain), /parcels: /);
-    await assert.rejects(runs.retry(id, deciding({ "*": "not_happened" })), /parcels: /);
-    await runs.retry(id, deciding({ charge: "not_happened", parcels: "not_happened" }));
+    await runs.retry(id, paidAgain);
+    assert.deepEqual(await heldSteps(runs, id), ["parcels"]);
+    await runs.retry(id, deciding({ parcels: "happened" }));
 
     assert.equal(await stateOf(id), "succeeded");
-    assert.deepEqual(effects, ["charge", "ship 1", "refund", "charge", "ship 1", "ship 2"]);
+    assert.deepEqual(effects, ["charge", "ship 1", "refund", "charge", "ship 2"]);
   });
 
   it("repeats a failed optional each that is not idempotent only under new keys", async (t) => {
@@ -353,13 +349,13 @@ describe("a child run that has refunded", () => {
     await stateOf(id);
 
     await assert.rejects(runs.retry(id), /mail@/);
-    await runs.retry(id, deciding({ "mail*": "happened" }));
+    await runs.retry(id, deciding({ "mail*": "keep" }));
 
     assert.equal(await stateOf(id), "succeeded");
     assert.deepEqual(calls, ["book", "mail", "pay", "unbook", "book", "pay"]);
   });
 
-  it("refuses an item of an item if the outermost run has refunded", async (t) => {
+  it("asks an item of an item about the charge if the outermost run has refunded", async (t) => {
     const { step, start, stateOf, runs } = await aShop(baton, t, ["ship"]);
     const parcels = { each: [1], steps: { ship: step("ship") } };
     const orders = { each: [1], needs: ["charge"], steps: { parcels } };
@@ -367,10 +363,10 @@ describe("a child run that has refunded", () => {
     const id = await start({ steps: { charge: step("charge"), orders, refund } });
     await stateOf(id);
 
-    await assert.rejects(runs.retry(await childOf(await childOf(id))), /Retry the parent instead/);
+    await assert.rejects(runs.retry(await childOf(await childOf(id))), /charge@.*refund@/);
   });
 
-  it("warns if it is retried alone, and a graph two levels above it has refunded", async (t) => {
+  it("asks if it is retried alone, and a graph two levels above it has refunded", async (t) => {
     const { name, step, start, stateOf, runs } = await aShop(baton, t, ["ship"]);
     const { workflows } = baton.client;
     await workflows.put({ name: `${name}-ship`, steps: { ship: step("ship") } });
@@ -380,9 +376,10 @@ describe("a child run that has refunded", () => {
     await stateOf(id);
     const shipId = await childOf(await childOf(id));
 
-    await runs.retry(shipId);
+    await assert.rejects(runs.retry(shipId), /refund@/);
+    await runs.retry(shipId, deciding({ "refund*": "happened" }));
 
-    assert.match((await runs.wait(shipId)).warnings.join(), /goes on alone/);
+    assert.equal(await stateOf(shipId), "succeeded");
   });
 
   it("cannot be retried as an item while a child of its owner is still refunding", async (t) => {
@@ -430,7 +427,7 @@ describe("a child run that has refunded", () => {
       });
       await baton.worker({ workflows: [order] });
       const refunded = async (id: string) => {
-        await until(() => shop.effects.includes("refund"));
+        await shop.refundEnded();
         return id;
       };
       return { ...shop, refunded, workflow: kind === "graph" ? name : order.name };
@@ -451,13 +448,13 @@ describe("a child run that has refunded", () => {
           await stateOf(id);
 
           await assert.rejects(runs.retry(id), /charge/);
-          await runs.retry(id, deciding({ "charge*": "not_happened" }));
+          await runs.retry(id, deciding({ "charge*": "reversed" }));
 
           assert.deepEqual([await stateOf(id), effects], ["succeeded", PAID]);
         });
 
       it(`is not started again by a ${kind} that refuses the retry of its parent`, async (t) => {
-        const { name, step, start, stateOf, runs } = await aShop(baton, t, []);
+        const { name, step, start, stateOf, refundEnded, runs } = await aShop(baton, t, []);
         const [workflow, onFailure] = [`${name}-${kind}`, `${name}-refund`];
         const { workflows } = baton.client;
         await workflows.put({ name: onFailure, steps: { refund: step("refund") } });
@@ -480,12 +477,13 @@ describe("a child run that has refunded", () => {
           });
         const id = await start({ steps: { order: { workflow, input: null } } });
         await stateOf(id);
+        await refundEnded();
 
         const childId = await childOf(id);
         // A paused graph refuses in one decision, and ends in a later one.
         await baton.client.holds.pause("workflow", workflow);
 
-        await retryWithoutAnswers(baton, id, { "pay*": "not_happened" });
+        await retryWithoutAnswers(baton, id, { "pay*": "never_happened" });
 
         await until(async () =>
           /has refused the retry/.test((await runs.get(childId)).warnings.join()),

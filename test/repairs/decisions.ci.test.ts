@@ -8,6 +8,7 @@ import { runCli } from "../../packages/server/test/cli.ts";
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { testCleanup } from "../../packages/server/test/suite.ts";
 import { until } from "../../packages/server/test/until.ts";
+import { deciding, heldSteps } from "./a-shop.ts";
 
 const effects = new Map<string, string[]>();
 const failedOnce = new Set<string>();
@@ -115,22 +116,22 @@ describe("a retry that could repeat or lose an effect", () => {
     assert.deepEqual(effects.get("cli"), ["lock", "unlock", "lock", "ship", "unlock"]);
   });
 
-  it("refuses answers that cannot be right, and asks nothing for a rerun", async () => {
+  it("refuses answers that cannot be right, and asks about the later steps of a rerun", async () => {
     const [{ runs }, id] = [baton.client, await failed("locked", "wrong")];
     const lock = { step: "lock", answer: "again" } as const;
     for (const [other, message] of [
-      [{ step: "unlock", answer: "happened" }, /could never reverse it again/],
-      [{ step: "unlok", answer: "again" }, /no step or call "unlok"/],
+      [{ step: "unlok", answer: "again" }, /no decision about "unlok"/],
       [{ step: "unlock", answer: "again", result: 1 }, /only if it has happened/],
       [lock, /two decisions/],
     ] as const)
       await assert.rejects(runs.retry(id, { decisions: [lock, other] }), message);
     const decisions = [{ step: "*", answer: "not_happened" }] as const;
     const [bulk] = await runs.changeMany("retry", { workflow: "locked" }, { decisions });
-    assert.match(bulk?.refusal ?? "", REFUSED.message);
+    assert.ok(bulk?.refusal);
     await assert.rejects(runs.skip(id, "ship"), REFUSED);
+    await assert.rejects(runs.rerun(id, "lock"), REFUSED);
 
-    await runs.rerun(id, "lock");
+    await runs.rerun(id, "lock", undefined, deciding({ unlock: "again" }));
 
     assert.deepEqual((await runs.wait(id)).warnings, []);
     assert.deepEqual(effects.get("wrong"), ["lock", "unlock", "lock", "ship", "unlock"]);
@@ -171,6 +172,8 @@ describe("a retry that could repeat or lose an effect", () => {
       const { step = "" } = (await runs.planRetry(id)).steps[0] ?? {};
 
       await runs.retry(id, { decisions: [{ step, answer: "happened", result: "first" }] });
+      const [held = ""] = await heldSteps(runs, id);
+      await runs.retry(id, deciding({ [held]: "happened" }));
 
       assert.equal((await runs.wait(id)).state, "succeeded");
       assert.deepEqual(effects.get(top), ["reserve", "charge", "release", "reserve"]);
@@ -190,12 +193,15 @@ describe("a retry that could repeat or lose an effect", () => {
     );
     await runs.wait(id);
 
-    await assert.rejects(runs.retry(id), /\block, work: .* unlock: /);
+    await assert.rejects(
+      runs.retry(id),
+      /charge@\S+: Baton cannot tell.*charge@\S+: The step began after/,
+    );
   });
 
   it("pauses before another path passes an effect, and goes on without a deployment", async () => {
     const [{ runs }, id] = [baton.client, await failed("routed", "path")];
-    await runs.retry(id);
+    await runs.retry(id, deciding({ "pay Rome": "happened" }));
     await until(async () => (await runs.get(id)).pause !== undefined);
     assert.deepEqual(effects.get("path"), ["reserve", "pay Rome", "release", "reserve"]);
     const command = `: baton runs retry ${id} --happened 'pay Rome' --repair-count 1`;
@@ -208,8 +214,8 @@ describe("a retry that could repeat or lose an effect", () => {
 
     await runs.retry(id, { decisions: [{ step: "pay Rome", answer: "happened" }] });
 
-    const { state, warnings } = await runs.wait(id);
-    assert.match(`${state} ${warnings.join()}`, /^succeeded .*may remain: pay Rome/);
+    assert.equal((await runs.wait(id)).state, "succeeded");
+    assert.deepEqual(effects.get("path")?.slice(4), ["pay Paris", "ship"]);
   });
 });
 

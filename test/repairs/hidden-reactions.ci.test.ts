@@ -5,7 +5,7 @@ import { describe, it } from "node:test";
 import { durable, Fatal, task, type RetryDecision, type WorkflowContext } from "@baton/sdk";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
-import { until } from "../../packages/server/test/until.ts";
+import { confirmAtPauses, deciding, heldSteps } from "./a-shop.ts";
 
 type Code = (ctx: WorkflowContext) => Promise<unknown>;
 
@@ -71,7 +71,7 @@ describe("a retry after a refund", () => {
     it(`asks about a payment that was refunded ${title}`, async () => {
       const [{ runs }, id] = [baton.client, await failed(...codes)];
       const decisions: RetryDecision[] = [
-        { step: "pay*", answer: "not_happened" },
+        { step: "pay*", answer: "reversed" },
         { step: "refund*", answer: "again" },
       ];
 
@@ -85,7 +85,7 @@ describe("a retry after a refund", () => {
 
   it("asks the same when the child is skipped, given a result, rerun, or retried by itself", async () => {
     const { runs } = baton.client;
-    const ASKS = /pay: A step that ran after the failure/;
+    const ASKS = /pay: Baton cannot tell/;
     const id = await failed(...shapes["by its child"]);
     await assert.rejects(runs.skip(id, "child"), ASKS);
     await assert.rejects(
@@ -98,7 +98,6 @@ describe("a retry after a refund", () => {
     const childId = steps.find(({ name }) => name === "child")?.childId ?? "";
 
     await assert.rejects(runs.retry(childId), ASKS);
-    assert.match((await runs.planRetry(childId)).warnings.join(), /goes on alone/);
   });
 
   it("finishes its compensations although a child needs a decision", async () => {
@@ -124,10 +123,10 @@ describe("a retry after a refund", () => {
       runs.retry(id, { decisions: [{ step: `${name}@${childId}`, answer: "happened" }] });
 
     await assert.rejects(happened("pay"), /was undone/);
-    await assert.rejects(happened("pai"), /continues no step/);
+    await assert.rejects(happened("pai"), /no decision about "pai@/);
   });
 
-  it("says that a message has kept its earlier payload", async () => {
+  it("asks about a message behind an undone step", async () => {
     const id = await failed(
       async (ctx) => {
         const payload = await ctx.step("pay", () => isDown, undoable("pay"));
@@ -138,9 +137,7 @@ describe("a retry after a refund", () => {
       (ctx) => ctx.waitFor("never"),
     );
 
-    await baton.client.runs.retry(id);
-
-    assert.match((await baton.client.runs.wait(id)).warnings.join(), /tell has another payload/);
+    await assert.rejects(baton.client.runs.retry(id), /tell: The step has succeeded/);
   });
 
   it("frees the ordered key of a call that has happened, and takes a corrected result", async () => {
@@ -164,19 +161,19 @@ describe("a retry after a refund", () => {
     assert.equal((await happened(other, "r2")).output, "r2");
   });
 
-  it("says beforehand which declared steps keep their keys behind an undone one", async () => {
+  it("asks about idempotent steps around an undone one", async () => {
     const id = await failed(async (ctx) => {
       await act(ctx, "lock");
       await ctx.step("pack", () => "box", undoable("pack"));
       await act(ctx, "unlock");
       await ship(ctx);
     });
-    const { warnings } = await baton.client.runs.planRetry(id);
+    await assert.rejects(baton.client.runs.retry(id), /\block: .* unlock: /);
 
-    await baton.client.runs.retry(id);
+    await baton.client.runs.retry(id, deciding({ lock: "reversed", unlock: "again" }));
 
-    assert.match(warnings.join(), /If unlock has reversed lock.*pack may give another result/);
-    assert.deepEqual((await baton.client.runs.wait(id)).warnings, warnings);
+    await baton.client.runs.wait(id);
+    assert.equal(effects.join(), "lock,unlock,undo pack,lock,unlock,ship");
   });
 
   it("reruns exactly what follows a step in the code, whatever a retry has kept", async () => {
@@ -188,11 +185,14 @@ describe("a retry after a refund", () => {
           await act(ctx, name, ["mail", "wire"].includes(name) ? {} : undoable(name));
         await ship(ctx);
       });
-      await runs.retry(id, { decisions: [{ step: "*", answer: "happened" }] });
+      await runs.retry(id, deciding({ "*": "keep" }));
       await runs.wait(id);
       effects = [];
+      const earlier = Object.fromEntries(
+        names.slice(0, index).map((one) => [one, "keep"] as const),
+      );
 
-      await runs.rerun(id, from);
+      await runs.rerun(id, from, undefined, deciding({ ...earlier, "*": "again" }));
 
       await runs.wait(id);
       assert.deepEqual(effects, [...names.slice(index), "ship"]);
@@ -207,11 +207,10 @@ describe("a retry after a refund", () => {
         await ctx.step("pay", () => void effects.push(payee), { idempotent: true });
       await ship(ctx);
     });
-    await runs.retry(id);
-    await until(async () => effects.includes("bob") || (await runs.get(id)).pause !== undefined);
-    assert.ok(!effects.includes("bob"));
+    await runs.retry(id, deciding({ pay: "happened" }));
+    assert.deepEqual([await heldSteps(runs, id), effects], [["pay"], ["ann"]]);
 
-    await runs.retry(id, { decisions: [{ step: "pay*", answer: "happened" }] });
+    await confirmAtPauses(runs, id, "pay*");
 
     assert.deepEqual(
       [(await runs.wait(id)).state, effects.slice(-2)],
@@ -264,7 +263,7 @@ describe("a retry after a refund", () => {
 
     await runs.retry(id, { decisions: [{ ...decision, result: 1 }] });
 
-    await runs.wait(id);
+    await confirmAtPauses(runs, id, "pay");
     assert.equal(effects.join(), "hold,undo hold,hold,undo pay,undo hold");
   });
 });

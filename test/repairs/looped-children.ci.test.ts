@@ -12,7 +12,7 @@ describe("a refunded child in an earlier iteration", () => {
   const KINDS = ["an inner loop", "an each", "a function", "a child graph's loop"] as const;
 
   for (const kind of KINDS)
-    it(`is asked about, and charges again, with ${kind}`, async (t) => {
+    it(`charges again if the loop was reversed, with ${kind}`, async (t) => {
       const shop = await aShop(baton, t, ["ship", "last 1"]);
       const { name, act, step, start, stateOf, effects, runs } = shop;
       const order = durable({
@@ -43,16 +43,14 @@ describe("a refunded child in an earlier iteration", () => {
       const id = await start({ steps: { reserve, all: { ...all, needs: ["reserve"] } } });
       await stateOf(id);
       const before = effects.length;
-      const { steps } = await runs.planRetry(id, deciding({}));
-      const answers = steps
-        .filter(({ action }) => action === "decide")
-        .map(({ step: asked }) => [asked, asked.startsWith("charge@") ? "not_happened" : "again"]);
+      await assert.rejects(runs.retry(id), /\ball(@\S+)?: /);
 
-      await runs.retry(id, deciding(Object.fromEntries(answers)));
+      await runs.retry(id, deciding({ "*": "reversed" }));
 
+      const orders = ["charge", "ship", ...(kind.startsWith("an ") ? ["charge", "ship"] : [])];
       assert.deepEqual(
         [await stateOf(id), effects.slice(before)],
-        ["succeeded", ["reserve", "charge", "ship", "last 1"]],
+        ["succeeded", ["reserve", ...orders, "last 0", ...orders, "last 1"]],
       );
     });
 });

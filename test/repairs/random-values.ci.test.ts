@@ -62,7 +62,7 @@ describe("a repair that repeats a charge after a random value", () => {
   const PAID = { state: "succeeded", bank: ["refunded", "paid"], shipped: ["paid"] };
   const SAME_VALUE = { state: "succeeded", bank: ["refunded"], shipped: ["refunded"] };
   const REFUNDED: RetryDecision[] = [
-    { step: "charge", answer: "not_happened" },
+    { step: "charge", answer: "reversed" },
     { step: "refund", answer: "again" },
   ];
 
@@ -80,7 +80,8 @@ describe("a repair that repeats a charge after a random value", () => {
     ] as const)
       it(`asks about a value ${where}, and follows the answer ${answer}`, async () => {
         const { id, runs, outcome } = await aRefundedOrder(shape);
-        const known = shape.refundsInCatch ? REFUNDED : [];
+        const known = shape.refundsInCatch ? [...REFUNDED] : [];
+        if (shape.hasLookUp) known.push({ step: "look up", answer: "keep" });
 
         await assert.rejects(
           runs.retry(id, { decisions: known }),

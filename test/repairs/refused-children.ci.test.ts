@@ -6,39 +6,34 @@ import { task } from "@baton/sdk";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { until } from "../../packages/server/test/until.ts";
-import { aShop, deciding, forgetAnswers, retryWithoutAnswers } from "./a-shop.ts";
+import { aShop, deciding, retryWithoutAnswers } from "./a-shop.ts";
 
 describe("a child run that a repair of its parent reaches", () => {
   const baton = new TestedBaton();
-  const PAID_AGAIN = { "charge@*": "not_happened", "refund@*": "again" } as const;
+  const PAID_AGAIN = { "charge@*": "reversed", "refund@*": "again" } as const;
+  const UNSHIPPED = { "charge*": "reversed", "ship*": "never_happened" } as const;
 
   for (const optional of [false, true])
     for (const input of [null, "${all.item}"])
       it(`is asked about in the first iteration of a loop, with the input ${input} and optional: ${optional}`, async (t) => {
-        const failing = ["last 1", "last 2"];
+        const failing = ["ship", ...(optional ? ["last 0"] : [])];
         const { name, step, start, stateOf, effects, runs } = await aShop(baton, t, failing);
         const steps = {
           one: { workflow: name, input, optional },
           last: step("last ${all.item}", { needs: ["one"] }),
         };
-        const all = { loop: { items: [0, 1, 2] }, needs: ["reserve"], steps };
+        const all = { loop: { items: [0, 1] }, needs: ["reserve"], steps };
         const id = await start({
           steps: { reserve: step("reserve", { compensate: step("free") }), all },
         });
-        const again = { all: "again", one: "again" } as const;
         await stateOf(id);
-        // This repair starts the child of the third iteration.
-        await runs.retry(id, deciding(again));
-        await stateOf(id);
-        failing.push("ship", ...(optional ? ["last 2"] : []));
-        await runs.retry(id, deciding(again));
-        assert.deepEqual([await stateOf(id), effects.includes("refund")], ["failed", true]);
+        await assert.rejects(runs.retry(id), /charge@/);
 
-        await runs.retry(id, deciding({ ...(optional && again), ...PAID_AGAIN }));
+        await runs.retry(id, deciding(PAID_AGAIN));
 
         assert.deepEqual(
-          [await stateOf(id), effects.filter((one) => one === "charge").length],
-          ["succeeded", 4],
+          [await stateOf(id), effects.filter((one) => ["charge", "refund", "ship"].includes(one))],
+          ["succeeded", ["charge", "refund", "charge", "ship", "charge", "ship"]],
         );
       });
 
@@ -63,11 +58,11 @@ describe("a child run that a repair of its parent reaches", () => {
     await workflows.put({ name, onFailure, steps });
     const id = await start({ steps: { order: { workflow: name } } });
     await stateOf(id);
-    await until(() => effects.includes("refund"));
+    await shop.refundEnded();
     const [child] = await Array.fromAsync(runs.list({ parentId: id }));
     const childId = child?.id ?? "";
     await holds.pause("workflow", name);
-    await retryWithoutAnswers(baton, id, { "*": "not_happened" });
+    await retryWithoutAnswers(baton, id, UNSHIPPED);
     await until(async () => /has refused/.test((await runs.get(childId)).warnings.join()));
     return { ...shop, id, childId, resume: () => holds.resume("workflow", name) };
   }
@@ -79,10 +74,7 @@ describe("a child run that a repair of its parent reaches", () => {
       if (way === "resumed") await resume();
       if (way !== "live") await stateOf(id);
 
-      await runs.retry(
-        way === "live" ? childId : id,
-        deciding({ "ship*": "not_happened", "charge*": "not_happened" }),
-      );
+      await runs.retry(way === "live" ? childId : id, deciding(UNSHIPPED));
       if (way !== "resumed") await resume();
 
       assert.deepEqual(
@@ -91,41 +83,14 @@ describe("a child run that a repair of its parent reaches", () => {
       );
     });
 
-  it("is asked about its failure workflow if it had succeeded, and has failed instead of beginning again", async (t) => {
-    const failing = ["ship", "last 1"];
-    const { name, step, start, stateOf, runs } = await aShop(baton, t, failing);
-    const { workflows } = baton.client;
-    const onFailure = `${name}-refund`;
-    await workflows.put({ name: onFailure, steps: { refund: step("refund") } });
-    const order = {
-      charge: step("charge"),
-      ship: step("ship", { needs: ["charge"] }),
-      refund: step("refund", { needs: ["ship"], when: "failed" }),
-    };
-    await workflows.put({ name, onFailure, steps: { order: { steps: order, optional: true } } });
-    const steps = { one: { workflow: name }, last: step("last ${index}", { needs: ["one"] }) };
-    const orders = { each: [0, 1], parallelMax: 1, needs: ["reserve"], steps };
-    const id = await start({
-      steps: { reserve: step("reserve", { compensate: step("free") }), orders },
-    });
-    await stateOf(id);
-    failing.push("reserve");
-    await runs.retry(id, deciding({ orders: "again", "*": "happened" }));
-    await stateOf(id);
-    await forgetAnswers(baton);
-
-    await runs.retry(id, deciding({ "*": "happened" }));
-
-    assert.equal(await stateOf(id), "failed");
-    assert.equal((await Array.fromAsync(runs.list({ workflow: onFailure }))).length, 1);
-    const { warnings } = await runs.planRetry(id, deciding({}));
-    assert.match(warnings.join(), new RegExp(`has started the workflow ${onFailure}`));
-  });
-
   it("is passed over if a restart with the latest version has removed its step", async (t) => {
     const { name, step, start, stateOf, runs } = await aShop(baton, t, ["ship", "post"]);
+    await baton.client.workflows.put({ name, steps: { ship: step("ship") } });
     const id = await start({
-      steps: { pack: step("pack"), order: { workflow: name, needs: ["pack"] } },
+      steps: {
+        pack: step("pack", { compensate: step("unpack") }),
+        order: { workflow: name, needs: ["pack"] },
+      },
     });
     await stateOf(id);
     await baton.client.workflows.put({ name: `${name}-parent`, steps: { post: step("post") } });

@@ -1,9 +1,9 @@
-/** An `each` or a loop starts again under its old keys, because the step before it was undone. A refunded item must not ship unpaid. */
+/** An `each` or a loop starts again, because the step before it was undone. A refunded item must not ship unpaid. */
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
-import { aShop, deciding, forgetAnswers } from "./a-shop.ts";
+import { aShop, deciding } from "./a-shop.ts";
 
 describe("an each or a loop with succeeded children", () => {
   const baton = new TestedBaton();
@@ -30,31 +30,30 @@ describe("an each or a loop with succeeded children", () => {
     await shop.stateOf(id);
     const countsOf = (...wanted: string[]) =>
       wanted.map((what) => shop.effects.filter((one) => one === what).length);
-    return { ...shop, id, failing, countsOf };
+    return { ...shop, id, countsOf };
   }
 
-  it("refuses to start again under the old keys if one of them has refunded", async (t) => {
-    const { id, runs, countsOf } = await reactedItems(t, "refund");
-    const answers = { orders: "again", "charge*": "happened", "ship*": "happened" } as const;
+  it("asks about the charge and the reactions of every item", async (t) => {
+    const { id, runs } = await reactedItems(t, "refund");
 
-    const { steps } = await runs.planRetry(id, deciding(answers));
+    const { steps } = await runs.planRetry(id);
 
-    assert.equal(steps.filter(({ danger }) => danger === "reaction").length, 6);
-    await assert.rejects(
-      runs.retry(id, deciding({ ...answers, "react*": "again" })),
-      /work that react@\S+ has reversed would be missing/,
-    );
-    assert.deepEqual(countsOf("charge", "refund", "ship"), [4, 3, 1]);
+    const asked = steps
+      .filter(({ action }) => action === "decide")
+      .map(({ step }) => step.split("@")[0]);
+    const countOf = (name: string) => asked.filter((one) => one === name).length;
+    assert.deepEqual(["charge", "react", "notify"].map(countOf), [4, 3, 3]);
+    await assert.rejects(runs.retry(id, deciding({ orders: "again" })), /orders is unfinished/);
   });
 
-  it("starts again if the operator says that their reactions were only alerts", async (t) => {
+  it("repeats none of their steps if the operator keeps them", async (t) => {
     const { id, runs, stateOf, countsOf } = await reactedItems(t, "alert");
 
-    await runs.retry(id, deciding({ orders: "again", "*": "happened" }));
+    await runs.retry(id, deciding({ orders: "keep" }));
 
     assert.deepEqual(
       [await stateOf(id), countsOf("charge", "alert", "ship")],
-      ["succeeded", [4, 3, 4]],
+      ["succeeded", [4, 3, 1]],
     );
   });
 
@@ -79,35 +78,14 @@ describe("an each or a loop with succeeded children", () => {
       steps: { reserve: step("reserve", { compensate: step("free") }), orders },
     });
     await stateOf(id);
-    return { ...shop, id, failing };
+    await shop.refundEnded();
+    return { ...shop, id };
   }
 
-  it("asks about the failure workflow of an item's child", async (t) => {
+  it("asks about the charge of an item's child that has started a failure workflow", async (t) => {
     const { id, runs } = await aFollowedItem(t);
 
-    const retry = runs.retry(id, deciding({ orders: "again", "order@*": "happened" }));
-
-    await assert.rejects(retry, /onFailure@/);
-  });
-
-  it("does not ship after a failure workflow if a retry without questions has reset the each", async (t) => {
-    const { id, runs, failing, stateOf, effects } = await aFollowedItem(t);
-    failing.push("reserve");
-    await runs.retry(id, deciding({ orders: "again", "*": "happened" }));
-    await stateOf(id);
-    await forgetAnswers(baton);
-
-    await runs.retry(id, deciding({ "*": "happened" }));
-
-    // The run fails at the second item, about whose steps no plan has asked either.
-    assert.deepEqual(
-      [await stateOf(id), effects.filter((one) => one === "ship")],
-      ["failed", ["ship"]],
-    );
-    await assert.rejects(
-      runs.retry(id, deciding({ orders: "again", "order@*": "happened" })),
-      /onFailure@/,
-    );
+    await assert.rejects(runs.retry(id), /charge@/);
   });
 
   it("asks in every retry, although all iterations give their children the same input", async (t) => {
@@ -137,7 +115,7 @@ describe("an each or a loop with succeeded children", () => {
     assert.equal(await stateOf(id), "succeeded");
   });
 
-  it("starts again without further questions if they have only unlocked in a loop", async (t) => {
+  it("keeps the loops in its items", async (t) => {
     const { step, start, stateOf, runs } = await aShop(baton, t, ["last 2"]);
     const body = { work: step("work"), unlock: step("unlock", { needs: ["work"], when: "ended" }) };
     const steps = {
@@ -150,22 +128,9 @@ describe("an each or a loop with succeeded children", () => {
     });
     await stateOf(id);
 
-    await runs.retry(id, deciding({ orders: "again", "*": "happened" }));
+    await runs.retry(id, deciding({ orders: "keep" }));
 
     assert.equal(await stateOf(id), "succeeded");
-  });
-
-  it("fails instead of shipping if a retry without questions has reset the each", async (t) => {
-    const { id, runs, stateOf, failing, countsOf } = await reactedItems(t, "refund");
-    failing.push("reserve");
-    await runs.retry(id, deciding({ orders: "again", "*": "happened" }));
-    await stateOf(id);
-    await forgetAnswers(baton);
-
-    await runs.retry(id, deciding({ "*": "happened" }));
-
-    assert.deepEqual([await stateOf(id), countsOf("charge", "ship")], ["failed", [4, 1]]);
-    await assert.rejects(runs.retry(id), /react@/);
   });
 
   it("does not ask about the refund of a child that a new key has replaced", async (t) => {
@@ -248,53 +213,6 @@ describe("an each or a loop with succeeded children", () => {
     });
     assert.deepEqual([await stateOf(id), effects.includes("unpack")], ["failed", true]);
 
-    await assert.rejects(runs.retry(id, deciding({ orders: "again" })), /refund@/);
-    await runs.retry(id, deciding({ orders: "again", "refund*": "happened" }));
-
-    assert.deepEqual(
-      [await stateOf(id), effects.filter((one) => ["pack", "ship", "mail"].includes(one))],
-      ["succeeded", ["pack", "pack", "ship", "mail"]],
-    );
-  });
-
-  it("starts again if a child was restarted with a version that has fewer steps", async (t) => {
-    const { name, step, start, stateOf, effects, runs } = await aShop(baton, t, ["ship", "last 1"]);
-    const { workflows } = baton.client;
-    const workflow = `${name}-parcel`;
-    const order = { workflow: name, needs: ["pack"], optional: true };
-    await workflows.put({ name: workflow, steps: { pack: step("pack"), order } });
-    await workflows.put({
-      name,
-      steps: {
-        order: {
-          steps: {
-            ship: step("ship"),
-            refund: step("refund", { needs: ["ship"], when: "failed" }),
-          },
-          optional: true,
-        },
-      },
-    });
-    const steps = { send: { workflow }, last: step("last ${all.item}", { needs: ["send"] }) };
-    const all = { loop: { items: [0, 1] }, needs: ["reserve"], steps };
-    const id = await start({
-      steps: { reserve: step("reserve", { compensate: step("free") }), all },
-    });
-    await stateOf(id);
-    // The child of `order` has refunded. The restart leaves it behind, and the new version has no step with that number.
-    await workflows.put({ name: workflow, steps: { post: step("post") } });
-    for await (const parcel of runs.list({ parentId: id })) {
-      const url = `http://127.0.0.1:${baton.server.httpPort}/api/workflow/${parcel.id}/restart?useLatestDefinitions=true`;
-      assert.equal((await fetch(url, { method: "POST" })).status, 204);
-      await stateOf(parcel.id);
-    }
-    const before = effects.length;
-
-    await runs.retry(id, deciding({ all: "again", send: "again" }));
-
-    assert.deepEqual(
-      [await stateOf(id), effects.slice(before)],
-      ["succeeded", ["reserve", "last 1"]],
-    );
+    await assert.rejects(runs.retry(id), /refund@/);
   });
 });

@@ -11,10 +11,8 @@ import { until } from "../../packages/server/test/until.ts";
 
 const REFUSED = { code: "change_refused" };
 const STALE = { ...REFUSED, message: /repair count is 1, not 0/ };
-const CHARGE_AGAIN = [
-  { step: "charge", answer: "not_happened" },
-  { step: "refund", answer: "again" },
-] as const;
+const REFUND_AGAIN = [{ step: "refund", answer: "again" }] as const;
+const CHARGE_AGAIN = [{ step: "charge", answer: "reversed" }, ...REFUND_AGAIN] as const;
 
 describe("a repair that is sent again", () => {
   const baton = new TestedBaton();
@@ -75,7 +73,7 @@ describe("a repair that is sent again", () => {
     const order = await aRefundedOrder(t, form);
     order.declined.clear();
     order.blocked.add(running);
-    await order.client.runs.rerun(order.id, "charge");
+    await order.client.runs.rerun(order.id, "charge", undefined, { decisions: REFUND_AGAIN });
     await until(() => order.effects.at(-1) === running);
     return order;
   }
@@ -113,14 +111,13 @@ describe("a repair that is sent again", () => {
       assert.equal(steps.find(({ name }) => name === "charge")?.state, "skipped");
     });
 
-  it("refuses a second rerun while the first waits for a cancelled run to stop", async (t) => {
+  it("refuses a rerun until a cancelled run has stopped", async (t) => {
     const { id, client } = await aRunningOrder(t, "charge");
     await client.runs.cancel(id);
-    await client.runs.rerun(id, "charge");
 
     await assert.rejects(client.runs.rerun(id, "charge"), {
       ...REFUSED,
-      message: /already waiting/,
+      message: /still stopping/,
     });
   });
 
@@ -146,7 +143,8 @@ describe("a repair that is sent again", () => {
   it("accepts one of two simultaneous repairs with the same repair count", async (t) => {
     const { id, effects, declined, client } = await aRefundedOrder(t);
     declined.clear();
-    const rerun = () => baton.client.runs.rerun(id, "charge", undefined, { repairCount: 0 });
+    const rerun = () =>
+      baton.client.runs.rerun(id, "charge", undefined, { decisions: REFUND_AGAIN, repairCount: 0 });
 
     const results = await Promise.allSettled([rerun(), rerun()]);
 
@@ -180,11 +178,11 @@ describe("a repair that is sent again", () => {
     await client.runs.wait(id);
 
     await assert.rejects(client.runs.retry(id, { decisions: CHARGE_AGAIN }), {
-      message: /no decision about "charge". An earlier repair may have/,
+      message: /no decision about "refund".* An earlier repair may have/,
     });
   });
 
-  it("redrives a step that no reaction has followed", async (t) => {
+  it("refuses the redrive of a step in doubt, and takes a retry with its answer", async (t) => {
     const { client } = await aRefundedOrder(t);
     let attemptCount = 0;
     const pay = task({
@@ -200,7 +198,8 @@ describe("a repair that is sent again", () => {
     const { id } = await client.runs.start("payment", null);
     const { steps } = await client.runs.wait(id);
 
-    await client.redrive(steps[0]?.jobId ?? "");
+    await assert.rejects(client.redrive(steps[0]?.jobId ?? ""), /A redrive takes no decisions/);
+    await client.runs.retry(id, { decisions: [{ step: "pay", answer: "never_happened" }] });
 
     assert.equal((await client.runs.wait(id)).state, "succeeded");
   });

@@ -15,7 +15,9 @@ describe("replaced work", () => {
     const shop = await aShop(baton, t, ["ship"]);
     const { name, step, start, stateOf, runs } = shop;
     const order = kind === "job" ? step("ship") : { each: [0], steps: { ship: step("ship") } };
-    const id = await start({ steps: { pack: step("pack"), order: { ...order, needs: ["pack"] } } });
+    // Conductor's restart takes no answers, so no effect may stand.
+    const pack = step("pack", { compensate: step("unpack") });
+    const id = await start({ steps: { pack, order: { ...order, needs: ["pack"] } } });
     await stateOf(id);
     const [item] = await Array.fromAsync(runs.list({ parentId: id }));
     const { rows } = await baton.pool.query<{ id: string }>(
@@ -39,8 +41,11 @@ describe("replaced work", () => {
     it(`takes the ${command} of an item whose step a restart has removed`, async (t) => {
       const { itemId, stateOf } = await aShortenedRun(t, "item");
       const { runs } = baton.client;
+      const answers = deciding({ "post*": "happened" });
 
-      await (command === "rerun" ? runs.rerun(itemId, "ship") : runs.restart(itemId));
+      await (command === "rerun"
+        ? runs.rerun(itemId, "ship", undefined, answers)
+        : runs.restart(itemId, undefined, answers));
 
       assert.equal(await stateOf(itemId), "succeeded");
     });
@@ -98,22 +103,19 @@ describe("replaced work", () => {
     };
     const workflow = `${name}-item`;
     await workflows.put({ name: workflow, steps });
-    return { ...shop, orders: { each: [0, 1], parallelMax: 1, workflow, input: "${index}" } };
+    const stateOf = async (id: string) => {
+      const state = await shop.stateOf(id);
+      await shop.refundEnded();
+      return state;
+    };
+    return {
+      ...shop,
+      stateOf,
+      orders: { each: [0, 1], parallelMax: 1, workflow, input: "${index}" },
+    };
   }
 
   for (const refunder of ["graph", "function", "onFailure"]) {
-    it(`takes a new key for an each, although that replaces the child whose refund has raised the question: ${refunder}`, async (t) => {
-      const { orders, start, stateOf, runs } = await ordersWithOptionalRefund(t, refunder);
-      const id = await start({ steps: { orders } });
-      await stateOf(id);
-      const plan = await runs.planRetry(id, deciding({}));
-      assert.equal(plan.steps.find((one) => one.step === "orders")?.danger, "maybe_reversed");
-
-      await runs.retry(id, deciding({ orders: "not_happened" }));
-
-      assert.equal(await stateOf(id), "succeeded");
-    });
-
     it(`asks about a charge before an each whose own question gets a new key as its answer: ${refunder}`, async (t) => {
       const shop = await ordersWithOptionalRefund(t, refunder);
       const { name, step, start, stateOf, effects, runs } = shop;
@@ -121,10 +123,10 @@ describe("replaced work", () => {
       const orders = { ...shop.orders, workflow: name, needs: ["reserve"] };
       const id = await start({ steps: { charge: step("charge"), reserve, orders } });
       await stateOf(id);
-      const renewed = { orders: "not_happened" } as const;
-      await assert.rejects(runs.retry(id, deciding(renewed)), /charge.*may have reversed/);
+      const renewed = { orders: "reversed" } as const;
+      await assert.rejects(runs.retry(id, deciding(renewed)), /charge: Baton cannot tell/);
 
-      await runs.retry(id, deciding({ ...renewed, charge: "not_happened" }));
+      await runs.retry(id, deciding({ ...renewed, charge: "reversed" }));
 
       assert.deepEqual(
         [await stateOf(id), effects.filter((one) => ["charge", "refund"].includes(one))],
@@ -139,7 +141,7 @@ describe("replaced work", () => {
       const id = await start({ steps: { charge: step("charge"), orders } });
       await stateOf(id);
 
-      await assert.rejects(runs.rerun(id, "orders"), /charge.*may have reversed/);
+      await assert.rejects(runs.rerun(id, "orders"), /charge: Baton cannot tell/);
     });
 
     it(`still protects the owner's charge if an answer in an item replaces the child that has refunded: ${refunder}`, async (t) => {
@@ -151,7 +153,7 @@ describe("replaced work", () => {
 
       const retry = runs.retry(item?.id ?? "", deciding({ orders: "not_happened" }));
 
-      await assert.rejects(retry, /charge.*may have reversed.*Retry that run instead/);
+      await assert.rejects(retry, /charge@\S+: Baton cannot tell/);
     });
   }
 

@@ -74,7 +74,7 @@ describe("a repair with a slow database", { timeout: 600_000 }, () => {
   }
 
   const decisions = [
-    { step: "charge*", answer: "not_happened" },
+    { step: "charge*", answer: "reversed" },
     { step: "refund*", answer: "again" },
   ] as const;
   const PAID_ONCE = new Set(["charge,refund,charge,ship"]);
