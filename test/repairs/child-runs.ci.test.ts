@@ -9,7 +9,7 @@ import { durable, task, type Task } from "@baton/sdk";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { until } from "../../packages/server/test/until.ts";
-import { aShop, deciding, heldSteps, retryWithoutAnswers } from "./a-shop.ts";
+import { aShop, confirmAtPauses, deciding, heldSteps, retryWithoutAnswers } from "./a-shop.ts";
 
 describe("a child run that has refunded", () => {
   const baton = new TestedBaton();
@@ -270,6 +270,7 @@ describe("a child run that has refunded", () => {
     await assert.rejects(runs.retry(item?.id ?? "", deciding({ refund: "again" })), /charge@/);
     await assert.rejects(runs.retry(item?.id ?? "", paidAgain), /Retry the run \S+ instead/);
     await runs.retry(id, paidAgain);
+    await confirmAtPauses(runs, id, "parcels");
 
     assert.deepEqual([await stateOf(id), effects], ["succeeded", PAID]);
   });

@@ -43,7 +43,7 @@ describe("a refunded child in an earlier iteration", () => {
       const id = await start({ steps: { reserve, all: { ...all, needs: ["reserve"] } } });
       await stateOf(id);
       const before = effects.length;
-      await assert.rejects(runs.retry(id), /\ball(@\S+)?: /);
+      await assert.rejects(runs.retry(id), /\ball(@\S+)?[,:] /);
 
       await runs.retry(id, deciding({ "*": "reversed" }));
 

@@ -125,6 +125,10 @@ describe("the redrive of a job", () => {
       isKnown: true,
       warnings: [],
       repairCount: 0,
+      questions: [],
+      questionCount: 0,
+      questionsId: "",
+      summary: "The job runs again.",
     });
     const holder = await client.enqueue(failing, "No.", { uniqueKey: "one", delayMs: 3_600_000 });
     await assert.rejects(client.planRedrive(dead.id), { code: "unique_conflict" });

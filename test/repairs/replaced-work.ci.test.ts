@@ -16,7 +16,7 @@ describe("replaced work", () => {
     const { name, step, start, stateOf, runs } = shop;
     const order = kind === "job" ? step("ship") : { each: [0], steps: { ship: step("ship") } };
     // Conductor's restart takes no answers, so no effect may stand.
-    const pack = step("pack", { compensate: step("unpack") });
+    const pack = { pass: null };
     const id = await start({ steps: { pack, order: { ...order, needs: ["pack"] } } });
     await stateOf(id);
     const [item] = await Array.fromAsync(runs.list({ parentId: id }));

@@ -23,12 +23,13 @@ describe("a step that the run has gone on without", () => {
 
   /** Answers that the charge was refunded. @returns the number of different keys with which `input` was sent */
   async function chargeAgain(id: string, input: string) {
-    await bench.operations.runRetry(id, deciding({ "*": "reversed", refund: "again" }));
+    await bench.operations.runRetry(id, REVERSED);
     assert.equal((await bench.over(id)).state, "succeeded");
     return new Set(keysOf(input)).size;
   }
 
   const REFUNDED = ["charge", "refund"];
+  const REVERSED = deciding({ "*": "reversed", refund: "again" });
   const STANDING = deciding({ "*": "happened" });
 
   it("is asked about, if it is a skipped refund in doubt", async () => {
@@ -70,8 +71,29 @@ describe("a step that the run has gone on without", () => {
       await bench.operations.runSkip(id, "charge", STANDING);
 
       assert.deepEqual(await questionsOf(id), [paid, "refund"]);
-      assert.equal(await chargeAgain(id, "pay 1"), 2);
+      await assert.rejects(chargeAgain(id, "pay 1"), /or rerun the skipped step/);
+      await bench.operations.runRerun(id, "charge", undefined, REVERSED);
+      assert.deepEqual(
+        [(await bench.over(id)).state, new Set(keysOf("pay 1")).size],
+        ["succeeded", 2],
+      );
     });
+
+  it("runs again if its compensation has undone it after the skip", async () => {
+    bench.doubted = ["charge"];
+    const charge = job("charge", { idempotent: false, compensate: job("unpay") });
+    const id = await bench.start({ steps: { charge, ship: later.ship } }, null, ["ship"]);
+    await bench.over(id);
+    await bench.operations.runSkip(id, "charge", STANDING);
+    await bench.over(id);
+
+    await bench.operations.runRetry(id, deciding({}));
+
+    assert.deepEqual(
+      [(await bench.over(id)).state, keysOf("unpay").length, new Set(keysOf("charge")).size],
+      ["succeeded", 1, 2],
+    );
+  });
 
   it("is no question if it had failed without an effect", async () => {
     const graph = { steps: { charge: job("charge"), ...later } };

@@ -87,7 +87,7 @@ class Execution:
         while self._advance():
             await asyncio.sleep(0)
         mismatch = self.replay.mismatch or self.program.departure
-        return {"kind": "mismatch", "value": mismatch} if mismatch else {"kind": "fits"}
+        return self.replay.pause_end(mismatch) if mismatch else {"kind": "fits"}
 
     async def _drive(self) -> End:
         program, scheduler, job = self.program, self.scheduler, self.activation

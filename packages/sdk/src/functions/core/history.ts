@@ -6,7 +6,15 @@
  */
 import type { StepRecord } from "../../gen/baton/v1/function.ts";
 import { isInDoubt } from "../../portable/step-effects.ts";
-import { ACCEPTED, FAILURE, fitsHeader, foldDoubt, foldRecord, INPUT, isMarker } from "./fold-record.ts";
+import {
+  ACCEPTED,
+  FAILURE,
+  fitsHeader,
+  foldDoubt,
+  foldRecord,
+  INPUT,
+  isMarker,
+} from "./fold-record.ts";
 
 /** All records of one step, folded into one. Its target, `after` and compensation come from the first record, its state from the last. */
 export interface RecordedStep extends StepRecord {

@@ -112,17 +112,18 @@ function prepareRepeat(run: RunDraft, [step, instruction]: Told): boolean {
     if (hadSucceeded) (fork.again ??= []).push(branch);
     return false;
   }
+  const isSkipped = run.isSkippedByHand(address.step);
+  // A skip has stood for the step's effect. If it stayed after that effect is gone, the run would go on unpaid.
+  if (step.state === "undone" ? step.isDiscarded : step.state === "succeeded" && isRepeated)
+    state.skips &&= state.skips.filter((one) => one !== address.step);
   // The run has gone on without an optional step. Only `again` takes it back there.
   const isOver =
-    run.isSkippedByHand(address.step) ||
-    run.steps.get(address.step) === "ignored" ||
-    isTolerated(run, address.step);
+    isSkipped || run.steps.get(address.step) === "ignored" || isTolerated(run, address.step);
   if (instruction?.children === "revisited") return !isOver;
   if (!isRepeated) return false;
   if (step.state !== "succeeded")
     return step.state === "running" ? false : isOver && instruction?.answer === "again";
-  state.skips &&= state.skips.filter((one) => one !== address.step);
-  const isWaiting = state.held?.[address.step] !== undefined;
+  const isWaiting = state.held?.[address.step] !== undefined && !isSkipped;
   if (!isWaiting && (!isTolerated(run, address.step) || instruction?.answer === "again"))
     return true;
   state.held = { ...state.held, [address.step]: { resume: "pending" } };

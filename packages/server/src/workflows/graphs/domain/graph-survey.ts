@@ -21,7 +21,7 @@ export interface GraphStep extends SurveyedStep {
 /** What is the same for a step and for each of its items. */
 interface Facts extends Pick<
   GraphStep,
-  "address" | "isDiscarded" | "isLate" | "isNamed" | "isRerun"
+  "address" | "isDiscarded" | "isLate" | "isNamed" | "isRerun" | "isSkipped"
 > {
   readonly name: string;
   readonly isContinued: boolean;
@@ -60,8 +60,9 @@ export function surveyGraph(run: GraphRun, command: Repair): Survey<GraphStep> {
       .some((loop) => !state.loops[loop] || isGone(run, loop));
     if (compensates !== undefined || isForgotten) return [];
     const [address, around] = [stepAddressOf(run, step), [step, ...run.blocksAround(step)]];
-    // A held step is waiting for the run already, so another repair discards nothing of it.
-    const isNew = state.held?.[step] === undefined;
+    const skipped = around.filter((one) => state.skips?.includes(one) === true);
+    // A held step is waiting for the run already, so another repair discards nothing of it. The run never comes to a skipped one.
+    const isNew = state.held?.[step] === undefined || skipped.length > 0;
     const isNamed = named !== undefined && run.contains(named, step);
     const isDiscarded = isNew && discarded.has(step);
     const started = [step, ...run.stepsIn(step)].map((one) => state.startedAt?.[one] ?? 0);
@@ -70,6 +71,7 @@ export function surveyGraph(run: GraphRun, command: Repair): Survey<GraphStep> {
       ...{ address, name: run.stepAt(step).name, isDiscarded, isNamed, isRerun: rerun.has(step) },
       isLate: isNew && Math.max(...started) > failedAt,
       isContinued: continued.includes(step),
+      isSkipped: skipped.some((one) => !rerun.has(one) && run.stepAt(one).action.kind !== "job"),
       isUndone: around.some((one) => undone.has(one) && isLatestUndone(run, one, step)),
       // A list that is computed again can give the key of one item to another.
       isUnsafe: isNamed || rerun.has(step) || isRestarted,

@@ -36,7 +36,7 @@ export interface Questions {
 /** @throws RefusedChange if an answer fits no step, or cannot be carried out */
 export function questionsOf(tree: RunTree, repair: AskedRepair): Questions {
   const steps = treeSteps(tree, repair.kind === "restarted");
-  requireNothingUndoneOutside(steps, tree);
+  requireUndoneRepeated(steps, tree);
   const askable = steps.filter(isAskable);
   const known = new Map(askable.map((step) => [step, knownAnswer(step, repair)]));
   const raises = (step: TreeStep): boolean =>
@@ -90,13 +90,15 @@ function isAskable(step: TreeStep): boolean {
   return step.rest === undefined || step.rest === "unread";
 }
 
-/** A child that went on alone would ship an order whose charge a run above it has refunded. @throws RefusedChange */
-function requireNothingUndoneOutside(steps: readonly TreeStep[], tree: RunTree): void {
-  const undone = steps.find((one) => one.isOutside && one.state === "undone" && one.isDiscarded);
-  if (undone !== undefined)
+/** A repair that leaves out a refunded charge would ship the order unpaid. @throws RefusedChange */
+function requireUndoneRepeated(steps: readonly TreeStep[], tree: RunTree): void {
+  for (const { state, isDiscarded, isOutside, isSkipped, isFixed, fullName } of steps) {
+    if (state !== "undone" || !isDiscarded || !(isOutside || (isSkipped && isFixed))) continue;
+    const way = isOutside ? `Retry the run ${tree.above.at(-1)?.id}` : "Rerun the skipped step";
     throw new RefusedChange(
-      `Step ${undone.fullName} was undone, and the repair of this run would not repeat it. Retry the run ${tree.above.at(-1)?.id} instead.`,
+      `Step ${fullName} was undone, and the repair of this run would not repeat it. ${way} instead.`,
     );
+  }
 }
 
 /** The answer that an earlier command has stored, or that this command gives by naming the step. */
@@ -156,7 +158,7 @@ function refusalOf(
   if (step.isOutside)
     return `${name} is outside of this run, so this repair cannot repeat it. Retry the run ${tree.above.at(-1)?.id} instead.`;
   if (step.isFixed === true || (step.state === "running" && !step.isDiscarded))
-    return `This repair cannot repeat ${step.fullName}. If its effect is missing, restore that by hand and answer "happened", or start a new run.`;
+    return `This repair cannot repeat ${step.fullName}. If its effect is missing, restore that by hand and answer "happened", or ${step.isSkipped || stepsAbove(step).some((one) => one.isSkipped) ? "rerun the skipped step" : "start a new run"}.`;
   if (answer !== "again") return undefined;
   if (kind === "skipped" && step.isNamed === true)
     return `${name} is skipped, so it cannot run again. Say whether it has happened.`;

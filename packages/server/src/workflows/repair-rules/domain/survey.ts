@@ -40,6 +40,8 @@ export interface SurveyedStep {
   readonly isSpent?: boolean | undefined;
   /** This is a finished item of an `each` whose failed items the repair continues. */
   readonly isSibling?: boolean | undefined;
+  /** An operator has skipped the unfinished block, `each` or child run that this work is part of, and may have done the rest by hand. */
+  readonly isSkipped?: boolean | undefined;
   /** This repair cannot make the step run again. */
   readonly isFixed?: boolean | undefined;
   /** Whether the answer `happened` comes with the step's result. */

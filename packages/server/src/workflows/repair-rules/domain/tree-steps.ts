@@ -61,7 +61,8 @@ export function treeSteps(tree: RunTree, isRestart: boolean): readonly TreeStep[
         from[flag] === true || (run.isInvolved && own[flag] === true);
       // The step that a rerun names starts a new child, which repeats even the work of the old child's earlier generations.
       const isReplaced = from.isNamed === true && from.isRerun === true;
-      const isFixed = (own.isFixed === true && !isReplaced) || (run !== tree.top && !run.outcome);
+      const isOwnFixed = (own.isFixed === true || own.isSkipped === true) && !isReplaced;
+      const isFixed = isOwnFixed || (run !== tree.top && !run.outcome);
       const step: TreeStep = {
         ...own,
         ...{ run, parent, isOutside, rest: own.children && (children?.rest ?? "unread") },

@@ -218,7 +218,7 @@ export const RUN_CHANGES = {
       const owner = await repeatingOwner(context, jobId);
       if (owner?.kind !== "run") {
         await withRetry(db, () => checkRedrive(db, namespaceId, jobId, caller.tasks));
-        return planView(EMPTY_PLAN);
+        return { ...planView(EMPTY_PLAN), summary: "The job runs again." };
       }
       const run = { db, dependencies, namespaceId, runId: owner.id };
       return planView(await withRetry(db, () => planRedrive(run, { ...owner, ...checks }, caller)));

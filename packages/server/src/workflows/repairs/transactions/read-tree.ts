@@ -87,7 +87,6 @@ export async function readTree(
   // The children that the repair continues come first, so that the bound leaves out the others.
   await reader.expand([top, ...above], { isAll: false, countsSiblings: false });
   const involved = reader.runs.filter(({ isInvolved }) => isInvolved);
-  await requireReactionsEnded(tx, involved);
   isUnknown ||=
     reader.isCutOff ||
     involved.some(
@@ -102,8 +101,14 @@ export async function readTree(
       steps.some((step) => step.isLate === true && isEffect(step)),
   );
   const isRetry = repair?.kind === "retried" || repair?.kind === "redriven";
-  const countsSiblings = isUnknown || hasGoneOn || !isRetry;
+  let countsSiblings = isUnknown || hasGoneOn || !isRetry;
   await reader.expand([top, ...above], { isAll: true, countsSiblings });
+  // The hook of a child whose failure was tolerated can refund at any time, also after the failure that is repaired.
+  if (!isUnknown && reader.runs.some(({ row: { state } }) => hasReacted(state))) {
+    [isUnknown, countsSiblings] = [true, true];
+    await reader.expand([top, ...above], { isAll: true, countsSiblings });
+  }
+  await requireReactionsEnded(tx, reader.runs);
   return { top, above, isUnknown, countsSiblings, runs: reader.runs };
 }
 

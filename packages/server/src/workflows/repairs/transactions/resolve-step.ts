@@ -50,7 +50,8 @@ export function resolveStep(
     if (listed !== undefined && !isAsListed(found, listed))
       throw new RefusedChange(`Step ${name} has changed since it was listed.`);
     // A later retry acts on the fact without a decision, so it could repeat a payment under an approval that was given for one.
-    if (fact !== undefined) await guardRestart({ tx, programs: dependencies.programs, row, by }, true);
+    if (fact !== undefined)
+      await guardRestart({ tx, programs: dependencies.programs, row, by }, true);
     const kind = action === "undo" ? "undone" : "dismissed";
     await runCommandInsert(tx, [runId], { kind, by: by.name, reason: storableText(name), endedAt });
     // An earlier answer is out of date, because the step has been undone or looked at since.
