@@ -11,6 +11,7 @@ import { until } from "../../server/test/until.ts";
 import type { QueueHealthList, WorkHealthList } from "../src/gen/api.ts";
 import { isSystemTask } from "../src/system-work.ts";
 import { whyNoBrowser } from "./a-browser.ts";
+import { questionAbout, untilPlanned } from "./a-question.ts";
 import { aSite, checkScreen, type Site } from "./a-site.ts";
 
 const invoice = task({
@@ -222,7 +223,8 @@ describe("a day with troubles", { skip: whyNoBrowser() }, () => {
     await page.getByRole("link", { name: "Show the function's own job and log" }).click();
     await page.getByRole("complementary", { name: "Step (function)" }).waitFor();
     await page.getByRole("button", { name: "Retry failed steps" }).click();
-    await page.getByLabel("Decision about charge").waitFor();
+    await untilPlanned(page, /Nothing runs yet/);
+    await questionAbout(page, "charge").waitFor();
     await checkScreen(page, "retry");
   });
 

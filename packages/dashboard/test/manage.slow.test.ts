@@ -366,7 +366,7 @@ describe("managing in the dashboard", { skip: whyNoBrowser() }, () => {
     await page.getByText("This will retry 1 run.").waitFor();
     await confirm(page, "Retry them");
 
-    await page.getByText("1 changed, 0 refused.").waitFor();
+    await page.getByText("1 retried, 0 left out.").waitFor();
     const runs = await Promise.all(ids.map((id) => site.client.runs.wait(id)));
     assert.deepEqual(
       runs.map(({ state }) => state),

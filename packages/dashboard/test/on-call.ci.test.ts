@@ -9,6 +9,7 @@ import type { Page } from "playwright-core";
 import { suiteCleanup } from "../../server/test/suite.ts";
 import { until } from "../../server/test/until.ts";
 import { whyNoBrowser } from "./a-browser.ts";
+import { answerAbout, questionAbout } from "./a-question.ts";
 import { aSite, assertAccessible, type Site } from "./a-site.ts";
 import { aVisit, typeOver } from "./a-visit.ts";
 
@@ -210,18 +211,18 @@ describe("on call", { skip: whyNoBrowser() }, () => {
 
     const page = await site.visit(test, `runs/${one.id}`);
     await page.getByRole("button", { name: "Retry failed steps" }).click();
-    await page.getByText("The step may have taken effect").waitFor();
+    await questionAbout(page, "charge").getByText("may have taken effect").waitFor();
     assert.equal(await page.getByRole("button", { name: "Retry the run" }).isDisabled(), true);
-    await page.getByLabel("Decision about charge").selectOption("happened");
+    await answerAbout(page, "charge", "It stands").check();
     await page.getByLabel("Result of charge").fill('{"id": "ch_1"}');
     await assertAccessible(page);
     await page.getByRole("button", { name: "Retry the run" }).click();
     await untilState(page, "succeeded");
     await page.goto(new URL("../runs?workflow=pay&state=failed", page.url()).href);
     await page.getByRole("button", { name: "Retry all failed ones" }).click();
-    await page.getByLabel("Decision about charge").selectOption("happened");
+    await answerAbout(page, "charge", "It stands").check();
     await page.getByRole("button", { name: "Retry them" }).click();
-    await page.getByText("1 changed, 0 refused.").waitFor();
+    await page.getByText("1 retried, 0 left out.").waitFor();
 
     assert.deepEqual((await runs.get(one.id)).output, { id: "ch_1" });
     assert.deepEqual([(await runs.wait(other.id)).state, chargeCount], ["succeeded", 2]);
@@ -250,9 +251,9 @@ describe("on call", { skip: whyNoBrowser() }, () => {
 
     const page = await site.visit(test, `runs/${id}`);
     await page.getByRole("button", { name: "Retry failed steps" }).click();
-    await page.getByLabel("Decision about charge").selectOption("not_happened");
-    await page.getByLabel("Decision about refund").selectOption("again");
-    await page.getByLabel("Decision about key").selectOption("again");
+    await answerAbout(page, "charge", "It happened, and was reversed").check();
+    await answerAbout(page, "refund", "Run it again").check();
+    await answerAbout(page, "key", "Make a new value").check();
     await page.getByRole("button", { name: "Retry the run" }).click();
 
     await untilState(page, "succeeded");
@@ -273,14 +274,18 @@ describe("on call", { skip: whyNoBrowser() }, () => {
     test.after(() => payer.stop());
     await payer.start();
     const { runs } = site.client;
-    await runs.wait((await runs.start(payOut, null)).id);
+    const { id } = await runs.wait((await runs.start(payOut, null)).id);
 
     const page = await site.visit(test, "runs?workflow=pay-out&state=failed");
     await page.getByRole("button", { name: "Retry all failed ones" }).click();
-    await page.getByLabel("Decision about wire").waitFor();
-    await page.getByRole("button", { name: "Retry them" }).click();
 
-    await page.getByText("0 changed, 1 refused.").waitFor();
+    await questionAbout(page, "wire").waitFor();
+    await page.getByText("This will retry 0 runs. It will leave out 1 run.").waitFor();
+    assert.equal(await page.getByRole("button", { name: "Retry them" }).isDisabled(), true);
+    await answerAbout(page, "wire", "Keep its result").check();
+    await page.getByRole("button", { name: "Retry them" }).click();
+    await page.getByText("1 retried, 0 left out.").waitFor();
+    assert.equal((await runs.wait(id)).state, "failed");
     assert.equal(wireCount, 1);
   });
 });

@@ -10,6 +10,7 @@ import type { Browser, Page } from "playwright-core";
 import { ensureDashboard } from "../../../scripts/launch/dashboard.mjs";
 import { startBaton, type TestBaton } from "../../server/src/testing.ts";
 import { aBrowser, whyNoBrowser } from "./a-browser.ts";
+import { answerAbout, questionAbout, untilPlanned } from "./a-question.ts";
 import { aVisit, typeOver } from "./a-visit.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
@@ -110,6 +111,7 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
     await page.getByRole("heading", { name: "Unresolved steps" }).waitFor();
     assert.deepEqual((await new AxeBuilder({ page }).analyze()).violations, []);
     await click("Dismiss flight");
+    await answerAbout(page, "flight", "It stands").check();
     await click("Dismiss the step");
     await click("Undo hotel");
     await click("Undo the step");
@@ -137,6 +139,7 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
     const page = await visit(test, "/ui/runs?hasUnresolved=true&workflow=tour");
     await page.getByRole("button", { name: "Dismiss unresolved steps" }).click();
     await page.getByLabel("2 × hotel of tour: not compensated").check();
+    await answerAbout(page, "the chosen steps", "It stands").check();
     assert.deepEqual((await new AxeBuilder({ page }).analyze()).violations, []);
     const later = await abandoned();
 
@@ -206,6 +209,8 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
     const dialog = page.getByRole("dialog");
     await dialog.getByRole("status", { name: "Faults" }).waitFor({ state: "attached" });
     await typeOver(dialog.getByRole("textbox", { name: "Input" }), '"valid card"');
+    await answerAbout(dialog, "check", "It stands").check();
+    await answerAbout(dialog, "pay", "It never happened").check();
     await dialog.getByRole("button", { name: "Run again" }).click();
 
     await heading(page, "order", "succeeded");
@@ -226,8 +231,7 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
       const dialog = page.getByRole("dialog");
 
       await page.getByRole("button", { name: button, exact: true }).click();
-      assert.match(await dialog.innerText(), /Steps that were undone/);
-      await dialog.getByRole("button", { name: action }).click();
+      await answerAbout(dialog, "ship", "It never happened").check();
 
       await dialog.getByRole("row", { name: /pay.*takes effect again/ }).waitFor();
       assert.deepEqual((await baton.client.runs.get(id)).finishedAt, failed.finishedAt);
@@ -244,15 +248,31 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
     });
     await baton.client.runs.wait(id);
     const page = await visit(test, `/ui/runs/${id}`);
-    const label = (step: string, answer: string): Promise<string> =>
-      page.getByLabel(`Decision about ${step}`).locator(`[value=${answer}]`).innerText();
 
     await page.getByRole("button", { name: "Retry failed steps" }).click();
 
-    assert.match(await label("pay", "happened"), /still holds/);
-    assert.match(await label("pay", "not_happened"), /refunded/);
-    assert.match(await label("refund", "happened"), /never run it again/);
-    assert.match(await label("refund", "again"), /if the run reaches it/);
+    await questionAbout(page, "pay").getByText("It was refunded").waitFor();
+    assert.equal(await answerAbout(page, "pay", "Run it again").count(), 0);
+    await answerAbout(page, "refund", "Run it again. Only if the run comes to it").waitFor();
+    await answerAbout(page, "refund", "Keep its result. It must not run a second time").waitFor();
+  });
+
+  it("answers similar questions at once", async (test) => {
+    const id = await start(
+      Object.fromEntries(["a", "b", "c"].map((name) => [name, { task: "echo" }])),
+    );
+    await baton.client.runs.wait(id);
+    const page = await visit(test, `/ui/runs/${id}`);
+    await page.getByRole("button", { name: "Restart" }).click();
+    await untilPlanned(page, /Nothing runs yet/);
+
+    await page
+      .getByRole("group", { name: "Answer 3 similar questions at once" })
+      .getByRole("radio", { name: /^Run it again/ })
+      .check();
+
+    await untilPlanned(page, /The run begins anew/);
+    assert.equal(await answerAbout(page, "c", "Run it again").isChecked(), true);
   });
 
   it("leads from a job to its step, and back", async (test) => {
@@ -354,6 +374,7 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
     await page.getByRole("button", { name: "Resume" }).click();
     await heading(page, "order", "succeeded");
     await page.getByRole("button", { name: "Restart" }).click();
+    await answerAbout(page, "ship", "Run it again").check();
     await page.getByRole("dialog").getByRole("button", { name: "Restart the run" }).click();
     await heading(page, "order", "waiting");
     await page.getByRole("button", { name: "Cancel" }).click();

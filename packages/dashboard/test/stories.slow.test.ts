@@ -9,6 +9,7 @@ import { z } from "zod";
 import { suiteCleanup } from "../../server/test/suite.ts";
 import { until } from "../../server/test/until.ts";
 import { whyNoBrowser } from "./a-browser.ts";
+import { answerAbout } from "./a-question.ts";
 import { aSite, assertAccessible, type Site } from "./a-site.ts";
 import { aVisit, typeOver } from "./a-visit.ts";
 
@@ -80,6 +81,8 @@ describe("stories", { skip: whyNoBrowser() }, () => {
     const dialog = page.getByRole("dialog");
     await dialog.getByRole("status", { name: "Faults" }).waitFor({ state: "attached" });
     await typeOver(dialog.getByRole("textbox", { name: "Input" }), '{"orderId":1001}');
+    await answerAbout(dialog, "reserve", "It stands").check();
+    await answerAbout(dialog, "pay", "It never happened").check();
     await dialog.getByRole("button", { name: "Run again" }).click();
 
     await untilState(page, "succeeded");
@@ -104,7 +107,8 @@ describe("stories", { skip: whyNoBrowser() }, () => {
     await page.getByText("The parent run has failed").waitFor();
     await page.getByRole("link", { name: "the parent run" }).click();
     await page.waitForURL(`${site.origin}/ui/runs/${id}`);
-    await site.client.runs.restart(id, { orderId: 3001 });
+    const decisions = [{ step: "*", answer: "again" }] as const;
+    await site.client.runs.restart(id, { orderId: 3001 }, { decisions });
     await site.client.runs.wait(id);
     await page.goto(`${site.origin}/ui/jobs/${job?.id}`);
 

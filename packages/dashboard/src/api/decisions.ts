@@ -1,38 +1,51 @@
-/** What an operator has decided about steps in the dialog of a retry. */
+/** The questions of a repair, and an operator's answers. */
 import type { Answer } from "../../../sdk/src/portable/retry-dangers.ts";
+import type { RetryPlan } from "../gen/api.ts";
+import { jsonFault } from "../json/json-fault.ts";
 
-export type Repair =
+export type Repair = (
   | { readonly kind: "retry" }
-  /** @param input of a rerun, as JSON text */
-  | { readonly kind: "rerun" | "skip"; readonly step: string; readonly input?: string | undefined };
+  | { readonly kind: "restart" }
+  | { readonly kind: "rerun" | "skip"; readonly step: string }
+) & {
+  /** Of a rerun or a restart, as JSON text. */
+  readonly input?: string | undefined;
+};
 
-/** By step. A result is JSON text, or empty. */
-export type Decisions = ReadonlyMap<string, { readonly answer: Answer; readonly result: string }>;
+export type Question = RetryPlan["questions"][number];
+
+export interface Decision {
+  readonly answer: Answer;
+  /** As it was typed: JSON text, or empty. */
+  readonly result: string;
+  readonly needsResult: boolean;
+}
+
+/** By the name of a step, or by a prefix and `*`. */
+export type Decisions = ReadonlyMap<string, Decision>;
+
+export const NO_DECISIONS: Decisions = new Map();
+
+/** Whether a decision can be sent. Its result may be missing, or half typed. */
+export function isComplete({ result, needsResult }: Decision): boolean {
+  return result.trim() === "" ? !needsResult : jsonFault(result) === undefined;
+}
 
 /**
- * The body of a repair. It has the list even if that is empty, because the server would otherwise repeat some finished steps without asking.
- * Results stay text, so that their numbers stay exact.
+ * The body of a repair or of its plan. Results and the input stay text, so that their numbers stay exact.
  *
- * @throws Error for a result that is not JSON
+ * @param decisions complete ones
+ * @param input JSON text
  */
-export function bodyWithDecisions(body: object, decisions: Decisions = new Map()): string {
-  const items = [...decisions].map(([step, { answer, result }]) => {
-    if (result.trim() === "") return JSON.stringify({ step, answer });
-    try {
-      JSON.parse(result);
-    } catch (cause) {
-      throw new Error(`The result of ${step} must be JSON. Put text in double quotes.`, { cause });
-    }
-    return withMember({ step, answer }, "result", result);
-  });
-  return withMember(body, "decisions", `[${items.join()}]`);
+export function repairBody(fields: object, decisions: Decisions, input?: string): string {
+  const items = [...decisions].map(([step, { answer, result }]) =>
+    withMember(JSON.stringify({ step, answer }), "result", result.trim() || undefined),
+  );
+  const body = withMember(JSON.stringify(fields), "decisions", `[${items.join()}]`);
+  return withMember(body, "input", input);
 }
 
-/** @param body a JSON object that has members @param input JSON text, which stays text */
-export function withInput(body: string, input: string | undefined): string {
-  return input === undefined ? body : `${body.slice(0, -1)},"input":${input}}`;
-}
-
-function withMember(object: object, name: string, json: string): string {
-  return `${JSON.stringify({ ...object, [name]: 0 }).slice(0, -"0}".length)}${json}}`;
+function withMember(object: string, name: string, json: string | undefined): string {
+  if (json === undefined) return object;
+  return `${object.slice(0, -1)}${object === "{}" ? "" : ","}"${name}":${json}}`;
 }

@@ -1,22 +1,16 @@
-/** Counts, histories and approvals of runs, and changes of many. */
+/** Counts, histories and approvals of runs. */
 import { queryOptions } from "@tanstack/react-query";
 
-import type { RunsQuestion } from "../bulk-question.ts";
 import type {
   ApprovalList,
-  Dismissals,
-  RetryPlan,
-  RunChanges,
   RunCounts,
   RunHistory,
   RunStep,
   StepDetails,
   StepExecutionPage,
-  UnresolvedPage,
 } from "../gen/api.ts";
 import type { RunFilter } from "../run/run-address.ts";
 import { call, get, parse } from "./client.ts";
-import { bodyWithDecisions, type Repair, type Decisions } from "./decisions.ts";
 import { pagesOf, SLOW_POLL_MS } from "./pages.ts";
 import { rawMembers } from "./raw-members.ts";
 
@@ -34,24 +28,6 @@ export const runHistory = (id: string) =>
     queryKey: ["runs", "history", id],
     queryFn: ({ signal }) => get<RunHistory>(`runs/${encodeURIComponent(id)}/history`, { signal }),
     refetchInterval: SLOW_POLL_MS,
-  });
-
-/** Read anew for each dialog. With decisions, the plan lists the questions that are still open. */
-export const repairPlan = (
-  id: string,
-  repair: Repair = { kind: "retry" },
-  decisions: Decisions = new Map(),
-) =>
-  queryOptions({
-    queryKey: ["repair plan", id, repair, [...decisions]],
-    queryFn: async ({ signal }) => {
-      const step = repair.kind === "retry" ? undefined : repair.step;
-      const body = bodyWithDecisions({ kind: repair.kind, step }, decisions);
-      const path = `runs/${encodeURIComponent(id)}/repair-plan`;
-      return parse<RetryPlan>(await call("POST", path, { body, signal }));
-    },
-    staleTime: Infinity,
-    gcTime: 0,
   });
 
 export const approvals = (limit: number) =>
@@ -80,50 +56,3 @@ export const executions = (id: string, step: string) =>
     {},
     SLOW_POLL_MS,
   );
-
-export interface RunsChange {
-  readonly kind: RunsQuestion["kind"];
-  readonly filter: object;
-  readonly reason?: string | undefined;
-  readonly isDryRun?: boolean;
-  readonly limit?: number;
-  readonly cursor?: string | undefined;
-}
-
-/** Changes one page of runs. */
-export async function changeRuns(change: RunsChange, decisions?: Decisions): Promise<RunChanges> {
-  const body =
-    change.kind === "retry" ? bodyWithDecisions(change, decisions) : JSON.stringify(change);
-  return parse<RunChanges>(await call("POST", "runs/changes", { body }));
-}
-
-export type ListedStep = UnresolvedPage["items"][number];
-
-/** A dialog reads no further page once it has this number of steps. */
-const LISTED_STEPS_MAX = 1_000;
-
-/** Read once for each dialog, which dismisses nothing else. */
-export const unresolvedSteps = (filter: RunFilter) =>
-  queryOptions({
-    queryKey: ["unresolved steps", filter],
-    queryFn: async ({ signal }) => {
-      const steps: ListedStep[] = [];
-      let cursor: string | undefined;
-      do {
-        const query = { ...filter, cursor };
-        const page = await get<UnresolvedPage>("runs/unresolved", { query, signal });
-        steps.push(...page.items);
-        cursor = page.nextCursor ?? undefined;
-      } while (cursor !== undefined && steps.length < LISTED_STEPS_MAX);
-      return { steps, hasMore: cursor !== undefined };
-    },
-    staleTime: Infinity,
-    gcTime: 0,
-  });
-
-/** @param steps at most 100 */
-export async function dismissSteps(steps: readonly ListedStep[]): Promise<Dismissals> {
-  return parse<Dismissals>(
-    await call("POST", "runs/dismissals", { body: JSON.stringify({ steps }) }),
-  );
-}

@@ -12,7 +12,6 @@ import { costMs, measured, restMs } from "../live/rest.ts";
 import type { RunFilter } from "../run/run-address.ts";
 import { shownState } from "../run/step-tree.ts";
 import { call, get, parse, tagOf } from "./client.ts";
-import { bodyWithDecisions, withInput, type Repair, type Decisions } from "./decisions.ts";
 import { pagesOf } from "./pages.ts";
 import { rawItems, rawMembers } from "./raw-members.ts";
 
@@ -157,62 +156,6 @@ export async function startRun(
 ): Promise<string> {
   const body = `${JSON.stringify({ workflow: name, version }).slice(0, -1)},"input":${input}}`;
   return parse<{ readonly runId: string }>(await call("POST", "runs", { body })).runId;
-}
-
-/** What people do to a run. `input` and `payload` are JSON text. */
-export type RunChange =
-  | {
-      readonly kind: "pause" | "cancel";
-      readonly reason: string | undefined;
-      readonly force?: true | undefined;
-    }
-  | { readonly kind: "resume" }
-  | (Repair & { readonly decisions?: Decisions; readonly repairCount: number })
-  | { readonly kind: "restart"; readonly input: string | undefined }
-  | { readonly kind: "undo" | "dismiss"; readonly step: string }
-  | {
-      readonly kind: "signal";
-      readonly name: string;
-      readonly payload: string;
-      readonly execution?: number | null;
-    };
-
-export function changeRun(id: string, change: RunChange): Promise<string> {
-  const post = (path: string, body = "{}") =>
-    call("POST", `runs/${encodeURIComponent(id)}/${path}`, { body });
-  const inputBody = (input: string | undefined) =>
-    input === undefined ? "{}" : `{"input":${input}}`;
-  switch (change.kind) {
-    case "pause":
-    case "cancel":
-      return post(change.kind, JSON.stringify({ reason: change.reason, force: change.force }));
-    case "resume":
-      return post(change.kind);
-    case "retry":
-      return post(
-        change.kind,
-        bodyWithDecisions({ repairCount: change.repairCount }, change.decisions),
-      );
-    case "restart":
-      return post("restart", inputBody(change.input));
-    case "rerun":
-    case "skip":
-      return post(
-        `steps/${encodeURIComponent(change.step)}/${change.kind}`,
-        withInput(
-          bodyWithDecisions({ repairCount: change.repairCount }, change.decisions),
-          change.input,
-        ),
-      );
-    case "undo":
-    case "dismiss":
-      return post(`steps/${encodeURIComponent(change.step)}/${change.kind}`);
-    case "signal":
-      return post(
-        `signals/${encodeURIComponent(change.name)}`,
-        `{"payload":${change.payload},"execution":${change.execution ?? null}}`,
-      );
-  }
 }
 
 /** Stores the next version of a workflow. @param definition JSON text @param latest the version that it replaces, if any */

@@ -1,5 +1,5 @@
 import { useMutation, useQueryClient } from "@tanstack/react-query";
-import { changeRun, type RunChange } from "../api/runs.ts";
+import { changeRun, type RunChange } from "../api/run-changes.ts";
 
 /** Changes a run, and shows what became of it at once. */
 export function useChangeRun(id: string) {

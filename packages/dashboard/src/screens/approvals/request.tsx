@@ -6,7 +6,7 @@ import { hasOpaqueForm } from "../../../../sdk/src/values/opaque.ts";
 import { parse } from "../../api/client.ts";
 import { useIdentity } from "../../api/identity.ts";
 import { rawMembers } from "../../api/raw-members.ts";
-import { changeRun } from "../../api/runs.ts";
+import { changeRun } from "../../api/run-changes.ts";
 import type { ApprovalList } from "../../gen/api.ts";
 import { formatJson, visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";

@@ -1,7 +1,15 @@
 /**
- * Whether Baton itself has paused a run, because the code does not fit the run's history. A resume does not help then: the same code
- * would pause the run again. The run continues by itself when a worker with code that fits connects.
+ * Whether Baton itself has paused a run, because the code does not fit the run's history or because the run has a question. A resume does
+ * not help then: the run would pause again. It continues when a worker with code that fits connects, or when it gets its answer.
  */
 export function isMismatchPause({ by }: { readonly by: string | null }): boolean {
   return by === "baton";
+}
+
+/** Whether a run has paused itself to ask about a step. The reason of such a pause ends with the command that answers it. */
+export function isQuestionPause(pause: {
+  readonly by: string | null;
+  readonly reason: string | null;
+}): boolean {
+  return isMismatchPause(pause) && / runs retry \S+ --happened\b/.test(pause.reason ?? "");
 }

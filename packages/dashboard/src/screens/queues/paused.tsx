@@ -9,7 +9,7 @@ import { Empty } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
 import { ExactTime, Time } from "../../parts/time.tsx";
-import { isMismatchPause } from "./mismatch-pause.ts";
+import { isMismatchPause, isQuestionPause } from "./mismatch-pause.ts";
 import { PauseButton, ResumeButton } from "./pause-button.tsx";
 import styles from "./paused.module.css";
 
@@ -60,6 +60,9 @@ export function Paused() {
 function PauseRow({ pause }: { readonly pause: Pause }) {
   const { kind, name, at, by, reason, until, thenStops } = pause;
   const isMismatch = kind === "run" && isMismatchPause(pause);
+  const ownEnd = isQuestionPause(pause)
+    ? "when someone answers its question"
+    : "when code that fits is deployed";
   const usualEnd = thenStops ? "when its jobs are finished" : "when someone resumes it";
   return (
     <tr className={table.row}>
@@ -73,7 +76,7 @@ function PauseRow({ pause }: { readonly pause: Pause }) {
       </td>
       <td className={table.soft} data-label="ends">
         {until !== null && <ExactTime at={until} />}
-        {until === null && (isMismatch ? "when code that fits is deployed" : usualEnd)}
+        {until === null && (isMismatch ? ownEnd : usualEnd)}
       </td>
       <td className={table.buttons}>
         <div className={table.above}>{!isMismatch && <ResumeButton kind={kind} name={name} />}</div>

@@ -1,20 +1,20 @@
 import { Link } from "@tanstack/react-router";
 import { Ban, Pause, Pencil, Play, RotateCcw, RotateCw } from "lucide-react";
 import { useState } from "react";
-import type { RunChange, RunDetails } from "../../api/runs.ts";
+import type { RunChange } from "../../api/run-changes.ts";
+import type { RunDetails } from "../../api/runs.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { buttonClass, Guarded } from "../../parts/button.tsx";
 import { Choices, ReasonDialog } from "../../parts/dialog.tsx";
 import { Fault } from "../../parts/note.tsx";
 import { useChangeRun } from "../../run/use-change-run.ts";
-import { ChangeDialog } from "../errors/change-dialog.tsx";
-import { isMismatchPause } from "../queues/mismatch-pause.ts";
+import { isMismatchPause, isQuestionPause } from "../queues/mismatch-pause.ts";
 import { changeButtons } from "./change-button.tsx";
-import { RetryDialog } from "./retry-dialog.tsx";
+import { RepairDialog } from "./repair-dialog.tsx";
 
 /** What can be done to a run as a whole. */
 export function RunActions({ details: { run, input } }: { readonly details: RunDetails }) {
-  const [asked, setAsked] = useState<"pause" | "cancel" | "restart" | "retry">();
+  const [asked, setAsked] = useState<"pause" | "cancel" | "restart" | "retry" | "answer">();
   const { mutate, isPending, error } = useChangeRun(run.id);
   const button = changeButtons(isPending);
   const close = () => setAsked(undefined);
@@ -28,6 +28,9 @@ export function RunActions({ details: { run, input } }: { readonly details: RunD
       {run.pause !== null &&
         !isMismatchPause(run.pause) &&
         button(Play, "Resume", () => mutate({ kind: "resume" }), "main")}
+      {run.pause !== null &&
+        isQuestionPause(run.pause) &&
+        button(Play, "Answer the question", () => setAsked("answer"), "main")}
       {!isOver && run.pause === null && button(Pause, "Pause", () => setAsked("pause"))}
       {button(RotateCcw, "Restart", () => setAsked("restart"))}
       {run.workflowVersion !== null && (
@@ -55,17 +58,33 @@ export function RunActions({ details: { run, input } }: { readonly details: RunD
       )}
       {asked === "cancel" && <CancelDialog name={name} onClose={close} onConfirm={mutate} />}
       {asked === "retry" && (
-        <RetryDialog runId={run.id} repair={{ kind: "retry" }} onClose={close} />
+        <RepairDialog
+          runId={run.id}
+          repair={{ kind: "retry" }}
+          title="Retry this run?"
+          action="Retry the run"
+          onClose={close}
+        />
+      )}
+      {asked === "answer" && (
+        <RepairDialog
+          runId={run.id}
+          repair={{ kind: "retry" }}
+          title={`Continue this run of ${name}?`}
+          action="Continue the run"
+          onClose={close}
+        />
       )}
       {asked === "restart" && (
-        <ChangeDialog
+        <RepairDialog
+          runId={run.id}
+          repair={{ kind: "restart" }}
           title={`Restart this run of ${name}?`}
           consequence={`${isOver ? "All" : "Running steps are stopped, and all"} steps run again from the first one. A restart does not undo what the steps did outside of Baton.`}
           action="Restart the run"
           isDanger={!isOver}
           input={input}
           onClose={close}
-          onConfirm={(changed) => mutate({ kind: "restart", input: changed })}
         />
       )}
       {error !== null && <Fault error={error} title="That did not work" />}

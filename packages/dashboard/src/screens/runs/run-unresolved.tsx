@@ -1,6 +1,6 @@
 import { useState } from "react";
 
-import { changeRun } from "../../api/runs.ts";
+import { changeRun } from "../../api/run-changes.ts";
 import type { Run } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
@@ -8,6 +8,7 @@ import { numberText } from "../../parts/count-text.ts";
 import { FormDialog } from "../../parts/form-dialog.tsx";
 import { ListTable } from "../../parts/list-table.tsx";
 import { Section } from "../../parts/page.tsx";
+import { FactChoice, factOf, type Finding } from "./answer-choices.tsx";
 import styles from "./run.module.css";
 
 /** Each follows the name of the step. */
@@ -19,34 +20,43 @@ const REASONS: Readonly<Record<Run["unresolved"][number]["reason"], string>> = {
 };
 
 const WORDS = {
-  undo: [
-    "Undo",
-    "Baton runs the step's compensation. If the step has no result, Baton may first run the step again with the same idempotency key, to get the result that the compensation needs.",
-  ],
-  dismiss: [
-    "Dismiss",
-    "The step's effect stays as it is, and Baton no longer reports the step. Dismiss a step only after you have checked its effect, or undone it yourself.",
-  ],
+  undo: {
+    button: "Undo",
+    action: "Undo the step",
+    text: "Baton runs the step's compensation. If the step has no result, Baton may first run the step again with the same idempotency key, to get the result that the compensation needs.",
+  },
+  reversed: {
+    button: "I undid it myself",
+    action: "Record it as reversed",
+    text: "Baton records that the step took effect and was reversed, and no longer reports it. Nothing runs now. If you retry the run later, the step runs again under a new idempotency key.",
+  },
+  dismiss: {
+    button: "Dismiss",
+    action: "Dismiss the step",
+    text: "Baton no longer reports the step. Nothing runs, and nothing is undone.",
+  },
 } as const;
+
+interface Asked {
+  readonly kind: keyof typeof WORDS;
+  readonly entry: Run["unresolved"][number];
+}
 
 const SHOWN_MAX = 20;
 
 /** The steps whose effects may remain. */
 export function Unresolved({ run: { id, unresolved, unresolvedCount } }: { readonly run: Run }) {
-  const [asked, setAsked] = useState<{
-    readonly kind: keyof typeof WORDS;
-    readonly step: string;
-  }>();
+  const [asked, setAsked] = useState<Asked>();
   const [shownCount, setShownCount] = useState(SHOWN_MAX);
   if (unresolved.length === 0) return null;
   const rows = unresolved.slice(0, shownCount);
-  const button = (kind: keyof typeof WORDS, step: string) => (
+  const button = (kind: Asked["kind"], entry: Asked["entry"]) => (
     <Button
       needs="runs:change"
-      aria-label={`${WORDS[kind][0]} ${visibleText(step)}`}
-      onClick={() => setAsked({ kind, step })}
+      aria-label={labelOf({ kind, entry })}
+      onClick={() => setAsked({ kind, entry })}
     >
-      {WORDS[kind][0]}
+      {WORDS[kind].button}
     </Button>
   );
   return (
@@ -74,9 +84,9 @@ export function Unresolved({ run: { id, unresolved, unresolvedCount } }: { reado
               </p>
               {message && <p className={styles.unresolvedError}>{visibleText(message)}</p>}
               <p>
-                {canUndo
-                  ? "Undo runs the step's compensation. Dismiss leaves the effect as it is."
-                  : "Baton cannot undo this step. Look it up at its service, and undo the effect yourself if it must not stay. Then dismiss the step."}
+                {reason === "not_run"
+                  ? "Do its work by hand if it is needed. Then dismiss the step."
+                  : `Look the step up at its service. If the run should still finish, retry it. If the effect must not stay, ${canUndo ? "press Undo, which runs the step's compensation" : "undo it yourself, because Baton cannot"}.`}
               </p>
               {idempotencyKey && (
                 <p>
@@ -92,10 +102,12 @@ export function Unresolved({ run: { id, unresolved, unresolvedCount } }: { reado
             </>
           ),
         }}
-        actions={({ step, canUndo }) => (
-          <>
-            {canUndo && button("undo", step)} {button("dismiss", step)}
-          </>
+        actions={(entry) => (
+          <div className={styles.unresolvedButtons}>
+            {entry.canUndo && button("undo", entry)}
+            {entry.reason !== "not_run" && button("reversed", entry)}
+            {button("dismiss", entry)}
+          </div>
         )}
       />
       {unresolved.length > rows.length && (
@@ -104,16 +116,44 @@ export function Unresolved({ run: { id, unresolved, unresolvedCount } }: { reado
         </Button>
       )}
       {asked !== undefined && (
-        <FormDialog
-          title={`${WORDS[asked.kind][0]} ${visibleText(asked.step)}?`}
-          action={`${WORDS[asked.kind][0]} the step`}
-          isDanger={asked.kind === "dismiss"}
-          onSubmit={() => changeRun(id, asked)}
-          onClose={() => setAsked(undefined)}
-        >
-          <p>{WORDS[asked.kind][1]}</p>
-        </FormDialog>
+        <ResolveDialog runId={id} {...asked} onClose={() => setAsked(undefined)} />
       )}
     </Section>
+  );
+}
+
+function labelOf({ kind, entry }: Asked): string {
+  const name = visibleText(entry.step);
+  return kind === "reversed" ? `I undid it myself: ${name}` : `${WORDS[kind].button} ${name}`;
+}
+
+function ResolveDialog({
+  runId,
+  kind,
+  entry,
+  onClose,
+}: Asked & { readonly runId: string; readonly onClose: () => void }) {
+  const { step, reason } = entry;
+  const [finding, setFinding] = useState<Finding>();
+  // A step that did not run has no effect to ask about.
+  const asksFact = kind === "dismiss" && reason !== "not_run";
+  const answer = kind === "reversed" ? kind : factOf(finding);
+  const name = visibleText(step);
+  return (
+    <FormDialog
+      title={
+        kind === "reversed" ? `Did you undo ${name} yourself?` : `${labelOf({ kind, entry })}?`
+      }
+      action={WORDS[kind].action}
+      isDanger={kind === "dismiss"}
+      isIncomplete={asksFact && finding === undefined}
+      onSubmit={() =>
+        changeRun(runId, kind === "undo" ? { kind, step } : { kind: "dismiss", step, answer })
+      }
+      onClose={onClose}
+    >
+      <p>{WORDS[kind].text}</p>
+      {asksFact && <FactChoice subject={name} chosen={finding} onChange={setFinding} />}
+    </FormDialog>
   );
 }

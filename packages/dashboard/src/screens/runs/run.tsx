@@ -27,6 +27,7 @@ import { stepTree } from "../../run/step-tree.ts";
 import { StreamChoice } from "../jobs/streams.tsx";
 import { UnknownId } from "../jobs/unknown-id.tsx";
 import { RunHolds } from "../queues/holds.tsx";
+import { isQuestionPause } from "../queues/mismatch-pause.ts";
 import { Relations } from "../relations.tsx";
 import { nameOf } from "../workflows/run-list.tsx";
 import { ParentNote } from "./parent-note.tsx";
@@ -197,7 +198,8 @@ function Facts({ run }: { readonly run: Run }) {
 function Trouble({ run }: { readonly run: Run }) {
   const { error, pause } = run;
   if (pause !== null) {
-    const [title = "", ...lines] = visibleText(pause.reason ?? "Paused").split("\n");
+    const heading = isQuestionPause(pause) ? "This run waits for your answer\n" : "";
+    const [title = "", ...lines] = (heading + visibleText(pause.reason ?? "Paused")).split("\n");
     return (
       <Note look="warning" title={title}>
         <Reason text={lines.join("\n")} />

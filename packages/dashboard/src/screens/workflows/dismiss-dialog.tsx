@@ -1,20 +1,29 @@
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
-import { useEffect, useRef, useState } from "react";
+import { useState } from "react";
 
-import { dismissSteps, unresolvedSteps, type ListedStep } from "../../api/run-triage.ts";
+import type { Fact } from "../../../../sdk/src/portable/retry-dangers.ts";
+import {
+  CHANGED_MAX,
+  dismissSteps,
+  unresolvedSteps,
+  type ListedStep,
+} from "../../api/run-changes.ts";
 import type { Dismissals } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { numberText } from "../../parts/count-text.ts";
-import { Choices, Confirm, Dialog, Field } from "../../parts/dialog.tsx";
+import { Choices, Confirm, Dialog } from "../../parts/dialog.tsx";
 import { Fault } from "../../parts/note.tsx";
 import type { RunFilter } from "../../run/run-address.ts";
 import { FilterWords } from "../jobs/filter-words.tsx";
-import { Outcome, UNASKED_RUNS_MAX } from "./runs-dialog.tsx";
+import { FactChoice, factOf, type Finding } from "../runs/answer-choices.tsx";
+import { Outcome, useIsOpen, useTypedCount } from "./bulk-parts.tsx";
 import dialog from "../../parts/dialog.module.css";
 
-/** What the server takes in one call. */
-const DISMISSED_MAX = 100;
+interface Dismissal {
+  readonly steps: readonly ListedStep[];
+  readonly answer: Fact | undefined;
+}
 
 /** Lists the unresolved steps of a filter by workflow, name and reason, and dismisses the chosen ones. */
 export function DismissDialog({
@@ -26,17 +35,16 @@ export function DismissDialog({
 }) {
   const listed = useQuery(unresolvedSteps(runs));
   const [done, setDone] = useState<Dismissals["items"]>([]);
-  const isOpen = useRef(true);
-  useEffect(() => {
-    isOpen.current = true;
-    return () => void (isOpen.current = false);
-  }, []);
+  const isOpen = useIsOpen();
   const client = useQueryClient();
   const dismissal = useMutation({
-    mutationFn: async (steps: readonly ListedStep[]) => {
+    mutationFn: async ({ steps, answer }: Dismissal) => {
       // The last first: a dismissal can rename the later steps of its run.
-      for (let end = steps.length; end > 0 && isOpen.current; end -= DISMISSED_MAX) {
-        const { items } = await dismissSteps(steps.slice(Math.max(0, end - DISMISSED_MAX), end));
+      for (let end = steps.length; end > 0 && isOpen.current; end -= CHANGED_MAX) {
+        const { items } = await dismissSteps(
+          steps.slice(Math.max(0, end - CHANGED_MAX), end),
+          answer,
+        );
         setDone((before) => [...items, ...before]);
       }
     },
@@ -68,22 +76,22 @@ export function DismissDialog({
 interface QuestionProps {
   readonly steps: readonly ListedStep[];
   readonly onClose: () => void;
-  readonly onConfirm: (steps: readonly ListedStep[]) => void;
+  readonly onConfirm: (dismissal: Dismissal) => void;
 }
 
 function Question({ steps, onClose, onConfirm }: QuestionProps) {
   const [labels, setLabels] = useState<readonly string[]>([]);
-  const [typed, setTyped] = useState("");
+  const [finding, setFinding] = useState<Finding>();
   const counts = new Map<string, number>();
   for (const group of steps.map(groupOf)) counts.set(group, (counts.get(group) ?? 0) + 1);
   const labelOf = (group: string): string => `${numberText(counts.get(group) ?? 0)} × ${group}`;
   const chosen = steps.filter((step) => labels.includes(labelOf(groupOf(step))));
-  const mustType = chosen.length > UNASKED_RUNS_MAX;
+  const typed = useTypedCount(chosen.length);
   return (
     <>
       <p>
-        The effects of dismissed steps stay as they are, and Baton no longer reports the steps.
-        Choose only steps whose effects you have checked, or undone yourself.
+        Baton no longer reports dismissed steps. Nothing runs, and nothing is undone. Choose only
+        steps for which the same answer is true.
       </p>
       <Choices
         label="Steps"
@@ -91,16 +99,13 @@ function Question({ steps, onClose, onConfirm }: QuestionProps) {
         chosen={labels}
         onChange={setLabels}
       />
-      {mustType && (
-        <Field label={`Type ${chosen.length} to continue`} value={typed} onChange={setTyped} />
-      )}
+      <FactChoice subject="the chosen steps" chosen={finding} onChange={setFinding} />
+      {typed.field}
       <Confirm
         action={`Dismiss ${numberText(chosen.length)} ${chosen.length === 1 ? "step" : "steps"}`}
         isDanger
-        disabled={
-          chosen.length === 0 || (mustType && typed.replaceAll(/\D/g, "") !== String(chosen.length))
-        }
-        onClick={() => onConfirm(chosen)}
+        disabled={chosen.length === 0 || finding === undefined || !typed.isRight}
+        onClick={() => onConfirm({ steps: chosen, answer: factOf(finding) })}
         onBack={onClose}
       />
     </>

@@ -1,34 +1,24 @@
-import { useMutation, useQueries, useQuery, useQueryClient } from "@tanstack/react-query";
-import { useEffect, useRef, useState } from "react";
+import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { useState } from "react";
 
 import { serverNow } from "../../api/client.ts";
-import type { Decisions } from "../../api/decisions.ts";
-import { changeRuns, repairPlan } from "../../api/run-triage.ts";
+import { changePages, changeRuns, type ChangedRun } from "../../api/run-changes.ts";
 import type { RunsQuestion } from "../../bulk-question.ts";
 import { instantOf } from "../../frozen-filter.ts";
 import type { RunChanges } from "../../gen/api.ts";
-import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { numberText } from "../../parts/count-text.ts";
 import { Confirm, Dialog, Field } from "../../parts/dialog.tsx";
 import { Fault } from "../../parts/note.tsx";
-import { ShortId } from "../../parts/short-id.tsx";
 import table from "../../parts/table.module.css";
 import { FilterWords } from "../jobs/filter-words.tsx";
-import { StepDecisions } from "../runs/step-decisions.tsx";
-import { nameOf } from "./run-list.tsx";
+import { isChangedByRuns, Outcome, RunLine, useIsOpen, useTypedCount } from "./bulk-parts.tsx";
+import { RetryRunsDialog } from "./retry-runs-dialog.tsx";
 import dialog from "../../parts/dialog.module.css";
 
-/** Above this the number must be typed. */
-export const UNASKED_RUNS_MAX = 100;
 const SAMPLE_RUNS = 4;
-const REFUSALS_SHOWN = 20;
 
 const WORDS = {
-  retry: [
-    "Retry",
-    "Their failed steps run again, and then their downstream steps. If a run needs a decision that you have not given, it is listed and stays as it is.",
-  ],
   cancel: [
     "Cancel",
     "Their running steps are cancelled. Compensations and finally steps still run.",
@@ -43,69 +33,65 @@ function frozen({
   runs: { state, createdAfter, finishedAfter, hasUnresolved, ...others },
 }: RunsQuestion): object {
   const nowMs = serverNow();
+  const hasEnded = kind === "retry" && state !== "running";
   return {
     ...others,
     hasUnresolved: hasUnresolved && hasUnresolved === "true",
     states: state && [state],
     createdAfter: createdAfter && instantOf(createdAfter, nowMs),
     finishedAfter: finishedAfter && instantOf(finishedAfter, nowMs),
-    [kind === "retry" ? "finishedBefore" : "createdBefore"]: new Date(nowMs).toISOString(),
+    [hasEnded ? "finishedBefore" : "createdBefore"]: new Date(nowMs).toISOString(),
   };
 }
 
 /** Shows the dry run of a change of many runs, and then carries it out page by page. */
-export function RunsDialog({
-  onClose,
-  ...question
-}: RunsQuestion & { readonly onClose: () => void }) {
-  const { kind } = question;
+export function RunsDialog(props: RunsQuestion & { readonly onClose: () => void }) {
+  const { kind, runs, onClose } = props;
+  const [filter] = useState(() => frozen(props));
+  return kind === "retry" ? (
+    <RetryRunsDialog runs={runs} filter={filter} onClose={onClose} />
+  ) : (
+    <SteerRunsDialog kind={kind} runs={runs} filter={filter} onClose={onClose} />
+  );
+}
+
+interface SteerRunsProps {
+  readonly kind: keyof typeof WORDS;
+  readonly runs: RunsQuestion["runs"];
+  readonly filter: object;
+  readonly onClose: () => void;
+}
+
+function SteerRunsDialog({ kind, runs, filter, onClose }: SteerRunsProps) {
   const [verb] = WORDS[kind];
-  const [filter] = useState(() => frozen(question));
   const preview = useQuery({
     queryKey: ["dry run of runs", kind, filter],
     queryFn: () => changeRuns({ kind, filter, isDryRun: true, limit: SAMPLE_RUNS }),
     staleTime: Infinity,
     gcTime: 0,
   });
-  const [done, setDone] = useState<RunChanges["items"]>([]);
-  const [decisions, setDecisions] = useState<Decisions>(new Map());
-  const isOpen = useRef(true);
-  useEffect(() => {
-    isOpen.current = true;
-    return () => void (isOpen.current = false);
-  }, []);
+  const [done, setDone] = useState<readonly ChangedRun[]>([]);
+  const isOpen = useIsOpen();
   const client = useQueryClient();
   const change = useMutation({
     mutationFn: async (reason: string | undefined) => {
-      let cursor: string | undefined;
-      do {
-        const { items, nextCursor } = await changeRuns({ kind, filter, reason, cursor }, decisions);
+      for await (const { items } of changePages({ kind, filter, reason })) {
         setDone((before) => [...before, ...items]);
-        cursor = nextCursor ?? undefined;
-      } while (cursor !== undefined && isOpen.current);
+        if (!isOpen.current) return;
+      }
     },
-    onSettled: () =>
-      void client.invalidateQueries({
-        predicate: ({ queryKey: [name] }) => name === "runs" || name === "jobs",
-      }),
+    onSettled: () => void client.invalidateQueries({ predicate: isChangedByRuns }),
   });
   const error = preview.error ?? change.error;
   const isAsking = change.isIdle && preview.data !== undefined && preview.data.items.length > 0;
   return (
     <Dialog title={`${verb} these runs?`} onClose={onClose}>
       <div className={dialog.fields}>
-        <FilterWords filter={question.runs} />
+        <FilterWords filter={runs} />
         {error !== null && <Fault error={error} title="That did not work" />}
         {preview.isPending && <p>Counting …</p>}
         {preview.data?.items.length === 0 && <p>No run matches.</p>}
         {!change.isIdle && <Outcome done={done} isRunning={change.isPending} />}
-        {isAsking && kind === "retry" && (
-          <SharedDecisions
-            runs={preview.data.items}
-            decisions={decisions}
-            onChange={setDecisions}
-          />
-        )}
         {isAsking ? (
           <Question
             kind={kind}
@@ -123,50 +109,18 @@ export function RunsDialog({
   );
 }
 
-interface SharedDecisionsProps {
-  readonly runs: RunChanges["items"];
-  readonly decisions: Decisions;
-  readonly onChange: (decisions: Decisions) => void;
-}
-
-/** The questions of the sample, each once. */
-function SharedDecisions({ runs, ...answers }: SharedDecisionsProps) {
-  const queries = runs
-    .filter(({ refusal }) => refusal !== null)
-    .map(({ runId }) => repairPlan(runId));
-  const questions = useQueries({ queries })
-    .flatMap(({ data }) => data?.steps.filter(({ action }) => action === "decide") ?? [])
-    .map((one) => ({
-      ...one,
-      step: one.step.replace(/@[\da-f-]{36}$/, "@*"),
-      idempotencyKey: null,
-    }));
-  if (questions.length === 0) return undefined;
-  return (
-    <>
-      <p>An answer here counts for every run that needs a decision about that step.</p>
-      <StepDecisions
-        isBulk
-        steps={[...new Map(questions.map((one) => [one.step, one])).values()]}
-        {...answers}
-      />
-    </>
-  );
-}
-
 interface QuestionProps {
-  readonly kind: RunsQuestion["kind"];
+  readonly kind: keyof typeof WORDS;
   readonly preview: RunChanges;
   readonly onClose: () => void;
   readonly onConfirm: (reason: string | undefined) => void;
 }
 
 function Question({ kind, preview: { items, matchedCount }, onClose, onConfirm }: QuestionProps) {
-  const [typed, setTyped] = useState("");
   const [reason, setReason] = useState("");
   const [verb, effect] = WORDS[kind];
   const count = matchedCount ?? items.length;
-  const mustType = count > UNASKED_RUNS_MAX;
+  const typed = useTypedCount(count);
   return (
     <>
       <p>
@@ -175,49 +129,21 @@ function Question({ kind, preview: { items, matchedCount }, onClose, onConfirm }
       </p>
       <ul aria-label="Some of them" className={table.soft}>
         {items.map((run) => (
-          <li key={run.runId}>
-            <ShortId id={run.runId} /> {nameOf(run)} {visibleText(run.correlationId ?? "")}
-            {run.refusal !== null && ` · refuses: ${visibleText(run.refusal)}`}
-          </li>
+          <RunLine key={run.runId} {...run} />
         ))}
         {count > items.length && <li>and {numberText(count - items.length)} more</li>}
       </ul>
       {(kind === "cancel" || kind === "pause") && (
         <Field label="Reason (optional)" value={reason} onChange={setReason} />
       )}
-      {mustType && <Field label={`Type ${count} to continue`} value={typed} onChange={setTyped} />}
+      {typed.field}
       <Confirm
         action={`${verb} them`}
         isDanger={kind === "cancel"}
-        disabled={mustType && typed.replaceAll(/\D/g, "") !== String(count)}
+        disabled={!typed.isRight}
         onClick={() => onConfirm(reason.trim() || undefined)}
         onBack={onClose}
       />
     </>
-  );
-}
-
-export function Outcome({
-  done,
-  isRunning,
-}: {
-  readonly done: readonly Pick<RunChanges["items"][number], "runId" | "refusal">[];
-  readonly isRunning: boolean;
-}) {
-  const refused = done.filter(({ refusal }) => refusal !== null);
-  return (
-    <div role="status">
-      <p>
-        {numberText(done.length - refused.length)} changed, {numberText(refused.length)} refused.
-        {isRunning && " Keep this page open until all are done."}
-      </p>
-      <ul className={table.small}>
-        {refused.slice(0, REFUSALS_SHOWN).map(({ runId, refusal }) => (
-          <li key={`${runId} ${refusal}`}>
-            <ShortId id={runId} /> {visibleText(refusal ?? "")}
-          </li>
-        ))}
-      </ul>
-    </div>
   );
 }

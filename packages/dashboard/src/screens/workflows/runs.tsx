@@ -159,6 +159,7 @@ function FilterBar({ filter }: { readonly filter: RunFilter }) {
 
 const CHANGES = [
   ["retry", "failed", "Retry all failed ones"],
+  ["retry", "running", "Answer their questions"],
   ["pause", "running", "Pause all"],
   ["resume", "running", "Resume all"],
   ["cancel", "running", "Cancel all unfinished ones"],
@@ -169,18 +170,22 @@ function BulkButtons({ filter, found }: { readonly filter: RunFilter; readonly f
   if (Object.keys(filter).length === 0) return null;
   const activity = RUN_ACTIVITIES.find((one) => one === filter.activity);
   const counts = activity ? { failed: 0, running: found.activities[activity] } : found.counts;
-  return CHANGES.filter(([, state]) => counts[state] > 0 && state === (filter.state ?? state)).map(
-    ([kind, state, words]) => (
+  // Only paused runs have questions.
+  const offered = CHANGES.filter(
+    ([kind, state]) => kind !== "retry" || state === "failed" || activity === "paused",
+  );
+  return offered
+    .filter(([, state]) => counts[state] > 0 && state === (filter.state ?? state))
+    .map(([kind, state, words]) => (
       <Button
-        key={kind}
+        key={words}
         needs="runs:change"
         look="quiet"
         onClick={() => askBulk({ kind, runs: { ...filter, state } })}
       >
         {words}
       </Button>
-    ),
-  );
+    ));
 }
 
 function List({ filter }: { readonly filter: RunFilter }) {
