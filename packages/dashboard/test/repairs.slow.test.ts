@@ -22,6 +22,7 @@ class Order {
   readonly #keys = new Set<string>();
   paidCount = 0;
   shippedCount = 0;
+  mailCount = 0;
 
   constructor(troubles: readonly Trouble[]) {
     this.troubles = new Set(troubles);
@@ -45,6 +46,10 @@ class Order {
     if (this.#isNew(`ship ${key}`)) this.shippedCount += 1;
   }
 
+  mail(): void {
+    this.mailCount += 1;
+  }
+
   refundByHand(): void {
     assert.equal(this.paidCount, 1);
     this.paidCount = 0;
@@ -58,7 +63,7 @@ class Order {
 const orders = new Map<string, Order>();
 const orderOf = (name: string): Order => orders.get(name) ?? assert.fail(`No order ${name}`);
 
-const tasks = (["charge", "ship", "refund"] as const).map((name) =>
+const tasks = (["charge", "mail", "ship", "refund"] as const).map((name) =>
   task({
     name,
     maxAttempts: 1,
@@ -78,6 +83,21 @@ const sagaFunction = durable({
   },
 });
 
+const reactingFunction = durable({
+  name: "reacting-function",
+  async run(name: string, ctx) {
+    const step = (one: "charge" | "ship" | "refund") =>
+      ctx.step(one, ({ idempotencyKey }) => orderOf(name)[one](idempotencyKey));
+    await step("charge");
+    try {
+      await step("ship");
+    } catch (error) {
+      await step("refund");
+      throw error;
+    }
+  },
+});
+
 const input = "${input}";
 const charge = { task: "charge", input, idempotent: false };
 const ship = { task: "ship", input, needs: "charge" };
@@ -85,6 +105,11 @@ const refund = { task: "refund", input };
 const GRAPHS = {
   "saga-graph": { charge: { ...charge, compensate: refund }, ship },
   plain: { charge, ship },
+  mailing: {
+    charge,
+    mail: { task: "mail", input, needs: "charge" },
+    ship: { ...ship, needs: "mail" },
+  },
   reacting: { charge, ship, refund: { ...refund, needs: "ship", when: "failed" } },
 };
 
@@ -94,7 +119,7 @@ describe("repairs in the dashboard", { skip: whyNoBrowser() }, () => {
   before(async () => {
     site = await aSite(cleanup, tasks);
     const { address, apiKey } = site;
-    const worker = createWorker({ address, apiKey, workflows: [sagaFunction] });
+    const worker = createWorker({ address, apiKey, workflows: [sagaFunction, reactingFunction] });
     cleanup.after(() => worker.stop());
     await worker.start();
     for (const [name, steps] of Object.entries(GRAPHS))
@@ -284,22 +309,41 @@ describe("repairs in the dashboard", { skip: whyNoBrowser() }, () => {
     await assertPaidOnce(failed);
   });
 
-  it("answers a run that has paused before it reuses an old refund", async (test) => {
-    const { id, order } = await aFailedOrder("reacting", ["ship"]);
-    order.troubles.add("ship");
-    const page = await site.visit(test, `runs/${id}`);
+  it("keeps the mail that follows a reversed charge, without a pause", async (test) => {
+    const failed = await aFailedOrder("mailing", ["ship"]);
+    failed.order.refundByHand();
+    const page = await site.visit(test, `runs/${failed.id}`);
+
     await button(page, "Retry failed steps").click();
+    await button(page, "Was something changed by hand?").click();
     await answerAbout(page, "charge", REVERSED).check();
-    await answerAbout(page, "refund", STANDS).check();
+    await answerAbout(page, "mail", "Keep its result").check();
     await confirm(page, "Retry the run");
 
-    await page.getByText("This run waits for your answer").waitFor();
-    assert.equal(order.paidCount, 1);
-    await button(page, "Answer the question").click();
-    await answerAbout(page, "refund", AGAIN).check();
-    await confirm(page, "Continue the run");
-
-    const { state } = await site.client.runs.wait(id);
-    assert.deepEqual([state, order.paidCount, order.shippedCount], ["failed", 0, 0]);
+    await assertPaidOnce(failed);
+    assert.equal(failed.order.mailCount, 1);
   });
+
+  // The page knows such a pause only by the words of its reason.
+  for (const workflow of ["reacting", "reacting-function"])
+    it(`answers a run that has paused before it reuses an old refund: ${workflow}`, async (test) => {
+      const { id, order } = await aFailedOrder(workflow, ["ship"]);
+      order.troubles.add("ship");
+      const page = await site.visit(test, `runs/${id}`);
+      await button(page, "Retry failed steps").click();
+      await answerAbout(page, "charge", REVERSED).check();
+      await answerAbout(page, "refund", STANDS).check();
+      await page.getByRole("row", { name: /refund.*pauses and asks/ }).waitFor();
+      await confirm(page, "Retry the run");
+
+      await page.getByText("This run waits for your answer").waitFor();
+      assert.equal(order.paidCount, 1);
+      await page.getByText(/an earlier step has run again since\.$/).waitFor();
+      await button(page, "Answer the question").click();
+      await answerAbout(page, "refund", AGAIN).check();
+      await confirm(page, "Continue the run");
+
+      const { state } = await site.client.runs.wait(id);
+      assert.deepEqual([state, order.paidCount, order.shippedCount], ["failed", 0, 0]);
+    });
 });

@@ -28,10 +28,12 @@ const standing = (...steps: readonly string[]): Decisions =>
   new Map(steps.map((step) => [step, { answer: "happened", result: "", needsResult: false }]));
 
 describe("the questions of a repair", () => {
-  it("offers facts, orders only for a discarded step, and nothing that the server would refuse", () => {
-    const offered = (others: Partial<Question>) => offeredAnswers(aQuestion("pay", others)).join();
+  it("offers facts, orders only for a step that may run again, and nothing that the server would refuse", () => {
+    const offered = (others: Partial<Question>, isRepeating = false) =>
+      offeredAnswers(aQuestion("pay", others), isRepeating).join();
 
     assert.equal(offered({}), "happened,never_happened,reversed");
+    assert.equal(offered({}, true), "happened,never_happened,reversed,again,keep");
     assert.equal(offered({ isDiscarded: true }), "happened,never_happened,reversed,again,keep");
     assert.equal(offered({ isDiscarded: true, answers: ["again", "not_happened"] }), "again");
   });

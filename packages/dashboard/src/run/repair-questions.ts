@@ -16,10 +16,34 @@ const BY_DANGER: Readonly<Partial<Record<Danger, readonly Offered[]>>> = {
   not_reached: ["happened"],
 };
 
-/** The form asks for facts. It offers orders too for a step that the repair discards. */
-export function offeredAnswers({ danger, isDiscarded, answers, answer }: Question): Offered[] {
-  const wanted = BY_DANGER[danger] ?? (isDiscarded ? ALL : FACTS);
+/** Whether an answer repeats a step. The plan does not say which succeeded steps the run then comes to again. */
+export function repeatsStep(questions: readonly Question[], decisions: Decisions): boolean {
+  return [...decisions.values(), ...questions.filter(({ step }) => !decisions.has(step))].some(
+    ({ answer }) => repeats(answer),
+  );
+}
+
+/** The form asks for facts. It offers orders too for a step that the run may come to again. @param isRepeating see `repeatsStep` */
+export function offeredAnswers(question: Question, isRepeating: boolean): Offered[] {
+  const { danger, hasSucceeded, isDiscarded, answers, answer } = question;
+  const wanted = BY_DANGER[danger] ?? (isDiscarded || (hasSucceeded && isRepeating) ? ALL : FACTS);
   return ALL.filter((one) => answers.includes(one) && (wanted.includes(one) || one === answer));
+}
+
+/** The steps that stand, and that the run may come to again. The questions are in the order of the steps. */
+export function mayPauseAt({ questions }: RetryPlan): ReadonlySet<string> {
+  const found = new Set<string>();
+  let isBehindRepeat = false;
+  for (const { step, danger, hasSucceeded, isDiscarded, answer } of questions) {
+    const stands = hasSucceeded && answer === "happened" && BY_DANGER[danger] === undefined;
+    if (stands && (isDiscarded || isBehindRepeat)) found.add(step);
+    isBehindRepeat ||= repeats(answer);
+  }
+  return found;
+}
+
+function repeats(answer: Answer | null): boolean {
+  return answer !== null && answer !== "happened" && answer !== "keep";
 }
 
 /** Questions that differ only in their steps, in the order of the plan. */
@@ -82,13 +106,14 @@ export function patternsOf(plan: RetryPlan, decisions: Decisions): readonly Patt
     ),
   ]);
   const shown = found.size > PATTERNS_MAX ? [...[...found].slice(0, PATTERNS_MAX), "*"] : found;
+  const isRepeating = repeatsStep(questions, decisions);
   const answered = [...decisions.keys()].filter((step) => step.endsWith("*"));
   return [...new Set([...shown, ...answered])].toSorted().map((pattern) => {
     const own = required.filter(({ step }) => step.startsWith(pattern.slice(0, -1)));
     // The plan does not say which answers fit an unlisted step. The server refuses one that does not fit.
     const fits = (answer: Offered): boolean =>
       own.length > 0
-        ? own.every((question) => offeredAnswers(question).includes(answer))
+        ? own.every((question) => offeredAnswers(question, isRepeating).includes(answer))
         : questions.some(({ answers }) => answers.includes(answer));
     return { pattern, answers: ALL.filter(fits) };
   });

@@ -157,7 +157,12 @@ function Revoke({ revoked, onClose }: { readonly revoked: Key; readonly onClose:
       {created.size > 0 && (
         <>
           <p>The keys that were created with it are revoked too, unless you keep them.</p>
-          <Choices label="Keep" names={[...created.keys()]} chosen={kept} onChange={setKept} />
+          <Choices
+            label="Keep these keys"
+            names={[...created.keys()]}
+            chosen={kept}
+            onChange={setKept}
+          />
         </>
       )}
       {isRefused && (

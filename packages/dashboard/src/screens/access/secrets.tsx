@@ -128,14 +128,21 @@ function SecretDialog({ secret, onWarning, onClose }: SecretDialogProps) {
           onChange={(event) => setValue(event.target.value)}
         />
       </label>
-      {!isForAll && <Field label="Only these tasks" isRequired value={tasks} onChange={setTasks} />}
+      {!isForAll && (
+        <Field
+          label="Only these tasks, with commas between them"
+          isRequired
+          value={tasks}
+          onChange={setTasks}
+        />
+      )}
       <label>
         <input
           type="checkbox"
           checked={isForAll}
           onChange={({ target }) => setIsForAll(target.checked)}
         />{" "}
-        Allow all tasks. Everyone who can submit a job may be able to read the secret.
+        Allow all tasks. Everyone who can submit a job may then be able to read the secret.
       </label>
     </FormDialog>
   );

@@ -13,3 +13,8 @@ export function isQuestionPause(pause: {
 }): boolean {
   return isMismatchPause(pause) && / runs retry \S+ --happened\b/.test(pause.reason ?? "");
 }
+
+/** A reason without its advice about a held step. That advice ends with a command that would skip a refund, and the dialog asks instead. */
+export function withoutHeldAdvice(reason: string): string {
+  return reason.replace(/ If it must take effect again, .* --happened\b.*/, "");
+}

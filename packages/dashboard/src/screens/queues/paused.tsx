@@ -9,7 +9,7 @@ import { Empty } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
 import { ExactTime, Time } from "../../parts/time.tsx";
-import { isMismatchPause, isQuestionPause } from "./mismatch-pause.ts";
+import { isMismatchPause, isQuestionPause, withoutHeldAdvice } from "./mismatch-pause.ts";
 import { PauseButton, ResumeButton } from "./pause-button.tsx";
 import styles from "./paused.module.css";
 
@@ -68,7 +68,9 @@ function PauseRow({ pause }: { readonly pause: Pause }) {
     <tr className={table.row}>
       <td className={table.wide}>
         <span className={styles.kind}>{kind}</span> <PausedLink kind={kind} name={name} />
-        <div className={styles.reason}>{visibleText(reason ?? "No reason was given")}</div>
+        <div className={styles.reason}>
+          {visibleText(withoutHeldAdvice(reason ?? "No reason was given"))}
+        </div>
       </td>
       <td className={table.soft}>
         <Time at={at} />

@@ -16,6 +16,9 @@ export const ANSWER_WORDS: Readonly<Record<Offered, Words>> = {
   keep: ["Keep its result", "Count it as done, and do not ask again."],
 };
 
+/** What `happened` does for a step that has a result, and `keep` does not. */
+export const PAUSES = "If the run comes to it again, the run pauses and asks.";
+
 interface AnswerChoicesProps<Value extends string> {
   readonly question: ReactNode;
   readonly about?: ReactNode;

@@ -10,19 +10,25 @@ import { Field } from "../../parts/dialog.tsx";
 import {
   offeredAnswers,
   placeOf,
+  repeatsStep,
   similarQuestions,
   type Offered,
   type Pattern,
 } from "../../run/repair-questions.ts";
-import { ANSWER_WORDS, AnswerChoices, RunLink, type Words } from "./answer-choices.tsx";
+import { ANSWER_WORDS, AnswerChoices, PAUSES, RunLink, type Words } from "./answer-choices.tsx";
+import styles from "./questions.module.css";
 
 /** Of similar questions, until the operator asks for all. */
 const SHOWN_MAX = 10;
 
+const STANDS_AND_ASKS: Words = ["It stands", `${ANSWER_WORDS.happened[1]} ${PAUSES}`];
+
 /** A refund and its charge have both happened. What differs is whether a second failure must be able to repeat the step. */
 const DANGER_WORDS: Readonly<Partial<Record<Danger, Partial<Record<Offered, Words>>>>> = {
+  in_doubt: { keep: ["Count it as done", "Do not run it, and do not ask again."] },
   reaction: {
-    happened: ["It stands", "If the run comes to the step once more, it pauses and asks."],
+    happened: STANDS_AND_ASKS,
+    reversed: ["It happened, and was reversed", "This step itself was undone afterwards."],
     again: ["Run it again", "Only if the run comes to it, as a refund does after another failure."],
     keep: ["Keep its result", "It must not run a second time, even after another failure."],
   },
@@ -61,8 +67,14 @@ export function QuestionsForm(props: QuestionsFormProps) {
   const shown = questions.filter(
     ({ step, isRequired }) => isRequired || isExpanded || decisions.has(step),
   );
+  const late = shown.filter(({ danger }) => danger === "reaction");
   return (
     <>
+      {late.length > 0 && late.length < shown.length && (
+        <p>
+          Check whether <strong>{namesText(late)}</strong> reversed another step after the failure.
+        </p>
+      )}
       {(isExpanded || shown.length < questions.length) && (
         <div>
           <Button aria-expanded={isExpanded} onClick={() => setExpanded(!isExpanded)}>
@@ -106,6 +118,7 @@ export function QuestionsForm(props: QuestionsFormProps) {
           questions={similar}
           // Their names would use up the decisions that one repair takes.
           canAnswerAll={unlistedCount === 0}
+          isRepeating={repeatsStep(questions, decisions)}
           decisions={decisions}
           onChange={onChange}
         />
@@ -124,14 +137,17 @@ export function QuestionsForm(props: QuestionsFormProps) {
 interface SimilarProps extends Answers {
   readonly questions: readonly Question[];
   readonly canAnswerAll: boolean;
+  readonly isRepeating: boolean;
 }
 
-function Similar({ questions, canAnswerAll, decisions, onChange }: SimilarProps) {
+function Similar({ questions, canAnswerAll, isRepeating, decisions, onChange }: SimilarProps) {
   const [shownCount, setShownCount] = useState(SHOWN_MAX);
   const [first] = questions;
   if (first === undefined) return null;
   const answerOf = (question: Question) =>
     decisions.get(question.step)?.answer ?? question.answer ?? undefined;
+  const offered = (question: Question) =>
+    offeredAnswers({ ...question, answer: answerOf(question) ?? null }, isRepeating);
   const decide = (own: readonly Question[], answer: Decision["answer"], result = "") => {
     const next = new Map(decisions);
     const needsResult = answer === "happened" && first.result === "required";
@@ -140,9 +156,9 @@ function Similar({ questions, canAnswerAll, decisions, onChange }: SimilarProps)
   };
   const words: Readonly<Record<Offered, Words>> = {
     ...ANSWER_WORDS,
+    ...(first.hasSucceeded && offered(first).includes("keep") && { happened: STANDS_AND_ASKS }),
     ...DANGER_WORDS[first.danger],
   };
-  const names = questions.slice(0, SHOWN_MAX).map(({ step }) => visibleText(placeOf(step).name));
   const isSame = questions.every((question) => answerOf(question) === answerOf(first));
   return (
     <>
@@ -151,8 +167,8 @@ function Similar({ questions, canAnswerAll, decisions, onChange }: SimilarProps)
           question={
             <strong>Answer {numberText(questions.length)} similar questions at once</strong>
           }
-          about={`For ${names.join(", ")}${questions.length > names.length ? " and others" : ""}. You can then change single answers below.`}
-          values={offeredAnswers(first)}
+          about={`For ${namesText(questions)}. You can then change single answers below.`}
+          values={offered(first)}
           words={words}
           chosen={isSame ? answerOf(first) : undefined}
           onChange={(answer) => decide(questions, answer)}
@@ -163,7 +179,7 @@ function Similar({ questions, canAnswerAll, decisions, onChange }: SimilarProps)
           key={question.step}
           question={<Heading question={question} />}
           about={<Situation question={question} />}
-          values={offeredAnswers(question)}
+          values={offered(question)}
           words={words}
           chosen={answerOf(question)}
           onChange={(answer) => decide([question], answer)}
@@ -188,6 +204,11 @@ function Similar({ questions, canAnswerAll, decisions, onChange }: SimilarProps)
   );
 }
 
+function namesText(questions: readonly Question[]): string {
+  const names = questions.slice(0, SHOWN_MAX).map(({ step }) => visibleText(placeOf(step).name));
+  return `${names.join(", ")}${questions.length > names.length ? " and others" : ""}`;
+}
+
 function Heading({ question: { step, danger } }: { readonly question: Question }) {
   const { name, run } = placeOf(step);
   const isOrder = danger === "reused_value" || danger === "reused_result";
@@ -205,10 +226,9 @@ function Situation({ question }: { readonly question: Question }) {
     <>
       {situationText(question)}
       {idempotencyKey !== null && (
-        <>
-          {" "}
-          Its idempotency key is <code>{visibleText(idempotencyKey)}</code>
-        </>
+        <span className={styles.key}>
+          Idempotency key: <code>{visibleText(idempotencyKey)}</code>
+        </span>
       )}
     </>
   );
@@ -219,7 +239,8 @@ function situationText({ danger, hasSucceeded, isRequired }: Question): string {
   // The general text speaks of an earlier step that runs again. The first step of a restart or a rerun has none.
   if (danger === "outdated") return "The step has succeeded, and this repair would repeat it.";
   if (danger === "maybe_reversed") return `The step has succeeded.${isRequired ? ` ${fact}` : ""}`;
-  if (danger === "reaction" && !hasSucceeded) return `${fact} It may or may not have taken effect.`;
+  if (danger === "reaction")
+    return `${fact} It ${hasSucceeded ? "has succeeded" : "may or may not have taken effect"}.`;
   return fact;
 }
 

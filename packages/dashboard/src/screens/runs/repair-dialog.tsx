@@ -9,12 +9,14 @@ import { Confirm, Dialog } from "../../parts/dialog.tsx";
 import { JsonEditor } from "../../parts/json-editor.tsx";
 import { ListTable } from "../../parts/list-table.tsx";
 import { Fault, Note } from "../../parts/note.tsx";
-import { hasOpenQuestions, patternsOf } from "../../run/repair-questions.ts";
+import { hasOpenQuestions, mayPauseAt, patternsOf } from "../../run/repair-questions.ts";
 import { useChangeRun } from "../../run/use-change-run.ts";
 import { useRepairPlan } from "../../run/use-repair-plan.ts";
+import { PAUSES } from "./answer-choices.tsx";
 import { PlanSentence } from "./plan-sentence.tsx";
 import { QuestionsForm } from "./questions-form.tsx";
 import dialog from "../../parts/dialog.module.css";
+import styles from "./questions.module.css";
 
 interface RepairDialogProps {
   readonly runId: string;
@@ -92,6 +94,7 @@ export function RepairDialog(props: RepairDialogProps) {
 function PlanTable({ plan, isRestart }: { readonly plan: RetryPlan; readonly isRestart: boolean }) {
   const { steps, stepCount } = plan;
   if (steps.length === 0 || hasOpenQuestions(plan)) return null;
+  const pausing = mayPauseAt(plan);
   return (
     <>
       {!isRestart && <p>Finished steps that are not listed keep their results.</p>}
@@ -99,8 +102,9 @@ function PlanTable({ plan, isRestart }: { readonly plan: RetryPlan; readonly isR
         rows={steps}
         keyOf={(_, index) => String(index)}
         columns={{
-          Step: ({ step }) => <strong>{visibleText(step)}</strong>,
-          "What happens": actionText,
+          Step: ({ step }) => <strong className={styles.step}>{visibleText(step)}</strong>,
+          "What happens": (row) =>
+            pausing.has(row.step) ? `Does not run. ${PAUSES}` : actionText(row),
           "Idempotency key": ({ idempotencyKey }) => (
             <code>{visibleText(idempotencyKey ?? "")}</code>
           ),

@@ -86,7 +86,7 @@ export function Unresolved({ run: { id, unresolved, unresolvedCount } }: { reado
               <p>
                 {reason === "not_run"
                   ? "Do its work by hand if it is needed. Then dismiss the step."
-                  : `Look the step up at its service. If the run should still finish, retry it. If the effect must not stay, ${canUndo ? "press Undo, which runs the step's compensation" : "undo it yourself, because Baton cannot"}.`}
+                  : `Look the step up at its service. If the run should still finish, retry the run. If the effect must not stay, ${canUndo ? "press Undo, which runs the step's compensation" : "undo it yourself, because Baton cannot"}.`}
               </p>
               {idempotencyKey && (
                 <p>

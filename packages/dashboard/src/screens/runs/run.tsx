@@ -27,7 +27,7 @@ import { stepTree } from "../../run/step-tree.ts";
 import { StreamChoice } from "../jobs/streams.tsx";
 import { UnknownId } from "../jobs/unknown-id.tsx";
 import { RunHolds } from "../queues/holds.tsx";
-import { isQuestionPause } from "../queues/mismatch-pause.ts";
+import { isQuestionPause, withoutHeldAdvice } from "../queues/mismatch-pause.ts";
 import { Relations } from "../relations.tsx";
 import { nameOf } from "../workflows/run-list.tsx";
 import { ParentNote } from "./parent-note.tsx";
@@ -199,7 +199,9 @@ function Trouble({ run }: { readonly run: Run }) {
   const { error, pause } = run;
   if (pause !== null) {
     const heading = isQuestionPause(pause) ? "This run waits for your answer\n" : "";
-    const [title = "", ...lines] = (heading + visibleText(pause.reason ?? "Paused")).split("\n");
+    const [title = "", ...lines] = (
+      heading + visibleText(withoutHeldAdvice(pause.reason ?? "Paused"))
+    ).split("\n");
     return (
       <Note look="warning" title={title}>
         <Reason text={lines.join("\n")} />

@@ -20,7 +20,7 @@ import { isChangedByRuns, Outcome, RunLine, useIsOpen, useTypedCount } from "./b
 import { GroupQuestions, type GroupAnswers } from "./retry-group.tsx";
 import dialog from "../../parts/dialog.module.css";
 
-const UNANSWERED = "Its questions were not answered. Open the run, and answer them there.";
+const UNANSWERED = "Open it, and answer its questions.";
 const NO_MATCH = "It has changed, and no longer matches the filter.";
 const INTERRUPTED = "The retry was interrupted. Open the run to see whether it was retried.";
 
@@ -69,7 +69,11 @@ export function RetryRunsDialog({ runs, filter, onClose }: RetryRunsProps) {
   const isEmpty = data !== undefined && data.groups.length + data.others.length === 0;
   const missing = retry.isError ? INTERRUPTED : NO_MATCH;
   return (
-    <Dialog title="Retry these runs?" look="wide" onClose={onClose}>
+    <Dialog
+      title={retry.isIdle ? "Retry these runs?" : "Retry of these runs"}
+      look="wide"
+      onClose={onClose}
+    >
       <div className={dialog.fields}>
         <FilterWords filter={runs} />
         {error !== null && <Fault error={error} title="That did not work" />}
