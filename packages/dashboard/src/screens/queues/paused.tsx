@@ -9,7 +9,7 @@ import { Empty } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
 import { ExactTime, Time } from "../../parts/time.tsx";
-import { isMismatchPause } from "./mismatch-pause.ts";
+import { isMismatchPause, isQuestionPause, withoutHeldAdvice } from "./mismatch-pause.ts";
 import { PauseButton, ResumeButton } from "./pause-button.tsx";
 import styles from "./paused.module.css";
 
@@ -60,12 +60,17 @@ export function Paused() {
 function PauseRow({ pause }: { readonly pause: Pause }) {
   const { kind, name, at, by, reason, until, thenStops } = pause;
   const isMismatch = kind === "run" && isMismatchPause(pause);
+  const ownEnd = isQuestionPause(pause)
+    ? "when someone answers its question"
+    : "when code that fits is deployed";
   const usualEnd = thenStops ? "when its jobs are finished" : "when someone resumes it";
   return (
     <tr className={table.row}>
       <td className={table.wide}>
         <span className={styles.kind}>{kind}</span> <PausedLink kind={kind} name={name} />
-        <div className={styles.reason}>{visibleText(reason ?? "No reason was given")}</div>
+        <div className={styles.reason}>
+          {visibleText(withoutHeldAdvice(reason ?? "No reason was given"))}
+        </div>
       </td>
       <td className={table.soft}>
         <Time at={at} />
@@ -73,7 +78,7 @@ function PauseRow({ pause }: { readonly pause: Pause }) {
       </td>
       <td className={table.soft} data-label="ends">
         {until !== null && <ExactTime at={until} />}
-        {until === null && (isMismatch ? "when code that fits is deployed" : usualEnd)}
+        {until === null && (isMismatch ? ownEnd : usualEnd)}
       </td>
       <td className={table.buttons}>
         <div className={table.above}>{!isMismatch && <ResumeButton kind={kind} name={name} />}</div>
