@@ -144,6 +144,22 @@ describe("a step that the run has gone on without", () => {
     assert.equal(await chargeAgain(id, "pay 2"), 2);
   });
 
+  it("is asked about, if it is a finished item and a step has started beside its each", async () => {
+    const steps = {
+      pay: job("pay ${item}", { each: [1, 2], parallelMax: 1, idempotent: false }),
+      book: job("book"),
+      refund: job("refund", { needs: "book" }),
+    };
+    bench.doubted = ["pay 2"];
+
+    assert.deepEqual(await questionsOf(await bench.start({ steps })), [
+      "pay[0]",
+      "pay[1]",
+      "book",
+      "refund",
+    ]);
+  });
+
   it("does not block the retry of another item, if it is in doubt and not idempotent", async () => {
     const pay = job("pay ${name.output}", { each: [1], idempotent: false });
     const steps = { name: { pass: "${item}" }, pay };

@@ -21,7 +21,7 @@ export interface GraphStep extends SurveyedStep {
 /** What is the same for a step and for each of its items. */
 interface Facts extends Pick<
   GraphStep,
-  "address" | "isDiscarded" | "isLate" | "isNamed" | "isRerun" | "isSkipped"
+  "address" | "isDiscarded" | "isLate" | "isNamed" | "isRerun" | "isSkipped" | "order"
 > {
   readonly name: string;
   readonly isContinued: boolean;
@@ -70,6 +70,7 @@ export function surveyGraph(run: GraphRun, command: Repair): Survey<GraphStep> {
     return describe(run, {
       ...{ address, name: run.stepAt(step).name, isDiscarded, isNamed, isRerun: rerun.has(step) },
       isLate: isNew && Math.max(...started) > failedAt,
+      order: state.startedAt?.[step],
       isContinued: continued.includes(step),
       isSkipped: skipped.some((one) => !rerun.has(one) && run.stepAt(one).action.kind !== "job"),
       isUndone: around.some((one) => undone.has(one) && isLatestUndone(run, one, step)),

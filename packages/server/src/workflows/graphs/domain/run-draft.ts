@@ -240,7 +240,8 @@ export class RunDraft extends GraphRun<DialectFacts> {
 
   #noteStart(step: number): void {
     const { state } = this;
-    if (state.failedAt !== undefined && this.startsWork(step))
+    const isBesideEach = Object.keys(state.forks).some((each) => Number(each) !== step);
+    if ((state.failedAt !== undefined || isBesideEach) && this.startsWork(step))
       (state.startedAt ??= {})[step] = state.executions;
   }
 

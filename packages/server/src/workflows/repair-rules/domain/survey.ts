@@ -46,7 +46,7 @@ export interface SurveyedStep {
   readonly isFixed?: boolean | undefined;
   /** Whether the answer `happened` comes with the step's result. */
   readonly result?: "optional" | "required" | undefined;
-  /** For a function: when the step started, or the value was made. A step can use only the values before it. */
+  /** When the step started, or the value was made. A step can use only the values before it. */
   readonly order?: number | undefined;
   /** Set if the step runs child runs. Their steps then stand for it, unless they cannot all be read. */
   readonly children?: ChildRuns | undefined;

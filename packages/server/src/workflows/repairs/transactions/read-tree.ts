@@ -96,9 +96,9 @@ export async function readTree(
   // An item that has started a step after its own failure can have reversed only its own work and that of the runs above it.
   const hasGoneOn = involved.some(
     ({ row: own, survey: { steps } }) =>
-      (own.parent_branch === null ||
-        steps.some((step) => step.children?.isFanOut || step.isSibling)) &&
-      steps.some((step) => step.isLate === true && isEffect(step)),
+      hasWorkBesideItems(steps) ||
+      ((own.parent_branch === null || steps.some(isFanOut)) &&
+        steps.some((step) => step.isLate === true && isEffect(step))),
   );
   const isRetry = repair?.kind === "retried" || repair?.kind === "redriven";
   let countsSiblings = isUnknown || hasGoneOn || !isRetry;
@@ -110,6 +110,18 @@ export async function readTree(
   }
   await requireReactionsEnded(tx, reader.runs);
   return { top, above, isUnknown, countsSiblings, runs: reader.runs };
+}
+
+function isFanOut({ children, isSibling }: SurveyedStep): boolean {
+  return children?.isFanOut === true || isSibling === true;
+}
+
+/** A step that has started beside an unfinished fan-out may have refunded one item before another one failed. */
+function hasWorkBesideItems(steps: readonly SurveyedStep[]): boolean {
+  const began = steps
+    .filter((step) => step.isPartial === true && isFanOut(step))
+    .reduce((least, { order = 0 }) => Math.min(least, order), Infinity);
+  return steps.some((step) => isEffect(step) && (step.order ?? 0) > began);
 }
 
 /** The answers about a run would be out of date as soon as its hook has refunded. @throws RefusedChange */

@@ -308,7 +308,7 @@ export interface RunState extends Inherited, RunNotices {
   held?: Record<number, HeldStep>;
   /** The run's `executions` when each failed step failed, and under `TOP` when the run was stopped. */
   failedAt?: Record<number, number>;
-  /** The run's `executions` when each step started. It is written only while `failedAt` has an entry. */
+  /** The run's `executions` when each step started. It is written only while `failedAt` has an entry, or beside an unfinished `each`. */
   startedAt?: Record<number, number>;
   /** How many child runs each `each` has had, once it has succeeded. A repair thereby knows whether retention has deleted some. */
   childCounts?: Record<number, number>;
