@@ -3,6 +3,7 @@ import type { Audit } from "./access/audit.ts";
 import type { JsonOf } from "./base/json-type.ts";
 import type { WorkerLogger } from "./base/logger.ts";
 import type { BulkChanges } from "./jobs/bulk-changes.ts";
+import type { ChangeFilter } from "./jobs/filter.ts";
 import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
 import type { ExplainedKind, Explanation, Holds } from "./jobs/holds.ts";
 import type { JobBatch } from "./jobs/job-batch.ts";
@@ -183,14 +184,17 @@ export interface Client {
   /** Changes of state of matching jobs. Ends quietly when the signal aborts. */
   watch(filter?: JobFilter, options?: WatchOptions): AsyncIterable<JobEvent>;
   /** Cancels up to `limit` unfinished jobs that match. */
-  cancelMany(filter: JobFilter, options?: CancelManyOptions): Promise<CancelManyResult>;
+  cancelMany(
+    filter: ChangeFilter<JobFilter>,
+    options?: CancelManyOptions,
+  ): Promise<CancelManyResult>;
   /** Puts a dead job back to its queue with fresh attempts. @throws BatonError job_not_found, job_not_dead; change_refused if its run refuses */
   redrive(id: string): Promise<void>;
   redrive(id: string, options: RedriveOptions): Promise<void>;
   /** What `redrive` would run now in the job's run, and its warnings. It changes nothing. @throws BatonError the errors of `redrive` */
   planRedrive(id: string, options?: RedriveOptions): Promise<RetryPlan>;
   /** Puts up to `limit` dead jobs that match back to their queues. */
-  redriveMany(filter: JobFilter, options?: LimitOption): Promise<RedriveManyResult>;
+  redriveMany(filter: ChangeFilter<JobFilter>, options?: LimitOption): Promise<RedriveManyResult>;
   readonly bulkChanges: BulkChanges;
   readonly queues: {
     list(): Promise<readonly QueueView[]>;

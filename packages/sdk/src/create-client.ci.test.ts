@@ -786,6 +786,18 @@ describe("client", () => {
     });
   });
 
+  it("refuses a change whose condition is unset, or that has no condition", async (t) => {
+    const client = await aClient(t, {});
+    const tag = undefined;
+
+    await assert.rejects(client.cancelMany({ tag }), /filter\.tag must not be empty/);
+    await assert.rejects(client.redriveMany({ task: "a", tag }), /must not be empty/);
+    await assert.rejects(client.bulkChanges.cancel({ all: true, tag }), /must not be empty/);
+    await assert.rejects(client.runs.changeMany("cancel", { tag }), /must not be empty/);
+    await assert.rejects(client.cancelMany({}), /all: true/);
+    await assert.rejects(client.runs.changeMany("cancel", {}), /all: true/);
+  });
+
   it("cancels one job and many", async (t) => {
     const cancel = answers(
       { cancelledCount: 1, requestedCount: 0, hasMore: false },

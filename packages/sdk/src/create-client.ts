@@ -36,7 +36,7 @@ import type { TaskDefinition as WireTaskDefinition } from "./gen/baton/v1/worker
 import { makeBulkChanges } from "./jobs/bulk-changes.ts";
 import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
 import { waitExplainer } from "./jobs/explain-wait.ts";
-import { toChangeFilter, toWireFilter } from "./jobs/filter.ts";
+import { refuseUnset, toChangeFilter, toWireFilter, type ChangeFilter } from "./jobs/filter.ts";
 import {
   toErrorGroups,
   toJob,
@@ -506,11 +506,14 @@ export class BatonClient implements Client {
     return watchEvents(this.#services, filter, options.afterSequence, options.signal);
   }
 
-  async cancelMany(filter: JobFilter, options: CancelManyOptions = {}): Promise<CancelManyResult> {
+  async cancelMany(
+    filter: ChangeFilter<JobFilter>,
+    options: CancelManyOptions = {},
+  ): Promise<CancelManyResult> {
     const { limit, reason = "" } = options;
     const request = {
       jobId: "",
-      filter: toChangeFilter(filter),
+      filter: toChangeFilter(filter, "cancel"),
       limit,
       reason,
     };
@@ -528,10 +531,13 @@ export class BatonClient implements Client {
     return toView(await this.#ask(this.#services.runs.planRedrive, request));
   }
 
-  async redriveMany(filter: JobFilter, options: LimitOption = {}): Promise<RedriveManyResult> {
+  async redriveMany(
+    filter: ChangeFilter<JobFilter>,
+    options: LimitOption = {},
+  ): Promise<RedriveManyResult> {
     const request = {
       jobId: "",
-      filter: toChangeFilter(filter),
+      filter: toChangeFilter(filter, "redrive"),
       limit: options.limit,
     };
     const { inDoubtCount, ...result } = await this.#call(
@@ -576,8 +582,10 @@ export class BatonClient implements Client {
 
   async dismissRisk(
     kind: string,
-    { name, before }: Parameters<Client["dismissRisk"]>[1] = {},
+    options: Parameters<Client["dismissRisk"]>[1] = {},
   ): Promise<void> {
+    refuseUnset(options, "");
+    const { name, before } = options;
     await this.#ask(this.#services.holds.dismissRisk, { kind, name, before });
   }
 

@@ -4,7 +4,7 @@ import { pause, withTimeout } from "../base/timeout.ts";
 import { toView, type View } from "../base/view.ts";
 import type * as wire from "../wire.ts";
 import type { Calls } from "../transport/services.ts";
-import { isEmpty, refuseEmpty, toChangeFilter } from "./filter.ts";
+import { isEmpty, toChangeFilter, type ChangeFilter } from "./filter.ts";
 import { checkMessage } from "../transport/check-message.ts";
 import { readJobChange, type JobChange } from "./job-change.ts";
 import { readWaitOptions, type ResultOptions } from "./job-handle.ts";
@@ -16,8 +16,7 @@ export interface BulkChange extends Omit<View<wire.BulkChange>, "filter"> {
   readonly filter: Partial<View<wire.JobFilter>>;
 }
 
-/** A filter without conditions needs `all: true`, so that an unset variable cannot match every job. */
-type BulkFilter = JobFilter & { readonly all?: boolean | undefined };
+type BulkFilter = ChangeFilter<JobFilter>;
 
 /**
  * Cancels, redrives, changes or deletes any number of jobs. The servers do it in the background, also after the client has closed.
@@ -57,15 +56,7 @@ export function makeBulkChanges({ services: { bulkChanges }, ask, once }: Calls)
     reason = "",
     change?: wire.JobChange,
   ): Promise<BulkChange> => {
-    const { all, ...conditions } = { ...given };
-    const filter = toChangeFilter(conditions);
-    if (all !== true && Object.values(conditions).every((value) => value === undefined)) {
-      throw new BatonError(
-        "invalid_argument",
-        `filter has no condition. To ${kind} every job, pass { all: true }.`,
-        { field: "filter" },
-      );
-    }
+    const filter = toChangeFilter({ ...given }, kind);
     return toBulkChange(await once(bulkChanges.begin, { kind, filter, reason, change }));
   };
   const get = async (id: string) => toBulkChange(await ask(bulkChanges.get, { id }));
@@ -75,18 +66,9 @@ export function makeBulkChanges({ services: { bulkChanges }, ask, once }: Calls)
     change: async (filter, given, reason) => {
       const change = readJobChange(given);
       checkMessage(change);
-      refuseEmpty({ ...filter });
       return begin("change", filter, reason, change);
     },
-    delete: async (filter, reason) => {
-      // A condition whose variable is unset would widen the filter, and a deletion cannot be undone.
-      refuseEmpty(
-        Object.fromEntries(
-          Object.entries({ ...filter }).map(([name, value]) => [name, value ?? ""]),
-        ),
-      );
-      return begin("delete", filter, reason);
-    },
+    delete: (filter, reason) => begin("delete", filter, reason),
     wait: (id, options = {}) => awaitEnd(id, get, options),
     list: async () => (await ask(bulkChanges.list, {})).changes.map(toBulkChange),
     get,

@@ -63,25 +63,50 @@ export function toWireFilter(filter: JobFilter): WireJobFilter {
   };
 }
 
+/** A filter without conditions needs `all: true`, so that an unset variable cannot match everything. */
+export type ChangeFilter<Filter> = Filter & { readonly all?: boolean | undefined };
+
 /**
- * The filter of a cancel or a redrive. On the wire an empty condition is no condition, so an unset variable would match every job.
+ * The filter of a change. On the wire an empty condition is no condition, so an unset variable would match every job.
  *
  * @throws BatonError invalid_argument
  */
-export function toChangeFilter(filter: JobFilter): WireJobFilter {
-  const message = toWireFilter(filter);
-  refuseEmpty(filter);
+export function toChangeFilter(filter: ChangeFilter<JobFilter>, verb: string): WireJobFilter {
+  if (typeof filter !== "object" || filter === null) return toWireFilter(filter);
+  const { all, ...conditions } = filter;
+  const message = toWireFilter(conditions);
+  refuseUnset(conditions);
+  if (all !== true) requireCondition(conditions, `${verb} every job`);
   return message;
+}
+
+/**
+ * Refuses a condition of a change that is named but has no value, because leaving it out would widen the change.
+ *
+ * @throws BatonError invalid_argument
+ */
+export function refuseUnset(conditions: object, path = "filter."): void {
+  const [field] = Object.entries(conditions).find(([, value]) => isEmpty(value ?? "")) ?? [];
+  if (field !== undefined)
+    throw new BatonError("invalid_argument", emptyText(path + field), { field });
+}
+
+/** @param action such as `cancel every job` @throws BatonError invalid_argument */
+export function requireCondition(conditions: object, action: string): void {
+  if (Object.keys(conditions).length > 0) return;
+  const message = `filter has no condition. To ${action}, pass { all: true }.`;
+  throw new BatonError("invalid_argument", message, { field: "filter" });
 }
 
 /** @throws BatonError invalid_argument */
 export function refuseEmpty(filter: object): void {
   const [field] = Object.entries(filter).find(([, value]) => isEmpty(value)) ?? [];
-  if (field !== undefined) throw new BatonError("invalid_argument", emptyText(field), { field });
+  if (field !== undefined)
+    throw new BatonError("invalid_argument", emptyText(`filter.${field}`), { field });
 }
 
 function emptyText(field: string): string {
-  return `filter.${field} must not be empty; give it a value, or omit it`;
+  return `${field} must not be empty; give it a value, or omit it`;
 }
 
 export function isEmpty(condition: unknown): boolean {

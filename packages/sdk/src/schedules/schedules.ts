@@ -22,6 +22,7 @@ import type {
   SchedulePreview,
   Tick,
 } from "./schedule-views.ts";
+import { refuseUnset } from "../jobs/filter.ts";
 
 export interface ScheduleFilter {
   readonly namePrefix?: string | undefined;
@@ -140,8 +141,14 @@ export function makeSchedules({
     run: async (name) => job((await once(schedules.run, { name })).jobId),
     backfill: (name, { from, to, isConfirmed = false }) =>
       once(schedules.backfill, { name, from, to, isConfirmed }),
-    replayMissed: (name, { from, to } = {}) => ask(schedules.replayMissed, { name, from, to }),
-    dismissMissed: (name, { from, to } = {}) => ask(schedules.dismissMissed, { name, from, to }),
+    replayMissed: async (name, range = {}) => {
+      refuseUnset(range, "");
+      return ask(schedules.replayMissed, { name, from: range.from, to: range.to });
+    },
+    dismissMissed: async (name, range = {}) => {
+      refuseUnset(range, "");
+      return ask(schedules.dismissMissed, { name, from: range.from, to: range.to });
+    },
     preview: async (of, { from, limit } = {}) => {
       const subject =
         typeof of === "string" ? { name: of, rule: undefined } : { name: "", rule: toWireRule(of) };

@@ -37,8 +37,8 @@ const numbers: readonly Case[] = [
   ["attempts", (c) => c.enqueue("t", 1, { maxAttempts: 2 ** 33 }), "maxAttempts"],
   ["a job of a bulk", (c) => c.enqueueMany("t", [1], { priority: 2 ** 33 }), "priority"],
   ["a limit", (c) => c.listJobs({}, { limit: 2 ** 33 }), "limit"],
-  ["a limit of a cancel", (c) => c.cancelMany({}, { limit: 2 ** 33 }), "limit"],
-  ["a limit of a redrive", (c) => c.redriveMany({}, { limit: 2 ** 33 }), "limit"],
+  ["a limit of a cancel", (c) => c.cancelMany({ all: true }, { limit: 2 ** 33 }), "limit"],
+  ["a limit of a redrive", (c) => c.redriveMany({ all: true }, { limit: 2 ** 33 }), "limit"],
   ["an attempt", (c) => Array.fromAsync(c.logs(jobId(1), { attempt: 2 ** 33 })), "attempt"],
   ["attempts of a definition", (c) => c.tasks.put(aTask({ maxAttempts: 2 ** 33 })), "maxAttempts"],
 ];

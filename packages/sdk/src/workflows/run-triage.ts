@@ -5,7 +5,7 @@ import { checkOptionNames } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
 import { toView, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/workflow.ts";
-import { refuseEmpty } from "../jobs/filter.ts";
+import { refuseEmpty, refuseUnset, requireCondition, type ChangeFilter } from "../jobs/filter.ts";
 import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
 import { toWireRunFilter, type RunFilter } from "./run-filter.ts";
@@ -90,12 +90,12 @@ export interface RunTriage {
    */
   changeMany(
     kind: "retry" | "cancel" | "pause" | "resume",
-    filter: RunFilter,
+    filter: ChangeFilter<RunFilter>,
     options?: ChangeRunsOptions,
   ): Promise<readonly RunChange[]>;
   /** The dry run of `changeMany("retry")`. It also groups the runs by their questions, because decisions apply to one group at a time. */
   planRetryMany(
-    filter: RunFilter,
+    filter: ChangeFilter<RunFilter>,
     options?: Pick<ChangeRunsOptions, "decisions" | "questionsId">,
   ): Promise<{ readonly items: readonly RunChange[]; readonly groups: readonly QuestionGroup[] }>;
   /** Pins a run to another code version, if that fits its history. @throws BatonError run_not_found, change_refused */
@@ -133,13 +133,16 @@ export function makeRunTriage({
   };
   const changeAll = async (
     kind: string,
-    given: RunFilter,
+    { all, ...conditions }: ChangeFilter<RunFilter>,
     options: ChangeRunsOptions,
   ): Promise<readonly wire.RunChanges[]> => {
     checkOptionNames(options, ["reason", "isDryRun", "decisions", "questionsId"]);
     const { reason = "", isDryRun = false, ...answers } = options;
+    const filter = strictFilter(conditions);
+    refuseUnset(conditions);
+    if (all !== true && !isDryRun) requireCondition(conditions, `${kind} every run`);
     const { decisions, questionsId } = await toWireAnswers(services, answers);
-    const request = { kind, filter: strictFilter(given), reason, isDryRun, decisions, questionsId };
+    const request = { kind, filter, reason, isDryRun, decisions, questionsId };
     return allPages((cursor) => once(runs.changeMany, { ...request, cursor }));
   };
   return {
@@ -190,7 +193,10 @@ export function makeRunTriage({
       if (move.refusal !== undefined)
         throw new BatonError("change_refused", move.refusal, { runId });
     },
-    moveMany: async (filter, options) => moveAll(strictFilter(filter), options),
+    moveMany: async (filter, options) => {
+      refuseUnset(filter);
+      return moveAll(strictFilter(filter), options);
+    },
   };
 }
 

@@ -35,8 +35,7 @@ export async function changeInBulk(
   flags: BulkFlags,
   command: BulkCommand,
 ): Promise<void> {
-  const given = Object.entries(filterOf(flags)).filter(([, value]) => value !== undefined);
-  const filter: JobFilter = { states: command.states, ...Object.fromEntries(given) };
+  const filter: JobFilter = { states: command.states, ...filterOf(flags) };
   const counted = await confirmedCount(
     client,
     { ...flags, limit: Number.POSITIVE_INFINITY },

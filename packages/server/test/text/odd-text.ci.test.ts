@@ -85,7 +85,7 @@ describe("text", () => {
   ] as const) {
     for (const [field, method, url, body] of [
       ["reason", "POST", `/api/v1/jobs/${JOB_ID}/cancel`, { reason: text }],
-      ["reason", "POST", "/api/v1/jobs/cancel", { filter: {}, reason: text }],
+      ["reason", "POST", "/api/v1/jobs/cancel", { filter: { all: true }, reason: text }],
       ["reason", "POST", "/api/v1/queues/q/pause", { reason: text }],
       ["description", "PUT", "/api/v1/tasks/t", { description: text }],
       ["a tag", "POST", "/api/v1/jobs/redrive", { filter: { tag: text } }],

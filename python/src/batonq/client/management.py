@@ -116,7 +116,7 @@ def _read_filter(kind: str, filter: object) -> dict[str, Any]:
     for name, value in filter.items():
         if value in (None, "", [], ()):
             refuse(f"filter.{name} must not be empty; give it a value, or omit it")
-    if not conditions.pop("all", False) and not conditions:
+    if not conditions.get("all") and conditions.keys() <= {"all"}:
         refuse(f'filter has no condition. To {kind} every job, pass {{"all": True}}.')
     return conditions
 

@@ -70,9 +70,9 @@ class Baton:
         try:
             for schedule in block(api.get("/schedules"))["items"]:
                 self.client.schedules.delete(schedule["name"])
-            runs = body_of({"kind": "cancel", "filter": {}})
+            runs = body_of({"kind": "cancel", "filter": {"all": True}})
             block(api.call(Request("POST", "/runs/changes", runs)))
-            block(api.call(Request("POST", "/jobs/cancel", body_of({"filter": {}}))))
+            block(api.call(Request("POST", "/jobs/cancel", body_of({"filter": {"all": True}}))))
         except BatonError as error:
             if error.code != "namespace_not_found":
                 raise

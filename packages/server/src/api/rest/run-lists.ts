@@ -24,6 +24,7 @@ import { INSTANT } from "./jobs/job-filter.ts";
 import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
 import { decisionFields, decisionsOf, fact } from "./repairs/decisions.ts";
+import { allField, refuseUnset, requireCondition } from "./change-filter.ts";
 
 const time = Type.Optional(Type.String({ description: INSTANT }));
 const times = {
@@ -86,7 +87,7 @@ export function runListRoutes(app: HttpApp): void {
     calls: ["runChangeMany"],
     body: closed({
       kind: Type.Enum(RUN_CHANGE_KINDS, { type: "string" }),
-      filter: closed({ ...RunFilterSchema.properties, ...times }),
+      filter: closed({ ...RunFilterSchema.properties, ...times, ...allField }),
       reason,
       ...decisionFields,
       isDryRun: optional(
@@ -96,7 +97,11 @@ export function runListRoutes(app: HttpApp): void {
     }),
     response: { 200: viewOf(RunChanges), ...refusals(400, 415) },
     handler: (request) => {
-      const { filter, ...options } = withoutNulls(request.body);
+      const { body, headers } = request;
+      refuseUnset(body.filter);
+      if (body.isDryRun !== true) requireCondition(body.filter, headers["user-agent"]);
+      const { filter: given, ...options } = withoutNulls(body);
+      const { all: _all, ...filter } = given;
       return request.operations.runChangeMany({
         ...options,
         decisions: decisionsOf(request),
@@ -149,6 +154,7 @@ export function runListRoutes(app: HttpApp): void {
     }),
     response: { 200: viewOf(RunChanges), ...refusals(400, 415) },
     handler: ({ body, operations }) => {
+      refuseUnset(body.filter);
       const { filter, ...options } = withoutNulls(body);
       return operations.runMoveMany({ ...options, filter: { ...filter, ...instantsOf(filter) } });
     },

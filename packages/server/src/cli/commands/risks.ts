@@ -4,6 +4,7 @@ import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { parseInstantOrAge } from "../input/option-values.ts";
 import { note, writeJson, writeLine, writeView } from "../output/output.ts";
 import { riskText } from "../output/risk-text.ts";
+import { withoutAbsent } from "../input/without-absent.ts";
 
 /** `baton risks` */
 export function createCommand(): Command {
@@ -47,7 +48,7 @@ function dismissCommand(): Command {
         flags: ClientFlags & { readonly before?: Date },
       ) => {
         await useClient(flags, (client) =>
-          client.dismissRisk(kind, { name, before: flags.before }),
+          client.dismissRisk(kind, withoutAbsent({ name, before: flags.before })),
         );
         await (flags.json ? writeJson({ kind, name: name ?? null }) : writeLine("Dismissed."));
       },

@@ -36,7 +36,7 @@ describe("baton search and baton runs", () => {
 
     assert.ok((await baton("runs", "change", "retry")).stdout.includes(id));
     assert.equal((await client.runs.count({ states: ["failed"] })).counts?.failed, 1);
-    await baton("runs", "change", "retry", "--yes");
+    await baton("runs", "change", "retry", "--all", "--yes");
 
     assert.equal((await client.runs.count()).counts?.running, 2);
     assert.match((await baton("runs", "history", id)).stdout, /rejected[^]*retried/);

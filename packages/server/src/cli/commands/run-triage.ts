@@ -15,7 +15,7 @@ import { tableText, type Column } from "../output/table.ts";
 import { printable } from "../output/terminal.ts";
 import { agoText } from "../output/time-text.ts";
 import { tableCommand } from "../resource-commands.ts";
-import { CliError } from "../../base/shell/cli-error.ts";
+import { CliError, usageError } from "../../base/shell/cli-error.ts";
 
 export function stepCommand(): Command {
   return clientCommand("step", "Shows a step with its stack, its attempts and its whole output.")
@@ -109,6 +109,7 @@ const KINDS = ["retry", "cancel", "pause", "resume"] as const;
 
 interface ChangeFlags extends ClientFlags, DecisionFlags, RunFilterFlags {
   readonly reason?: string;
+  readonly all?: true;
   readonly yes?: true;
 }
 
@@ -119,11 +120,16 @@ export function changeCommand(): Command {
     )
     .addArgument(new Argument("<kind>", "what to do").choices(KINDS))
     .option("--reason <text>", "shown with the runs that are cancelled or paused")
+    .option("--all", "all eligible runs, instead of a filter")
     .option("--yes", "change them");
   return withClientOptions(command).action(
     async (kind: (typeof KINDS)[number], flags: ChangeFlags) => {
       const isDryRun = flags.yes !== true;
-      const [filter, answers] = [runFilterOf(flags), answersOf(flags)];
+      const [conditions, answers] = [runFilterOf(flags), answersOf(flags)];
+      const needsAll = flags.all !== true && Object.keys(conditions).length === 0;
+      if (needsAll && !isDryRun)
+        throw usageError(`Expected a filter such as --workflow, or --all to ${kind} every run.`);
+      const filter = { ...conditions, all: flags.all };
       const { items, groups } = await useClient(flags, async (client) => {
         if (isDryRun && kind === "retry") return client.runs.planRetryMany(filter, answers);
         const options = { ...answers, reason: flags.reason, isDryRun };
@@ -138,7 +144,9 @@ export function changeCommand(): Command {
           await writeLine(`\n${questionGroupsText(groups, (id) => groupCommand(flags, id))}`);
         const count = countText(items.length - refusedCount, "run");
         note(
-          isDryRun ? `Nothing was changed. Add --yes to ${kind} ${count}.` : `Changed: ${count}.`,
+          isDryRun
+            ? `Nothing was changed. Add ${needsAll ? "--all " : ""}--yes to ${kind} ${count}.`
+            : `Changed: ${count}.`,
         );
       }
       if (!flags.json) noteWarnings(items);

@@ -31,6 +31,7 @@ import {
 import { tableText, type Column } from "../output/table.ts";
 import { printable } from "../output/terminal.ts";
 import { usageError } from "../../base/shell/cli-error.ts";
+import { withoutAbsent } from "../input/without-absent.ts";
 
 const PLANNED_SHOWN_MAX = 50;
 const PREVIEW_DEFAULT = 10;
@@ -338,8 +339,8 @@ function replayCommand(): Command {
       const range = { from: flags.from, to: flags.to };
       const { tickCount } = await useClient(flags, (client) =>
         flags.dismiss
-          ? client.schedules.dismissMissed(name, range)
-          : client.schedules.replayMissed(name, range),
+          ? client.schedules.dismissMissed(name, withoutAbsent(range))
+          : client.schedules.replayMissed(name, withoutAbsent(range)),
       );
       if (flags.json) return writeJson({ tickCount });
       if (tickCount === 0) return writeLine("No missed ticks are listed for this range.");

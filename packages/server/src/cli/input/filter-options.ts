@@ -3,6 +3,7 @@ import type { JobFilter, JobState } from "@baton/sdk";
 import type { Command } from "commander";
 
 import { parseChoices, parseInstantOrAge } from "./option-values.ts";
+import { withoutAbsent } from "./without-absent.ts";
 
 export const JOB_STATES: readonly JobState[] = [
   "waiting",
@@ -72,7 +73,7 @@ export function withFilterOptions(command: Command, states: readonly JobState[])
 
 /** The filter that the options say. */
 export function filterOf(flags: FilterFlags): JobFilter {
-  return {
+  return withoutAbsent({
     states: flags.state,
     queue: flags.queue,
     task: flags.task,
@@ -82,7 +83,7 @@ export function filterOf(flags: FilterFlags): JobFilter {
     errorCode: flags.error,
     finishedAfter: flags.finishedAfter,
     finishedBefore: flags.finishedBefore,
-  };
+  });
 }
 
 /** Whether the options leave any job out. */

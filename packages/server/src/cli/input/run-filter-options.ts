@@ -4,6 +4,7 @@ import { InvalidArgumentError, Option, type Command } from "commander";
 
 import { RUN_ACTIVITIES, RUN_STATES } from "../../workflows/runs/domain/run-schemas.ts";
 import { parseChoices, parseInstantOrAge } from "./option-values.ts";
+import { withoutAbsent } from "./without-absent.ts";
 
 export interface RunFilterFlags extends Omit<RunFilter, "states" | "errorCode" | "hasUnresolved"> {
   readonly state?: RunFilter["states"];
@@ -59,9 +60,9 @@ export function withRunFilter(command: Command): Command {
 export function runFilterOf(flags: RunFilterFlags): RunFilter {
   const { workflow, state: states, correlationId, tag, error: errorCode } = flags;
   const { activity, createdAfter, createdBefore, finishedAfter, finishedBefore } = flags;
-  return {
+  return withoutAbsent({
     ...{ workflow, states, correlationId, tag, errorCode, hasUnresolved: flags.unresolved },
     ...{ activity, createdAfter, createdBefore, finishedAfter, finishedBefore },
     pinnedVersion: flags.pinnedVersion,
-  };
+  });
 }

@@ -299,7 +299,7 @@ export const JOB_CASES = {
   },
   cancelMany: {
     changes: [
-      rest("POST /api/v1/jobs/cancel", { body: { filter: {} } }),
+      rest("POST /api/v1/jobs/cancel", { body: { filter: { all: true } } }),
       rest("POST /api/v1/jobs/cancel", { body: { filter: { queue: "q", task: "t" } } }),
       rpc(JobServiceService.cancel, () => CancelRequest.fromPartial({ filter: {} })),
     ],
@@ -330,7 +330,7 @@ export const JOB_CASES = {
   },
   redriveMany: {
     changes: [
-      rest("POST /api/v1/jobs/redrive", { body: { filter: {} } }),
+      rest("POST /api/v1/jobs/redrive", { body: { filter: { all: true } } }),
       rpc(JobServiceService.redrive, () => RedriveRequest.fromPartial({ filter: {} })),
     ],
     renew: aDeadJob,

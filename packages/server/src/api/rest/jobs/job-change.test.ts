@@ -93,7 +93,7 @@ describe("POST /api/v1/jobs/cancel", () => {
     assert.equal(
       problemLine(response),
       "400 invalid_argument: unknown property filter.state; known are states, queue, task, tag, " +
-        "createdAfter, createdBefore, jobIds, idPrefix, errorCode, finishedAfter, finishedBefore",
+        "createdAfter, createdBefore, jobIds, idPrefix, errorCode, finishedAfter, finishedBefore, all",
     );
   });
 });
@@ -133,4 +133,25 @@ describe("POST /api/v1/jobs/redrive", () => {
     assert.deepEqual(response.json(), { redrivenCount: 4, hasMore: false });
     assert.deepEqual(JSON.parse(JSON.stringify(asked)), [[{ queue: "q" }, null]]);
   });
+});
+
+describe("the filter of a change", () => {
+  for (const [path, more] of [
+    ["jobs/cancel", {}],
+    ["jobs/redrive", {}],
+    ["bulk-changes", { kind: "delete" }],
+    ["runs/changes", { kind: "cancel" }],
+  ] as const) {
+    it(`needs conditions with values, or all, in POST ${path}`, async () => {
+      const app = anHttpApp();
+      const refusalOf = async (filter: object) =>
+        problemLine(await send(app, "POST", `/api/v1/${path}`, { ...more, filter }));
+
+      assert.match(await refusalOf({}), /^400 .*filter has no condition/);
+      assert.match(await refusalOf({ all: false }), /^400 .*filter has no condition/);
+      assert.match(await refusalOf({ tag: null }), /^400 .*filter\.tag must not be empty/);
+      assert.match(await refusalOf({ tag: "" }), /^400 .*filter\.tag must not be empty/);
+      assert.match(await refusalOf({ states: [] }), /^400 .*filter\.states must not be empty/);
+    });
+  }
 });

@@ -87,9 +87,9 @@ export function jobChangeRoutes(app: HttpApp): void {
       ),
       ...refusals(400, 415),
     },
-    handler: ({ body, operations }) =>
+    handler: ({ body, headers, operations }) =>
       operations.cancelMany(
-        filterOfBody(body.filter),
+        filterOfBody(body.filter, headers["user-agent"]),
         body.limit ?? undefined,
         body.reason ?? undefined,
       ),
@@ -179,7 +179,10 @@ export function jobChangeRoutes(app: HttpApp): void {
       ),
       ...refusals(400, 415),
     },
-    handler: ({ body, operations }) =>
-      operations.redriveMany(filterOfBody(body.filter), body.limit ?? undefined),
+    handler: ({ body, headers, operations }) =>
+      operations.redriveMany(
+        filterOfBody(body.filter, headers["user-agent"]),
+        body.limit ?? undefined,
+      ),
   });
 }

@@ -5,6 +5,7 @@ import { Filter, type JobFilter } from "../../../engine/jobs/domain/job-filter.t
 import { State } from "../../../engine/jobs/domain/job-view.ts";
 import { withoutNulls } from "../../http/view-json.ts";
 import { parseOptionalInstantOrAge } from "../../../requests/instant.ts";
+import { allField, refuseUnset, requireCondition } from "../change-filter.ts";
 
 export const INSTANT =
   "RFC 3339 with an offset, a date (midnight UTC), or an age such as 15m, 24h or 7d.";
@@ -44,7 +45,7 @@ export const listQuery = {
 };
 const FilterQuery = Type.Object(listQuery);
 
-/** A filter whose times may be ages. */
+/** The filter of a change. Its times may be ages. */
 export const FilterBody = Type.Object(
   {
     ...Filter.properties,
@@ -52,10 +53,11 @@ export const FilterBody = Type.Object(
     createdBefore: optional(Type.String({ description: INSTANT })),
     finishedAfter: optional(Type.String({ description: FINISHED })),
     finishedBefore: optional(Type.String({ description: FINISHED })),
+    ...allField,
   },
   {
     additionalProperties: false,
-    description: "All given conditions must match. An empty object matches every job.",
+    description: "All given conditions must match. None may be null or empty.",
   },
 );
 
@@ -78,8 +80,14 @@ export function filterOfQuery(query: Static<typeof FilterQuery>): JobFilter {
   };
 }
 
-/** @throws AppError invalid_argument: a time is not an instant */
-export function filterOfBody(body: Static<typeof FilterBody>): JobFilter {
+/** @throws AppError invalid_argument: a time is not an instant, a condition is empty, or there is neither a condition nor `all` */
+export function filterOfBody(
+  given: Static<typeof FilterBody>,
+  userAgent: string | undefined,
+): JobFilter {
+  refuseUnset(given);
+  requireCondition(given, userAgent);
+  const { all: _all, ...body } = given;
   return {
     ...withoutNulls(body),
     createdAfter: parseOptionalInstantOrAge("filter.createdAfter", body.createdAfter),

@@ -61,7 +61,7 @@ describe("bulk changes, quotas and approval links", () => {
     const refusal = { code: "invalid_argument", message: /all: true/ };
 
     await assert.rejects(client.bulkChanges.cancel({}), refusal);
-    await assert.rejects(client.bulkChanges.cancel({ task: undefined, all: false }), refusal);
+    await assert.rejects(client.bulkChanges.cancel({ all: false }), refusal);
     await assert.rejects(client.bulkChanges.redrive({}), refusal);
     assert.match((await baton("bulk-changes", "cancel")).stderr, /Expected a filter such as/);
     assert.equal((await job.get()).state, "queued");
