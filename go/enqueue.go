@@ -84,9 +84,10 @@ func (r JobRequest) sealed(ctx context.Context, sealing values.Sealing) (*gen.Jo
 // If the response is lost, Enqueue asks the server what has happened, and so never creates the job twice. If it cannot find out before
 // the context ends, its [Error] has MayHaveHappened. Concurrent calls share their round trips and commits.
 //
-// In a handler, pass the handler's context or one derived from it. The new job then stores references in place of the handler's secrets.
+// In a handler, pass the handler's context or one derived from it. The new job then stores references in place of the handler's secrets,
+// and a retry of the handler gets the job of the earlier attempt instead of a second one.
 func (t *Task[In, Out]) Enqueue(ctx context.Context, client *Client, input In, options ...JobOption) (*JobHandle[Out], error) {
-	request := t.Request(input, options...).withoutGivenSecrets(ctx, client)
+	request := t.Request(input, options...).withoutGivenSecrets(ctx, client).withFollowUpKey(ctx)
 	if request.err != nil {
 		return nil, request.err
 	}
@@ -131,6 +132,9 @@ func enqueueMany[Out any](ctx context.Context, client *Client, requests []JobReq
 	requests = allWithoutGivenSecrets(ctx, client, requests)
 	if err := checkRequests(requests); err != nil || len(requests) == 0 {
 		return nil, err
+	}
+	for index, request := range requests {
+		requests[index] = request.withFollowUpKey(ctx)
 	}
 	ctx, cancel := transport.Bounded(ctx)
 	defer cancel()

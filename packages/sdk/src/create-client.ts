@@ -366,13 +366,20 @@ export class BatonClient implements Client {
     return written.map((one) => withResult(one, (id, wanted) => this.job(id).result(wanted)));
   }
 
-  /** Submits one job outside a transaction. */
-  async enqueueChild<Output>(request: JobRequest): Promise<JobHandle<Output>> {
+  /** Submits one job outside a transaction. @param keyOf gives the idempotency key of a job that has none */
+  async enqueueChild<Output>(
+    request: JobRequest,
+    keyOf?: (spec: JobSpec) => string,
+  ): Promise<JobHandle<Output>> {
     const { task } = request;
     const spec = await toJobSpec(request);
+    // Before middleware, whose additions can differ between attempts.
+    const idempotencyKey = spec.idempotencyKey === "" ? keyOf?.(spec) : undefined;
+    const keyed = (job: JobSpec): JobSpec =>
+      idempotencyKey === undefined || job.idempotencyKey !== "" ? job : { ...job, idempotencyKey };
     const [submitted] = await this.#throughMiddleware([spec], async ([job = spec]) => [
       await this.#withDefinitions([task], () =>
-        this.#services.values.sendOne(job, this.#submits.send),
+        this.#services.values.sendOne(keyed(job), this.#submits.send),
       ),
     ]);
     assert(submitted !== undefined);

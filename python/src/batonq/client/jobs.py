@@ -15,6 +15,7 @@ from ..tracing import trace_parent
 from ..warn_once import warn_once
 from .api import Api, body_of, defining, new_id, segment, wait_of
 from .explanation import AwaitedJob, Risk
+from .follow_ups import with_follow_up_key
 from .guards import WAITER, refuse_in_function, waiting_for
 from .http.transport import SUBSTITUTES, Request
 from .remote import FINAL_STATES, Remote
@@ -85,6 +86,7 @@ async def enqueue(
         return (await submit_in(tx, api, RemoteJob, [job], [task]))[0]
     if ids := take_detour(api.settings, "job", [job]):
         return _accepted(api, task, {"id": ids[0], "isDuplicate": False})
+    job = with_follow_up_key(job)
     _note_submitted([task])
     [sealed] = await api.seal(job.input)
     item, request_id = body_of({"task": job.name, **job.options}, input=sealed), new_id()
@@ -116,6 +118,7 @@ async def enqueue_many(api: Api, given: Iterable[Call[Any]], tx: Any = ...) -> l
     if ids := take_detour(api.settings, "job", jobs):
         stored = ({"id": id, "isDuplicate": False} for id in ids)
         return [_accepted(api, *pair) for pair in zip(tasks, stored, strict=True)]
+    jobs = [with_follow_up_key(job) for job in jobs]
     _note_submitted(tasks)
     inputs = await api.seal(*(job.input for job in jobs))
     items = b",".join(

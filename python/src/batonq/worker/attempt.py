@@ -11,6 +11,7 @@ from datetime import datetime, timezone
 from functools import cached_property, partial
 from typing import Any
 
+from ..client.follow_ups import FOLLOW_UPS, FollowUps
 from ..client.guards import WAITER
 from ..client.http.outage_wait import IS_CALLER_RUNNING
 from ..context import CURRENT_JOB, LOG_TARGET, JobInfo
@@ -242,9 +243,13 @@ class Attempt(JobState):
     def stop_order(self) -> tuple[str, str]:
         return self._stop_code, str(self.stop_reason)
 
+    def _follow_ups(self) -> FollowUps | None:
+        return FollowUps(self.idempotency_key)
+
     def enter(self) -> None:
         """Makes it the job of the current context."""
         CURRENT_JOB.set(self)
+        FOLLOW_UPS.set(self._follow_ups())
         GIVEN_SECRETS.set((self.host.namespace, self.redactor.input) if self.redactor else None)
         IS_CALLER_RUNNING.set(self.is_running if self.outlasts_lease else None)
         WAITER.set(self.host.waiter_of(self.serial))

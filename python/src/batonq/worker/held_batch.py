@@ -54,6 +54,9 @@ class _Whole(Attempt):
     def idempotency_key(self) -> str:
         refuse("a batch has no idempotency key; use item.job.idempotency_key")
 
+    def _follow_ups(self) -> None:
+        """A retry can have other items, so a call cannot be matched with an earlier one."""
+
     def stream(self, name: str) -> StreamWriter:
         refuse("a batch has no streams; use item.job.stream(name)")
 

@@ -194,6 +194,9 @@ export function newJobExtra(
  * request is left out, such as the trace or the time in an outbox. Otherwise a retry would get `idempotency_conflict`.
  */
 export function fingerprintOf(spec: JobSpec): Fingerprints {
+  // An SDK has derived this key from a handler's job and from the request, without the start time, which each attempt computes anew.
+  if (spec.idempotencyKey?.startsWith("baton:follow-up:") === true)
+    return fingerprintsOf(() => [spec.task], undefined);
   const { idempotencyKey: _key, traceParent: _trace, waitedMs: _waited, retry, ...rest } = spec;
   // The Python SDK adds this tag to say how it will read the result. It does not make the job a different one.
   const tags = spec.tags?.filter((tag) => tag !== "batonq:exact");
