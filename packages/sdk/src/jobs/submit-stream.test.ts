@@ -86,7 +86,7 @@ describe("client.submitStream", () => {
       answers({ jobs }, { jobs: [], refused: { message: "1 of 2", jobs: items } }, { jobs }),
     );
 
-    const result = await client.submitStream(requests(6), { batchJobs: 2 });
+    const result = await client.submitStream(requests(6), { batchJobs: 2, allowRefused: true });
 
     const [refused] = result.refused;
     assert.deepEqual(
@@ -98,6 +98,20 @@ describe("client.submitStream", () => {
       [refused?.error.code, refused?.error.details["items"]],
       ["bulk_rejected", items],
     );
+  });
+
+  it("rejects after its last batch if a batch was refused", async (t) => {
+    const items = [{ index: 0, code: "invalid_argument", message: "priority" }];
+    const jobs = [{ jobId: jobId(1), isDuplicate: false, state: "queued" }];
+    const client = await aClient(
+      t,
+      answers({ jobs }, { jobs: [], refused: { message: "1 of 1", jobs: items } }, { jobs }),
+    );
+
+    await assert.rejects(client.submitStream(requests(3), { batchJobs: 1 }), {
+      code: "bulk_rejected",
+      message: /refused 1 of the stream's batches, and accepted 2 jobs.* begins at job 1: /,
+    });
   });
 
   it("asks for more only as fast as the server takes it", async (t) => {

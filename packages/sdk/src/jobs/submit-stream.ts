@@ -18,6 +18,8 @@ export interface SubmitStreamOptions {
   readonly onProgress?: ((progress: SubmitStreamProgress) => void) | undefined;
   /** Jobs in one batch, 1 to 1,000. A batch is accepted or refused whole. @default 1,000 */
   readonly batchJobs?: number | undefined;
+  /** Resolves even if batches were refused. Check `refusedBatchCount` then. @default false */
+  readonly allowRefused?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -57,11 +59,12 @@ const ENDING_CODES: ReadonlySet<string> = new Set([
  * @throws BatonError invalid_input, invalid_argument, payload_too_large (of the request at `details.index`),
  *   connection_failed, any refusal of ordered jobs. The first `details.answeredCount` jobs were answered, and `details.acceptedCount` of them accepted; with
  *   `details.mayHaveHappened`, the batch after them is in doubt. Also whatever the iterable throws, and the signal's reason
+ * @throws BatonError with the code of the first refusal, and the result as `details`, if the stream has ended with refused batches
  */
 export async function submitStream(
   submit: (jobs: JobSpec[]) => Promise<readonly SubmitResponse[]>,
   requests: AsyncIterable<JobRequest> | Iterable<JobRequest>,
-  { batchJobs, onProgress, signal }: SubmitStreamOptions,
+  { allowRefused = false, batchJobs, onProgress, signal }: SubmitStreamOptions,
 ): Promise<SubmitStreamResult> {
   checkBatchJobs(batchJobs);
   signal?.throwIfAborted();
@@ -101,6 +104,8 @@ export async function submitStream(
       await nextTurn();
     }
     await sending;
+    const [first] = refused;
+    if (first !== undefined && !allowRefused) throw refusalOf(first, result);
     return result;
   } catch (thrown) {
     const error = await sending.then(
@@ -112,6 +117,13 @@ export async function submitStream(
     const details = { ...error.details, acceptedCount: result.acceptedCount, answeredCount };
     throw new BatonError(error.code, error.message, details, { cause: error.cause });
   }
+}
+
+function refusalOf({ error, firstJobIndex }: RefusedBatch, result: SubmitStreamResult): BatonError {
+  const message =
+    `The server refused ${result.refusedBatchCount} of the stream's batches, and accepted ${result.acceptedCount} jobs in the others. ` +
+    `details.refused lists the refused batches. The first begins at job ${firstJobIndex}: ${error.message}`;
+  return new BatonError(error.code, message, { ...result }, { cause: error });
 }
 
 /** Names the first bad job by its place in the stream. */

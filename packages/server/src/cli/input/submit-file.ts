@@ -49,6 +49,7 @@ export async function submitFile(options: SubmitFileOptions): Promise<void> {
   const progress = openProgress({ label: "submitting", unit: "jobs", total: source.count });
   const result = await useClient(options, (client) =>
     client.submitStream(requests(source, lines), {
+      allowRefused: true,
       onProgress: ({ sentCount }) => {
         lines.sentCount = sentCount;
         progress.update(sentCount);
