@@ -31,7 +31,9 @@ test("an agent repeats no finished call after a failure, a cancel and retries", 
     run: async (prompt: string, ctx) =>
       streamText({
         model: durableModel(ctx, model, { stream: "answer", limit: { name: "model", count: 1 } }),
-        tools: durableTools(ctx, toolsOf(work), { steps: { work: { limit: { count: 1 } } } }),
+        tools: durableTools(ctx, toolsOf(work), {
+          steps: { work: { readOnly: true, limit: { count: 1 } } },
+        }),
         toolApproval: durableApproval(
           ctx,
           { work: ({ n }) => (n === 1 ? "user-approval" : undefined) },

@@ -39,7 +39,7 @@ const chat = durable({
   name: "chat",
   async run(turns: number, ctx) {
     const model = durableModel(ctx, scripted, { stream: "answer" });
-    const tools = durableTools(ctx, { lookUp });
+    const tools = durableTools(ctx, { lookUp }, { steps: { lookUp: { readOnly: true } } });
     const messages: ModelMessage[] = [];
     for (let turn = 1; turn <= turns; turn += 1) {
       const { payload, reply } = await ctx.receive<string>("say");

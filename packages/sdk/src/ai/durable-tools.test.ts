@@ -37,6 +37,17 @@ describe("a durable tool", () => {
     ]);
   });
 
+  it("is not repeated after an error, and the model reads that it may have taken effect", async (t) => {
+    const work = t.mock.fn((): number => {
+      throw new Error("504");
+    });
+
+    const { told } = await aRun(t, toolsOf(work));
+
+    assert.equal(work.mock.callCount(), 3);
+    assert.match(JSON.stringify(told()), /may have taken effect/);
+  });
+
   it("follows its own needsApproval", async (t) => {
     const tools = toolsOf(String);
     Object.assign(tools.work, { needsApproval: async ({ n }: { n: number }) => n === 2 });

@@ -31,6 +31,8 @@ export interface ToolStepOptions<Output = unknown> extends FunctionStepOptions<O
   readonly approval?: boolean | FunctionApprovalOptions | undefined;
   /** Runs `execute` as code of the function instead of as a step, so that it can use `ctx`, or be another agent. @default false */
   readonly inline?: boolean | undefined;
+  /** The tool has no effect, so a failed call is retried. Without this, `idempotent` or `maxAttempts`, a call runs at most once. @default false */
+  readonly readOnly?: boolean | undefined;
 }
 
 type OptionsOf<Input, Output> =
@@ -54,7 +56,7 @@ export interface DurableToolsOptions<Tools extends ToolSet> {
 type Call = ToolExecutionOptions<unknown>;
 type Compensation = ToolStepOptions["compensate"];
 
-/** Fewer than other steps get, because a tool may have effects, and a person waits for the agent's answer. */
+/** Fewer than other steps get, because a person waits for the agent's answer. */
 const TOOL_ATTEMPTS = 3;
 
 interface PlainTool {
@@ -124,7 +126,16 @@ function durableTool(
   async function run(input: unknown, call: Call): Promise<StepFailed | { output: unknown }> {
     const { toolCallId } = call;
     const given: ToolStepOptions = (typeof options === "function" ? options(input) : options) ?? {};
-    const { approval = tool.needsApproval, inline = false, ...stepOptions } = given;
+    const {
+      approval = tool.needsApproval,
+      inline = false,
+      readOnly = false,
+      ...stepOptions
+    } = given;
+    const { compensate, maxAttempts = 1 } = stepOptions;
+    // A step with a compensation has this default already.
+    const isAtMostOnce = !readOnly && maxAttempts === 1 && compensate === undefined;
+    const idempotent = stepOptions.idempotent ?? (isAtMostOnce ? false : undefined);
     if (inline) checkOptionNames(given, ["approval", "inline"]);
     const hasOtherSpan = isReported("execute_tool");
     const { steps: past, isOver = false } = pastOf(ctx)?.fateOf(toolName, toolCallId, "run") ?? {};
@@ -156,16 +167,16 @@ function durableTool(
           return attempt(tool, input, call, step);
         },
         {
-          ...(stepOptions.compensate === undefined && { maxAttempts: TOOL_ATTEMPTS }),
+          ...(compensate === undefined && { maxAttempts: TOOL_ATTEMPTS }),
           ...stepOptions,
-          compensate: withOutput(stepOptions.compensate),
+          idempotent,
+          compensate: withOutput(compensate),
         },
       );
       return { output: fromTagged(recorded) };
     } catch (error) {
       if (!(error instanceof StepFailed) || LOST_RESULT_CODES.includes(error.code)) throw error;
-      if ((stepOptions.idempotent ?? stepOptions.compensate) !== undefined)
-        noteDoubt(ctx, toolCallId, error);
+      if ((idempotent ?? compensate) !== undefined) noteDoubt(ctx, toolCallId, error);
       return error;
     }
   }

@@ -165,7 +165,10 @@ it("the model is told that a failed tool with a declared effect is in doubt", as
     inputSchema: z.object({}),
     execute: (): Promise<string> => Promise.reject(new Error("504")),
   });
-  const steps = { pay: { idempotent: true, maxAttempts: 1 }, look: { maxAttempts: 1 } };
+  const steps = {
+    pay: { idempotent: true, maxAttempts: 1 },
+    look: { readOnly: true, maxAttempts: 1 },
+  };
   const agent = anAgent(async (ctx) => {
     const tools = durableTools(ctx, { pay, look: pay }, { steps });
     await generateText({

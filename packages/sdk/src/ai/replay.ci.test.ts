@@ -70,7 +70,10 @@ for (const [way, ask] of Object.entries(ASK)) {
       // With a wait beside it, the run is suspended if the library needs a timer or I/O.
       const agent = anAgent((ctx) =>
         Promise.race([
-          ask(durableModel(ctx, model), durableTools(ctx, tools)),
+          ask(
+            durableModel(ctx, model),
+            durableTools(ctx, tools, { steps: { work: { readOnly: true } } }),
+          ),
           ctx.sleep("z", "1d"),
         ]),
       );
