@@ -8,6 +8,7 @@ import { definitionsOfFolder, definitionsOfServer } from "../import/conductor-de
 import {
   IMPORT_RESULTS,
   importDefinitions,
+  listensToBroker,
   missingSecrets,
   type Imported,
 } from "../import/import-conductor.ts";
@@ -84,6 +85,7 @@ interface ConductorFlags extends Pick<ConnectionFlags, "proxy" | "gatewayHeader"
   readonly dryRun?: true;
   readonly replace?: true;
   readonly runSchedules?: true;
+  readonly runHandlers?: true;
   readonly json?: true;
 }
 
@@ -101,6 +103,7 @@ function conductorCommand(): Command {
     )
     .option("--replace", "overwrite existing definitions that differ")
     .option("--run-schedules", "activate imported schedules (default: paused)")
+    .option("--run-handlers", "activate imported event handlers of brokers (default: inactive)")
     .action(async (flags: ConductorFlags) => {
       const { url, dir, to, address, namespace } = flags;
       if ((url === undefined) === (dir === undefined)) {
@@ -122,9 +125,16 @@ function conductorCommand(): Command {
         isDryRun: flags.dryRun === true,
         isReplacing: flags.replace === true,
         isRunningSchedules: flags.runSchedules === true,
+        isRunningHandlers: flags.runHandlers === true,
       });
       if (flags.json) await writeJson({ items: results });
       else await writeLine(importedText(results, flags.dryRun === true));
+      if (flags.runHandlers !== true && definitions.some(listensToBroker)) {
+        note(
+          "\nNew event handlers of brokers are imported inactive. Deactivate them in Conductor, " +
+            "and then repeat this command with --run-handlers --replace.",
+        );
+      }
       const secrets = from === undefined ? [] : await missingSecrets(from, target);
       if (secrets.length > 0) {
         const commands = secrets

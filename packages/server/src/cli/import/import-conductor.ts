@@ -38,6 +38,8 @@ export interface ImportOptions {
   readonly isReplacing: boolean;
   /** Schedules fire at once. Otherwise they are paused: the old server may still fire them. */
   readonly isRunningSchedules: boolean;
+  /** Handlers of brokers stay active. Otherwise they are inactive: the old server may still get the same messages. */
+  readonly isRunningHandlers: boolean;
 }
 
 /** What a server adds by itself, and what the import changes. */
@@ -65,14 +67,15 @@ export async function importDefinitions(
       (Array.isArray(value) ? value : []).filter(isJsonObject).map((body) => [keyOf(body), body]),
     );
     const twins = Map.groupBy(given, ({ body }) => keyOf(body));
-    for (const definition of given) {
-      const there = present.get(keyOf(definition.body));
+    for (const original of given) {
+      const there = present.get(keyOf(original.body));
+      const definition = options.isRunningHandlers ? original : withoutListening(original, there);
       const whole = kind === "workflow" ? withTaskDefinitions(definition, definitions) : definition;
       const take = (): Promise<string | undefined> =>
         options.isDryRun
           ? check(target, whole)
           : save(target, definition, there !== undefined, options);
-      const { name, body } = definition;
+      const { name, body } = original;
       const isAmbiguous = twins.get(keyOf(body))?.some((twin) => !isSameJson(twin.body, body));
       const saved: Saved =
         isAmbiguous === true
@@ -91,6 +94,21 @@ export async function importDefinitions(
       saved.result === "refused" || needs.some(({ kind }) => kind === "unsupported");
     return { ...saved, runs: isStopped ? "no" : needs.length > 0 ? "after_setup" : "yes", needs };
   });
+}
+
+/** Whether it is an active handler of a broker's queue. A `conductor:` event reaches only the server whose workflow has sent it. */
+export function listensToBroker({ kind, body: { event, active } }: Definition): boolean {
+  const isActive = active === true || active === "true";
+  return kind === "event handler" && isActive && !/^conductor(?::|$)/.test(String(event));
+}
+
+/** Makes a broker's handler inactive, unless it was already activated on the new server. @param there the new server's handler of that name */
+export function withoutListening(
+  definition: Definition,
+  there: Definition["body"] | undefined,
+): Definition {
+  if (!listensToBroker(definition) || there?.["active"] === true) return definition;
+  return { ...definition, body: { ...definition.body, active: false } };
 }
 
 async function presentAfter(target: ConductorApi, results: readonly Saved[]): Promise<Present> {
