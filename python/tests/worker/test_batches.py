@@ -123,6 +123,7 @@ def test_no_item_succeeds_if_around_fails_to_commit(baton):
         for item in items:
             item.succeed()
 
+    transaction.rolls_back = True
     baton.worker([insert], around=transaction)
 
     assert [*map(end_of, enqueue(baton, insert, range(2)))] == ["ConnectionError"] * 2
@@ -226,7 +227,7 @@ def test_only_items_succeed_that_around_has_committed(baton):
     assert sorted(committed) == [1, 2]
 
 
-def test_middleware_that_declares_no_rollback_repeats_no_success(baton, caplog):
+def test_middleware_that_declares_no_rollback_repeats_no_success(baton):
     sent = []
 
     @task(batch={"size": 3}, **ONCE)
@@ -235,11 +236,24 @@ def test_middleware_that_declares_no_rollback_repeats_no_success(baton, caplog):
             sent.append(2 // (2 - item.input))
             item.succeed()
 
-    baton.worker([notify], around=nullcontext)
+    def timed():
+        return nullcontext()
+
+    timed.rolls_back = False
+    baton.worker([notify], around=timed)
 
     assert [*map(end_of, enqueue(baton, notify, range(3)))] == [None, None, "ZeroDivisionError"]
     assert sent == [1, 2]
-    assert "set rolls_back" in caplog.text
+
+
+def test_a_worker_with_batches_refuses_middleware_that_does_not_declare_rollbacks(baton):
+    @task(batch={"size": 3})
+    def insert(items):
+        for item in items:
+            item.succeed()
+
+    with pytest.raises(BatonError, match="needs the attribute rolls_back"):
+        baton.worker([insert], around=nullcontext)
 
 
 def test_no_ordered_item_overtakes_an_invalid_one(baton):

@@ -15,7 +15,6 @@ from ..context import JobContext
 from ..errors import Snooze, refuse
 from ..gen import wire
 from ..tasks import Task
-from ..warn_once import warn_once
 from .attempt import Attempt
 from .chunks import StreamWriter
 from .handler import arguments_of, call_function, result_json
@@ -24,10 +23,6 @@ from .job_log import JobLogger
 _LACKS_KEY = (
     "the job runs alone: its batch key is missing, or inside a large or encrypted value; "
     "take the key from a tag"
-)
-_MAY_ROLL_BACK = (
-    'the batch handler of "{}" has not returned, and its earlier successes count even if `around` '
-    "rolls them back; set rolls_back = True or False on each middleware"
 )
 
 
@@ -140,13 +135,8 @@ class HeldBatch:
         item = self._items.get(attempt)
         if item is None or not item._has_succeeded or self._has_committed:
             return item
-        declared = [getattr(one, "rolls_back", None) for one in attempt.host.around]
-        if any(declared):
-            return None
-        # Most middleware undoes nothing, and a repeat would double the item's effect.
-        if None in declared:
-            warn_once(_MAY_ROLL_BACK.format(attempt.job.task))
-        return item
+        rolls_back = any(getattr(one, "rolls_back", False) for one in attempt.host.around)
+        return None if rolls_back else item
 
     def _arrive(self, serial: int) -> None:
         self._awaited.discard(serial)

@@ -148,9 +148,23 @@ class Settings:
         if new := sorted({*queues} - {*self.hello.queues}):
             self._plain.update(read_options(_PlainOptions, {"queues": [*self.hello.queues, *new]}))
 
+    def _require_rolls_back(self, found: Iterable[object]) -> None:
+        """A wrong guess would either lose the writes of a batch's items, or repeat them."""
+        batched = [one.name for one in found if isinstance(one, Task) and one._batch_handler]
+        for one in self.around:
+            if batched and getattr(one, "rolls_back", None) is None:
+                name = getattr(one, "__name__", type(one).__name__)
+                refuse(
+                    f'the middleware {name} wraps the batch task "{batched[0]}", so it needs the '
+                    "attribute rolls_back. Set it to True if the middleware undoes the handler's "
+                    "writes after an error, as a transaction does, and otherwise to False."
+                )
+
     def add(self, given: Iterable[object]) -> None:
         plain = self._plain
-        found = self._found = _by_name(given, self._found)
+        found = _by_name(given, self._found)
+        self._require_rolls_back(found.values())
+        self._found = found
         self.tasks = {name: one for name, one in found.items() if isinstance(one, Task)}
         self.functions = {name: one for name, one in found.items() if not isinstance(one, Task)}
         self.modules = {name: module_of(one) for name, one in self.tasks.items() if one.is_isolated}
