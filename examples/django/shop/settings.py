@@ -1,7 +1,7 @@
 import os
 
 # With BATON_ADDRESS in the environment, the same project uses a separate server.
-BATON = {"embed": True, "transactional": True}
+BATON = {"embed": True}
 
 INSTALLED_APPS = [
     "django.contrib.admin",

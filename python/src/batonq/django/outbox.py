@@ -76,21 +76,26 @@ def through_outbox(
     """The `Detour` of what is submitted in a transaction."""
     if SUBSTITUTES or not is_in_transaction():
         return None
-    own = default_client()._api.settings if is_set("transactional") else None
+    blocks = getattr(connections[outbox_database()], "atomic_blocks", ())
+    # The transaction of a `TestCase` never commits, and is not one that the calling code has begun.
+    is_of_test = bool(blocks) and all(getattr(one, "_from_testcase", False) for one in blocks)
+    if not is_set("transactional", default=not is_of_test):
+        return None
+    own = default_client()._api.settings
     # The relay serves one namespace of one installation.
-    if own and (own.namespace, own.servers[0].url) == (settings.namespace, settings.servers[0].url):
+    if (own.namespace, own.servers[0].url) == (settings.namespace, settings.servers[0].url):
         entries = [entry_of(settings, kind, one) for one in submissions]
         # A tag of its own would make a repeat another job, which its key refuses.
         return [
             OUTBOX_PREFIX + insert(one) if "idempotencyKey" in one.options else insert_tagged(one)
             for one in entries
         ]
-    blocks = getattr(connections[outbox_database()], "atomic_blocks", ())
-    if not all(getattr(one, "_from_testcase", False) for one in blocks):
+    if not is_of_test:
         warnings.warn(
             f'"{submissions[0].name}" is submitted inside atomic(), but not in its transaction: it '
             "can run before the commit, and also after a rollback. "
-            'Set BATON["transactional"], or submit it with batonq.django.DjangoOutbox().',
+            "Its client has another server or namespace than the outbox, "
+            "so submit it in transaction.on_commit().",
             RuntimeWarning,
             stacklevel=1,
         )

@@ -56,8 +56,8 @@ def embed_options() -> dict[str, Any] | None:
     return given
 
 
-def is_set(name: str) -> bool:
-    value = _read().get(name, False)
+def is_set(name: str, *, default: bool = False) -> bool:
+    value = _read().get(name, default)
     if not isinstance(value, bool):
         raise ImproperlyConfigured(f'BATON["{name}"] must be True or False, got {value!r}')
     return value

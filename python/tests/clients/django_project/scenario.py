@@ -137,8 +137,7 @@ def arguments_are_text():
 
 
 def native_tasks_work():
-    warning = pytest.warns(RuntimeWarning, match="DjangoOutbox")
-    with override_settings(BATON={}), transaction.atomic(), warning:
+    with override_settings(BATON={"transactional": False}), transaction.atomic():
         run = tally.start()
     with transaction.atomic():
         for digit in (7, 8, 9):
@@ -149,7 +148,7 @@ def native_tasks_work():
 
 
 def native_tasks_can_be_transactional():
-    with transaction.atomic():
+    with override_settings(BATON={}), transaction.atomic():
         lost = tasks.count_isolated.enqueue()
         transaction.set_rollback(True)
     with transaction.atomic():
