@@ -36,7 +36,7 @@ import type { TaskDefinition as WireTaskDefinition } from "./gen/baton/v1/worker
 import { makeBulkChanges } from "./jobs/bulk-changes.ts";
 import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
 import { waitExplainer } from "./jobs/explain-wait.ts";
-import { toChangeFilter, toWireFilter } from "./jobs/filter.ts";
+import { refuseUnset, toChangeFilter, toWireFilter, type ChangeFilter } from "./jobs/filter.ts";
 import {
   toErrorGroups,
   toJob,
@@ -366,13 +366,20 @@ export class BatonClient implements Client {
     return written.map((one) => withResult(one, (id, wanted) => this.job(id).result(wanted)));
   }
 
-  /** Submits one job outside a transaction. */
-  async enqueueChild<Output>(request: JobRequest): Promise<JobHandle<Output>> {
+  /** Submits one job outside a transaction. @param keyOf gives the idempotency key of a job that has none */
+  async enqueueChild<Output>(
+    request: JobRequest,
+    keyOf?: (spec: JobSpec) => string,
+  ): Promise<JobHandle<Output>> {
     const { task } = request;
     const spec = await toJobSpec(request);
+    // Before middleware, whose additions can differ between attempts.
+    const idempotencyKey = spec.idempotencyKey === "" ? keyOf?.(spec) : undefined;
+    const keyed = (job: JobSpec): JobSpec =>
+      idempotencyKey === undefined || job.idempotencyKey !== "" ? job : { ...job, idempotencyKey };
     const [submitted] = await this.#throughMiddleware([spec], async ([job = spec]) => [
       await this.#withDefinitions([task], () =>
-        this.#services.values.sendOne(job, this.#submits.send),
+        this.#services.values.sendOne(keyed(job), this.#submits.send),
       ),
     ]);
     assert(submitted !== undefined);
@@ -506,11 +513,14 @@ export class BatonClient implements Client {
     return watchEvents(this.#services, filter, options.afterSequence, options.signal);
   }
 
-  async cancelMany(filter: JobFilter, options: CancelManyOptions = {}): Promise<CancelManyResult> {
+  async cancelMany(
+    filter: ChangeFilter<JobFilter>,
+    options: CancelManyOptions = {},
+  ): Promise<CancelManyResult> {
     const { limit, reason = "" } = options;
     const request = {
       jobId: "",
-      filter: toChangeFilter(filter),
+      filter: toChangeFilter(filter, "cancel"),
       limit,
       reason,
     };
@@ -528,10 +538,13 @@ export class BatonClient implements Client {
     return toView(await this.#ask(this.#services.runs.planRedrive, request));
   }
 
-  async redriveMany(filter: JobFilter, options: LimitOption = {}): Promise<RedriveManyResult> {
+  async redriveMany(
+    filter: ChangeFilter<JobFilter>,
+    options: LimitOption = {},
+  ): Promise<RedriveManyResult> {
     const request = {
       jobId: "",
-      filter: toChangeFilter(filter),
+      filter: toChangeFilter(filter, "redrive"),
       limit: options.limit,
     };
     const { inDoubtCount, ...result } = await this.#call(
@@ -576,8 +589,10 @@ export class BatonClient implements Client {
 
   async dismissRisk(
     kind: string,
-    { name, before }: Parameters<Client["dismissRisk"]>[1] = {},
+    options: Parameters<Client["dismissRisk"]>[1] = {},
   ): Promise<void> {
+    refuseUnset(options, "");
+    const { name, before } = options;
     await this.#ask(this.#services.holds.dismissRisk, { kind, name, before });
   }
 
