@@ -42,11 +42,15 @@ export function describeServices(podman: () => Podman): void {
       assert.equal(await network.stop(server, 75), 0);
     });
 
-    it("starts its embedded PostgreSQL without DATABASE_URL", async (t) => {
+    it("starts its embedded PostgreSQL in a data directory that is named", async (t) => {
       const network = await aNetwork(aStage(t), podman());
       const open = ["--env=BATON_HOST=0.0.0.0", "--env=BATON_ALLOW_UNAUTHENTICATED=true"];
 
-      const server = await network.run(...open, "baton");
+      const server = await network.run(
+        ...open,
+        "--env=BATON_DATA_DIRECTORY=/home/node/.baton",
+        "baton",
+      );
 
       await untilReady(network, "http://server:8080");
       assert.equal(await network.stop(server, 75), 0);

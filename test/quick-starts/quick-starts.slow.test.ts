@@ -6,6 +6,7 @@ import { createServer } from "node:http";
 import { after, before, describe, it } from "node:test";
 
 import { aBrowser, whyNoBrowser } from "../../packages/dashboard/test/a-browser.ts";
+import { temporaryDataDirectory } from "../../packages/server/src/db/embedded/temporary-directory.ts";
 import { aStage, type Stage } from "../stage.ts";
 import { Clone } from "./a-clone.ts";
 
@@ -166,9 +167,12 @@ describe("in a clone", () => {
       const joining = await clone.attempt(`${production} JOIN_ADDR=127.0.0.1:7000 make run-master`);
       // This name resolves to loopback, but Baton cannot know that, and takes it for a public address.
       const plain = await clone.attempt(`${production} BATON_HOST=127.1 make run-master`);
+      const stage = aStage(t);
+      const data = await temporaryDataDirectory("baton-production-");
+      t.after(() => data.remove());
       await clone.start(
-        aStage(t),
-        `${production} BATON_HOST=127.1 BATON_ALLOW_UNENCRYPTED=true make run-master`,
+        stage,
+        `${production} BATON_DATA_DIRECTORY=${data.path} BATON_HOST=127.1 BATON_ALLOW_UNENCRYPTED=true make run-master`,
         SERVER_READY,
       );
 

@@ -4,7 +4,13 @@ import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 
 import { aDirectory } from "../../test/a-directory.ts";
-import { checkCluster, checkTls, refuseLoneServer, refusePlainAddress } from "./check-setup.ts";
+import {
+  checkCluster,
+  checkTls,
+  refuseLoneServer,
+  refusePlainAddress,
+  refuseUnnamedDatabase,
+} from "./check-setup.ts";
 import { loadConfig } from "./load-config.ts";
 import { refuseUnencryptedCredentials } from "./unencrypted.ts";
 
@@ -52,6 +58,27 @@ describe("a server that is told to join a cluster", () => {
       assert.deepEqual(checkCluster(config, 2), []);
     });
   }
+});
+
+describe("a server without DATABASE_URL", () => {
+  it("does not start in production, or in the image", (t) => {
+    const refusal = { code: "invalid_config", message: /Set DATABASE_URL, or set BATON_DATA_DIR/ };
+
+    assert.throws(() => refuseUnnamedDatabase(configOf(t, PRODUCTION), undefined), refusal);
+    assert.throws(() => refuseUnnamedDatabase(configOf(t, {}), "production"), refusal);
+  });
+
+  it("starts in development, or once its storage is chosen", (t) => {
+    const choices: readonly Texts[] = [
+      SHARED,
+      { BATON_DATA_DIRECTORY: "/var/lib/baton" },
+      { STORAGE_BACKEND: "memory" },
+    ];
+
+    refuseUnnamedDatabase(configOf(t, {}), undefined);
+    for (const choice of choices)
+      refuseUnnamedDatabase(configOf(t, { ...PRODUCTION, ...choice }), "production");
+  });
 });
 
 describe("an address without TLS", () => {

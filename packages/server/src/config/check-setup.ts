@@ -1,4 +1,4 @@
-/** Finds settings with which a server is not what its operator expects: part of a cluster, or encrypted. */
+/** Finds settings with which a server is not what its operator expects: durable, part of a cluster, or encrypted. */
 import { AppError } from "../base/errors.ts";
 import type { Finding } from "../base/finding.ts";
 import { isLoopback, type Config } from "./config.ts";
@@ -20,7 +20,34 @@ export function refuseLoneServer({ profile, databaseUrl, compatibility }: JoinCo
   throw new AppError(
     "invalid_config",
     `Production does not start alone, and ${join.from} tells this server to join a cluster. Servers join through their database: ` +
-      "give all of them the same DATABASE_URL. To run a single server with the jobs in its own database, set CONDUCTOR_CLUSTER_BOOTSTRAP=true.",
+      "give all of them the same DATABASE_URL. To run a single server with the jobs in its own database, set CONDUCTOR_CLUSTER_BOOTSTRAP=true and BATON_DATA_DIRECTORY.",
+  );
+}
+
+/**
+ * The default data directory is in the working directory, which a deployment replaces with all its jobs.
+ *
+ * @param nodeEnv the variable `NODE_ENV`, which the image sets to production in every profile
+ * @throws AppError invalid_config
+ */
+export function refuseUnnamedDatabase(
+  {
+    profile,
+    databaseUrl,
+    dataDirectory,
+    compatibility,
+  }: JoinConfig & Pick<Config, "dataDirectory">,
+  nodeEnv: string | undefined,
+): void {
+  const isChosen =
+    (databaseUrl ?? dataDirectory) !== undefined || compatibility.isTemporary === true;
+  if (isChosen || (profile !== "production" && nodeEnv !== "production")) return;
+  const cause = profile === "production" ? "The profile" : "NODE_ENV";
+  throw new AppError(
+    "invalid_config",
+    `Production does not start without a database. ${cause} is production and DATABASE_URL is missing, so jobs would be stored ` +
+      "on a disk that a deployment may replace. Set DATABASE_URL, or set BATON_DATA_DIRECTORY to a persistent directory. " +
+      "If this server has run without both, its data is in .baton, or below /var/lib/baton.",
   );
 }
 

@@ -156,7 +156,7 @@ const SETTINGS = {
   }),
   BATON_DATA_DIRECTORY: optionalText.meta({
     description:
-      "Data directory of the embedded PostgreSQL. Default: .baton in the current directory.",
+      "Data directory of the embedded PostgreSQL. Default: .baton in the current directory. Production needs this setting or DATABASE_URL.",
     otherKeys: ["cluster.data_dir"],
   }),
   BATON_HOST: someText.default("127.0.0.1").describe("Address on which HTTP and gRPC listen."),

@@ -5,7 +5,12 @@ import { socketFolder } from "../api/grpc/workers/private-door.ts";
 import { requireFreePorts } from "../api/ports.ts";
 import { ServerTls } from "../api/server-tls.ts";
 import { AppError } from "../base/errors.ts";
-import { checkTls, refuseLoneServer, refusePlainAddress } from "../config/check-setup.ts";
+import {
+  checkTls,
+  refuseLoneServer,
+  refusePlainAddress,
+  refuseUnnamedDatabase,
+} from "../config/check-setup.ts";
 import type { TlsFiles } from "../config/config.ts";
 import type { Profile } from "../config/settings.ts";
 import { refuseUnencryptedCredentials } from "../config/unencrypted.ts";
@@ -29,6 +34,7 @@ export async function prepareProcess({
   if (sockets === undefined) {
     refuseLoneServer(config);
     refusePlainAddress(config);
+    refuseUnnamedDatabase(config, process.env["NODE_ENV"]);
     await requireFreePorts(config);
     for (const { check, message, remedy } of checkTls(config))
       logger.warn({ check }, `${message} ${remedy}`);
