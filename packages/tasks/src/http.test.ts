@@ -231,6 +231,30 @@ describe("http, status", () => {
   });
 });
 
+describe("http, a POST that is redirected", () => {
+  for (const status of [301, 302]) {
+    it(`fails after ${status} and names the new URL, unless a GET is asked for`, async () => {
+      const seen: (string | undefined)[] = [];
+      await using server = await localServer((request, response) => {
+        if (request.url === "/old") response.writeHead(status, { location: "/new" });
+        else seen.push(request.method);
+        response.end();
+      });
+      const post = { url: `${server.origin}/old`, method: "POST", body: { sku: 1 } };
+
+      await assert.rejects(
+        run(aTask(), post),
+        endsForGood("http_status", /redirects to \S+\/new\./),
+      );
+      assert.equal(seen.length, 0);
+
+      await run(aTask(), { ...post, redirectPostAsGet: true });
+      await run(aTask(), { ...post, lenient: true });
+      assert.deepEqual(seen, ["GET", "GET"]);
+    });
+  }
+});
+
 describe("http, lenient", () => {
   it("sends no body with a GET, numbers in headers as text, and no header that is null", async () => {
     const { request, body } = await seen({

@@ -109,7 +109,7 @@ const input = z
       .boolean()
       .default(false)
       .describe(
-        "Drop the body of a GET, retry after any unexpected status, and return JSON if the body is JSON, else text.",
+        "Drop the body of a GET, imply redirectPostAsGet, retry after any unexpected status, and return JSON if the body is JSON, else text.",
       ),
     allowGetBody: z
       .boolean()
@@ -141,6 +141,12 @@ const input = z
       .max(REDIRECTS_MAX)
       .default(REDIRECTS_MAX_DEFAULT)
       .describe("Redirects to follow, at most 20; with 0 the redirect is the response."),
+    redirectPostAsGet: z
+      .boolean()
+      .default(false)
+      .describe(
+        "Follow a 301 or 302 after a POST with a GET without the body, instead of failing.",
+      ),
   })
   .refine(
     ({ body, bodyBase64 }) => body === undefined || bodyBase64 === undefined,
@@ -170,6 +176,7 @@ export function httpTask(network: Network) {
         readTimeoutMs: request.readTimeoutMs,
         responseBytesMax: request.responseBytesMax,
         redirectsMax: request.redirectsMax,
+        redirectPostAsGet: request.redirectPostAsGet || request.lenient,
         signal: ctx.signal,
       });
       if (!isExpected(response.status, request.expectedStatuses)) {

@@ -369,7 +369,11 @@ describe("createNetwork, redirects", () => {
       });
 
       await createNetwork(PRIVATE).request(
-        aRequest(`${server.origin}/a`, { method: "POST", body: Buffer.from("payload") }),
+        aRequest(`${server.origin}/a`, {
+          method: "POST",
+          body: Buffer.from("payload"),
+          redirectPostAsGet: status < 303,
+        }),
       );
 
       assert.deepEqual(await seen.promise, [method, method === "POST" ? "payload" : ""]);

@@ -62,6 +62,8 @@ export interface BoundedRequest {
   readonly overflow?: "fail" | "truncate" | undefined;
   /** 0: a redirect is the response. */
   readonly redirectsMax: number;
+  /** Follows a 301 or 302 after a POST with a GET, which has no body. Otherwise the request fails. @default false */
+  readonly redirectPostAsGet?: boolean | undefined;
   readonly signal: AbortSignal;
   /** Called before each request, the first one and each redirect. What it throws ends the request. */
   readonly beforeHop?: ((url: URL) => Promise<void>) | undefined;
@@ -203,6 +205,16 @@ async function sendHop(
     const next = request.redirectsMax === 0 ? undefined : nextHop(hop, response);
     if (next !== undefined) {
       response.body.on("error", () => {}).destroy();
+      // Only a 303 says that the server has processed the POST.
+      const losesPost = next.method !== hop.method && response.statusCode !== 303;
+      if (losesPost && request.redirectPostAsGet !== true) {
+        throw fatal(
+          "http_status",
+          `${shown(hop.url)} answered a POST with ${response.statusCode}, and redirects to ${shown(next.url)}. ` +
+            "Following it would send a GET without the body. If the address has moved, use the new URL. " +
+            "If the server redirects after it has processed the POST, set redirectPostAsGet.",
+        );
+      }
       return next;
     }
     const { statusCode: status, headers } = response;
