@@ -433,3 +433,25 @@ describe("data_analysis, bounds", () => {
     while ((await temporaryFolders()).length > before.length) await new Promise(setImmediate);
   });
 });
+
+describe("data_analysis, a table that can be read in several ways", () => {
+  const count = (text: string, csv: object = {}) =>
+    ask("select count(*) as n from data", { source: { text }, csv });
+
+  for (const [text, option, csv, n] of [
+    ["ada\nbob\ncid\n", /csv.hasHeader/, { hasHeader: false }, 3],
+    ["day,n\n01/05/2026,1\n02/01/2026,7\n", /csv.dateFormat/, { dateFormat: "MM/DD/YYYY" }, 2],
+    ["item,n\ntea,1\ncup,2\nTotal,3\n", /csv.skipLastRows/, { skipLastRows: 1 }, 2],
+  ] as const) {
+    it(`has no result until an option settles ${JSON.stringify(text)}`, async () => {
+      await assert.rejects(count(text), endsForGood("analysis_failed", option));
+
+      assert.deepEqual((await count(text, csv)).rows, [{ n }]);
+    });
+  }
+
+  it("is read if its header or its values settle it", async () => {
+    for (const text of ["Name\nada\nbob\n", "to\na@b.example\nc@d.example\n", "1,2\n3,4\n"])
+      assert.deepEqual((await count(text)).rows, [{ n: 2 }]);
+  });
+});

@@ -16,8 +16,9 @@ import { identifier, quoted, type AnalysisSession, type Reader } from "./session
 import { bounded, type SourceFile } from "./source-file.ts";
 
 const SAMPLE_ROWS = 2_000;
+const AMBIGUITIES_SHOWN_MAX = 10;
 
-/** @throws TableError */
+/** @throws TableError, also for a table that is ambiguous */
 export async function tableReader(
   session: AnalysisSession,
   source: SourceFile,
@@ -30,17 +31,29 @@ export async function tableReader(
     );
   }
   const sample = await profileTable(file, SAMPLE_ROWS);
-  const rowCount = sample.isComplete ? undefined : await countIfClean(session, source, sample);
+  // Later rows can settle what the sample leaves open.
+  const isSettled = ambiguitiesOf(sample).length === 0;
+  const rowCount =
+    sample.isComplete || !isSettled ? undefined : await countIfClean(session, source, sample);
   if (rowCount !== undefined)
     return readerOf(
       { ...sample, rowCount },
       original(source, file.layout, columnsOf(sample.columns)),
     );
   const table = sample.isComplete ? sample : await profileTable(file);
+  const ambiguities = ambiguitiesOf(table);
+  if (ambiguities.length > 0)
+    throw new TableError(
+      `The table is ambiguous. ${ambiguities.slice(0, AMBIGUITIES_SHOWN_MAX).join(" ")}`,
+    );
   await pipeline(bounded(cleanText(table)), createWriteStream(source.copyPath));
   const sql = `read_csv(${quoted(source.copyPath)}, auto_detect = false, header = false, delim = ',',
     quote = '"', escape = '"', ${columnsOf(table.columns)})`;
   return readerOf(table, sql);
+}
+
+function ambiguitiesOf({ warnings }: Table): readonly string[] {
+  return warnings.filter(({ isAmbiguity }) => isAmbiguity).map(({ message }) => message);
 }
 
 function readerOf(table: Table, sql: string): Reader {

@@ -69,6 +69,24 @@ export function looksLikeHeader({ cells }: CsvRecord, rows: readonly CsvRecord[]
   return hasOnlyNames(cells) && !isLikeBelow && !typed.some(({ cell }) => isMissing(cell));
 }
 
+/** What people often call a column. */
+const COLUMN_NAME =
+  /^(?:(?:.*[ _-]|first|last|full|nick|user|file|host)?(?:name|id|e-?mail|code|key|number|url)|user|login|account|customer|client|company|tenant|team|product|item|sku|order|title|label|tag|category|type|kind|status|state|city|country|region|language|address|phone|domain|host|path|file|slug|word|keyword|query|prompt|question|text|note|comment|message|description|value|price|amount|date|day|version|task|input(?:\..+)?)s?$/i;
+/** Names of columns seldom have these. */
+const VALUE_MARK = /[\d@]|:\/\//;
+
+/** A single column in which nothing tells the first value from the others, as in a list of names. */
+function isPlainList({ cells }: CsvRecord, rows: readonly CsvRecord[]): boolean {
+  const [name = ""] = cells;
+  if (cells.length > 1 || COLUMN_NAME.test(name) || /^[a-z]+(?:Id|Name)$/.test(name)) return false;
+  const below = rows
+    .map((row) => row.cells[0] ?? "")
+    .filter((one) => one !== "" && !isMissing(one));
+  const typed = below.filter((one) => isTyped(one) || /^(?:true|false|yes|no)$/i.test(one));
+  const areAllMarked = below.length > 0 && below.every((one) => VALUE_MARK.test(one));
+  return typed.length * 2 <= below.length && (!areAllMarked || VALUE_MARK.test(name));
+}
+
 /** In brackets, with a symbol, a ratio, the format of a date, or a common name. */
 const UNIT =
   /^[([][^\d]\D*\d?[)\]]$|^\D{0,6}[\p{Sc}%‰°²³]\D{0,6}$|^\p{L}{1,4}\/\p{L}{1,4}\d?$|^[dmy]{2,4}[-./][dmy./-]+$|^(?:in )?(?:[kcmµ]?[glmsw]|h|min|sec|days|hours|years|lbs?|kwh|[kmg]b|pcs|stk|units|count|eur|usd|gbp|chf|jpy)\.?$/iu;
@@ -112,6 +130,8 @@ export function* headerWarnings(
     const mayBeHeader =
       first.line === title.line + 1 &&
       title.cells.length === 1 &&
+      !title.cells.some((cell) => cell.startsWith("#TYPE ")) &&
+      !first.cells.some((cell) => COLUMN_NAME.test(cell)) &&
       !others.some(({ cells }) => cells.some(isTyped));
     const mayBeRow = titles.some(
       (one) => filledCountOf(one) > 1 && filledCountOf(one) * 2 > filledCountOf(first),
@@ -121,13 +141,19 @@ export function* headerWarnings(
     const message = `Skipped the text above the header on line ${first.line}, starting with ${start}. Set ${nameOf("skipRows")} to choose the header${orElse}.`;
     yield { message, isAmbiguity: mayBeHeader || mayBeRow };
   }
-  if (options.hasHeader === undefined && (!hasHeader || second === undefined)) {
+  if (options.hasHeader === undefined && hasHeader && isPlainList(first, others)) {
+    yield {
+      message: `Line ${first.line} has ${shown(first.cells[0] ?? "")}, which may be the header or the first value. Set ${nameOf("hasHeader")} to say whether it is the header.`,
+      isAmbiguity: true,
+    };
+  } else if (options.hasHeader === undefined && (!hasHeader || second === undefined)) {
     const what = hasHeader
       ? "is read as the header, and no row follows"
       : "looks like data, so the columns are named column0 and so on";
     yield {
       message: `Line ${first.line} ${what}. Set ${nameOf("hasHeader")} to say whether it is the header.`,
-      isAmbiguity: !hasHeader,
+      isAmbiguity: false,
+      lacksNames: !hasHeader,
     };
   }
   if (hasHeader && second !== undefined && options.skipFirstRows === undefined) {

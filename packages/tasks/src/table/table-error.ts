@@ -15,6 +15,8 @@ export interface TableWarning {
   readonly message: string;
   /** The table can be read in another way that gives other values. */
   readonly isAmbiguity: boolean;
+  /** No row is left out, but the columns have no names. A query can use that, and the input of a job cannot. */
+  readonly lacksNames?: boolean;
 }
 
 export const NO_ROWS = "The table has no rows.";

@@ -50,12 +50,12 @@ async function sheetAsCsv(request: TableRequest): Promise<Omit<TableFile, "text"
   const read = await readSheet(request.bytes, { sheet, decimal }, request.signal);
   const warnings: TableWarning[] = [];
   if (sheet === undefined && read.others.length > 0) {
-    const message = `The workbook has several sheets: ${shown(read.name)} is read, and not ${read.others.map(shown).join(", ")}. Set ${request.nameOf("sheet")}.`;
+    const message = `The workbook has several sheets: ${[read.name, ...read.others].map(shown).join(", ")}. Set ${request.nameOf("sheet")}.`;
     warnings.push({ message, isAmbiguity: true });
   }
   if (read.hasUnsavedFormulas) {
     const message =
-      "The workbook has formulas without saved values, which are read as empty. Save it with a spreadsheet program.";
+      "The workbook has formulas without saved values. Save it with a spreadsheet program.";
     warnings.push({ message, isAmbiguity: true });
   }
   // Not detected as in CSV: a comma would then make thousands of the cell with the number 1.234.

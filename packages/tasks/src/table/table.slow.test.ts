@@ -183,11 +183,8 @@ describe("values of a table", () => {
     [
       ["order,n\n1000,1\n#1001,2\n1002,3", [1, 2, 3], /"#1001" on line 3/],
       ["name;price;quantity\nA;9,50;1.200\nB;10,25;7", [1200, 7]],
-      ["name;n\nA;1.200\nB;7", [1.2, 7], /"1.200" on line 2.* Set csv.decimal/],
       ["name;n\nA;1.200\nB;7", [1200, 7], undefined, { decimal: "," }],
       ["name,n\nA,1.200\nB,7", [1.2, 7]],
-      ['name,n\nA,"1,200"\nB,7', [1200, 7], /"1,200" on line 2.* Set csv.decimal/],
-      ['ids,n\n"1,2",1.200', [1200], /"1.200" on line 2.* Set csv.decimal/],
       ["price\n9,50\n10,25", [9.5, 10.25]],
       ["id\n89490200001234567891\n2", ["89490200001234567891", "2"]],
       ["id\n9007199254740993\n2", ["9007199254740993", 2]],
@@ -205,18 +202,15 @@ describe("values of a table", () => {
       ["paid\nYes\nno", [true, false]],
       ["n\n9\n#DIV/0!", ["9", "#DIV/0!"], /"#DIV\/0!" on line 3 is not a number/],
       ["n\n$9\n$10", ["$9", "$10"], /"\$9" on line 2 is not a number/],
-      ["day\n01/05/2026\n02/10/2026", ["2026-05-01", "2026-10-02"], /ambiguous.*csv.dateFormat/],
       ["day\n01/05/2026", ["2026-01-05"], undefined, { dateFormat: "MM/DD/YYYY" }],
       ["day\n01/05/26", ["2026-01-05"], undefined, { dateFormat: "%m/%d/%y" }],
       ["paid,day\n12/25/2026,01/05/2026", ["2026-01-05"]],
-      ["day\n05/01/26\n25/03/26", ["2026-01-05", "2026-03-25"], /"05\/01\/26".*csv.dateFormat/],
       ['day\n5 Jan 2026\n"March 7, 2026"', ["2026-01-05", "2026-03-07"]],
       ["day\n2026-02-28\n2026-02-30", ["2026-02-28", "2026-02-30"], /line 3 is not a date/],
       ["at\n1/25/2026 12:05 AM", ["2026-01-25T00:05:00"]],
       ["at\n2026-01-05T10:00:00+0100", ["2026-01-05T09:00:00.000Z"]],
       ["2025,2026\n1,2", [2]],
       ["1,2\n3,4", [2, 4], /Line 1 looks like data.*csv.hasHeader/],
-      ["name,n\nA,1\nB,2\nTotal,3", [1, 2, 3], /Line 4 .* total.*csv.skipLastRows/],
       ["name,n\nA,1\nEnd of report", [1], undefined, { skipLastRows: 1 }],
       ["name,age,city\nAnn,25,Rome\nBob,30\nCid,35,Oslo", ["Rome", null, "Oslo"]],
       ["name;age;city\r\nAnn;25\r\nBob;30;Rome\r\nCid;35\r\n", [null, "Rome", null]],
@@ -243,24 +237,12 @@ describe("values of a table", () => {
       ["n,name\n1, A ", [" A "], undefined, { trim: false }],
       ['n,name\n1,"say \\"hi\\""', ['say "hi"']],
       ["Report\n\nn\n1\n2", [1, 2], /Skipped .*"Report"/],
-      ["Report\n\nemail\na@b.c", ["email", "a@b.c"], /may be a title above line 3.*csv.skipRows/],
       [",,\n,name,n\n,A,1", [1]],
       ["a@x.com\nb@x.com", ["a@x.com", "b@x.com"], /Line 1 looks like data/],
       ["Ann,n/a\nBob,5", [null, 5], /Line 1 looks like data/],
       ["name,n", [], /no row follows/],
       ["#TYPE Process\nName\na", ["a"], /Skipped/],
-      ["name\nSmith, John\nDoe, Jane", ["Jane"], /csv.delimiter to a tab/],
       ["name\nSmith, John", ["Smith, John"], undefined, { delimiter: "\t" }],
-      ["Konto;DE12\nZeitraum;Januar\n\nDatum;Betrag\n13.01.2026;1,50", [1.5], /header on line 4/],
-      ["Report,,\nFrom,2026-01-01,\nname,n,price\na,1,2.5", [2.5], /header on line 3/],
-      [
-        "item;n\na;1\nb;2\nGesamtergebnis;3\nSource: x;",
-        [1, 2, 3, null],
-        /Line 4 .* total.* to 2 /,
-      ],
-      ["item,n\na,1\nb,2\n,3", [1, 2, 3], /Line 4 .* total/],
-      ['price,tags\n1.5,"1,2"', [1.2], /"1,2" on line 2.*csv.types/],
-      ["code\n12E3\n1234", [12_000, 1234], /"12E3" on line 2.*csv.types/],
       ["version\n1.10\n1.1", ["1.10", "1.1"]],
       ["a,n\nx,1\n\u001A", [1]],
       ["", [], /no header and no rows/, { hasHeader: false }],
@@ -278,12 +260,6 @@ describe("values of a table", () => {
       ["date\n46037", [46_037], undefined, { types: { date: "number" } }],
       ["salary,updates,time_ms\n46037,46037,46037", [46_037]],
       ["paid\n46037\n12", [46_037, 12]],
-      [
-        "id,n,price\n,-,$\nA,7,1.5",
-        ["$", "1.5"],
-        /Line 2 may be a row of units.*csv.skipFirstRows/,
-      ],
-      ["id,weight\ntext,[kg]\nA,7", ["[kg]", "7"], /Line 2 may be a row of units/],
       ["id,n\n,-\nA,7", [null, 7], /Line 2 may be a row of units/],
       ["id,n\nA,-\nB,7", [null, 7]],
       ["id,n,price\n,-,$\nA,7,1.5", [1.5], undefined, { skipFirstRows: 1 }],
@@ -294,6 +270,30 @@ describe("values of a table", () => {
 
       assert.deepEqual(column(result), expected);
       assert.match(result.warnings.join("\n"), warning ?? /^$/);
+    });
+  }
+
+  const ambiguous: readonly (readonly [string, RegExp])[] = [
+    ["name;n\nA;1.200\nB;7", /"1.200" on line 2.* Set csv.decimal/],
+    ['name,n\nA,"1,200"\nB,7', /"1,200" on line 2.* Set csv.decimal/],
+    ['ids,n\n"1,2",1.200', /"1.200" on line 2.* Set csv.decimal/],
+    ["day\n01/05/2026\n02/10/2026", /ambiguous.*csv.dateFormat/],
+    ["day\n05/01/26\n25/03/26", /"05\/01\/26".*csv.dateFormat/],
+    ["name,n\nA,1\nB,2\nTotal,3", /Line 4 .* total.*csv.skipLastRows/],
+    ["Report\n\nemail\na@b.c", /may be a title above line 3.*csv.skipRows/],
+    ["name\nSmith, John\nDoe, Jane", /csv.delimiter to a tab/],
+    ["Konto;DE12\nZeitraum;Januar\n\nDatum;Betrag\n13.01.2026;1,50", /header on line 4/],
+    ["Report,,\nFrom,2026-01-01,\nname,n,price\na,1,2.5", /header on line 3/],
+    ["item,n\na,1\nb,2\n,3", /Line 4 .* total/],
+    ['price,tags\n1.5,"1,2"', /"1,2" on line 2.*csv.types/],
+    ["code\n12E3\n1234", /"12E3" on line 2.*csv.types/],
+    ["id,weight\ntext,[kg]\nA,7", /Line 2 may be a row of units/],
+    ["item;n\na;1\nb;2\nGesamtergebnis;3\nSource: x;", /Line 4 .* total.* to 2 /],
+    ["id,n,price\n,-,$\nA,7,1.5", /Line 2 may be a row of units.*csv.skipFirstRows/],
+  ];
+  for (const [text, message] of ambiguous) {
+    it(`refuses ${JSON.stringify(text)} as ambiguous`, async () => {
+      await assert.rejects(analyse(text), refused(message));
     });
   }
 
@@ -361,8 +361,6 @@ describe("a large table", () => {
     "A,1,2.5,2026-01-06,5",
     " A ,1,2.5,2026-01-06,",
     '"A\r\nB",1,2.5,2026-01-06,\r',
-    ",7,2.5,,",
-    "Total,7,2.5,,",
     ",,,,\n  \nA,1,2.5,2026-01-06,",
   ];
   for (const end of ends) {
@@ -388,6 +386,12 @@ describe("a large table", () => {
   ]) {
     it(`refuses ${JSON.stringify(end)} at its end`, async () => {
       await assert.rejects(analyse(`${START}${end}\n`), refused(/^Line 9002 /));
+    });
+  }
+
+  for (const end of [",7,2.5,,", "Total,7,2.5,,"]) {
+    it(`refuses ${JSON.stringify(end)} at its end as a possible total`, async () => {
+      await assert.rejects(analyse(`${START}${end}\n`), refused(/Line 9002 may be a total/));
     });
   }
 
@@ -440,11 +444,16 @@ describe("a workbook", () => {
     return Buffer.from(zipSync(parts));
   }
 
-  it("gives its first sheet, and names the others", async () => {
-    const { rows, warnings } = await analyse(await aWorkbook(), { format: "xlsx" });
+  const ORDERS = { format: "xlsx", csv: { sheet: "Orders" } };
+
+  it("needs a choice among several sheets", async () => {
+    const { rows } = await analyse(await aWorkbook(), ORDERS);
 
     assert.deepEqual(rows, [{ zip: "01234", price: 1.234, at: "2026-01-05T10:20:30", paid: true }]);
-    assert.match(warnings.join("\n"), /"Orders" is read, and not "Notes". Set csv.sheet/);
+    await assert.rejects(
+      analyse(await aWorkbook(), { format: "xlsx" }),
+      refused(/several sheets: "Orders", "Notes". Set csv.sheet/),
+    );
   });
 
   it("gives the sheet that is asked for", async () => {
@@ -466,14 +475,13 @@ describe("a workbook", () => {
     assert.deepEqual([column(asked), asked.warnings], [[39.95, 1149.5], []]);
   });
 
-  it("shows errors and formulas without a value", async () => {
+  it("shows errors, and refuses formulas without a value", async () => {
     const price = /<c r="B4".*?<\/c>/;
     const error = await changed((xml) => xml.replace(price, '<c r="B4" t="e"><v>#REF!</v></c>'));
     const formula = await changed((xml) => xml.replace(price, '<c r="B4"><f>1+1</f><v></v></c>'));
 
-    assert.equal((await analyse(error, { format: "xlsx" })).rows[0]?.["price"], "#REF!");
-    const { warnings } = await analyse(formula, { format: "xlsx" });
-    assert.match(warnings.join("\n"), /formulas without saved values/);
+    assert.equal((await analyse(error, ORDERS)).rows[0]?.["price"], "#REF!");
+    await assert.rejects(analyse(formula, ORDERS), refused(/formulas without saved values/));
   });
 });
 

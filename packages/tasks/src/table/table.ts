@@ -1,6 +1,6 @@
 /**
  * Reads a table from CSV or xlsx, as people and spreadsheets save it. Skipped lines and guessed values give an error or a
- * warning, but a first row of plain words is always taken as the header. The file is read twice: for the types, and for the values.
+ * warning, and callers refuse a table with an ambiguity. The file is read twice: for the types, and for the values.
  */
 import { chooseTypes, readingsOf, type Column, type ProfiledColumn } from "./choose-types.ts";
 import { ColumnProfile } from "./column-profile.ts";

@@ -86,6 +86,7 @@ describe("files", () => {
   });
 
   const refused = {
+    "ada\nbob\ncid\n": /ambiguous.*--no-header/,
     "day\n01/05/2026\n": /ambiguous.*--date-format/,
     "name,n\nAnn,1\nSmith, Cid,3\n": /Line 3 has 3 values/,
     "name,n\nAnn,1\nBob,2\nTotal,3\n": /may be a total.*--skip-last-rows/,

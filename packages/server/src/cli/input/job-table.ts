@@ -28,7 +28,7 @@ export async function openJobTable(
     throw asFileError(source.path, error);
   });
   const ambiguities = table.warnings
-    .filter(({ isAmbiguity }) => isAmbiguity)
+    .filter(({ isAmbiguity, lacksNames }) => isAmbiguity || lacksNames === true)
     .map(({ message }) => message);
   if (ambiguities.length > 0)
     throw new CliError("invalid_file", `${source.path} is ambiguous. ${ambiguities.join(" ")}`, {
