@@ -33,6 +33,7 @@ describe("a definition as YAML", () => {
   });
 
   it("names a tab or a no-break space, and its line", () => {
+    assert.throws(() => readYaml("zip: 01234"), /Line 1 has a value that YAML changes/);
     assert.throws(() => readYaml("a:\n\tb: 1"), /Line 2 has a tab/);
     assert.throws(() => readYaml("a:\n\u00A0\u00A0b: 1"), /Line 2 has a no-break space/);
     assert.deepEqual(readYaml(yamlText('{"a":"b\u00A0"}')), { a: "b\u00A0" });

@@ -27,7 +27,15 @@ export function readYaml(text: string): object {
   const document = parseDocument(text);
   const lineAt = (offset: number): number => text.slice(0, offset).split("\n").length;
   visit(document, {
-    Scalar: (_key, { type, range }) => {
+    Scalar: (_key, { type, range, source = "", value, comment }) => {
+      const isChanged =
+        typeof value === "number"
+          ? /^(?:-?0\d|\+)/.test(source)
+          : typeof value !== "boolean" && /^[\da-f]{3,8}$|^\d/i.test(comment ?? "");
+      if (type === "PLAIN" && range && isChanged)
+        throw new Error(
+          `Line ${lineAt(range[0])} has a value that YAML changes. Put it in quotes.`,
+        );
       const found =
         type === "PLAIN" && range && HIDDEN_IN_VALUE.exec(text.slice(range[0], range[1]));
       if (!found) return;

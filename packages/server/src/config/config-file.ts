@@ -35,10 +35,12 @@ const OWN_KEYS: readonly string[] = [
  */
 export function readConfigFile(file: string, environment: Environment): FileSettings {
   const bytes = bytesOf(file);
-  const content = readSettingsFile(file, bytes, true);
+  const content = readSettingsFile(file, bytes, { isAllText: true });
   const leaves = [...leavesOf(content.value, file)];
   // Settings of plugins keep their structure, and have the types of YAML.
-  const typed = leaves.some(([key]) => key === PLUGINS) ? readSettingsFile(file, bytes) : undefined;
+  const typed = leaves.some(([key]) => key === PLUGINS)
+    ? readSettingsFile(file, bytes, { acceptsAmbiguities: true })
+    : undefined;
   const otherKeys = new Set(
     leaves.map(([key]) => key.toLowerCase()).filter((key) => OTHER_KEYS.has(key)),
   );
@@ -67,6 +69,9 @@ export function readConfigFile(file: string, environment: Environment): FileSett
   }
   const above = (line: number): string | undefined =>
     leaves.findLast(([key]) => content.placeOf(key).line <= line)?.[0];
+  const changed = typed?.ambiguities.find(({ line }) => above(line) === PLUGINS);
+  if (changed !== undefined)
+    throw invalid(file, `line ${changed.line}: YAML changes this value; put it in quotes`);
   const warnings = [
     ...content.warnings,
     // Without the value, which may be a secret.

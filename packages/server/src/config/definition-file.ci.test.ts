@@ -46,23 +46,30 @@ describe("a definition file", () => {
     );
   });
 
-  it("has a warning for each value that YAML changes", () => {
+  it("is refused for each value that YAML changes", () => {
     const text =
       "zip: 01234\nphone: +4915112345678\nsha: 1234e56\nv: 1.10\ntitle: Order #5\nid: 1234567890123456789\nprice: 9.50 # net\nc: NO\ncolor: #ff0000\nl: { amount: 1,50 }\n";
 
-    const { warnings, definitions } = read(text);
+    const { problems, definitions } = read(text);
 
+    assert.equal(definitions.length, 0);
     assert.deepEqual(
-      warnings.map(({ line }) => line),
+      problems.map(({ line }) => line),
       [1, 2, 3, 4, 5, 9, 10],
     );
     assert.equal(
-      warnings.map(problemText)[0],
-      "a.yaml:1:6: 01234 is read as the number 1234; put it in quotes to keep it as text",
+      problems.map(problemText)[0],
+      "a.yaml:1:6: 01234 is read as the number 1234; put it in quotes to keep it as text, or write the number plainly",
     );
-    assert.match(
-      JSON.stringify(definitions[0]?.value),
-      /"id":1234567890123456789,"price":9.50,"c":"NO"/,
+  });
+
+  it("is read where its values have one meaning", () => {
+    const text =
+      'id: 1234567890123456789\nprice: 9.50 # net\nc: NO\nzip: "01234"\nmode: 0o17\ntries: 3 #3 at most\n';
+
+    assert.equal(
+      JSON.stringify(read(text).definitions[0]?.value),
+      '{"id":1234567890123456789,"price":9.50,"c":"NO","zip":"01234","mode":15,"tries":3}',
     );
   });
 

@@ -32,15 +32,19 @@ export interface DefinitionFile {
   /** None if there is a problem. Empty documents are left out. */
   readonly definitions: readonly Definition[];
   readonly problems: readonly FileProblem[];
-  /** Where YAML changes what was typed. */
+  /** Where YAML may not read what was meant. */
   readonly warnings: readonly FileProblem[];
+  /** Values that YAML changes, such as 01234. Only with `acceptsAmbiguities`: otherwise they are problems. */
+  readonly ambiguities: readonly FileProblem[];
 }
 
-interface DefinitionOptions {
+export interface DefinitionOptions {
   /** Keeps all values as the text that was typed: 1.10 is then a name, and no number. */
   readonly isAllText?: boolean;
   /** Takes YAML in a file that is named .json. */
   readonly isAnyName?: boolean;
+  /** For a file of which the caller uses only a part. */
+  readonly acceptsAmbiguities?: boolean;
 }
 
 /** A short text with aliases of aliases can mean gigabytes. */
@@ -64,6 +68,7 @@ export function readDefinitions(
     definitions: [],
     problems,
     warnings: [],
+    ambiguities: [],
   });
   try {
     const text = decodeText(bytes);
@@ -99,6 +104,10 @@ export function readDefinitions(
     const pasted = isJson ? [] : pastedRemarks(text, documents);
     if (faults.length > 0) return refuse(...placed([...pasted, ...faults]));
     const remarks = isJson ? [] : documents.flatMap(keepTyped);
+    const ambiguities = placed(remarks.filter(({ isAmbiguity }) => isAmbiguity === true));
+    if (ambiguities.length > 0 && options.acceptsAmbiguities !== true)
+      return { ...refuse(), problems: ambiguities };
+    const others = remarks.filter(({ isAmbiguity }) => isAmbiguity !== true);
     const definitions = documents
       .map((document): Definition => ({
         value: withoutSchema(
@@ -107,7 +116,7 @@ export function readDefinitions(
         placeOf: (field) => placeAt(offsetOf(document, field)),
       }))
       .filter(({ value }) => value !== null && value !== "");
-    return { definitions, problems: [], warnings: placed([...pasted, ...remarks]) };
+    return { definitions, problems: [], warnings: placed([...pasted, ...others]), ambiguities };
   } catch (error) {
     const message = /alias count/i.test(reasonOf(error))
       ? `has aliases that repeat its parts more than ${ALIASES_MAX} times`
@@ -122,10 +131,10 @@ export function readDefinitions(
 export function readSettingsFile(
   file: string,
   bytes: Buffer,
-  isAllText = false,
-): Definition & Pick<DefinitionFile, "warnings"> {
-  const { definitions, problems, warnings } = readDefinitions(file, bytes, {
-    isAllText,
+  options: DefinitionOptions = {},
+): Definition & Pick<DefinitionFile, "warnings" | "ambiguities"> {
+  const { definitions, problems, warnings, ambiguities } = readDefinitions(file, bytes, {
+    ...options,
     isAnyName: true,
   });
   const [only = EMPTY, second] = definitions;
@@ -133,7 +142,7 @@ export function readSettingsFile(
     second === undefined
       ? problems[0]
       : { file, ...second.placeOf(""), message: "starts a second document; use one" };
-  if (problem === undefined) return { ...only, warnings };
+  if (problem === undefined) return { ...only, warnings, ambiguities };
   throw new AppError("invalid_config", problemText(problem), { file });
 }
 

@@ -76,18 +76,15 @@ describe("loadConfig", () => {
     assert.equal(config.serverName, "${PASSWORD}");
   });
 
-  it("warns where YAML changes a setting of a plugin, without showing it", (t) => {
+  it("refuses a setting of a plugin that YAML changes, without showing it", (t) => {
     const text = "server_name: 007\nplugins:\n  a:\n    { pin: 01234 }\n";
 
-    const { warnings } = loadConfig({
-      environment: {},
-      directory: aDirectory(t, { "baton.yaml": text }),
-    });
+    const directory = aDirectory(t, { "baton.yaml": text });
 
-    assert.match(
-      warnings.join("\n"),
-      /^\S+baton\.yaml:4:\d+: YAML changes this value; put it in quotes$/,
-    );
+    assert.throws(() => loadConfig({ environment: {}, directory }), {
+      code: "invalid_config",
+      message: /baton\.yaml: line 4: YAML changes this value; put it in quotes$/,
+    });
   });
 
   it("reads baton.yml, and choices in any letter case", (t) => {

@@ -7,11 +7,18 @@ export interface Remark {
   /** An offset in the text. */
   readonly at: number;
   readonly message: string;
+  /** The author may well have meant another value than YAML reads. */
+  readonly isAmbiguity?: boolean;
 }
 
 const DECIMAL = /^(?:\+|(-))?(\d*)(?:(\.\d+)|\.)?([eE][-+]?\d+)?$/;
 /** A postal code, a phone number, or a hash such as 1234e56. */
 const NO_NUMBER = /^(?:-?0[\dxo]|\+|\d{2,}e\d+$|-?\.[a-z])/i;
+
+/** A mask or a file mode, unlike an address or a hash. */
+const SHORT_RADIX = /^0[xo][\da-f]{1,8}$/i;
+/** After these, `#3 tries` is a comment. */
+const WHOLE_VALUE = /^(?:[\d.]+|true|false)$/;
 
 /** Replaces the doubles of a document with exact numbers, where they differ. A key becomes text. */
 export function keepTyped(document: Document): readonly Remark[] {
@@ -19,9 +26,13 @@ export function keepTyped(document: Document): readonly Remark[] {
   visit(document, {
     Scalar: (role, node, path) => {
       const { source = "", comment, range } = node;
-      const remark = (message: string): void => void remarks.push({ at: range?.[0] ?? 0, message });
+      const remark = (message: string, isAmbiguity = true): void =>
+        void remarks.push({ at: range?.[0] ?? 0, message, isAmbiguity });
       if (node.type === "PLAIN" && /^[\da-f]{3,8}$|^\d/i.test(comment ?? ""))
-        remark("the value ends at #, which starts a comment; put it in quotes to keep the rest");
+        remark(
+          "the value ends at #, which starts a comment; put it in quotes to keep the rest, or put a space after the #",
+          !WHOLE_VALUE.test(source),
+        );
       if (typeof node.value !== "number") return;
       const text = inJsonSyntax(source);
       // YAML 1.1 has other rules: there, 010 is 8.
@@ -36,7 +47,8 @@ export function keepTyped(document: Document): readonly Remark[] {
         isPair(pair) && /^v$|version/i.test(String(pair.key)) && /\.\d+0$/.test(source);
       if (NO_NUMBER.test(source) || isVersion)
         remark(
-          `${source} is read as the number ${Number.isFinite(node.value) ? canonicalJson(number) : node.value}; put it in quotes to keep it as text`,
+          `${source} is read as the number ${Number.isFinite(node.value) ? canonicalJson(number) : node.value}; put it in quotes to keep it as text, or write the number plainly`,
+          node.tag === undefined && !SHORT_RADIX.test(source),
         );
       node.value = role === "key" ? canonicalJson(number) : number;
     },

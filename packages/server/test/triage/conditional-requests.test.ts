@@ -65,7 +65,7 @@ describe("a conditional PUT", () => {
       ).json();
 
     const good = await check(
-      "name: a\nsteps:\n  one: { pass: 12345678901234567891 }\n  two: { needs: one, pass: 01234 }",
+      "name: a\nsteps:\n  one: { pass: 12345678901234567891 }\n  two: { needs: one, pass: 0x1F }",
     );
     const wrong = await check(
       "name: a\nsteps:\n  one: { pass: 1 }\n  two:\n    needs: three\n    pass: 1",
@@ -74,6 +74,7 @@ describe("a conditional PUT", () => {
     assert.match(good.definition, /12345678901234567891/);
     assert.deepEqual([good.steps[1].needs, good.problems, good.warnings[0].line], [["one"], [], 4]);
     assert.deepEqual([wrong.definition, wrong.problems[0].line], [null, 5]);
+    assert.equal((await check("name: a\nsteps:\n  one: { pass: 01234 }")).problems[0].line, 3);
     assert.equal((await check("a: [\n")).problems[0].line, 2);
     assert.notDeepEqual((await check("")).problems, []);
   });

@@ -79,7 +79,8 @@ async function readAll(
 ): Promise<readonly Accepted[]> {
   const accepted = new Map<string, Accepted>();
   for (const file of files) {
-    const read = await readDefinitionFile(file);
+    // Manifests have file modes such as 0644, and Kubernetes refuses a number where it expects text.
+    const read = await readDefinitionFile(file, { acceptsAmbiguities: true });
     problems.push(...read.problems);
     for (const { value, placeOf } of read.definitions.flatMap(cronJobsIn)) {
       const job = readCronJob(withPlainOptions(value), flags);

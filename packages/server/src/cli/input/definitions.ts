@@ -9,6 +9,7 @@ import {
   readDefinitions,
   type Definition,
   type DefinitionFile,
+  type DefinitionOptions,
   type FileProblem,
 } from "../../config/definition-file.ts";
 import { withPlainOptions } from "../output/json-text.ts";
@@ -19,9 +20,13 @@ import { CliError } from "../../base/shell/cli-error.ts";
 const PROBLEMS_SHOWN_MAX = 100;
 
 /** @throws CliError file_unreadable */
-export async function readDefinitionFile(file: string): Promise<DefinitionFile> {
-  const read = readDefinitions(file, await readInput(file));
-  for (const warning of read.warnings.slice(0, PROBLEMS_SHOWN_MAX)) warn(problemText(warning));
+export async function readDefinitionFile(
+  file: string,
+  options: DefinitionOptions = {},
+): Promise<DefinitionFile> {
+  const read = readDefinitions(file, await readInput(file), options);
+  for (const warning of [...read.ambiguities, ...read.warnings].slice(0, PROBLEMS_SHOWN_MAX))
+    warn(problemText(warning));
   return read;
 }
 
