@@ -46,6 +46,27 @@ describe("script", () => {
     assert.equal(await run(script, { code, input: 2 }), "many");
   });
 
+  it("honours a locale and a time zone", async () => {
+    const code = `[
+      new Date("2027-03-01T02:30:00Z").toLocaleDateString("en-US", { timeZone: "America/New_York" }),
+      (10263.5).toLocaleString("en-US", { style: "currency", currency: "USD" }),
+      new Intl.NumberFormat("de-DE").format(1234.5),
+      ["a10", "a9"].sort((a, b) => a.localeCompare(b, undefined, { numeric: true }))[0],
+    ]`;
+    const result = await run(script, { code, timeoutMs: 60_000 });
+    assert.deepEqual(result, ["2/28/2027", "$10,263.50", "1.234,5", "a9"]);
+  });
+
+  it("fails for a locale or a time zone that is unknown", async () => {
+    for (const given of ['"xx"', '"en", { timeZone: "Europe/Nowhere" }']) {
+      const code = `new Date(0).toLocaleString(${given})`;
+      await assert.rejects(run(script, { code, timeoutMs: 60_000 }), {
+        code: "script_failed",
+        message: /RangeError/,
+      });
+    }
+  });
+
   it("sees nothing but its input", async () => {
     const code = "[typeof process, typeof require, typeof fetch, typeof input]";
     const seen = await run(script, { code, input: {} });

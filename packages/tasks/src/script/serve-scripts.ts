@@ -3,6 +3,7 @@ import { raw } from "jq-wasm";
 import { newQuickJSWASMModuleFromVariant, type QuickJSWASMModule } from "quickjs-emscripten-core";
 
 import { Refused, serve } from "../isolation/serve.ts";
+import { callLocale, LOCALE_PRELUDE } from "./locales.ts";
 
 export type ScriptRequest =
   | {
@@ -35,6 +36,11 @@ async function runScript(request: Extract<ScriptRequest, { kind: "script" }>): P
   context.setProp(context.global, "inputText", input);
   const begun = context.evalCode("globalThis.input = JSON.parse(inputText);");
   context.unwrapResult(begun).dispose();
+  using locale = context.newFunction("callLocale", (call) =>
+    context.newString(callLocale(context.getString(call))),
+  );
+  context.setProp(context.global, "callLocale", locale);
+  context.unwrapResult(context.evalCode(LOCALE_PRELUDE)).dispose();
   // The start of the sandbox does not count: on a busy machine it takes longer than a short limit.
   const deadlineMs = Date.now() + request.timeoutMs;
   let isLate = false;
