@@ -29,9 +29,12 @@ export interface Present {
 
 type Members = Definition["body"];
 
-/** Conductor runs these itself. Baton hands them to workers. */
-const FOREIGN_TYPE =
-  /^(JDBC|PULL_WORKFLOW_MESSAGES|LLM_\w+|GENERATE_(AUDIO|IMAGE|PDF|VIDEO)|LIST_MCP_TOOLS|CALL_MCP_TOOL|AGENT|GET_AGENT_CARD|CANCEL_AGENT)$/;
+/** Types that run as they do in Conductor, and need nothing. Baton hands a type that it does not know to workers. */
+const PLAIN_TYPES: ReadonlySet<string> = new Set([
+  ...["SIMPLE", "USER_DEFINED", "DYNAMIC", "WAIT", "HUMAN", "NOOP", "SET_VARIABLE", "TERMINATE"],
+  ...["FORK", "FORK_JOIN", "FORK_JOIN_DYNAMIC", "JOIN", "EXCLUSIVE_JOIN"],
+  ...["SWITCH", "DECISION", "DO_WHILE", "INLINE", "LAMBDA", "JSON_JQ_TRANSFORM"],
+]);
 /** Names that public DNS does not have. */
 const PRIVATE_NAME = /^[^.]+$|\.(localhost|local|internal|svc|lan|corp|home|intranet|consul)$/;
 const PRIVATE_SETTING =
@@ -127,7 +130,7 @@ function taskNeeds(task: Members, present: Present): readonly Need[] {
     case "START_WORKFLOW":
       return workflowNeeds(input["startWorkflow"], present);
     default: {
-      if (typeof type !== "string" || !FOREIGN_TYPE.test(type)) return [];
+      if (typeof type !== "string" || PLAIN_TYPES.has(type) || type.includes("${")) return [];
       const message = `Baton does not run ${type} tasks. Write a worker that polls for ${type}.`;
       return [{ kind: "unsupported", message }];
     }
