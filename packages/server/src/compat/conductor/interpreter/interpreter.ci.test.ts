@@ -127,6 +127,21 @@ describe("Conductor's executions", () => {
     });
   }
 
+  it("refuse a rerun from a SWITCH with a task input, which it would ignore", async () => {
+    const id = await door.start([choice([once("chosen")])]);
+    await work("chosen");
+    const task = (await door.ended(id)).tasks.find((one) => one.referenceTaskName === "choice");
+
+    const { status, text } = await door.call("POST", `/workflow/${id}/rerun`, {
+      reRunFromTaskId: task?.taskId,
+      taskInput: { by: "b" },
+    });
+
+    assert.notEqual(status, 200);
+    assert.match(text, /Cannot rerun choice with a new task input/);
+    assert.equal((await read(id)).status, "COMPLETED");
+  });
+
   for (const [place, tasks, runs] of [
     ["case", [choice([once("left"), once("f")])], 1],
     ["branch", fork([[once("left"), once("f")]], ["left", "f"]), 1],

@@ -158,6 +158,14 @@ export async function rerun(
 ): Promise<void> {
   const { tasks, memo } = execution;
   if (task.path.length === 0) throw new RefusedChange("A task that was skipped cannot be rerun.");
+  // These are made anew from their definitions, so the old branches would run again.
+  const choosesBranches = isSwitch(task.type) || task.type === "FORK_JOIN_DYNAMIC";
+  if (choosesBranches && Object.keys(input ?? {}).length > 0) {
+    throw new RefusedChange(
+      `Cannot rerun ${task.reference} with a new task input: a ${task.type} takes its input from its definition. ` +
+        "To choose other branches, rerun with a new workflowInput, or from the task whose output it reads.",
+    );
+  }
   cancelTasks(execution);
   await reopen(execution);
   forgetFailures(execution);
