@@ -62,7 +62,7 @@ export function workflowsOf(root: Branch, story: string, declining: readonly str
       steps[name] = { ...stepOf(node, parent, path), optional, needs };
       let last = name;
       if ("body" in node ? node.returns && !optional : declining.includes(name)) {
-        const check = { if: `${name}.output.ok == false` };
+        const check = { if: `${name}.output.ok != null && ${name}.output.ok == false` };
         if (at === "result")
           steps[(last = `refund_${parent.name}_${name}`)] = { ...refund, ...check };
         const stop = parent.returns

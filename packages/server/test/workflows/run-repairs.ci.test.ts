@@ -104,7 +104,7 @@ describe("a run that is repaired", () => {
 
   describe("whose child must wait for its limit to be continued", () => {
     const waitingChild = async (name: string) => {
-      const hold = { if: "input.holds == true", wait: { signal: "go" } };
+      const hold = { if: "input.holds != null", wait: { signal: "go" } };
       const steps = {
         hold,
         a: job("a ${input.key}", { needs: "hold" }),

@@ -27,25 +27,39 @@ export type ExpressionContext = Readonly<Record<string, unknown>>;
 /** In a context with this key, a missing field is an error, except in a comparison with null. */
 export const STRICT = Symbol("strict");
 
+/** Throws an `ExpressionError` if a reference that has given null names a field which must exist. */
+export type RequireField = (
+  reference: Extract<Expression, { kind: "reference" }>,
+  context: ExpressionContext,
+) => void;
+
 /**
  * The value of an expression. A reference below a known name gives null for what does not exist; an unknown name is an error.
  * Numbers are compared by value, with all digits. Values are compared with their types: `1 == "1"` is false, and `1 < "2"` an error. For `!`, `&&` and `||`, null is false.
  *
+ * @param requireField is not called in a comparison with null, which is how an expression tests for a field
  * @throws ExpressionError
  */
-export function evaluateExpression(expression: Expression, context: ExpressionContext): unknown {
+export function evaluateExpression(
+  expression: Expression,
+  context: ExpressionContext,
+  requireField?: RequireField,
+): unknown {
   switch (expression.kind) {
     case "literal":
       return expression.value;
-    case "reference":
-      return resolveReference(expression, context) ?? null;
+    case "reference": {
+      const value = resolveReference(expression, context) ?? null;
+      if (value === null) requireField?.(expression, context);
+      return value;
+    }
     case "not":
-      return !isTrue(expression.operand, context, expression.position);
+      return !isTrue(expression.operand, context, expression.position, requireField);
     case "and":
     case "or": {
-      const left = isTrue(expression.left, context, expression.position);
+      const left = isTrue(expression.left, context, expression.position, requireField);
       if (left === (expression.kind === "or")) return left;
-      return isTrue(expression.right, context, expression.position);
+      return isTrue(expression.right, context, expression.position, requireField);
     }
     case "==":
     case "!=":
@@ -54,13 +68,15 @@ export function evaluateExpression(expression: Expression, context: ExpressionCo
     case ">":
     case ">=": {
       const isNullTest =
-        STRICT in context &&
+        (STRICT in context || requireField !== undefined) &&
         [expression.left, expression.right].some(
           (one) => one.kind === "literal" && one.value === null,
         );
-      const own = isNullTest ? Object.fromEntries(Object.entries(context)) : context;
-      const left = evaluateExpression(expression.left, own);
-      const right = evaluateExpression(expression.right, own);
+      const required = isNullTest ? undefined : requireField;
+      const own =
+        isNullTest && STRICT in context ? Object.fromEntries(Object.entries(context)) : context;
+      const left = evaluateExpression(expression.left, own, required);
+      const right = evaluateExpression(expression.right, own, required);
       if (hides(left, right)) throw new OpaqueError(expression.left);
       if (hides(right, left)) throw new OpaqueError(expression.right);
       return compare(expression.kind, left, right, expression.position);
@@ -74,8 +90,12 @@ function hides(value: unknown, other: unknown): boolean {
 }
 
 /** The value of an expression whose whole content matters, as in a text. @throws ExpressionError */
-export function readableValue(expression: Expression, context: ExpressionContext): unknown {
-  const value = evaluateExpression(expression, context);
+export function readableValue(
+  expression: Expression,
+  context: ExpressionContext,
+  requireField?: RequireField,
+): unknown {
+  const value = evaluateExpression(expression, context, requireField);
   if (containsOpaque(value)) throw new OpaqueError(expression);
   return value;
 }
@@ -109,8 +129,13 @@ export function resolveReference(
   return value;
 }
 
-function isTrue(operand: Expression, context: ExpressionContext, position: number): boolean {
-  const value = readableValue(operand, context);
+function isTrue(
+  operand: Expression,
+  context: ExpressionContext,
+  position: number,
+  requireField: RequireField | undefined,
+): boolean {
+  const value = readableValue(operand, context, requireField);
   if (typeof value === "boolean" || value === null) return value === true;
   throw new ExpressionError(
     position,

@@ -18,6 +18,7 @@ import {
   readableValue,
   resolveReference,
   type ExpressionContext,
+  type RequireField,
 } from "./evaluate-expression.ts";
 import { ExpressionError, parseBraced, type Expression } from "./parse-expression.ts";
 
@@ -35,6 +36,8 @@ export interface TemplateOptions {
   readonly isPlainData?: boolean;
   /** A member whose reference names an absent field is null. Default: it is absent too. */
   readonly isAbsentNull?: boolean;
+  /** For references inside of a longer text, and for the operands of operators. */
+  readonly requireField?: RequireField | undefined;
 }
 
 /** A JSON value with its references filled in, or the first problem with them. */
@@ -43,7 +46,12 @@ export function templateInput(
   context: ExpressionContext,
   options: TemplateOptions = {},
 ): TemplatedInput {
-  const { charactersMax = PAYLOAD_BYTES_MAX_DEFAULT, isPlainData, isAbsentNull } = options;
+  const {
+    charactersMax = PAYLOAD_BYTES_MAX_DEFAULT,
+    isPlainData,
+    isAbsentNull,
+    requireField,
+  } = options;
   const known = new Map<unknown, Insert>();
   let characters = 0;
   const insertOf = (value: unknown): Insert => {
@@ -64,14 +72,14 @@ export function templateInput(
     );
   };
   const inText = (expression: Expression): unknown =>
-    asSent(insertOf(readableValue(expression, context)).value);
+    asSent(insertOf(readableValue(expression, context, requireField)).value);
   const fill = (text: string, _field: string, depth: number): unknown => {
     const only = onlyExpression(text);
     if (only === undefined) return fillText(text, inText, isPlainData);
     const value =
       only.kind === "reference" && isAbsentNull !== true
         ? resolveReference(only, context)
-        : evaluateExpression(only, context);
+        : evaluateExpression(only, context, only.kind === "reference" ? undefined : requireField);
     if (value === undefined) return undefined;
     const insert = insertOf(value);
     if (depth + insert.depth > JSON_DEPTH_MAX) throw new ExpressionError(0, TOO_DEEP);

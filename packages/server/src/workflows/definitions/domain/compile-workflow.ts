@@ -96,6 +96,8 @@ class Compiler {
   readonly #numbers = new Map<string, number>();
   readonly #outerNames: ReadonlySet<string>;
   #isSaga = false;
+  /** Of the workflow that is compiled, or of the one around a part. */
+  #inputSchema: unknown;
   /** When a part is compiled: the references of its templates to the program around it. They become the part's input. */
   readonly outerReferences: Reference[] = [];
 
@@ -105,7 +107,8 @@ class Compiler {
     this.#outerNames = new Set(outerNames);
   }
 
-  compile(definition: WorkflowDefinition, isInSaga = false): Program {
+  compile(definition: WorkflowDefinition, isInSaga = false, outerInputSchema?: unknown): Program {
+    this.#inputSchema = definition.inputSchema ?? outerInputSchema;
     if (definition.function !== undefined) {
       // A durable function compiles to one step, which describes the job that runs its code. That job has no attempt timeout, because the
       // function's steps have their own. The condition marks the step as one that no graph runs.
@@ -173,6 +176,7 @@ class Compiler {
       outputReads,
       ...(given === undefined && { isOutputDefault: true }),
       ...(definition.inputSchema !== undefined && { inputSchema: definition.inputSchema }),
+      ...(outerInputSchema !== undefined && { outerInputSchema }),
       ...(definition.variables && { variables: definition.variables }),
       ...(definition.timeoutMs !== undefined && { timeoutMs: definition.timeoutMs }),
       ...(definition.failFast === true && { isFailFast: true }),
@@ -475,7 +479,7 @@ class Compiler {
       ...new Set([...RUN_NAMES, ...ITEM_NAMES, ...this.#numbers.keys(), ...this.#outerNames]),
     ];
     const compiler = new Compiler(this.parts, outer);
-    const program = compiler.compile({ name: field, steps }, this.#isSaga);
+    const program = compiler.compile({ name: field, steps }, this.#isSaga, this.#inputSchema);
     this.#addProblems(compiler, field);
     const hash = hashOf(program);
     this.parts.set(hash, program);

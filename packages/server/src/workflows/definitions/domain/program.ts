@@ -21,7 +21,7 @@ export type StepCondition = (typeof STEP_CONDITIONS)[number];
 
 export interface Program {
   /**
-   * The release whose behaviour runs of this program follow, named by its schema number: 75, 200, 201, or absent for 121. With 75, a template
+   * The release whose behaviour runs of this program follow, named by its schema number: 75, 200, 201, 202, or absent for 121. With 75, a template
    * member that refers to an absent field is null, and `inputSchema` only checks runs that a caller starts.
    */
   readonly rules?: number | undefined;
@@ -30,6 +30,8 @@ export interface Program {
   readonly finallyFrom: number;
   /** JSON Schema that the input must fit. */
   readonly inputSchema?: unknown;
+  /** Of a part: the `inputSchema` of the workflow around it, which says which fields of `input` are optional. */
+  readonly outerInputSchema?: unknown;
   /** Variables at the start. */
   readonly variables?: Readonly<Record<string, unknown>> | undefined;
   /** A template of the run's output. */
@@ -75,12 +77,17 @@ export interface EventRule {
 }
 
 /** The `Program.rules` of newly compiled programs. It is hashed too, so a new program never shares the row of one with older behaviour. */
-export const RULES = 201;
+export const RULES = 202;
 export const RULES_OF_0075 = 75;
 
 /** Programs that were stored up to release 0.5 read a `wait.until` without an offset in the server's time zone. Newer ones fail the step. */
 export function readsLocalTimes({ rules = 0 }: Program): boolean {
   return rules <= 200;
+}
+
+/** Whether a missing field in a condition or inside of a longer text fails the step. Older programs read it as null. */
+export function requiresFields({ rules = 0 }: Program): boolean {
+  return rules >= 202;
 }
 
 /** The input schema that applies when a parent, a schedule or a restart starts a run. Programs of schema 0075 check no such start. */

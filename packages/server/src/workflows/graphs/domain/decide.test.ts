@@ -445,3 +445,55 @@ describe("a run", () => {
     assert.deepEqual(run.ran, ["a", "b", "clean", "b", "c", "clean"]);
   });
 });
+
+describe("a missing field", () => {
+  const approve = { if: "input.needsApproval", task: "approve" };
+  const pay = { task: "pay", input: "accounts/${input.account}" };
+
+  for (const input of [{ needs_approval: true }, null])
+    it(`fails a condition, with the input ${JSON.stringify(input)}`, () => {
+      const steps = { approve, pay: { task: "pay", needs: "approve" } };
+
+      const run = new Rehearsal({ steps }).start(input);
+
+      assert.deepEqual(run.ran, []);
+      assert.match(JSON.stringify(run.end), /input.needsApproval is missing/);
+    });
+
+  it("fails a step that has it inside a string", () => {
+    const run = new Rehearsal({ steps: { pay } }).start({ account_id: 7 });
+
+    assert.deepEqual(run.ran, []);
+    assert.match(JSON.stringify(run.end), /input.account is missing/);
+  });
+
+  it("can be tested for", () => {
+    const steps = { pay: { ...pay, if: "input.account != null && input.account > 0" } };
+
+    assert.equal(new Rehearsal({ steps }).start({}).end?.state, "succeeded");
+  });
+
+  it("is null if the schema makes it optional", () => {
+    const inputSchema = { properties: { needsApproval: { type: "boolean" } } };
+
+    const run = new Rehearsal({ inputSchema, steps: { approve } }).start({});
+
+    assert.equal(run.end?.state, "succeeded");
+  });
+
+  it("is null in the output of a skipped step", () => {
+    const steps = {
+      check: { if: "false", task: "check" },
+      approve: { if: "check.output.isLarge", task: "approve" },
+    };
+
+    assert.equal(new Rehearsal({ steps }).start().end?.state, "succeeded");
+  });
+
+  it("is null in a program that release 0.5 has stored", () => {
+    const run = new Rehearsal({ steps: { approve } });
+    Object.assign(run.program, { rules: 200 });
+
+    assert.equal(run.start({}).end?.state, "succeeded");
+  });
+});

@@ -9,6 +9,7 @@ import { sharedGetter } from "@baton/sdk/internal";
 import {
   evaluateExpression,
   type ExpressionContext,
+  type RequireField,
 } from "../../../base/expression/evaluate-expression.ts";
 import { ExpressionError, parseExpression } from "../../../base/expression/parse-expression.ts";
 import { templateInput } from "../../../base/expression/template-input.ts";
@@ -26,11 +27,13 @@ import { shownState, type ProgramGraph } from "../../runs/domain/program-graph.t
 import {
   approvalOf,
   isOutputKept,
+  requiresFields,
   RULES_OF_0075,
   type Program,
 } from "../../definitions/domain/program.ts";
 import { TOP, type RunState, type StepStates } from "../../runs/domain/run-state.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
+import { fieldRequirement } from "./missing-fields.ts";
 
 /** Larger values are stored in separate rows. */
 export const INLINE_CHARACTERS_MAX = 1_024;
@@ -130,11 +133,22 @@ export class RunValues {
   fill(template: unknown, context: ExpressionContext, isPlainData = true): unknown {
     const { payloadBytesMax: charactersMax, dialect } = this.#run.facts;
     const isAbsentNull = dialect.isAbsentNull || this.#run.program.rules === RULES_OF_0075;
-    const options = { charactersMax, isPlainData, isAbsentNull };
+    const options = {
+      charactersMax,
+      isPlainData,
+      isAbsentNull,
+      requireField: this.#requireField(),
+    };
     const filled = templateInput(template, context, options);
     if (filled.kind === "input") return filled.input;
     this.characters += ROW_CHARACTERS;
     throw new StepProblem("invalid_reference", filled.problem.message);
+  }
+
+  #requireField(): RequireField | undefined {
+    const { program, facts } = this.#run;
+    if (facts.dialect.isAbsentNull || !requiresFields(program)) return undefined;
+    return fieldRequirement(program.inputSchema ?? program.outerInputSchema);
   }
 
   /** A value as JSON text, which counts for the budget. */
@@ -147,7 +161,7 @@ export class RunValues {
   /** The value of a condition. @throws StepProblem */
   isTrue(condition: string, context: ExpressionContext): boolean {
     try {
-      const value = evaluateExpression(parseExpression(condition), context);
+      const value = evaluateExpression(parseExpression(condition), context, this.#requireField());
       if (typeof value === "boolean" || value === null) return value === true;
       requireReadable(condition, value);
       const problem = `must be true or false, got ${JSON.stringify(value).slice(0, 100)}`;
