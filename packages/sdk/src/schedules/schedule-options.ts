@@ -53,9 +53,9 @@ export interface ScheduleRule extends Durations<"spread"> {
 }
 
 export interface SchedulePolicy extends Durations<"catchUpWindow"> {
-  /** What a tick does while the job of an earlier one has not ended, retries included. @default "skip" */
+  /** What a tick does while the job of an earlier one has not ended, retries included. @default "skip", or "buffer_all" if the input refers to the tick's period */
   readonly overlap?: "skip" | "allow" | "buffer_one" | "buffer_all" | "cancel_running" | undefined;
-  /** Which ticks still run that an outage delayed. @default "last" */
+  /** Which ticks still run that an outage delayed. @default "last", or "all" for 31 days if the input refers to the tick's period */
   readonly catchUp?: "last" | "none" | "all" | undefined;
   /** How late a tick may be that `all` still runs. @default a day */
   readonly catchUpWindowMs?: number | undefined;

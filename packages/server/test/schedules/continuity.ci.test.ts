@@ -100,6 +100,20 @@ describe("the periods of a schedule", () => {
       );
     });
 
+  it("have no gap by default, after a slow job and an outage", async (t) => {
+    const { operations, wait, finishAll, periods } = await aBiller(t);
+    await operations.schedulePut(aSchedule({ job: { task: "noop", input } }));
+
+    // The job of 09:00 outlasts the tick of 10:00. No server runs at 11:00 and 12:00.
+    for (const minutes of [30, 60, 150, 2]) await wait(minutes);
+    await finishAll();
+
+    assert.equal(
+      timesOf(await periods()).join(" "),
+      "08:00-09:00 09:00-10:00 10:00-11:00 11:00-12:00",
+    );
+  });
+
   it("are the same in a backfill across a change of the rule", async (t) => {
     const { operations, wait, periods } = await aBiller(t);
     await operations.schedulePut(invoices({ cron: "0 * * * *" }));

@@ -103,8 +103,14 @@ export const CATCH_UPS = ["none", "last", "all"] as const;
 export const POLICY_FIELDS = shape.optional({
   overlap: shape
     .oneOf(OVERLAPS)
-    .describe("What a tick does while the job of an earlier one has not ended. Default: skip."),
-  catchUp: shape.oneOf(CATCH_UPS).describe("Which ticks run after an outage. Default: last."),
+    .describe(
+      "What a tick does while the job of an earlier one has not ended. Default: skip, or buffer_all if the input refers to the tick's period.",
+    ),
+  catchUp: shape
+    .oneOf(CATCH_UPS)
+    .describe(
+      "Which ticks run after an outage. Default: last, or all if the input refers to the tick's period.",
+    ),
   catchUpWindowMs: shape
     .integer(0, limits.CATCH_UP_WINDOW_MS_MAX)
     .describe("Maximum age of the ticks that catchUp: all runs. Default: one day."),

@@ -1,6 +1,6 @@
 /** What a schedule consists of, and the check of one that comes from outside. */
 import { checkTemplate } from "../../base/expression/template-input.ts";
-import { DESCRIPTION_CHARACTERS_MAX } from "../../base/limits.ts";
+import { CATCH_UP_WINDOW_MS_MAX, DESCRIPTION_CHARACTERS_MAX } from "../../base/limits.ts";
 import { checkText, checkName, type SpecProblem } from "../../base/names.ts";
 import { readShape } from "../../base/shape/read-shape.ts";
 import { checkRunOptions, checkSpec } from "../../engine/jobs/domain/check-spec.ts";
@@ -66,8 +66,28 @@ export function checkSchedule(
   const target = { job, run, origin };
   return {
     kind: "schedule",
-    spec: { name, description, rule: rule.rule, policy: policy.value, target },
+    spec: {
+      name,
+      description,
+      rule: rule.rule,
+      policy: coveringPeriods(policy.value, job),
+      target,
+    },
   };
+}
+
+/**
+ * Gives a schedule whose input refers to its period the defaults that run every tick. Otherwise the period of a skipped tick would be in no
+ * job. They are stored with the schedule, so its views show them, and a schedule that was stored without them keeps its behaviour.
+ */
+function coveringPeriods(policy: SchedulePolicy, { input }: JobTarget): SchedulePolicy {
+  if (!/\$\{[^}]*\btick\W+interval(Start|End)\b/.test(input)) return policy;
+  const { overlap = "buffer_all" } = policy;
+  // The other choices drop ticks on purpose. With them, catching up could run the oldest missed tick, and skip the latest.
+  if (overlap !== "buffer_all" && overlap !== "allow") return policy;
+  if (policy.catchUp !== undefined) return { ...policy, overlap };
+  const { catchUpWindowMs = CATCH_UP_WINDOW_MS_MAX } = policy;
+  return { ...policy, overlap, catchUp: "all", catchUpWindowMs };
 }
 
 /** Names the field as the request does. */
