@@ -64,13 +64,23 @@ export interface Schedules {
   run(name: string): Promise<JobHandle>;
   /**
    * Runs the ticks of a past range, each by the rule that was in force then. More than 1,000 must be confirmed.
+   * Ticks that have succeeded or are unfinished run again only with `isRepeat`. Otherwise `skippedCount` counts them.
    *
    * @throws BatonError schedule_not_found, invalid_argument
    */
   backfill(
     name: string,
-    range: { readonly from: Date; readonly to: Date; readonly isConfirmed?: boolean | undefined },
-  ): Promise<{ readonly tickCount: number; readonly isCountExact: boolean }>;
+    range: {
+      readonly from: Date;
+      readonly to: Date;
+      readonly isConfirmed?: boolean | undefined;
+      readonly isRepeat?: boolean | undefined;
+    },
+  ): Promise<{
+    readonly tickCount: number;
+    readonly skippedCount: number;
+    readonly isCountExact: boolean;
+  }>;
   /**
    * Runs the ticks that a schedule has missed while it was inactive, each once, and as its `overlap` allows. Without a range, all of them.
    *
@@ -138,8 +148,8 @@ export function makeSchedules({
       toView(await ask(schedules.pause, { name, reason, until })),
     resume: async (name) => toView(await ask(schedules.resume, { name })),
     run: async (name) => job((await once(schedules.run, { name })).jobId),
-    backfill: (name, { from, to, isConfirmed = false }) =>
-      once(schedules.backfill, { name, from, to, isConfirmed }),
+    backfill: (name, { from, to, isConfirmed = false, isRepeat = false }) =>
+      once(schedules.backfill, { name, from, to, isConfirmed, isRepeat }),
     replayMissed: (name, { from, to } = {}) => ask(schedules.replayMissed, { name, from, to }),
     dismissMissed: (name, { from, to } = {}) => ask(schedules.dismissMissed, { name, from, to }),
     preview: async (of, { from, limit } = {}) => {

@@ -259,6 +259,37 @@ describe("a schedule", () => {
     );
   });
 
+  it("backfills a tick that has succeeded or is unfinished only on request", async (t) => {
+    const { db, operations, at, join, end } = await start(t);
+    const worker = await join();
+    await operations.schedulePut(
+      aSchedule({ job: { task: "noop", input: "null", maxAttempts: 1 } }),
+    );
+    await at("2026-03-02T09:00:00Z");
+    await end(worker);
+    await at("2026-03-02T10:00:00Z");
+    await end(worker, "failed");
+    await at("2026-03-02T10:30:00Z");
+    const range = { from: new Date("2026-03-02T08:00:00Z"), to: new Date("2026-03-02T10:30:00Z") };
+    const backfill = async (isRepeat = false) => {
+      const counts = await operations.scheduleBackfill("report", {
+        ...range,
+        isConfirmed: false,
+        isRepeat,
+      });
+      return [counts.tickCount, counts.skippedCount];
+    };
+
+    assert.deepEqual(await backfill(), [2, 1]);
+    assert.deepEqual(await backfill(), [0, 3]);
+    await at("2026-03-02T10:31:00Z");
+    await at("2026-03-02T10:32:00Z");
+
+    assert.equal(await jobCount(db), 4);
+    assert.deepEqual(await backfill(), [0, 3]);
+    assert.deepEqual(await backfill(true), [3, 0]);
+  });
+
   it("refuses a large backfill that is not confirmed", async (t) => {
     const { operations } = await start(t);
     await operations.schedulePut(aSchedule({ rule: { cron: "* * * * *" } }));

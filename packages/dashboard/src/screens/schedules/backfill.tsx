@@ -15,11 +15,12 @@ export function Backfill({ name }: { readonly name: string }) {
   const [from, setFrom] = useState("");
   const [to, setTo] = useState("");
   const [isConfirmed, setConfirmed] = useState(false);
+  const [isRepeat, setRepeat] = useState(false);
   const [count, setCount] = useState<number>();
   const zone = usePreference("zone");
   const instant = (local: string) => new Date(zone === "utc" ? `${local}Z` : local).toISOString();
   const start = async () => {
-    const body = JSON.stringify({ from: instant(from), to: instant(to), isConfirmed });
+    const body = JSON.stringify({ from: instant(from), to: instant(to), isConfirmed, isRepeat });
     const text = await call("POST", `schedules/${encodeURIComponent(name)}/backfill`, { body });
     setCount(parse<{ readonly tickCount: number }>(text).tickCount);
   };
@@ -41,7 +42,7 @@ export function Backfill({ name }: { readonly name: string }) {
           onSubmit={start}
           onClose={() => setOpen(false)}
         >
-          <p>Each tick in this range starts a job, even if the tick has run before.</p>
+          <p>Each tick in this range starts a job, unless it has succeeded or is unfinished.</p>
           <Field
             type="datetime-local"
             isRequired
@@ -63,6 +64,14 @@ export function Backfill({ name }: { readonly name: string }) {
               onChange={(event) => setConfirmed(event.target.checked)}
             />{" "}
             Allow more than 1,000 ticks
+          </label>
+          <label>
+            <input
+              type="checkbox"
+              checked={isRepeat}
+              onChange={(event) => setRepeat(event.target.checked)}
+            />{" "}
+            Repeat succeeded and unfinished ticks
           </label>
         </FormDialog>
       )}

@@ -294,6 +294,7 @@ interface BackfillFlags extends ClientFlags {
   readonly from: Date;
   readonly to?: Date;
   readonly yes?: true;
+  readonly repeat?: true;
 }
 
 function backfillCommand(): Command {
@@ -308,17 +309,22 @@ function backfillCommand(): Command {
     )
     .option("--to <instant>", "end of the range, exclusive (default: now)", parseInstantOrAge)
     .option("--yes", "allow more than 1,000 ticks")
+    .option("--repeat", "also run the ticks that have succeeded or are unfinished")
     .action(async (name: string, flags: BackfillFlags) => {
       const { from, yes = false } = flags;
       // The server's clock may be a little behind.
       const to = flags.to ?? new Date(Date.now() - 1_000);
       const backfill = await useClient(flags, (client) =>
-        client.schedules.backfill(name, { from, to, isConfirmed: yes }),
+        client.schedules.backfill(name, { from, to, isConfirmed: yes, isRepeat: flags.repeat }),
       );
       if (flags.json) return writeJson(backfill);
       const more = backfill.isCountExact ? "" : "more than ";
       await writeLine(
         `${more}${countText(backfill.tickCount, "tick")} will run: ${hintText({ name: "schedules ticks", operands: [name] }, flags)}`,
+      );
+      if (backfill.skippedCount === 0) return;
+      await writeLine(
+        `Skipped ${countText(backfill.skippedCount, "tick")}: succeeded or unfinished. To run the whole range again, add --repeat.`,
       );
     });
 }

@@ -14,6 +14,12 @@ export interface PastTick extends Tick {
   readonly intervalStartMs: number | undefined;
 }
 
+interface TimeRange {
+  readonly fromMs: number;
+  /** Exclusive. */
+  readonly toMs: number;
+}
+
 export class RulesInForce {
   readonly #rules: readonly PastRule[];
   readonly #compile: (rule: ScheduleRule) => CompiledRule;
@@ -21,7 +27,13 @@ export class RulesInForce {
   /** @param rules the oldest first; it also applies to the time before the schedule existed */
   constructor(rules: readonly PastRule[], compile: (rule: ScheduleRule) => CompiledRule) {
     this.#rules = rules;
-    this.#compile = compile;
+    // A backfill counts the ticks of many short ranges, so each rule is compiled only once.
+    const known = new Map<ScheduleRule, CompiledRule>();
+    this.#compile = (rule) => {
+      const compiled = known.get(rule) ?? compile(rule);
+      known.set(rule, compiled);
+      return compiled;
+    };
   }
 
   /** The first `limit` ticks from `fromMs` on and before `toMs`. */
@@ -44,6 +56,23 @@ export class RulesInForce {
       count: counts.reduce((sum, { count }) => sum + count, 0),
       isExact: counts.every(({ isExact }) => isExact),
     };
+  }
+
+  /** The parts of a range that have ticks, and lie outside all `covered` ranges. */
+  uncovered(
+    { fromMs, toMs }: TimeRange,
+    covered: readonly TimeRange[],
+  ): readonly (TimeRange & TickCount)[] {
+    const parts: (TimeRange & TickCount)[] = [];
+    let startMs = fromMs;
+    const sorted = covered.toSorted((one, other) => one.fromMs - other.fromMs);
+    for (const range of [...sorted, { fromMs: toMs, toMs }]) {
+      const endMs = Math.min(range.fromMs, toMs);
+      if (startMs < endMs)
+        parts.push({ fromMs: startMs, toMs: endMs, ...this.count(startMs, endMs) });
+      startMs = Math.max(startMs, range.toMs);
+    }
+    return parts.filter(({ count }) => count > 0);
   }
 
   #previousMs(beforeMs: number): number | undefined {

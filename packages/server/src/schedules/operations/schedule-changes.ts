@@ -168,10 +168,12 @@ export const SCHEDULE_CHANGES = {
   scheduleBackfill: operation({
     ...STARTS,
     run: async (context: ScheduleContext, name: string, range: change.BackfillRequest) => {
-      const { tickCount, isCountExact } = await apply(context, withConflictRetry, (scope) =>
-        change.backfillSchedule(scope, name, range),
+      const { tickCount, skippedCount, isCountExact } = await apply(
+        context,
+        withConflictRetry,
+        (scope) => change.backfillSchedule(scope, name, range),
       );
-      return { tickCount, isCountExact };
+      return { tickCount, skippedCount, isCountExact };
     },
   }),
   /** Runs the ticks that the schedule has missed while it was inactive. Safe to repeat. @throws AppError schedule_not_found */

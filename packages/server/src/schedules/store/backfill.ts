@@ -1,5 +1,6 @@
 /** Statements about the ranges of past ticks that are still to be run. */
 import { isAmong, type Among, type DueItem } from "../../db/among.ts";
+import { bigintArray, uuidArray } from "../../db/array-parameter.ts";
 import { sql, type Db } from "../../db/sql.ts";
 import { instant, ms, ofSchedule } from "./columns.ts";
 
@@ -27,6 +28,49 @@ export async function backfillInsert(
   await tx.query(sql`
     insert into baton.schedule_backfill (id, schedule_id, from_at, to_at, is_serial)
     values (${id}, ${scheduleId}, ${instant(sql`${fromMs}::bigint`)}, ${instant(sql`${toMs}::bigint`)}, ${isSerial})`);
+}
+
+/** Inserts backfills of one schedule whose ticks start side by side. */
+export async function backfillInsertMany(
+  tx: Db,
+  scheduleId: string,
+  ranges: readonly Pick<NewBackfill, "id" | "fromMs" | "toMs">[],
+): Promise<void> {
+  await tx.query(sql`
+    insert into baton.schedule_backfill (id, schedule_id, from_at, to_at)
+    select id, ${scheduleId}::uuid, ${instant(sql`from_ms`)}, ${instant(sql`to_ms`)}
+      from unnest(${uuidArray(ranges.map(({ id }) => id))}::uuid[],
+                  ${bigintArray(ranges.map(({ fromMs }) => fromMs))}::bigint[],
+                  ${bigintArray(ranges.map(({ toMs }) => toMs))}::bigint[]) as given(id, from_ms, to_ms)`);
+}
+
+/**
+ * The times around a range whose ticks have succeeded, are unfinished, or belong to another backfill. A tick whose job is no longer
+ * retained counts as succeeded. One statement reads all three, because a running backfill moves its ticks from one table to the next.
+ */
+export function backfillCovered(
+  db: Db,
+  scheduleId: string,
+  fromMs: number,
+  toMs: number,
+): Promise<readonly Pick<NewBackfill, "fromMs" | "toMs">[]> {
+  const isInRange = sql`nominal_at >= ${instant(sql`${fromMs}::bigint`)} and nominal_at < ${instant(sql`${toMs}::bigint`)}`;
+  return db.query(sql`
+    select ${ms(sql`nominal_at`)} as "fromMs", ${ms(sql`nominal_at`)} + 1 as "toMs"
+      from (select nominal_at
+              from baton.tick
+             where schedule_id = ${scheduleId}::uuid and outcome = 'fired' and cause <> 'run_now' and ${isInRange}
+               and coalesce((select true from baton.job where id = tick.job_id),
+                            (select true from baton.run where id = tick.job_id),
+                            (select bool_or(state = 'succeeded') from baton.job_finished where id = tick.job_id),
+                            (select bool_or(run_finished.outcome = 'succeeded') from baton.run_finished where id = tick.job_id),
+                            true)
+            union
+            select nominal_at
+              from baton.pending_tick
+             where schedule_id = ${scheduleId}::uuid and cause <> 'run_now' and ${isInRange}) as started
+    union all
+    select ${ms(sql`from_at`)}, ${ms(sql`to_at`)} from baton.schedule_backfill where schedule_id = ${scheduleId}::uuid`);
 }
 
 export interface DueBackfill extends DueItem {

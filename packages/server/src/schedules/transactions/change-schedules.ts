@@ -9,7 +9,7 @@ import { requirePrecondition, type Precondition } from "../../base/precondition.
 import { mergeEffects, NO_EFFECTS } from "../../engine/jobs/transactions/effects.ts";
 import { runTickNow } from "../domain/advance-schedule.ts";
 import type { ScheduleRequest, ScheduleSpec } from "../domain/schedule-spec.ts";
-import { backfillInsert } from "../store/backfill.ts";
+import { backfillCovered, backfillInsertMany } from "../store/backfill.ts";
 import * as store from "../store/schedule.ts";
 import { advanceLocked, advancing, DUE_NOW, still, writeSchedules } from "./advance-schedules.ts";
 import { rulesInForce } from "./backfill.ts";
@@ -159,19 +159,28 @@ export interface BackfillRequest {
   readonly to: Date;
   /** Whether more than BACKFILL_UNCONFIRMED_TICKS_MAX ticks are meant. */
   readonly isConfirmed: boolean;
+  /** Also runs the ticks that have succeeded or are unfinished. @default false */
+  readonly isRepeat?: boolean | undefined;
 }
 
 /**
- * Runs the ticks of a past range, each by the rule that was in force then.
+ * Runs the ticks of a past range, each by the rule that was in force then. Ticks that have succeeded or are unfinished are left out,
+ * because their work would be done twice.
  *
- * @returns how many there are
+ * @returns how many will run, and how many are left out
  * @throws AppError schedule_not_found, invalid_argument
  */
 export function backfillSchedule(
   scope: ScheduleScope,
   name: string,
-  { from, to, isConfirmed }: BackfillRequest,
-): Promise<ChangedSchedule & { readonly tickCount: number; readonly isCountExact: boolean }> {
+  { from, to, isConfirmed, isRepeat = false }: BackfillRequest,
+): Promise<
+  ChangedSchedule & {
+    readonly tickCount: number;
+    readonly skippedCount: number;
+    readonly isCountExact: boolean;
+  }
+> {
   return scope.db.transaction(async (tx) => {
     const { row } = await requireLocked(tx, scope, name);
     const [fromMs, toMs] = [from.getTime(), to.getTime()];
@@ -190,11 +199,20 @@ export function backfillSchedule(
         { field: "isConfirmed", tickCount: count },
       );
     }
-    const id = newJobId(row.now_ms);
-    if (count > 0)
-      await backfillInsert(tx, { id, scheduleId: row.id, fromMs, toMs, isSerial: false });
+    const buffered = store.stateOf(row).buffered.map((ms) => ({ fromMs: ms, toMs: ms + 1 }));
+    const covered = isRepeat
+      ? []
+      : [...buffered, ...(await backfillCovered(tx, row.id, fromMs, toMs))];
+    const parts = rules.uncovered({ fromMs, toMs }, covered);
+    await backfillInsertMany(
+      tx,
+      row.id,
+      parts.map((part) => ({ ...part, id: newJobId(row.now_ms) })),
+    );
+    const tickCount = parts.reduce((sum, part) => sum + part.count, 0);
+    const skippedCount = Math.max(0, count - tickCount);
     await takeGaps(tx, row.id, rules, { fromMs, toMs });
-    return { id: row.id, tickCount: count, isCountExact: isExact, effects: DUE_NOW };
+    return { id: row.id, tickCount, skippedCount, isCountExact: isExact, effects: DUE_NOW };
   });
 }
 

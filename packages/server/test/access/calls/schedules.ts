@@ -143,11 +143,21 @@ export const SCHEDULE_CASES = {
   scheduleBackfill: {
     shows: [
       rest("POST /api/v1/schedules/{name}/backfill", { ...inSchedule, body: FUTURE }),
-      rpc(ScheduleServiceService.backfill, () => ({ name: "s", ...FUTURE, isConfirmed: false })),
+      rpc(ScheduleServiceService.backfill, () => ({
+        name: "s",
+        ...FUTURE,
+        isConfirmed: false,
+        isRepeat: false,
+      })),
     ].map((call) => ({ ...call, isRefused: true, sign: () => IN_THE_PAST })),
     others: [
       rest("POST /api/v1/schedules/{name}/backfill", { ...named("yearly"), body: PAST }),
-      rpc(ScheduleServiceService.backfill, () => ({ name: "yearly", ...PAST, isConfirmed: false })),
+      rpc(ScheduleServiceService.backfill, () => ({
+        name: "yearly",
+        ...PAST,
+        isConfirmed: false,
+        isRepeat: false,
+      })),
     ],
     renew: aYearlySchedule,
   },

@@ -42,8 +42,8 @@ export function scheduleMethods(
       scheduleMessage(await operations.schedulePause(name, { reason: presentText(reason), until })),
     resume: async ({ name }, operations) => scheduleMessage(await operations.scheduleResume(name)),
     run: ({ name }, operations) => operations.scheduleRun(name),
-    backfill: ({ name, from, to, isConfirmed }, operations) => {
-      const range = { from: required("from", from), to: required("to", to), isConfirmed };
+    backfill: ({ name, from, to, isConfirmed, isRepeat }, operations) => {
+      const range = { from: required("from", from), to: required("to", to), isConfirmed, isRepeat };
       return operations.scheduleBackfill(name, range);
     },
     replayMissed: ({ name, from, to }, operations) => operations.scheduleReplay(name, { from, to }),

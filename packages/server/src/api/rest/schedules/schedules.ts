@@ -162,17 +162,25 @@ export function scheduleRoutes(app: HttpApp): void {
       from: Type.String({ format: "date-time", description: "RFC 3339 with an offset." }),
       to: Type.String({ format: "date-time", description: "Exclusive." }),
       isConfirmed: optional(Type.Boolean({ description: "Needed for more than 1000 ticks." })),
+      isRepeat: optional(
+        Type.Boolean({ description: "Also runs the ticks that have succeeded or are unfinished." }),
+      ),
     }),
     response: {
-      202: Type.Object({ tickCount: Type.Integer(), isCountExact: Type.Boolean() }),
+      202: Type.Object({
+        tickCount: Type.Integer(),
+        skippedCount: Type.Integer({ description: "Ticks that have succeeded or are unfinished." }),
+        isCountExact: Type.Boolean(),
+      }),
       ...refusals(400, 404),
     },
     handler: async (request, reply) => {
-      const { from, to, isConfirmed } = request.body;
+      const { from, to, isConfirmed, isRepeat } = request.body;
       const backfill = await request.operations.scheduleBackfill(request.params.name, {
         from: parseInstant("from", from),
         to: parseInstant("to", to),
         isConfirmed: isConfirmed ?? false,
+        isRepeat: isRepeat ?? false,
       });
       return reply.code(202).send(backfill);
     },
