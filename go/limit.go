@@ -13,8 +13,8 @@ import (
 type Limit struct {
 	// Name is needed if a task has several limits. The default is "limit".
 	Name string
-	// Key is a template such as "${input.customerId}". Each of its values has its own count and rate, and a job without a value is not
-	// limited. Without a key, all jobs of the task share the limit.
+	// Key is a template such as "${input.customerId}". Each of its values has its own count and rate, and a job without a value is
+	// refused. With "${input.customerId?}", such a job is accepted, and is not limited. Without a key, all jobs of the task share the limit.
 	Key string
 	// Count is the number of jobs with one key that run at the same time, or the number of permits if jobs take several.
 	Count int

@@ -43,7 +43,7 @@ def test_relays_keep_the_order_of_ordered_jobs(booked, database):
 
 def test_a_refused_key_delays_no_other(baton, database):
     booked = []
-    backlog = {"name": "backlog", "key": "${tags.backlog}", "count": 1, "when_full": "refuse"}
+    backlog = {"name": "backlog", "key": "${tags.backlog?}", "count": 1, "when_full": "refuse"}
 
     @task(name="book", limits=[{"key": "${input.account}", "ordered": True}, backlog])
     def book(account: str, number: int) -> None:

@@ -19,8 +19,8 @@ export interface TaskLimit {
   /** Needed where a task has several limits. @default "limit" */
   readonly name?: string | undefined;
   /**
-   * A template such as `${input.customerId}`, of `input`, `tags`, `queue` and `task`. Jobs with one value share the permits; those
-   * without a value are not limited. @default all jobs share them
+   * A template such as `${input.customerId}`, of `input`, `tags`, `queue` and `task`. Jobs with one value share the permits. A
+   * submit without a value is refused. With `${input.customerId?}`, such a job is accepted, and is not limited. @default all jobs share them
    */
   readonly key?: string | undefined;
   /** Jobs with one key that run at the same time, or permits when jobs take several. @default any number */

@@ -10,9 +10,10 @@ import type { TaskDefinition } from "../engine/queues/domain/task-view.ts";
  */
 export async function submitDefining(
   operations: Operations,
-  spec: JobSpec,
+  given: JobSpec,
   definition: Omit<TaskDefinition, "name">,
 ): Promise<SubmitResult> {
+  const spec = { ...given, mayLackLimitKey: true };
   const [result] = await operations.submit([spec]).catch(async (error: unknown) => {
     if (!(error instanceof AppError) || error.code !== "task_not_found") throw error;
     if (!(await operations.whoAmI()).permissions.includes("tasks:change")) throw error;

@@ -54,7 +54,9 @@ export function sourceCalls(
           const given = jobOfBody(job);
           const spec = { ...given, input: escapeOpaque(given.input) };
           const idempotencyKey = spec.idempotencyKey ?? message.key;
-          const [submitted] = await operations.submit([{ ...spec, idempotencyKey }]);
+          const [submitted] = await operations.submit([
+            { ...spec, idempotencyKey, mayLackLimitKey: true },
+          ]);
           return submitted?.jobId ?? "";
         },
       ),

@@ -223,6 +223,20 @@ describe("a limit of jobs", () => {
     assert.deepEqual(await operations.limitList(), []);
   });
 
+  it("refuses a caller's job that lacks the key of its task's limit", async () => {
+    await operations.taskPut({
+      name: "sync",
+      limits: [{ name: "shops", key: "${input.shop}", count: 1 }],
+    });
+    const job = { task: "sync", input: '{"shop_id":7}', delayMs: 3_600_000 };
+
+    await assert.rejects(operations.submit([job]), /this job has no value for the key/);
+    const [fromOutbox] = await operations.submit([{ ...job, waitedMs: 1 }]);
+
+    assert.equal(fromOutbox?.state, "scheduled");
+    await operations.taskPut({ name: "sync" });
+  });
+
   it("leaves a dead job that runs again its permits", async () => {
     await operations.limitPut({ name: "api", count: 1 });
     const played = await worker();

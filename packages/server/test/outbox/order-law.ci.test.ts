@@ -80,7 +80,7 @@ for (const [index, way] of WAYS.entries())
       on: "booked",
       limits: [
         { key: "${input.key}", ordered: true },
-        { name: "backlog", key: "${tags.backlog}", count: 1, whenFull: "refuse" },
+        { name: "backlog", key: "${tags.backlog?}", count: 1, whenFull: "refuse" },
       ],
       run: (input: Input) => void booked.push(input),
     });

@@ -138,7 +138,18 @@ async function planStarts(
     const { applyWhenFull = appliesWhenFull, ...own } = jobOptionsOf(options, values);
     const [job] = await parts.check.admit(
       namespaceId,
-      [{ task, input, mapping, traceParent, ...own, ...late, tags: startTags(event, own) }],
+      [
+        {
+          task,
+          input,
+          mapping,
+          traceParent,
+          ...own,
+          ...late,
+          tags: startTags(event, own),
+          mayLackLimitKey: true,
+        },
+      ],
       [],
     );
     const alwaysWaits = isLate === true || applyWhenFull !== true;

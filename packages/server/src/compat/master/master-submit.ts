@@ -36,6 +36,7 @@ export function submitter({ logger }: MethodContext, payloadBytesMax: number): S
       const spec = {
         ...masterJobSpec(request, payloadBytesMax),
         ...(traceParent && { traceParent }),
+        mayLackLimitKey: true,
       };
       const [result] = await operations.submit([spec]).catch((error: unknown) => {
         // The schema is that of Baton's task with this name. Registered workers take any payload.

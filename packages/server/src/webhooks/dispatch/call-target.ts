@@ -135,7 +135,7 @@ export async function callTarget(
       if (task !== undefined) {
         // The template may name secrets, and has escaped what it inserted from the request.
         const spec = { task, input, idempotencyKey, fillSecrets: true };
-        const [job] = await operations.submit([spec], [], requestId);
+        const [job] = await operations.submit([{ ...spec, mayLackLimitKey: true }], [], requestId);
         assert(job !== undefined, "a submit answers for each job");
         return { outcome: "accepted", jobId: job.jobId };
       }

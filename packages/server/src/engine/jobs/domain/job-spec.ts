@@ -22,6 +22,8 @@ export interface JobSpec extends OptionValues<typeof JOB_OPTIONS> {
    * @default true, but false from an outbox
    */
   readonly isInOrder?: boolean | undefined;
+  /** A job that lacks a field of a limit's key is accepted. Set for events, webhooks, brokers and the compatibility APIs, by no API. */
+  readonly mayLackLimitKey?: boolean | undefined;
   readonly retry?: RetryPolicy | undefined;
   /** Options that apply when neither the job nor its task sets them. They are not validated. */
   readonly fallback?: Pick<JobSpec, "maxAttempts" | "retry"> | undefined;

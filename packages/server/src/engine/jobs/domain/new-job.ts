@@ -194,7 +194,14 @@ export function newJobExtra(
  * request is left out, such as the trace or the time in an outbox. Otherwise a retry would get `idempotency_conflict`.
  */
 export function fingerprintOf(spec: JobSpec): Fingerprints {
-  const { idempotencyKey: _key, traceParent: _trace, waitedMs: _waited, retry, ...rest } = spec;
+  const {
+    idempotencyKey: _key,
+    traceParent: _trace,
+    waitedMs: _waited,
+    mayLackLimitKey: _lacks,
+    retry,
+    ...rest
+  } = spec;
   // The Python SDK adds this tag to say how it will read the result. It does not make the job a different one.
   const tags = spec.tags?.filter((tag) => tag !== "batonq:exact");
   const around = (input = spec.input): unknown => {

@@ -66,12 +66,25 @@ export function checkJobLimit(limit: JobLimit): SpecProblem | undefined {
     checkOrder(limit) ??
     checkCounts(count, rate, weight) ??
     checkWhenFull(limit) ??
-    checkLimitTemplate("key", key) ??
+    checkLimitTemplate("key", key && plainKey(key)) ??
     checkLimitTemplate("permits", permits) ??
     checkLimitTemplate("weight", weight) ??
     checkWeight(Number(weight ?? 1)) ??
     (Number.isNaN(whole) ? undefined : checkPermits(whole, permitsMax(limit)))
   );
+}
+
+/** A reference that ends in a question mark, as in `${input.customer?}`. It says that the limit applies only to jobs with a value. */
+const OPTIONAL_REFERENCE = /(\$\{[^{}]*)\?\}/g;
+
+/** A key as an ordinary template, without the marks of optional references. */
+function plainKey(key: string): string {
+  return key.replaceAll(OPTIONAL_REFERENCE, "$1}");
+}
+
+/** A key without its optional references: what a job must have values for. */
+function requiredKey(key: string): string {
+  return key.replaceAll(OPTIONAL_REFERENCE, "");
 }
 
 /** Gives an ordered limit its count of 1, which users need not write. */
@@ -94,6 +107,10 @@ function checkOrder(limit: JobLimit): SpecProblem | undefined {
   }
   const badName = sharedAs === undefined ? undefined : checkName("sharedAs", sharedAs);
   if (badName !== undefined) return badName;
+  if (plainKey(key) !== key) {
+    const message = `the key of an ordered limit cannot be optional, got ${JSON.stringify(key)}. Remove the "?"`;
+    return { field: "key", message };
+  }
   if (!key.includes("${")) {
     const message = `the key ${JSON.stringify(key)} is the same for all jobs. Write a template such as "\${input.account}", or no key for one order of all jobs`;
     return { field: "key", message };
@@ -210,6 +227,11 @@ export interface PermitsOfJob {
    * even then: the key is cut to its maximum length, and the number of permits is clamped.
    */
   readonly problem?: SpecProblem | undefined;
+  /**
+   * Why a caller's submit is refused: the job lacks a field of a key, and would run without that limit. Jobs that Baton creates or already
+   * holds ignore this.
+   */
+  readonly missingKey?: SpecProblem | undefined;
   /** The problem is that a limit needs the content of an opaque value. */
   readonly isOpaque?: boolean;
 }
@@ -232,7 +254,7 @@ const SHARE_WITHOUT_KEY: FairShare = { key: "", weight: 1 };
 
 /** Computes the permits of the jobs of one queue and task. */
 export class LimitedJobs {
-  readonly #limits: readonly StoredLimit[];
+  readonly #limits: readonly (StoredLimit & { readonly required: string })[];
   readonly #orderIds: ReadonlyMap<string, number>;
   readonly #batchesTickets: boolean;
   /** Whether what jobs take depends on their inputs. */
@@ -248,10 +270,14 @@ export class LimitedJobs {
   constructor(limits: readonly StoredLimit[], sharedOrders: readonly StoredLimit[] = []) {
     this.#orderIds = new Map(sharedOrders.map(({ name, id }) => [name, id]));
     this.#batchesTickets = limits.every(({ ordered, counts }) => !ordered || counts === "batches");
-    this.#limits = limits;
+    this.#limits = limits.map((limit) => ({
+      ...limit,
+      key: plainKey(limit.key ?? ""),
+      required: requiredKey(limit.key ?? ""),
+    }));
     this.hasRate = limits.some(({ rate }) => rate !== undefined);
     this.isShared = limits.some(({ weight }) => weight !== undefined);
-    this.readsInput = limits.some((limit) =>
+    this.readsInput = this.#limits.some((limit) =>
       namesIn([limit.key ?? "", limit.permits ?? "", limit.weight ?? ""]).has("input"),
     );
   }
@@ -264,19 +290,23 @@ export class LimitedJobs {
     const context = templateContext(spec, queue, this.readsInput);
     const permits: Record<string, number> = {};
     let problem: SpecProblem | undefined;
+    let missingKey: SpecProblem | undefined;
     let share: FairShare | undefined;
     let keyCount = 0;
     let hasListKey = false;
     let orderedKeys: string[] | undefined;
     const caps: Cap[] = [];
     for (const limit of this.#limits) {
-      // Usually, a limit does not apply to a job that lacks its key. Under an ordered limit of a task or queue, such a job would run out of
-      // order unnoticed, so the missing key is a problem. A limit of the whole namespace also sees unrelated jobs, and skips them.
+      // Under an ordered limit of a task or queue, a job that lacks the key would run out of order unnoticed, so it gets a placeholder.
+      // Other limits do not apply to such a job. A limit of the whole namespace also sees unrelated jobs, and skips them.
       const needsKey = limit.ordered === true && (limit.task ?? limit.queue) !== undefined;
       const listed: string[] | undefined = limit.ordered === true ? [] : undefined;
       const value =
         textOf(limit.key ?? "", context, listed) ?? (needsKey ? MISSING_KEY : undefined);
-      if (value === undefined) continue;
+      if (value === undefined) {
+        missingKey ??= checkKeyPresent(limit, limit.required, context);
+        continue;
+      }
       // A limit that only has a weight gives the job a position, and no permits.
       const isCounted = (limit.count ?? limit.rate) !== undefined;
       const taken = Number(textOf(limit.permits ?? "1", context) ?? 1);
@@ -316,7 +346,8 @@ export class LimitedJobs {
       const { name, whenFull = "wait" } = limit;
       if (whenFull !== "wait") caps.push({ key: ofKey, limit: name, permits: own, whenFull });
     }
-    if (share === undefined && Object.keys(permits).length === 0) return NO_PERMITS;
+    if (share === undefined && Object.keys(permits).length === 0)
+      return missingKey === undefined ? NO_PERMITS : { ...NO_PERMITS, missingKey };
     problem ??= checkLimitCount(keyCount);
     if (this.isShared) share ??= SHARE_WITHOUT_KEY;
     const found = {
@@ -326,6 +357,7 @@ export class LimitedJobs {
       orderedKeys,
       ...(orderedKeys && this.#batchesTickets && { batchesTickets: true }),
       ...(hasListKey && { hasListKey }),
+      ...(missingKey && { missingKey }),
       problem,
     };
     return this.readsInput && hasOpaque(spec.input)
@@ -386,6 +418,22 @@ function checkLimitCount(count: number): SpecProblem | undefined {
   return {
     field: "limits",
     message: `a job can have at most ${LIMITS_PER_JOB_MAX} limits, got ${count}`,
+  };
+}
+
+/** A limit that only has a weight is not exceeded by a job without a key. @param required see {@link requiredKey} */
+function checkKeyPresent(
+  { name, task, queue, count, rate, key }: JobLimit,
+  required: string,
+  context: ExpressionContext,
+): SpecProblem | undefined {
+  if ((task ?? queue) === undefined || (count ?? rate) === undefined) return undefined;
+  if (textOf(required, context) !== undefined) return undefined;
+  const advice =
+    'If the limit is only for jobs that have it, end the reference with "?", as in ${input.customer?}';
+  return {
+    field: "input",
+    message: `limit ${JSON.stringify(name)}: this job has no value for the key ${key}. ${advice}`,
   };
 }
 

@@ -31,8 +31,8 @@ export const limitOptions = {
   key: optional(
     Type.String({
       description:
-        "A template such as `${input.customerId}`. Jobs with one value share the permits; those without a value are not " +
-        "limited. Absent: all jobs share them.",
+        "A template such as `${input.customerId}`. Jobs with one value share the permits. A limit of a task or queue " +
+        "refuses a submit without a value, unless the reference ends in `?`: `${input.customerId?}`. Absent: all jobs share them.",
     }),
   ),
   count: optional(Type.Integer({ description: "Permits per key. Absent: no concurrency limit." })),

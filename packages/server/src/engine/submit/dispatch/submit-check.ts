@@ -63,6 +63,14 @@ export interface SubmitCall {
   readonly reject: (error: unknown) => void;
 }
 
+/** A job from an outbox (`waitedMs`) is committed, and its sender is gone. A refusal for a missing key would only keep it from running. */
+function limitProblem(
+  { problem, missingKey }: PermitsOfJob,
+  { waitedMs, mayLackLimitKey = waitedMs !== undefined }: JobSpec,
+): PermitsOfJob["problem"] {
+  return problem ?? (mayLackLimitKey ? undefined : missingKey);
+}
+
 export class SubmitCheck {
   readonly #options: SubmitCheckOptions;
   readonly #inputs: InputCheck;
@@ -103,7 +111,8 @@ export class SubmitCheck {
       const task = lanes.task(namespaceId, spec.task);
       const queue = queueOf(spec, task);
       const limits = this.#permitsOf(namespaceId, spec, queue);
-      const { permits, problem } = limits;
+      const { permits } = limits;
+      const problem = limitProblem(limits, spec);
       const selector = selectorText(spec, task);
       const lane = lanes.find(namespaceId, queue, spec.task, permits !== undefined, selector);
       if (lane === undefined || task === undefined || (problem ?? this.#problem(spec))) {
@@ -148,7 +157,8 @@ export class SubmitCheck {
       const task = lanes.task(namespaceId, spec.task);
       const queue = queueOf(spec, task);
       const found = this.#permitsOf(namespaceId, spec, queue);
-      if (found.problem !== undefined) problems.push({ index, error: refusalOf(found.problem) });
+      const problem = limitProblem(found, spec);
+      if (problem !== undefined) problems.push({ index, error: refusalOf(problem) });
       return { queue, wants: selectorText(spec, task), ...found };
     });
     const names = runnable.map(({ spec }, position) => ({
