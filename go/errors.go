@@ -45,7 +45,7 @@ const (
 	ErrJobFailed           Code = "job_failed"            // The job is dead or was cancelled; see [FailedError].
 	ErrRunFailed           Code = "run_failed"            // The run has ended without success; see [FailedError].
 	ErrIdempotencyConflict Code = "idempotency_conflict"  // The idempotency key belongs to a different request.
-	ErrUniqueConflict      Code = "unique_conflict"       // An unfinished job holds the unique key.
+	ErrUniqueConflict      Code = "unique_conflict"       // An unfinished job or run holds the unique key.
 	ErrJobLimitReached     Code = "job_limit_reached"     // A limit refuses further jobs.
 	ErrRunLimitReached     Code = "run_limit_reached"     // A limit refuses further runs.
 	ErrResourceExhausted   Code = fault.ResourceExhausted // A quota or rate limit refuses the call.

@@ -237,8 +237,8 @@ func WithUniqueKey(key string) JobOrRunOption {
 	return option(func(o *jobOptions) { o.spec.UniqueKey = o.key("WithUniqueKey", key) })
 }
 
-// WithRejectOnConflict fails with [ErrUniqueConflict] if an unfinished job holds the key of [WithUniqueKey].
-func WithRejectOnConflict() JobOption {
+// WithRejectOnConflict fails with [ErrUniqueConflict] if an unfinished job or run holds the key of [WithUniqueKey].
+func WithRejectOnConflict() JobOrRunOption {
 	return option(func(o *jobOptions) { o.spec.OnConflict = "reject" })
 }
 

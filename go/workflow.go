@@ -49,6 +49,12 @@ func WithRunLimit(key string, count int, whenFull WhenFull) RunOption {
 	})
 }
 
+// WithStartAfterOnConflict creates the run even if an unfinished run holds the key of [WithUniqueKey]. The new run takes the key at once,
+// and starts when that run has ended.
+func WithStartAfterOnConflict() RunOption {
+	return option(func(o *jobOptions) { o.spec.OnConflict = "start_after" })
+}
+
 // request returns the request without its input, and the user's JSON of that input.
 func (w *Workflow[In, Out]) request(input In, options []RunOption) (*gen.StartRunRequest, []byte, error) {
 	collected := runOptions{jobOptions{spec: &gen.JobSpec{}}, &gen.StartRunRequest{Workflow: w.name}}
@@ -63,6 +69,9 @@ func (w *Workflow[In, Out]) request(input In, options []RunOption) (*gen.StartRu
 	request.Tags, request.IdempotencyKey, request.TraceParent = shared.Tags, shared.IdempotencyKey, shared.TraceParent
 	if shared.UniqueKey != "" {
 		request.UniqueKey = &shared.UniqueKey
+	}
+	if shared.OnConflict != "" {
+		request.OnConflict = &shared.OnConflict
 	}
 	text, err := encodePayload("input", input)
 	return request, text, err

@@ -12,16 +12,29 @@ const APPLY_WHEN_FULL = {
     "If true, a full limit drops, refuses or replaces as its whenFull says. If false, the event's job waits.",
 } as const;
 
+/** Without `reject`, which would fail the emit, and so keep the event from all other subscribers. */
+const RUN_ON_CONFLICT = {
+  ...RUN_OPTIONS.onConflict,
+  choices: ["return_existing", "start_after"],
+  about: "If an unfinished run has the unique key: start no run, or start when that run has ended.",
+} as const;
+
 /** By the kind of subscriber. */
 export const START_OPTIONS: {
   readonly task: Omit<typeof JOB_OPTIONS, "inputContentType" | "fillSecrets"> & {
     readonly applyWhenFull: typeof APPLY_WHEN_FULL;
   };
-  readonly workflow: typeof RUN_OPTIONS;
-} = { task: { ...OF_JOBS, applyWhenFull: APPLY_WHEN_FULL }, workflow: RUN_OPTIONS };
+  readonly workflow: Omit<typeof RUN_OPTIONS, "onConflict"> & {
+    readonly onConflict: typeof RUN_ON_CONFLICT;
+  };
+} = {
+  task: { ...OF_JOBS, applyWhenFull: APPLY_WHEN_FULL },
+  workflow: { ...RUN_OPTIONS, onConflict: RUN_ON_CONFLICT },
+};
 
 /** Those of jobs for a task, and those of runs for a workflow. Keys, tags and `runAt` can be templates. */
-export type StartOptions = Omit<JobOptions, "inputContentType" | "fillSecrets"> & RunOptions;
+export type StartOptions = Omit<JobOptions, "inputContentType" | "fillSecrets" | "onConflict"> &
+  RunOptions;
 
 export function isStartOption(kind: keyof typeof START_OPTIONS, name: string): boolean {
   return [name, `${name}Ms`].some((one) => Object.hasOwn(START_OPTIONS[kind], one));

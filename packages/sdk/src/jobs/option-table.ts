@@ -241,6 +241,12 @@ export const RUN_OPTIONS = {
     about:
       "If an unfinished run of the workflow has this key, that run is returned. Messages can be addressed to it.",
   },
+  onConflict: {
+    kind: "choice",
+    choices: ["return_existing", "reject", "start_after"],
+    default: "return_existing",
+    about: "If an unfinished run has the unique key: return it, fail, or start when it has ended.",
+  },
 } as const satisfies OptionTable;
 
 type Rows = typeof JOB_OPTIONS;

@@ -15,7 +15,10 @@ export interface KeyAddress {
   readonly start?: KeyedStart | undefined;
 }
 
-export interface KeyedStart extends Omit<RunOptions, "idempotencyKey" | "debounce" | "uniqueKey"> {
+export interface KeyedStart extends Omit<
+  RunOptions,
+  "idempotencyKey" | "debounce" | "uniqueKey" | "onConflict"
+> {
   /** @default null */
   readonly input?: unknown;
 }

@@ -49,7 +49,7 @@ export interface Runs extends RunTriage, RunMessages {
    * given it.
    *
    * @throws BatonError workflow_not_found, invalid_workflow, invalid_input, input_check_timed_out, payload_too_large,
-   *   idempotency_conflict, run_limit_reached
+   *   idempotency_conflict, unique_conflict, run_limit_reached
    */
   start<Input, Output>(
     workflow: Workflow<Input, Output>,

@@ -14,7 +14,8 @@ from ..marks import MARK
 from ..options import read_options
 
 
-class StartOptions(JobOptions, RunOptions, total=False):
+# The `on_conflict` of runs has more choices than that of jobs, and replaces it.
+class StartOptions(JobOptions, RunOptions, total=False):  # type: ignore[misc]
     """Of a task's jobs, or a workflow's runs. Keys, tags and `run_at` can be templates."""
 
     apply_when_full: bool

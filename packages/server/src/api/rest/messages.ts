@@ -21,6 +21,7 @@ const {
   idempotencyKey: _key,
   debounce: _debounce,
   uniqueKey: _unique,
+  onConflict: _conflict,
   ...START_OPTIONS
 } = RUN_OPTIONS;
 

@@ -6,7 +6,7 @@ import type {
   AppSubscriptionSpec,
   Client,
 } from "@baton/sdk";
-import { START_OPTIONS } from "@baton/sdk/internal";
+import { RUN_OPTIONS, START_OPTIONS } from "@baton/sdk/internal";
 import { Command, Option } from "commander";
 
 import { COUNT_MAX } from "../../../base/limits.ts";
@@ -144,7 +144,11 @@ function repairCommand(action: keyof typeof REPAIRS, description: string): Comma
     );
 }
 
-const START_FLAGS = { ...START_OPTIONS.workflow, ...START_OPTIONS.task };
+const START_FLAGS = {
+  ...START_OPTIONS.workflow,
+  ...START_OPTIONS.task,
+  onConflict: RUN_OPTIONS.onConflict,
+};
 
 function subscribeCommand(): Command {
   const command = clientCommand(

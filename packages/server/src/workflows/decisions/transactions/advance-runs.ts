@@ -149,7 +149,7 @@ export async function advanceRuns(
         isForced: false,
       });
     }
-    // A debounced run starts only after the earlier runs with its debounce key have ended.
+    // A debounced run, and one with `start_after`, starts only after the earlier runs with its key have ended.
     const timed = own.state.delay?.afterIds === undefined ? own : await behindEarlierRuns(tx, own);
     const row = isPaused ? { ...timed, is_paused: true } : timed;
     const run = await decideRun(tx, dependencies, { row, program }, events, budget);

@@ -5,8 +5,22 @@
  * for a run's lock, or the two could deadlock.
  */
 import { textArray, uuidArray } from "../../../db/array-parameter.ts";
-import { sql, type Db, type Statement } from "../../../db/sql.ts";
+import { readableJson, sql, type Db, type Statement } from "../../../db/sql.ts";
 import { keyHashOf, type Address } from "../../runs/domain/message.ts";
+
+/**
+ * The live run that has the key of a row of `baton.run_key`, or null. A run that waits behind others (`start_after`) can be cancelled
+ * before they end. The latest of them then has the key again, or a new run could start beside it.
+ */
+const liveHolder = sql`coalesce(
+  (select holder.id from baton.run as holder where holder.id = run_key.run_id),
+  (select earlier.id
+     from baton.run_finished as ended
+    cross join lateral json_array_elements_text(${readableJson(sql`ended.state`)} #> '{delay,afterIds}') with ordinality as listed(id, position)
+     join baton.run as earlier on earlier.id = listed.id::uuid
+    where ended.id = run_key.run_id and ended.outcome <> 'succeeded'
+    order by listed.position desc
+    limit 1))`;
 
 /**
  * An SQL expression for the run at an address: the given id, or the latest run of the key. A given id can be of any namespace, so callers
@@ -14,7 +28,7 @@ import { keyHashOf, type Address } from "../../runs/domain/message.ts";
  */
 export function runIdAt(namespaceId: number, to: Address): Statement {
   const [id, keyHash] = typeof to === "string" ? [to, null] : [null, keyHashOf(namespaceId, to)];
-  return sql`coalesce(${id}::uuid, (select run_id from baton.run_key where key_hash = ${keyHash}))`;
+  return sql`coalesce(${id}::uuid, (select coalesce(${liveHolder}, run_key.run_id) from baton.run_key where key_hash = ${keyHash}))`;
 }
 
 export async function runIdFind(
@@ -50,7 +64,7 @@ export async function keyClaim(
           on conflict (key_hash) do update set run_id = run_key.run_id where false`),
     tx.query<{ key_hash: string; run_id: string }>(sql`
       update baton.run_key
-         set run_id = coalesce((select id from baton.run where id = run_key.run_id), claim.run_id)
+         set run_id = coalesce(${liveHolder}, claim.run_id)
         from ${given}
        where run_key.key_hash = claim.key_hash
       returning run_key.key_hash, run_key.run_id`),
@@ -58,7 +72,19 @@ export async function keyClaim(
   return new Map(rows.map((row) => [row.key_hash, row.run_id]));
 }
 
-/** Passes the key of a locked run to its successor. @returns false if the run no longer has the key */
+/** The live runs that a run waits for before it starts, the earliest first. */
+export async function keyRunsAhead(db: Db, runId: string): Promise<readonly string[]> {
+  const rows = await db.query<{ id: string }>(sql`
+    select earlier.id
+      from baton.run as waiting
+     cross join lateral json_array_elements_text(${readableJson(sql`waiting.state`)} #> '{delay,afterIds}') with ordinality as listed(id, position)
+      join baton.run as earlier on earlier.id = listed.id::uuid
+     where waiting.id = ${runId}::uuid
+     order by listed.position`);
+  return rows.map(({ id }) => id);
+}
+
+/** Passes a key from a run to its successor. The caller has locked that run, or the key. @returns false if the run no longer has the key */
 export async function keyPass(
   tx: Db,
   keyHash: string,

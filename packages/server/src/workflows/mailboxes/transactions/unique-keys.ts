@@ -11,7 +11,7 @@ import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";
 import { keyHashOf, type KeyAddress, type KeyedStart } from "../../runs/domain/message.ts";
 import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
-import { keyClaim } from "../store/run-key.ts";
+import { keyClaim, keyPass, keyRunsAhead } from "../store/run-key.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import { workflowProgram } from "../../definitions/store/workflow.ts";
 import type { RunDependencies, RunStart } from "../../runs/transactions/run-dependencies.ts";
@@ -33,6 +33,50 @@ export async function claimUniqueKeys(
   const holders = await keyClaim(tx, new Map(claims.toReversed()));
   const results = claims.map(([keyHash, id]) => [id, holders.get(keyHash) ?? id] as const);
   return new Map(results.filter(([id, holderId]) => id !== holderId));
+}
+
+/** Each waiting run lists and polls all runs ahead of it. */
+const RUNS_AHEAD_MAX = 100;
+
+export interface KeyConflict {
+  readonly start: RunStart;
+  /** The run that {@link claimUniqueKeys} has found for the key. */
+  readonly holderId: string;
+}
+
+/**
+ * Gives locked keys to new runs that start after the runs which have them. Several new runs of one key wait for each other, in order.
+ *
+ * @returns by the id of each new run, the delay that makes it wait
+ * @throws AppError unique_conflict
+ */
+export async function queueBehindHolders(
+  tx: Db,
+  conflicts: readonly KeyConflict[],
+): Promise<ReadonlyMap<string, RunStart["delay"]>> {
+  const delays = new Map<string, RunStart["delay"]>();
+  const queues = new Map<string, readonly string[]>();
+  for (const { start, holderId } of conflicts) {
+    const { id, namespaceId, workflow, uniqueKey: key = "", delay = { forMs: 0 } } = start;
+    const afterIds = queues.get(holderId) ?? [...(await keyRunsAhead(tx, holderId)), holderId];
+    if (afterIds.length > RUNS_AHEAD_MAX)
+      throw uniqueConflict(
+        { start, holderId },
+        `At most ${RUNS_AHEAD_MAX} runs can wait for a key.`,
+      );
+    await keyPass(tx, keyHashOf(namespaceId, { workflow, key }), afterIds.at(-1) ?? holderId, id);
+    queues.set(holderId, [...afterIds, id]);
+    // Only a delayed start can be postponed, so the delay must not be over at the run's first decision.
+    const forMs = "forMs" in delay ? delay.forMs : delay.untilMs - Date.now();
+    delays.set(id, { forMs: Math.max(1, forMs), afterIds });
+  }
+  return delays;
+}
+
+/** The refusal of a start whose key is taken. */
+export function uniqueConflict({ start, holderId }: KeyConflict, advice: string): AppError {
+  const message = `Cannot start ${start.workflow}: run ${holderId} holds the key ${show(start.uniqueKey ?? "")}. ${advice}`;
+  return new AppError("unique_conflict", message, { runId: holderId });
 }
 
 /**

@@ -154,7 +154,7 @@ export function checkAddress(to: Address): void {
   const { workflow, key, start } = to;
   refuse(checkWorkName("workflow", workflow) ?? checkFilled("key", key));
   if (start === undefined) return;
-  for (const field of ["idempotencyKey", "debounce", "uniqueKey"] as const)
+  for (const field of ["idempotencyKey", "debounce", "uniqueKey", "onConflict"] as const)
     if (start[field] !== undefined)
       refuse({
         field,

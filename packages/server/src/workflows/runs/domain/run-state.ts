@@ -229,7 +229,7 @@ export function requestOf(
 
 /** The delay before the first steps of a run start. */
 export type RunDelay = ({ readonly forMs: number } | { readonly untilMs: number }) & {
-  /** Earlier runs with its debounce key. It starts when they have ended. */
+  /** Earlier runs with its debounce key or its unique key. It starts when they have ended. */
   readonly afterIds?: readonly string[] | undefined;
 };
 

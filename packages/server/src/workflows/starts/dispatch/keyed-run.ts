@@ -34,10 +34,16 @@ export function keyedRun(
   input: string,
 ): KeyedRun {
   const { namespaceId } = context;
-  const { correlationId, tags, debounce, uniqueKey } = request;
+  const { correlationId, tags, debounce, uniqueKey, onConflict } = request;
   // Only Conductor's workflows have a `dialect`. Debouncing is not offered for them: see docs/job-reference.md.
   if (debounce !== undefined && compiled?.dialect !== undefined) {
     refuse({ field: "debounce", message: "debounce is not supported for Conductor's workflows" });
+  }
+  if (onConflict === "start_after" && compiled?.dialect !== undefined) {
+    refuse({
+      field: "onConflict",
+      message: "start_after is not supported for Conductor's workflows",
+    });
   }
   // A limit in the request replaces the limit of the workflow.
   const own = request.limit ? undefined : compiled && limitOfRun(compiled, program.workflow, input);
@@ -71,7 +77,7 @@ export function keyedRun(
         };
   // Runs and jobs share the table of debounce keys. The key of a job begins with its task's name, so the leading newline keeps them apart.
   const scoped = debounce && { ...debounce, key: `\n${program.workflow}\n${debounce.key}` };
-  return { start, keys: { idempotency, whenFull, debounce: scoped } };
+  return { start, keys: { idempotency, whenFull, debounce: scoped, onConflict } };
 }
 
 export interface SubscribedRunDependencies {

@@ -3,7 +3,7 @@
  *
  * 1. The idempotency key makes a repeated call return the run of the first call.
  * 2. The debounce key gives the input to an earlier run that has not started yet.
- * 3. The unique key returns the unfinished run that has the same key.
+ * 3. The unique key returns the unfinished run that has the same key. With `onConflict`, the call fails, or the new run waits.
  * 4. The limit key bounds how many runs run at the same time: see start-limited-runs.ts.
  *
  * Calls of the API and app events start their runs here. Schedules and messages go directly to start-limited-runs.ts.
@@ -30,6 +30,7 @@ import {
 import { receiptInsert, type ReceiptItem } from "../../../engine/jobs/store/receipt.ts";
 import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/effects.ts";
 import type { RunFingerprints } from "../../runs/domain/run-fingerprints.ts";
+import type { RunRequest } from "../../runs/domain/run-request.ts";
 import type { StartedRun } from "../../runs/domain/run-view.ts";
 import { runOutcome, runsPresent, runStartFacts } from "../../runs/store/run.ts";
 import { programOfRun } from "../../definitions/store/workflow.ts";
@@ -37,7 +38,11 @@ import { startRuns } from "../../decisions/transactions/advance-runs.ts";
 import { replaceDebouncedRuns } from "../../limits/transactions/debounce-runs.ts";
 import type { RunDependencies, RunStart } from "../../runs/transactions/run-dependencies.ts";
 import { startLimitedRuns, type LimitedStart } from "./start-limited-runs.ts";
-import { claimUniqueKeys } from "../../mailboxes/transactions/unique-keys.ts";
+import {
+  claimUniqueKeys,
+  queueBehindHolders,
+  uniqueConflict,
+} from "../../mailboxes/transactions/unique-keys.ts";
 import { subscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
 
 export interface RunKeys {
@@ -52,6 +57,7 @@ export interface RunKeys {
   readonly whenFull: WhenFull;
   /** Its key includes the workflow. It needs `idempotency`, by which a repeated transaction knows that it has already replaced a run. */
   readonly debounce?: Debounce | undefined;
+  readonly onConflict?: RunRequest["onConflict"];
 }
 
 export interface KeyedRun {
@@ -88,7 +94,7 @@ export function isBatchable({ start, keys }: KeyedRun): boolean {
  * @param runs of one namespace, with different idempotency keys
  * @param call `isRepeat`: whether it was tried before
  * @returns what became of each, in order
- * @throws AppError idempotency_conflict, run_limit_reached
+ * @throws AppError idempotency_conflict, unique_conflict, run_limit_reached
  */
 export async function startKeyedRuns(
   tx: Transaction,
@@ -110,13 +116,16 @@ export async function startKeyedRuns(
     return id === undefined ? [] : { ...start, id, taken: replaced.rows?.get(id)?.state.taken };
   });
   await subscribeRuns(tx, dependencies, renewed);
-  const holderIds = await uniqueHolders(tx, runs, claimed, isRepeat);
+  const { holderIds, delays } = await uniqueHolders(tx, runs, claimed, isRepeat);
   const started = claimed.map((answer) => {
     const runId = replaced.holderIds.get(answer.runId) ?? holderIds.get(answer.runId);
     return runId === undefined ? answer : { runId, isDuplicate: true };
   });
   const delayed = runs.map(({ start, keys }) => ({
-    start: { ...start, delay: replaced.delays.get(start.id) ?? start.delay },
+    start: {
+      ...start,
+      delay: replaced.delays.get(start.id) ?? delays.get(start.id) ?? start.delay,
+    },
     keys,
   }));
   const effects = mergeEffects([
@@ -198,17 +207,32 @@ async function replaceWaiting(
  * Claims the unique keys of the new runs. If an unfinished run has the key already, the start's idempotency key is moved to that run.
  * Otherwise a repeated call would get the id of a run that was never inserted.
  *
- * @returns by the id of each run that must not start, the run that has its key
+ * @returns by the id of each run that must not start, the run that has its key; and the delays of the runs that wait for their keys
+ * @throws AppError unique_conflict
  */
 async function uniqueHolders(
   tx: Transaction,
   runs: readonly KeyedRun[],
   answers: readonly StartedRun[],
   isRepeat: boolean,
-): Promise<ReadonlyMap<string, string>> {
-  if (runs.every(({ start }) => start.uniqueKey === undefined)) return new Map();
+): Promise<{
+  readonly holderIds: ReadonlyMap<string, string>;
+  readonly delays: ReadonlyMap<string, RunStart["delay"]>;
+}> {
+  if (runs.every(({ start }) => start.uniqueKey === undefined))
+    return { holderIds: new Map(), delays: new Map() };
   const starts = (await newRuns(tx, runs, answers, isRepeat)).map(({ start }) => start);
-  const holderIds = await claimUniqueKeys(tx, starts);
+  const holderIds = new Map(await claimUniqueKeys(tx, starts));
+  const conflictsWith = (choice: RunKeys["onConflict"]) =>
+    runs.flatMap(({ start, keys }) => {
+      const holderId = holderIds.get(start.id);
+      return holderId !== undefined && keys.onConflict === choice ? [{ start, holderId }] : [];
+    });
+  const [rejected] = conflictsWith("reject");
+  if (rejected !== undefined)
+    throw uniqueConflict(rejected, 'Wait for its end, or use onConflict: "start_after".');
+  const delays = await queueBehindHolders(tx, conflictsWith("start_after"));
+  for (const id of delays.keys()) holderIds.delete(id);
   for (const { start, keys } of runs) {
     const jobId = holderIds.get(start.id);
     if (jobId === undefined || keys.idempotency === undefined) continue;
@@ -216,7 +240,7 @@ async function uniqueHolders(
     await idempotencyRelease(tx, start.namespaceId, [{ key: claim.key, jobId: start.id }]);
     await idempotencyClaim(tx, start.namespaceId, [claim], claim.keepMs);
   }
-  return holderIds;
+  return { holderIds, delays };
 }
 
 /** Runs and jobs share the table of idempotency keys. The prefix lets a run and a job use the same key. */

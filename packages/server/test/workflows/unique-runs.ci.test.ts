@@ -1,0 +1,54 @@
+/** What a start does when an unfinished run has its unique key. */
+import assert from "node:assert/strict";
+import { before, describe, it } from "node:test";
+
+import { anEngine, type StartedEngine } from "../an-engine.ts";
+import { aDatabase } from "../database.ts";
+import { suiteCleanup } from "../suite.ts";
+import { until } from "../until.ts";
+
+describe("a start whose unique key is taken", () => {
+  const cleanup = suiteCleanup();
+  let operations: StartedEngine["operations"];
+  before(async () => {
+    ({ operations } = await anEngine(await aDatabase(cleanup), cleanup));
+    await operations.workflowPut({ name: "plan", steps: { only: { pass: 1 } } });
+  });
+  const plan = { workflow: "plan", input: "null" };
+  /** The run stays unfinished until it is cancelled. */
+  const hold = async (uniqueKey: string) =>
+    (await operations.runStart({ ...plan, uniqueKey, delayMs: 3_600_000 })).runId;
+  const startAfter = async (uniqueKey: string) =>
+    (await operations.runStart({ ...plan, uniqueKey, onConflict: "start_after" })).runId;
+  const stateOf = async (runId: string) => (await operations.runGet(runId)).state;
+
+  it("fails with reject", async () => {
+    await hold("a");
+
+    await assert.rejects(operations.runStart({ ...plan, uniqueKey: "a", onConflict: "reject" }), {
+      code: "unique_conflict",
+    });
+  });
+
+  it("takes the key with start_after, and runs when the old run has ended", async () => {
+    const old = await hold("b");
+
+    const next = await startAfter("b");
+
+    assert.notEqual(next, old);
+    assert.equal(await hold("b"), next);
+    assert.equal(await stateOf(next), "running");
+    await operations.runCancel(old, undefined);
+    await until(async () => (await stateOf(next)) === "succeeded");
+  });
+
+  it("gives the key back if the waiting run is cancelled", async () => {
+    const old = await hold("c");
+    const next = await startAfter("c");
+
+    await operations.runCancel(next, undefined);
+    await until(async () => (await stateOf(next)) === "cancelled");
+
+    assert.equal(await hold("c"), old);
+  });
+});
