@@ -66,6 +66,33 @@ def test_a_refused_key_delays_no_other(baton, database):
     assert booked == ["B2", "B4", "A0", "A1", "A3"]
 
 
+def test_a_quarantined_entry_blocks_its_ordered_key(baton, database):
+    booked = []
+
+    @task(name="book", limits=[{"key": "${input.account}", "ordered": True}])
+    def book(account: str, number: int) -> None:
+        booked.append(f"{account}{number}")
+
+    baton.worker([book])
+    with pytest.importorskip("psycopg").connect(database, autocommit=True) as db:
+        db.execute(OUTBOX_SQL)
+        with db.transaction():
+            for number, account in enumerate("AAB"):
+                Outbox(db).enqueue("book", {"account": account, "number": number})
+        first = "position = (select min(position) from baton_outbox.entry)"
+        invalid = "options = jsonb_build_object('priority', 'high')"
+        db.execute(f"update baton_outbox.entry set {invalid} where {first}")
+        waiting = "select id from baton_outbox.entry where error_code = 'waiting'"
+
+        with Relay(database):
+            until(lambda: booked and db.execute(waiting).fetchall())
+            assert booked == ["B2"]
+            db.execute("delete from baton_outbox.entry where due_at is null")
+            until(lambda: len(booked) == 2)
+
+    assert booked == ["B2", "A1"]
+
+
 def test_an_event_reaches_the_runs_that_were_written_before_it(baton, database):
     @durable(
         signal_on={"event": "paid", "signal": "paid", "key": "${payload}", "run_key": "${input}"}

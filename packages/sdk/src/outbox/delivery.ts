@@ -116,7 +116,8 @@ async function deliverInOrder(
   const note = (entry: KeyedEntry<ClaimedEntry>, failure: Failure | undefined): void => {
     outcomes.set(entry, failure);
     const stays = failure?.retryInMs !== undefined;
-    if (stays) held.add(entry, failure.code);
+    if (failure !== undefined && failure.code !== GIVEN_UP)
+      held.add({ ...entry, isQuarantined: !stays }, failure.code);
     if (stays ? isWait(failure) : entry.attempts > 1) route.line.note(stays ? "parked" : "gone");
   };
   let mayShare = route.emitFirst !== undefined;

@@ -17,11 +17,12 @@ export interface Holder extends Waiter, OrderKeys {
   readonly id: string;
   readonly kind: string;
   readonly name: string;
+  readonly isQuarantined?: boolean;
 }
 
 /** An entry that was refused, or waits for one that was. */
 export interface Stuck extends First {
-  readonly refused: { readonly id: string; readonly code: string };
+  readonly refused: { readonly id: string; readonly code: string; readonly isQuarantined: boolean };
 }
 
 /** The error code of a parked entry: one that waits for an earlier entry. */
@@ -45,7 +46,7 @@ const KEYS_MAX = 250_000;
 
 type First = Pick<Holder, "id" | "position">;
 
-/** The keys of entries that are still pending. */
+/** The keys of entries that are still pending, and the ordered keys of quarantined ones. */
 export class HeldKeys {
   readonly #first = new Map<string, First>();
   /** The first of each key. */
@@ -64,11 +65,17 @@ export class HeldKeys {
   }
 
   add(entry: Holder, errorCode: string | null): void {
-    const { id, kind, name, position, holds } = entry;
+    const { id, kind, name, position, isOrdered, isQuarantined = false } = entry;
+    if (isQuarantined && !isOrdered) return;
+    // A quarantined deposit blocks its account as a dead job would. Its other keys, such as those of runs, are free.
+    const holds = isQuarantined ? entry.holds.filter((key) => key.startsWith("j")) : entry.holds;
     const first = { id, position };
     if (this.#first.size >= KEYS_MAX) return this.close(first);
     const code = errorCode ?? PARKED;
-    const refused = REFUSALS.includes(code) ? { id, code } : this.stuckBefore(entry)?.refused;
+    const refused =
+      isQuarantined || REFUSALS.includes(code)
+        ? { id, code, isQuarantined }
+        : this.stuckBefore(entry)?.refused;
     if (kind === "job" && TASK_REFUSALS.includes(code)) this.#refusedTasks.add(name);
     // Also the jobs that are parked behind the refused one, and so never get its error.
     const isApart = kind === "job" && this.#refusedTasks.has(name);

@@ -2,6 +2,7 @@
 import { ORDER_REQUIRED, PARKED, REFUSALS } from "./held-keys.ts";
 import {
   CLAIM_ENTRIES_MAX,
+  GIVEN_UP,
   HEAD,
   ifSmall,
   KEYED_START,
@@ -17,6 +18,7 @@ export interface Head extends Pick<
   "id" | "kind" | "name" | "position" | "errorCode"
 > {
   readonly isParked: boolean;
+  readonly isQuarantined: boolean;
 }
 
 export interface HeadFilter {
@@ -39,27 +41,37 @@ export const HEADS_MAX = 1_000;
 /** As many as a claim has. */
 export const OUTLINES_MAX: number = 2 * CLAIM_ENTRIES_MAX;
 const IS_PARKED = `(error_code in ('${PARKED}', '${ORDER_REQUIRED}') and due_at > now())`;
+/** An operator has asked to go on without an entry that was given up. */
+const MAY_BLOCK = `due_at is null and kind <> 'signal' and error_code is distinct from '${GIVEN_UP}'`;
 const JOBS: Readonly<Record<HeadFilter["jobs"], string>> = {
   all: "true",
   unrefused: `error_code is null or error_code not in ('${REFUSALS.join("', '")}')`,
   none: "false",
 };
 
-/** The next pending entries behind the position `after`, claimed or not. */
+/**
+ * The next pending entries behind the position `after`, claimed or not. With all jobs, it also lists the quarantined entries that can have
+ * an ordered key. One statement reads both kinds, or it could miss an entry that is retried meanwhile.
+ */
 export function headList(
   pool: OutboxPool,
   namespace: string,
   after: number,
   { before, exceptIds, jobs }: HeadFilter,
 ): Promise<readonly Head[]> {
+  const first = (condition: string): string => `(
+    select ${HEAD}, ${IS_PARKED} is true as "isParked", due_at is null as "isQuarantined"
+      from baton_outbox.entry
+     where namespace = $1 and ${condition} and position > $2::bigint and position < $3::bigint and id <> all($4::uuid[])
+     order by entry.position
+     limit ${HEADS_MAX})`;
   return rowsOf<Head>(
     pool,
-    `select ${HEAD}, ${IS_PARKED} is true as "isParked"
-       from baton_outbox.entry
-      where namespace = $1 and isfinite(due_at) and position > $2::bigint and position < $3::bigint
-        and (kind <> 'job' or ${JOBS[jobs]}) and id <> all($4::uuid[])
-      order by entry.position
-      limit ${HEADS_MAX}`,
+    `${first(`isfinite(due_at) and (kind <> 'job' or ${JOBS[jobs]})`)}
+     union all
+     ${first(jobs === "all" ? MAY_BLOCK : "false")}
+     order by position
+     limit ${HEADS_MAX}`,
     [namespace, after, before, exceptIds],
   );
 }

@@ -210,7 +210,7 @@ function remember(name: string, text: string): void {
 }
 
 /** A plugin can move a job into an order. Such a job follows all earlier jobs that may be ordered. */
-function keyed<Entry extends Omit<Head, "isParked">>(
+function keyed<Entry extends Omit<Head, "isParked" | "isQuarantined">>(
   entry: Entry,
   keys: OrderKeys,
 ): KeyedEntry<Entry> {

@@ -76,6 +76,9 @@ begin
     -- With "due_at is not null", claims could take this index for entry_due, and sort the whole backlog.
     create index entry_line on baton_outbox.entry (namespace, position) where isfinite(due_at);
   end if;
+  if to_regclass('baton_outbox.entry_quarantined') is null then
+    create index entry_quarantined on baton_outbox.entry (namespace, position) where due_at is null;
+  end if;
 end $$;
 
 -- The results of ctx.transaction, by the idempotency keys of their steps.

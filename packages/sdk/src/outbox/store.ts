@@ -288,7 +288,7 @@ export async function installedState(
 ): Promise<"current" | "usable" | "outdated"> {
   const [row] = await rowsOf<{ readonly state: "current" | "usable" }>(
     pool,
-    `select case when 'emit' = any(functions) and 'entry_line' = any(relations) then 'current' else 'usable' end as state
+    `select case when 'emit' = any(functions) and relations @> '{entry_line,entry_quarantined}' then 'current' else 'usable' end as state
        from pg_namespace as own,
             lateral (select array(select proname from pg_proc where pronamespace = own.oid and strpos($1, prosrc) > 0) as functions,
                             array(select relname from pg_class where relnamespace = own.oid) as relations) as installed

@@ -42,7 +42,7 @@ class Keys(NamedTuple):
 
 
 class HeldKeys:
-    """The keys of entries that are still pending."""
+    """The keys of entries that are still pending, and the ordered keys of quarantined ones."""
 
     def __init__(self) -> None:
         self._first: dict[str, tuple[float, str]] = {}
@@ -59,12 +59,20 @@ class HeldKeys:
         """From this entry on the keys are unknown, so any of them may be held."""
         self._unknown_from = min(self._unknown_from, (entry.position, entry.id))
 
-    def add(self, entry: Entry | Head, keys: Keys, error_code: str | None) -> None:
+    def add(
+        self, entry: Entry | Head, keys: Keys, error_code: str | None, is_quarantined: bool = False
+    ) -> None:
+        if is_quarantined:
+            if not keys.is_ordered:
+                return
+            # It blocks its ordered key as a dead job would. Its other keys are free.
+            keys = keys._replace(holds=tuple(key for key in keys.holds if key.startswith("j")))
         if len(self._first) >= _KEYS_MAX:
             self.close(entry)
             return
         own = (entry.position, entry.id)
-        is_stuck = error_code in REFUSALS or any(
+        is_refused = is_quarantined or error_code in REFUSALS
+        is_stuck = is_refused or any(
             self._stuck.get(key, math.inf) < entry.position for key in keys.awaits
         )
         if entry.kind == "job" and error_code in TASK_REFUSALS:
@@ -132,7 +140,7 @@ class Line:
             held, has_parked = HeldKeys(), False
             before = entries[-1][0].position
             for head, keys in self._walk(before, list(by_id), jobs, version, held):
-                held.add(head, keys, head.error_code)
+                held.add(head, keys, head.error_code, head.is_quarantined)
                 has_parked |= bool(head.is_parked)
             return held, has_parked
 
@@ -157,7 +165,7 @@ class Line:
         held, ids = HeldKeys(), list[str]()
         for head, keys in self._walk(last + 1, [], "all", self._keys_of([])[1], held):
             if not head.is_parked or held.blocker_of(head, keys):
-                held.add(head, keys, head.error_code)
+                held.add(head, keys, head.error_code, head.is_quarantined)
                 continue
             ids.append(head.id)
             if len(ids) == CLAIM_ENTRIES_MAX:

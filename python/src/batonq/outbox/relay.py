@@ -176,7 +176,7 @@ def _in_order(
         sent = [entry._replace(is_in_order=keys.is_ordered) for entry, keys in now]
         for (entry, keys), refusal in zip(now, threads.map(deliver, sent), strict=True):
             outcomes.append((entry, refusal))
-            if refusal and refusal.retry_seconds is not None:
-                held.add(entry, keys, refusal.code)
+            if refusal and (refusal.retry_seconds is not None or not entry.is_given_up):
+                held.add(entry, keys, refusal.code, refusal.retry_seconds is None)
         entries = later
     return outcomes

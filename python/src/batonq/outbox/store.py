@@ -49,6 +49,9 @@ CONTENT = f"""{_NAMES},
     cast(request_id as text), attempts"""
 CLAIMED = f"attempts = attempts + 1, error_code = nullif(error_code, '{PARKED}')"
 
+# An operator has asked to go on without an entry that was given up.
+_MAY_BLOCK = f"due_at is null and kind <> 'signal' and coalesce(error_code, '') <> '{_GIVEN_UP}'"
+
 Jobs = Literal["all", "unrefused", "none"]
 _JOBS: dict[Jobs, str] = {
     "all": "true",
@@ -82,6 +85,7 @@ class Head(NamedTuple):
     position: int
     error_code: str | None
     is_parked: bool | None
+    is_quarantined: bool
 
 
 class Outline(NamedTuple):
@@ -157,16 +161,30 @@ class Store(ABC):
     def heads(
         self, namespace: str, between: tuple[int, int], except_ids: Sequence[str], jobs: Jobs
     ) -> list[Head]:
-        """The first pending entries between two positions, claimed or not."""
+        """The first pending entries between two positions, claimed or not.
+
+        With all jobs, it also lists the quarantined entries that can have an ordered key. One
+        statement reads both kinds, or it could miss an entry that is retried meanwhile.
+        """
         sql = self._sql
-        text = f"""
-            select {_NAMES}, position, error_code, {self._is_parked} as is_parked
-              from {sql.table}
-             where namespace = %s and {sql.is_pending} and position > %s and position < %s
-               and (kind <> 'job' or {_JOBS[jobs]}) and not (id {sql.among})
-             order by position
-             limit {HEADS_MAX}"""
-        return [Head(*row) for row in self._run(text, namespace, *between, json.dumps(except_ids))]
+
+        def first(condition: str) -> str:
+            return f"""
+                select * from (
+                  select {_NAMES}, position, error_code, {self._is_parked} as is_parked,
+                         due_at is null as is_quarantined
+                    from {sql.table}
+                   where namespace = %s and {condition} and position > %s and position < %s
+                     and not (id {sql.among})
+                   order by position
+                   limit {HEADS_MAX}) as part"""
+
+        pending = first(f"{sql.is_pending} and (kind <> 'job' or {_JOBS[jobs]})")
+        quarantined = first(_MAY_BLOCK if jobs == "all" else "false")
+        text = f"""select * from ({pending} union all {quarantined}) as head
+                    order by position limit {HEADS_MAX}"""
+        values = (namespace, *between, json.dumps(except_ids))
+        return [Head(*row) for row in self._run(text, *values, *values)]
 
     def outlines(self, ids: Sequence[str], *, is_claim: bool) -> list[Outline]:
         """Of those that still exist: all of a claim, or as many as a claim would take."""

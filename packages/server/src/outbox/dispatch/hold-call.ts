@@ -28,7 +28,7 @@ export async function holdCall(
   using claim = PROCESS_BUDGET.claim(`outbox ${scope.namespaceId}`, "unavailable");
   let hasRoom: boolean | undefined;
   const blocker = await barrier.pass(scope, intents, (one) => {
-    if (one.refused && isAddressee(one)) return false;
+    if (one.refused && (one.refused.isQuarantined || isAddressee(one))) return false;
     hasRoom ??= attempt(() => {
       claim.resize(CALL_BYTES + bytesOf(given, DEPTH_MAX));
       return true;
@@ -43,8 +43,8 @@ export async function holdCall(
     throw new AppError("unavailable", message, { entryId: id, isOrdered: true });
   }
   const reason =
-    `Outbox entry ${refused.id} was refused with ${refused.code}, and will be retried. The call must follow it, and has had no effect. ` +
-    `Remove the cause, or give the entry up with \`baton outbox discard ${refused.id}\`.`;
+    `Outbox entry ${refused.id} was refused with ${refused.code}, and ${refused.isQuarantined ? "is quarantined" : "will be retried"}. The call must follow it, and has had no effect. ` +
+    `Remove the cause${refused.isQuarantined ? " and retry the entry" : ""}, or give the entry up with \`baton outbox discard ${refused.id}\`.`;
   throw isAddressee(blocker)
     ? new AppError("outbox_pending", reason, { isExpected: true })
     : new AppError("order_required", reason, { entryId: refused.id, isOrdered: true });

@@ -1,0 +1,34 @@
+import assert from "node:assert/strict";
+import { it } from "node:test";
+
+import { testCleanup } from "../suite.ts";
+import { until } from "../until.ts";
+import { aSharedOutbox } from "./a-shared-outbox.ts";
+
+it("blocks the ordered key of a quarantined entry until it is discarded", async (t) => {
+  const { client, outbox, pool, inTransaction } = await aSharedOutbox(testCleanup(t));
+  await client.tasks.put({
+    name: "book",
+    inputSchema: { type: "object", properties: { cents: { type: "integer" } } },
+    limits: [{ key: "${input.account}", ordered: true }],
+  });
+  const codes = async () => (await outbox.list()).map(({ error }) => error?.code).join();
+
+  await inTransaction((tx) => client.enqueue("book", { account: "A", cents: "500" }, { tx }));
+  await until(async () => (await outbox.list({ state: "set_aside" })).length === 1);
+  await assert.rejects(client.enqueue("book", { account: "A", cents: 1 }), {
+    code: "order_required",
+    message: /is quarantined/,
+  });
+  await inTransaction(async (tx) => {
+    await client.enqueue("book", { account: "A", cents: -200 }, { tx });
+    await client.enqueue("book", { account: "B", cents: "1" }, { tx });
+    await client.enqueue("book", { account: "B", cents: 2 }, { tx });
+    await client.enqueue("book", { account: "C", cents: 3 }, { tx });
+  });
+  await until(async () => (await codes()) === "invalid_input,waiting,invalid_input,waiting");
+
+  await pool.query("delete from baton_outbox.entry where due_at is null");
+
+  await until(async () => (await outbox.list()).length === 0);
+});
