@@ -33,11 +33,14 @@ export interface Channels {
   /** All channels and rules, without secrets. */
   list(): Promise<ChannelsAndRules>;
   /**
-   * Replaces all channels and rules of the namespace. What is not given is deleted.
+   * Creates or replaces channels and rules by their names. With `prune`, it also deletes all others of the namespace.
    *
    * @throws BatonError invalid_argument: then nothing was changed
    */
-  apply(wanted: ChannelsAndRules): Promise<ChannelsAndRules>;
+  apply(
+    wanted: ChannelsAndRules,
+    options?: { readonly prune?: boolean | undefined },
+  ): Promise<ChannelsAndRules>;
   /** Sends a test message, once and now. @throws BatonError channel_not_found */
   test(name: string): Promise<Delivery>;
   /** Attempts to send messages, newest first. */
@@ -47,11 +50,12 @@ export interface Channels {
 export function makeChannels({ services: { channels }, ask, once }: Calls): Channels {
   return {
     list: async () => toChannelsAndRules(await ask(channels.list, {})),
-    apply: async (wanted) =>
+    apply: async (wanted, options) =>
       toChannelsAndRules(
         await ask(channels.apply, {
           channels: wanted.channels.map((one) => lossyJson("channel", one)),
           rules: wanted.rules.map((one) => JSON.stringify(one)),
+          prune: options?.prune,
         }),
       ),
     test: async (name) => toDelivery(await once(channels.test, { name })),

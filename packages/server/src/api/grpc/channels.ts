@@ -13,7 +13,8 @@ export function channelMethods(context: MethodContext): readonly Method[] {
     apply: async (request, operations) => {
       const channels = request.channels.map((text, index) => parse(text, `channels[${index}]`));
       const rules = request.rules.map((text, index) => parse(text, `rules[${index}]`));
-      return channelsMessage(await operations.channelApply({ channels, rules }));
+      const keepsOthers = request.prune !== true;
+      return channelsMessage(await operations.channelApply({ channels, rules, keepsOthers }));
     },
     test: ({ name }, operations) => operations.channelTest(name),
     listDeliveries: async ({ channel, limit, cursor }, operations) => {

@@ -90,15 +90,27 @@ export function channelRoutes(app: HttpApp): void {
 
   route("PUT /channels", {
     operationId: "putChannels",
-    summary: "Replaces all channels and rules",
+    summary: "Creates or replaces channels and rules",
     description:
-      "Deletes channels and rules that are not in the request. An omitted secret is kept if the channel's destination is unchanged. " +
+      "Channels and rules that are not in the request stay, unless prune is true. An omitted secret is kept if the channel's destination is unchanged. " +
       "With If-Match it only replaces the state with the ETag that GET returned.",
     calls: ["channelApply"],
+    query: {
+      prune: Type.Optional(
+        Type.Boolean({
+          description:
+            "Deletes the channels and rules that are not in the request. Default: only if If-Match has an ETag, because then the caller has read them.",
+        }),
+      ),
+    },
     body: Channels,
     response: { 200: refTo(Channels), ...refusals(400, 412, 413, 415) },
-    handler: async (request) =>
-      shown(await request.operations.channelApply(request.body, preconditionOf(request))),
+    handler: async (request) => {
+      const precondition = preconditionOf(request);
+      const keepsOthers = !(request.query.prune ?? Array.isArray(precondition.ifMatch));
+      const wanted = { ...request.body, keepsOthers };
+      return shown(await request.operations.channelApply(wanted, precondition));
+    },
   });
 
   route("POST /channels/:name/test", {

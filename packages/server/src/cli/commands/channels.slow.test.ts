@@ -49,7 +49,10 @@ describe("baton channels", () => {
     const channel = { name: "chat", kind: "slack", url: receiver.url };
     const input = JSON.stringify({ channels: [channel], rules: [rule] });
 
-    assert.match((await baton(["apply", "-"], { input })).stdout, /^chat +slack +late$/m);
+    assert.match(
+      (await baton(["apply", "-", "--prune"], { input })).stdout,
+      /^chat +slack +late$/m,
+    );
   });
 
   it("fails when a test message does not arrive", async () => {

@@ -28,18 +28,25 @@ function listCommand(): Command {
 }
 
 function applyCommand(): Command {
-  return clientCommand("apply", "Replaces the namespace's channels and rules with those in a file.")
+  return clientCommand("apply", "Creates or replaces the channels and rules in a file.")
     .argument("<file>", 'YAML or JSON with "channels" and "rules", or "-" for standard input')
-    .action(async (file: string, flags: ClientFlags) => {
+    .option("--prune", "delete the namespace's channels and rules that the file does not list")
+    .action(async (file: string, flags: ClientFlags & { readonly prune?: boolean }) => {
       const { readShapedFile, withLines } = await import("../input/definitions.ts");
       const { ChannelsFile } = await import("../input/channels-file.ts");
       const { value, placed } = await readShapedFile(file, ChannelsFile, "channels");
-      const applied = await useClient(flags, (client) => client.channels.apply(value)).catch(
-        (error: unknown) => {
-          throw withLines(error, placed);
-        },
-      );
+      const applied = await useClient(flags, (client) =>
+        client.channels.apply(value, { prune: flags.prune }),
+      ).catch((error: unknown) => {
+        throw withLines(error, placed);
+      });
       await print(applied, flags);
+      const kept = (["channels", "rules"] as const).flatMap((kind) => {
+        const listed = new Set(value[kind].map(({ name }) => name));
+        return applied[kind].map(({ name }) => name).filter((name) => !listed.has(name));
+      });
+      if (kept.length > 0 && !flags.json)
+        note(`Not in the file, and kept: ${kept.join(", ")}. To delete them, add --prune.`);
     });
 }
 

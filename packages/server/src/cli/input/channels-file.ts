@@ -10,7 +10,7 @@ export const ChannelsFile = z
       .array(z.looseObject({ name: z.string(), events: texts.optional(), channels: texts }))
       .optional(),
   })
-  // The file replaces all rules, so a misspelt `rules` would delete them.
+  // A misspelt `rules` would be ignored, and --prune would delete all rules.
   .refine((file) => file.rules !== undefined || Object.keys(file).length === 1, {
     path: ["rules"],
     error: "is missing, and the file has an unknown property instead",

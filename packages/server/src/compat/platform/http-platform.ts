@@ -94,7 +94,7 @@ export function platformDoor(app: HttpApp): void {
               Type.Enum(["replace", "add"], {
                 type: "string",
                 description:
-                  "What a cron job does to a different one of its name: replace (default), or add to run beside it.",
+                  "What a cron job does to a different one of its name: replace, or add to run beside it. Absent: the request is refused.",
               }),
             ),
           },
@@ -139,7 +139,7 @@ export function platformDoor(app: HttpApp): void {
         const cron = {
           name,
           jobId,
-          isAdded: request.body.on_conflict === "add",
+          onConflict: request.body.on_conflict ?? undefined,
           cron: schedule ?? "",
           task,
           priority: dag ? undefined : priority,

@@ -54,7 +54,7 @@ describe("jobs of /api/jobs", () => {
     assert.equal((await post({ ...job, schedule: JULY })).job_id, second.job_id);
   });
 
-  it("replaces a cron job and a recurring DAG that are posted again, but no other schedule", async () => {
+  it("replaces a cron job and a recurring DAG on request, but no other schedule", async () => {
     const foreign = { rule: { cron: JANUARY }, job: { task: "other", input: "null" } };
     await engine.operations.schedulePut({ name: "foreign", ...foreign });
     const dag = (name: string) => ({ name: "graph", type: "dag", jobs: [{ name }] });
@@ -62,8 +62,8 @@ describe("jobs of /api/jobs", () => {
     await post({ name: "again", type: "cron", schedule: JANUARY });
     await post({ ...dag("a"), schedule: JANUARY });
     const ids = [
-      await post({ name: "again", type: "cron", schedule: JULY }),
-      await post({ ...dag("b"), schedule: JULY }),
+      await post({ name: "again", type: "cron", schedule: JULY, on_conflict: "replace" }),
+      await post({ ...dag("b"), schedule: JULY, on_conflict: "replace" }),
     ].map(({ job_id: id }) => id);
     const beside = await post({ name: "foreign", type: "cron", schedule: JULY });
 
@@ -72,16 +72,18 @@ describe("jobs of /api/jobs", () => {
     assert.match(beside.warnings?.join() ?? "", /"foreign" differs and goes on/);
   });
 
-  it("warns when it replaces a cron job with a different one", async () => {
-    const job = { name: "warned", type: "cron", schedule: JANUARY, payload: { a: 1 } };
-    const isWarned = async (changes: object) =>
-      /has replaced/.test((await post({ ...job, ...changes })).warnings?.join() ?? "");
+  it("refuses a different cron job of the same name without on_conflict", async () => {
+    const job = { name: "kept", type: "cron", schedule: JANUARY, payload: { a: 1 } };
+    await post(job);
+    await post(job);
 
-    assert.deepEqual(
-      [await isWarned({}), await isWarned({}), await isWarned({ schedule: JULY })],
-      [false, false, true],
-    );
-    assert.equal(await isWarned({ schedule: JULY, payload: { a: 2 } }), true);
+    for (const changes of [{ schedule: JULY }, { payload: { a: 2 } }]) {
+      const { statusCode, body } = await send(app, "POST", "/api/jobs", { ...job, ...changes });
+
+      assert.equal(statusCode, 409);
+      assert.match(body, /on_conflict/);
+    }
+    assert.equal(await cronOf("kept"), JANUARY);
   });
 
   it("goes on replacing a cron job that 7599a007 has stored", async () => {
@@ -89,7 +91,12 @@ describe("jobs of /api/jobs", () => {
     await engine.operations.schedulePut(stored);
 
     for (const schedule of [JULY, JANUARY]) {
-      const { job_id: id } = await post({ name: "old", type: "cron", schedule });
+      const { job_id: id } = await post({
+        name: "old",
+        type: "cron",
+        schedule,
+        on_conflict: "replace",
+      });
 
       assert.deepEqual([id, await cronOf(id)], ["old", schedule]);
     }

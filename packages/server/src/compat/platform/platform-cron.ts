@@ -11,8 +11,8 @@ export interface CronRequest {
   readonly name: string;
   /** Of the cron job that it replaces. */
   readonly jobId: string | undefined;
-  /** It runs beside a different one of its name. */
-  readonly isAdded: boolean;
+  /** What it does to a different one of its name. Undefined: it is refused. */
+  readonly onConflict: "replace" | "add" | undefined;
   readonly cron: string;
   readonly task: string;
   readonly priority: number | undefined;
@@ -29,18 +29,19 @@ function asTemplateText(payload: unknown): string {
 }
 
 /**
- * Replaces the cron job of this name. A schedule that is not this cron job stays, and the job is added beside it.
+ * Saves a cron job. A different one of this name is replaced only on request. A schedule that is not this cron job stays, and the job is added beside it.
  *
  * @throws AppError invalid_argument, schedule_not_found, change_refused
  */
 export async function putCron(
   operations: Operations,
-  { name, jobId, isAdded, cron, task, priority, payload }: CronRequest,
+  { name, jobId, onConflict, cron, task, priority, payload }: CronRequest,
 ): Promise<{ readonly id: string; readonly warnings: readonly string[] }> {
   const first = name.replaceAll(/[^\w.:/-]+/g, "-");
   const otherName = withHash(first, [cron, task, priority ?? 0, payload]);
   // A misspelt id must not add a job beside the one that was meant.
   if (jobId !== undefined) await operations.scheduleGet(jobId);
+  const isAdded = onConflict === "add";
   const isByName = jobId === undefined && !isAdded;
   const [stored, added] = isByName
     ? await Promise.all([find(operations, first), find(operations, otherName)])
@@ -53,16 +54,17 @@ export async function putCron(
     rule: { cron },
     job: { task, input: asTemplateText(payload), priority },
   };
-  const put = await operations
-    .schedulePut(request, replaces ? undefined : { otherName })
-    .catch((error: unknown) => {
-      throw inThisDoorsWords(error);
-    });
+  const mustBeSame = replaces && jobId === undefined && onConflict === undefined;
+  // With no other name to take, the schedule is created, is found unchanged, or is refused.
+  const options = replaces ? (mustBeSame ? { otherName: first } : undefined) : { otherName };
+  const put = await operations.schedulePut(request, options).catch((error: unknown) => {
+    if (mustBeSame && error instanceof AppError && error.code === "change_refused") {
+      const message = `A different cron job named ${JSON.stringify(first)} exists. Send "on_conflict": "replace" to replace it, or "add" to run both.`;
+      throw new AppError(error.code, message, { schedule: first }, { cause: error });
+    }
+    throw inThisDoorsWords(error);
+  });
   const { name: id, warnings } = put;
-  if (replaces && stored !== undefined && contentOf(stored) !== contentOf(put)) {
-    const replaced = `It has replaced a different cron job named ${JSON.stringify(first)}. To run both, send "on_conflict": "add".`;
-    return { id, warnings: [...warnings, replaced] };
-  }
   if (id === request.name || isAdded) return { id, warnings };
   const beside = `The schedule ${JSON.stringify(first)} differs and goes on, too. To replace it, send its job_id.`;
   return { id, warnings: [...warnings, beside] };
@@ -73,10 +75,6 @@ function find(operations: Operations, name: string): Promise<ScheduleView | unde
     if (error instanceof AppError && !ERRORS[error.code].isRetryable) return undefined;
     throw error;
   });
-}
-
-function contentOf({ rule, target }: ScheduleView): string {
-  return JSON.stringify([rule, target]);
 }
 
 /** Whether the name is free, or that of a cron job of this API with this task. */

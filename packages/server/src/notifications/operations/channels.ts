@@ -25,7 +25,7 @@ import { testMessage, type DeliveryView } from "../domain/notification.ts";
 import { openChannel } from "../domain/sealed-channel.ts";
 import { channelList, notificationRuleList } from "../store/channel.ts";
 import { deliveryList, deliveryNote, type DeliveryRow } from "../store/notification.ts";
-import { applyChannels } from "../transactions/apply-channels.ts";
+import { applyChannels, type WantedChannels } from "../transactions/apply-channels.ts";
 
 /** All channels of a namespace, and the rules that use them. */
 export interface ChannelsView {
@@ -47,7 +47,7 @@ const CHANGES = { ...READS, permission: "channels:change" } as const;
 export const CHANNELS = {
   channelList: operation({ ...READS, run: listChannels }),
   /**
-   * Makes these the channels and rules of the namespace: what is not among them is deleted. A secret that a channel leaves out
+   * Saves channels and rules of the namespace. Without `keepsOthers`, the others are deleted. A secret that a channel leaves out
    * stays as it was, as long as the channel leads to the same place.
    *
    * @throws AppError invalid_argument, secret_key_missing: then nothing was changed
@@ -59,7 +59,7 @@ export const CHANNELS = {
       (changes.length === 0 ? ["no change"] : changes).map((object) => ({ object })),
     run: async (
       context: ChannelContext,
-      wanted: { readonly channels: readonly unknown[]; readonly rules: readonly unknown[] },
+      wanted: WantedChannels,
       precondition: Precondition = {},
     ) => {
       const { db, namespaceId } = context;

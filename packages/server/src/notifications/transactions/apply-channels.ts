@@ -23,8 +23,15 @@ import {
 } from "../store/channel.ts";
 import { requireChannel, storedForm } from "./seal-channels.ts";
 
+export interface WantedChannels {
+  readonly channels: readonly unknown[];
+  readonly rules: readonly unknown[];
+  /** Whether stored channels and rules with other names stay. */
+  readonly keepsOthers?: boolean;
+}
+
 /**
- * Makes these the channels and rules of a namespace.
+ * Saves channels and rules of a namespace, and deletes the others unless they are to be kept.
  *
  * @returns what has changed, such as `ops (channel deleted)`
  * @throws AppError invalid_argument, secret_key_missing
@@ -32,7 +39,7 @@ import { requireChannel, storedForm } from "./seal-channels.ts";
 export function applyChannels(
   db: Database,
   namespaceId: number,
-  wanted: { readonly channels: readonly unknown[]; readonly rules: readonly unknown[] },
+  wanted: WantedChannels,
   keys: readonly SecretKey[],
   kinds?: ChannelKinds,
   whenLocked?: (tx: Db) => Promise<void>,
@@ -46,10 +53,18 @@ export function applyChannels(
     const known = present
       .filter(({ name }) => names.has(name))
       .map((stored) => requireChannel(keys, namespaceId, stored));
-    const { channels, rules } = readWanted(wanted, known, kinds);
-    const toStored = storedForm(keys);
-    const sealed = channels.map((channel) => toStored(namespaceId, channel));
     const presentRules = await notificationRuleList(tx, namespaceId);
+    const ruleNames = new Set(wanted.rules.map((rule) => memberOf(rule, "name")));
+    const { keepsOthers = false } = wanted;
+    const kept = present.filter(({ name }) => keepsOthers && !names.has(name));
+    const keptRules = presentRules.filter(({ name }) => keepsOthers && !ruleNames.has(name));
+    refuseMany("channels", [...kept, ...wanted.channels], CHANNELS_MAX);
+    refuseMany("rules", [...keptRules, ...wanted.rules], NOTIFICATION_RULES_MAX);
+    const given = readWanted(wanted, known, kept, kinds);
+    const toStored = storedForm(keys);
+    const sealed = [...kept, ...given.channels.map((channel) => toStored(namespaceId, channel))];
+    const channels = [...kept, ...given.channels];
+    const rules = [...keptRules, ...given.rules];
     const before = subjectsOf(present, presentRules);
     const after = subjectsOf(channels, rules);
     const deletion = { kind: "channel_deleted", namespaceId } as const;
@@ -91,19 +106,18 @@ function subjectsOf(
 }
 
 function readWanted(
-  wanted: { readonly channels: readonly unknown[]; readonly rules: readonly unknown[] },
+  wanted: WantedChannels,
   known: readonly Channel[],
+  kept: readonly { readonly name: string }[],
   kinds: ChannelKinds | undefined,
 ): { readonly channels: readonly Channel[]; readonly rules: readonly NotificationRule[] } {
-  refuseMany("channels", wanted.channels, CHANNELS_MAX);
-  refuseMany("rules", wanted.rules, NOTIFICATION_RULES_MAX);
   const byName = new Map(known.map((channel) => [channel.name, channel]));
   const checkedChannels = wanted.channels.map((channel, index) =>
     checkChannel(channel, `channels[${index}]`, byName, { kinds }),
   );
   const channels = checkedChannels.flatMap((one) => (one.kind === "channel" ? one.channel : []));
   // Also of channels with problems: a rule that names one is right.
-  const declared = wanted.channels.filter(isJsonObject).map(({ name }) => name);
+  const declared = [...wanted.channels.filter(isJsonObject), ...kept].map(({ name }) => name);
   const names = new Set(declared.filter((name) => typeof name === "string"));
   const checkedRules = wanted.rules.map((rule, index) =>
     checkNotificationRule(rule, `rules[${index}]`, names),

@@ -29,8 +29,8 @@ export const SETTING_CASES = {
   },
   channelApply: {
     changes: [
-      rest("PUT /api/v1/channels", { body: { channels: [], rules: [] } }),
-      rpc(ChannelServiceService.apply, () => ({ channels: [], rules: [] })),
+      rest("PUT /api/v1/channels", { query: "?prune=true", body: { channels: [], rules: [] } }),
+      rpc(ChannelServiceService.apply, () => ({ channels: [], rules: [], prune: true })),
     ],
     others: [rest("PUT /api/v1/channels", { body: { channels: [UNUSED_CHANNEL], rules: [] } })],
   },

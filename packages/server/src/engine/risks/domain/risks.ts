@@ -166,7 +166,7 @@ const RULES = {
   },
   channel_deleted: {
     harm: "housekeeping",
-    what: "Applying a file of channels deleted the channels or rules that the file did not list",
+    what: "Applying a file of channels with --prune deleted the channels or rules that the file did not list",
     remedy:
       "If the deletion was a mistake, apply one file with all channels and rules of the namespace.",
     needs: ["channels:read"],
