@@ -353,6 +353,8 @@ export const NOTIFY_NAMES_MAX = 10;
 export const NOTIFICATION_ATTEMPTS_MAX = 20;
 /** One attempt to send a message. */
 export const SEND_MS_MAX = 15 * SECOND_MS;
+/** One attempt to send an e-mail, which waits for six or more replies. It must end within the lease of its notification. */
+export const EMAIL_MS_MAX = 45 * SECOND_MS;
 /** Time for another server to take over the attempts that were polled from one that is gone. */
 export const POLLING_LEASE_MS = 60 * SECOND_MS;
 /** Runs that one transaction advances. */

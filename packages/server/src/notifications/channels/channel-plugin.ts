@@ -2,6 +2,7 @@
 import { channelKind, definePlugin, type ChannelKind, type Plugin } from "@baton/sdk";
 
 import { cutText } from "../../base/cut-text.ts";
+import { EMAIL_MS_MAX } from "../../base/limits.ts";
 import type { ChannelAddresses } from "../domain/channel-addresses.ts";
 import {
   checkChannel,
@@ -17,8 +18,8 @@ import { sendWebhook } from "./webhook.ts";
 
 /** Discord accepts no more; Slack and Mattermost do. A longer message is cut when it is refused. */
 const CHAT_CHARACTERS_MAX = 2_000;
-/** Above SEND_MS_MAX, after which each kind gives up with a reason of its own. */
-const TIMEOUT_MS = 20_000;
+/** Above the time after which each kind gives up with a reason of its own. */
+const TIMEOUT_MS = EMAIL_MS_MAX + 2_000;
 
 type HostRule = (host: string) => boolean;
 
@@ -49,12 +50,13 @@ export function channelPlugin(addresses: ChannelAddresses, maySendUnencrypted: H
       sendSms(fields, id, message, postUntil(signal)),
     ),
   };
-  return definePlugin({
+  const plugin = definePlugin({
     name: "channels",
     description: "The built-in notification channels.",
-    timeoutMs: TIMEOUT_MS,
     setup: () => ({ channels }),
   });
+  // More than `definePlugin` allows. This plugin only sends messages, whose leases are longer.
+  return { ...plugin, timeoutMs: TIMEOUT_MS };
 }
 
 type OfKind<Kind> = Extract<BuiltInChannel, { readonly kind: Kind }>;

@@ -1,15 +1,23 @@
 /** E-mail by SMTP. */
+import { once } from "node:events";
+import { connect } from "node:net";
+
 import { createAddressFinder } from "@baton/tasks/network";
 
 import type { ChannelMessage } from "@baton/sdk";
 
 import { reasonOf } from "../../base/error-reason.ts";
-import { SEND_MS_MAX } from "../../base/limits.ts";
+import { EMAIL_MS_MAX, SEND_MS_MAX } from "../../base/limits.ts";
 import type { ChannelAddresses } from "../domain/channel-addresses.ts";
 import { memberOf, type BuiltInChannel } from "../domain/channel.ts";
 import type { SendResult } from "../domain/notification.ts";
 import { networkOptions, sendErrorOf } from "./addresses.ts";
 import { SendError } from "./send-error.ts";
+
+/** Until the message itself has been sent. The rest of EMAIL_MS_MAX is for the server's answer to it. */
+const HANDOVER_MS_MAX = 2 * SEND_MS_MAX;
+const UNCONFIRMED =
+  "The mail server has received the whole message, but has not confirmed it in time. It may have been delivered, so it is not sent again.";
 
 /** Sends a message to all recipients at once. @returns a result for each of them */
 export type SendEmail = (
@@ -30,7 +38,18 @@ export function createSendEmail(addresses: ChannelAddresses): SendEmail {
       throw sendErrorOf(error);
     });
     const { createTransport } = await import("nodemailer");
+    signal.throwIfAborted();
+    // Nodemailer cannot abort a conversation. One that went on after its deadline would deliver a message that is also retried.
+    const socket = connect({ host: address, port });
+    let isHandedOver = false;
     const transport = createTransport({
+      connection: socket,
+      // Only its log tells that the end of the message was written.
+      logger: {
+        info: (entry: unknown) => {
+          if (memberOf(entry, "outByteCount") !== undefined) isHandedOver = true;
+        },
+      },
       host: address,
       port,
       secure: security === "tls",
@@ -38,14 +57,22 @@ export function createSendEmail(addresses: ChannelAddresses): SendEmail {
       ignoreTLS: security === "none",
       tls: { servername: host },
       ...(username !== undefined && { auth: { user: username, pass: password ?? "" } }),
-      connectionTimeout: SEND_MS_MAX,
-      greetingTimeout: SEND_MS_MAX,
-      socketTimeout: SEND_MS_MAX,
+      greetingTimeout: EMAIL_MS_MAX,
     });
-    const deadline = AbortSignal.any([signal, AbortSignal.timeout(SEND_MS_MAX)]);
     const end = Promise.withResolvers<never>();
-    deadline.addEventListener("abort", () => end.reject(new Error("timed out")));
+    const giveUp = (): void => {
+      end.reject(isHandedOver ? new SendError(UNCONFIRMED, false) : new Error("timed out"));
+      socket.destroy();
+    };
+    const timers = [
+      setTimeout(() => (isHandedOver ? undefined : giveUp()), HANDOVER_MS_MAX),
+      setTimeout(giveUp, EMAIL_MS_MAX),
+    ];
+    signal.addEventListener("abort", giveUp);
+    // Nodemailer reports the errors of a connected socket, with the reply that preceded them.
+    socket.on("error", () => undefined);
     try {
+      await Promise.race([once(socket, "connect"), end.promise]);
       const sending = transport.sendMail({
         from: channel.from,
         to: [...channel.to],
@@ -58,6 +85,9 @@ export function createSendEmail(addresses: ChannelAddresses): SendEmail {
       });
       return await Promise.race([sending, end.promise]);
     } finally {
+      for (const timer of timers) clearTimeout(timer);
+      signal.removeEventListener("abort", giveUp);
+      socket.destroy();
       transport.close();
     }
   };
