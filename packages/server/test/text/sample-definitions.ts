@@ -138,7 +138,15 @@ export const CHANNELS = [
   { kind: "webhook", url, secret: `whsec_${"A".repeat(32)}` },
   { kind: "slack", url },
   { kind: "email", host: "h", port: 587, security: "tls", ...login, from: "a@b.c", to: ["d@e.f"] },
-  { kind: "sms", url, format: "json", fields: { Body: "${text}" }, to: ["+351210"], ...login },
+  {
+    kind: "sms",
+    url,
+    format: "json",
+    fields: { Body: "${text}" },
+    to: ["+351210"],
+    ...login,
+    successText: "OK",
+  },
 ].map((own) => ({
   ...own,
   name: "ops",

@@ -144,6 +144,30 @@ describe("the built-in channels", () => {
     assert.equal(first?.headers["authorization"], `Basic ${btoa("account:token")}`);
   });
 
+  for (const [answer, successText, kind] of [
+    ['{"messages": [{"status": "0"}]}', undefined, "delivered"],
+    ['{"messages": [{"status": "1", "error-text": "Throttled"}]}', undefined, "failed"],
+    ['{"code": 0}', '"code":0', "delivered"],
+    ["ERR 301", "ID:", "failed"],
+  ] as const)
+    it(`counts an SMS as ${kind} when its gateway answers 200 with ${answer}`, async (t) => {
+      const receiver = await aReceiver(t);
+      receiver.answer((_, response) => response.end(answer));
+      const channel = {
+        name: "phone",
+        kind: "sms",
+        url: receiver.url,
+        format: "form",
+        fields: { Body: "${text}" },
+        to: ["+351210000000"],
+        ...(successText !== undefined && { successText }),
+      } as const;
+
+      const [result] = await aSend("local")(channel, ID, MESSAGE, signal);
+
+      assert.equal(result?.kind, kind);
+    });
+
   for (const [host, kind] of [
     ["127.0.0.1", "loopback"],
     ["169.254.169.254", "metadata"],

@@ -4,5 +4,7 @@ import { createPost } from "./post.ts";
 
 export function createHeartbeat(url: string, addresses: ChannelAddresses): () => Promise<void> {
   const post = createPost(addresses)(new AbortController().signal);
-  return () => post(url, "", {});
+  return async () => {
+    await post(url, "", {});
+  };
 }

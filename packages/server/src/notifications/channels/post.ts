@@ -11,6 +11,7 @@ import { SendError } from "./send-error.ts";
  * Posts a body.
  *
  * @param finalStatuses are not retried. @default 410, which means that the receiver wants no more
+ * @returns the beginning of the answer's body
  * @throws SendError unless the answer's status is 2xx
  */
 export type Post = (
@@ -18,7 +19,7 @@ export type Post = (
   body: string,
   headers: Readonly<Record<string, string>>,
   finalStatuses?: readonly number[],
-) => Promise<void>;
+) => Promise<string>;
 
 const RESPONSE_BYTES_MAX = 2_000;
 
@@ -44,6 +45,7 @@ export function createPost(addresses: ChannelAddresses): (signal: AbortSignal) =
           throw sendErrorOf(error);
         });
       if (response.status < 200 || response.status > 299) throw refusalOf(response, finalStatuses);
+      return response.body.toString();
     };
 }
 

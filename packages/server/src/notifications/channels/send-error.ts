@@ -20,7 +20,7 @@ export class SendError extends Error {
 }
 
 /** How sending to one destination ended. @throws what is no SendError */
-export async function resultOf(sending: Promise<void>): Promise<SendResult> {
+export async function resultOf(sending: Promise<unknown>): Promise<SendResult> {
   try {
     await sending;
     return { kind: "delivered" };

@@ -18,7 +18,7 @@ export function sendWebhook(
   { event, ...data }: ChannelMessage,
   post: Post,
   nowMs: number = Date.now(),
-): Promise<void> {
+): Promise<unknown> {
   const body = JSON.stringify({
     type: data.isResolved ? `${event}.resolved` : event,
     timestamp: data.resolvedAt ?? data.lastAt,

@@ -94,6 +94,13 @@ export const BUILT_IN_CHANNELS = {
     to: shape.list(PhoneNumber, RECIPIENTS_MAX),
     username: Login,
     password: Login.describe("With a username: HTTP Basic. Without: a bearer token."),
+    successText: shape
+      .textThat(
+        `text of 1 to ${TEXT_CHARACTERS_MAX} characters`,
+        (text) => text.trim() !== "" && isShortText(text),
+      )
+      .optional()
+      .describe("Text that the gateway's answer has only if it has accepted the message."),
     ...COMMON_FIELDS,
   }),
 };
