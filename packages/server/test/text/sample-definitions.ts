@@ -137,7 +137,16 @@ const login = { username: "u", password: "p" };
 export const CHANNELS = [
   { kind: "webhook", url, secret: `whsec_${"A".repeat(32)}` },
   { kind: "slack", url },
-  { kind: "email", host: "h", port: 587, security: "tls", ...login, from: "a@b.c", to: ["d@e.f"] },
+  {
+    kind: "email",
+    host: "h",
+    port: 587,
+    security: "tls",
+    ...login,
+    from: "a@b.c",
+    to: ["d@e.f"],
+    clientName: "b.c",
+  },
   {
     kind: "sms",
     url,

@@ -1,6 +1,7 @@
 /** E-mail by SMTP. */
 import { once } from "node:events";
 import { connect } from "node:net";
+import { hostname } from "node:os";
 
 import { createAddressFinder } from "@baton/tasks/network";
 
@@ -12,6 +13,7 @@ import type { ChannelAddresses } from "../domain/channel-addresses.ts";
 import { memberOf, type BuiltInChannel } from "../domain/channel.ts";
 import type { SendResult } from "../domain/notification.ts";
 import { networkOptions, sendErrorOf } from "./addresses.ts";
+import { greetingName } from "./greeting-name.ts";
 import { SendError } from "./send-error.ts";
 
 /** Until the message itself has been sent. The rest of EMAIL_MS_MAX is for the server's answer to it. */
@@ -52,6 +54,7 @@ export function createSendEmail(addresses: ChannelAddresses): SendEmail {
       },
       host: address,
       port,
+      name: greetingName(channel, hostname()),
       secure: security === "tls",
       requireTLS: security === "starttls",
       ignoreTLS: security === "none",

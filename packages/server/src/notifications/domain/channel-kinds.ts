@@ -84,6 +84,7 @@ export const BUILT_IN_CHANNELS = {
     password: Login,
     from: Address,
     to: shape.list(Address, RECIPIENTS_MAX),
+    clientName: Host.optional().describe("The name with which Baton greets the server (EHLO)."),
     ...COMMON_FIELDS,
   }),
   sms: shape.fields({
