@@ -1,7 +1,11 @@
 /** The S3 bucket that holds the parts of large values. */
 import { createHash, randomUUID } from "node:crypto";
 import { addAbortSignal, Readable } from "node:stream";
-import type { DeleteObjectsCommand } from "@aws-sdk/client-s3";
+import type {
+  DeleteObjectsCommand,
+  GetObjectCommand,
+  ListObjectVersionsCommand,
+} from "@aws-sdk/client-s3";
 
 import { AppError } from "../../base/errors.ts";
 
@@ -99,11 +103,14 @@ export async function openBucket(settings: BucketSettings): Promise<Bucket> {
     const Key = pathOf(key);
     try {
       const listing = new s3.ListObjectVersionsCommand({ Bucket: bucket, Prefix: Key });
-      // The newest comes first.
+      const hasGenerations = acceptGenerations(listing, abortSignal);
       const { Versions: versions = [] } = await client.send(listing, { abortSignal });
-      const VersionId = versions.find((version) => version.Key === Key)?.VersionId;
+      const ids = versions.flatMap((one) => (one.Key === Key ? (one.VersionId ?? []) : []));
+      // S3 lists the newest first. Google lists by ascending generation.
+      const VersionId = hasGenerations() ? ids.at(-1) : ids[0];
       if (VersionId === undefined) return undefined;
       const command = new s3.GetObjectCommand({ Bucket: bucket, Key, VersionId });
+      if (hasGenerations()) askForGeneration(command, VersionId);
       return await readBody((await client.send(command, { abortSignal })).Body, abortSignal);
     } catch (error) {
       if (error instanceof Error && NO_VERSION_STATUSES.has(statusOf(error))) return undefined;
@@ -236,6 +243,44 @@ function sendWithMd5(command: DeleteObjectsCommand): void {
     },
     // After the SDK's checksum, and before the signature.
     { step: "build", priority: "low" },
+  );
+}
+
+/**
+ * Google Cloud Storage lists `Generation` in place of `VersionId`, and the SDK would drop that element. Google's header for Amazon's form
+ * is no way out: it is reported to be refused beside Amazon's signature.
+ *
+ * @returns tells, once the command has ended, whether the list had Google's form
+ */
+function acceptGenerations(command: ListObjectVersionsCommand, signal: AbortSignal): () => boolean {
+  let hasGenerations = false;
+  command.middlewareStack.add(
+    (next) => async (args) => {
+      const result = await next(args);
+      const { response } = result;
+      if (typeof response !== "object" || response === null || !("body" in response)) return result;
+      const xml = Buffer.from(await readBody(response.body, signal)).toString();
+      hasGenerations = xml.includes("<Generation>") && !xml.includes("<VersionId>");
+      const renamed = hasGenerations ? xml.replaceAll(/(?<=<\/?)Generation>/g, "VersionId>") : xml;
+      response.body = Readable.from([Buffer.from(renamed)]);
+      return result;
+    },
+    // Gets the response before the SDK's parser.
+    { step: "deserialize", priority: "low" },
+  );
+  return () => hasGenerations;
+}
+
+function askForGeneration(command: GetObjectCommand, generation: string): void {
+  command.middlewareStack.add(
+    (next) => (args) => {
+      const { request } = args;
+      if (typeof request === "object" && request !== null && "query" in request)
+        request.query = { generation };
+      return next(args);
+    },
+    // Before the signature.
+    { step: "build" },
   );
 }
 
