@@ -451,6 +451,33 @@ describe("Kafka", { skip: missing }, () => {
       assert.equal(await topicGroup(db, jobsTopic), undefined);
     });
 
+    it("continues where it has stopped without a group's offsets, and reports deleted messages", async (t) => {
+      const [baton, jobsTopic] = [await anInstallation(t), await aTopic()];
+      await produce(jobsTopic, 0, job(1), job(2));
+      const stop = await baton.connect({ jobsTopic, group: `${jobsTopic}-a` });
+      await until(hasJobs(baton, 2));
+      await until(
+        async () =>
+          (await baton.db.query(sql`select from baton.kafka_offset where next_offset = 2`)).length >
+          0,
+      );
+      await stop();
+      await baton.db.query(sql`update baton.kafka_topic set jobs_group = 'expired'`);
+      await produce(jobsTopic, 0, job(3), job(4));
+      await admin.deleteRecords({
+        topics: [{ name: jobsTopic, partitions: [{ partition: 0, offset: 3n }] }],
+      });
+
+      await baton.connect({ jobsTopic, group: `${jobsTopic}-b` });
+
+      await until(hasJobs(baton, 3));
+      assert.deepEqual(await baton.inputs(), ["1", "2", "4"]);
+      assert.deepEqual(
+        (await baton.setAside()).map(({ item }) => item),
+        [`messages ${jobsTopic}/0/2-2`],
+      );
+    });
+
     it("takes the messages of a topic that was created again as new jobs", async (t) => {
       const [baton, jobsTopic] = [await anInstallation(t), await aTopic()];
       await baton.connect({ jobsTopic });

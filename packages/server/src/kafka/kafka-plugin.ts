@@ -17,7 +17,14 @@ import type { KafkaSettings } from "../config/config.ts";
 import type { Database } from "../db/db.ts";
 import { KafkaSender, openConsumer, type KafkaRecord } from "./connection.ts";
 import { isRecordError, isTopicError, KafkaError } from "./kafka-error.ts";
-import { installationId, orderedTasks, topicGroup, topicGroupPut } from "./store/kafka.ts";
+import {
+  installationId,
+  offsetList,
+  offsetPut,
+  orderedTasks,
+  topicGroup,
+  topicGroupPut,
+} from "./store/kafka.ts";
 import { committedOffsets, type Topic } from "./subscription.ts";
 import { TopicConsumer, type MessageSource } from "./topic-consumer.ts";
 
@@ -149,8 +156,15 @@ function jobSource(
     beforeBatch: async () => {
       ordered = await orderedTasks(db);
     },
-    startOffsets: async (topic) =>
-      offsetsOf(config, (await topicGroup(db, name)) ?? SHARED_GROUP, topic),
+    startOffsets: async (topic) => {
+      const ofGroup = await offsetsOf(config, (await topicGroup(db, name)) ?? SHARED_GROUP, topic);
+      const recorded = await offsetList(db, topic);
+      return Array.from({ length: topic.partitionCount }, (_, partition) => {
+        const [theirs, own] = [ofGroup[partition] ?? -1n, recorded.get(partition) ?? -1n];
+        return theirs > own ? theirs : own;
+      });
+    },
+    onOffsets: (topic, offsets) => offsetPut(db, topic, offsets),
     onJoined: (group) => topicGroupPut(db, name, group),
     submitsOf: ({ value }, key, namespace) => [
       {

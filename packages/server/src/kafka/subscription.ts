@@ -18,16 +18,35 @@ export interface GroupStart {
   readonly startOffsets: StartOffsets;
   /** Called when the group has committed them. */
   readonly onJoined?: (group: string) => Promise<void>;
+  /** Gets the next offsets of partitions, after a join and after each batch. */
+  readonly onOffsets?: (topic: Topic, offsets: ReadonlyMap<number, bigint>) => Promise<void>;
+}
+
+/** Offsets that the broker deleted before the group had read them. */
+export interface Gap {
+  readonly topic: string;
+  readonly partition: number;
+  readonly first: bigint;
+  readonly last: bigint;
+}
+
+interface Listeners extends GroupStart {
+  readonly onGap: (gap: Gap) => Promise<void>;
 }
 
 type Stream = MessagesStream<Buffer, Buffer, Buffer, Buffer>;
 
+/** As a timestamp, it asks for the first offset that the broker still has. */
+const EARLIEST = -2n;
 const BATCH_MESSAGES = 500;
 const BATCH_BYTES = 8 * 1024 * 1024;
 
 export class Subscription {
   readonly topics: readonly Topic[];
   readonly #consumer: BoundedConsumer;
+  readonly #listeners: Listeners;
+  /** By topic and partition: the offset that follows this member's last batch. */
+  readonly #expected = new Map<string, bigint>();
   #stream: Stream | undefined;
   #failure: KafkaError | undefined;
   #isClosed = false;
@@ -36,17 +55,18 @@ export class Subscription {
   constructor(
     consumer: BoundedConsumer,
     topics: readonly Topic[],
-    start: GroupStart,
+    listeners: Listeners,
     wake: () => void,
   ) {
     this.topics = topics;
     this.#consumer = consumer;
+    this.#listeners = listeners;
     const fail = (error: unknown): void => {
       this.#failure ??= new KafkaError(`consume as group ${consumer.groupId}`, error);
       wake();
     };
     consumer.on("error", fail).on("consumer:heartbeat:error", ({ error }) => fail(error));
-    void this.#join(start).then((stream) => {
+    void this.#join(listeners).then((stream) => {
       this.#stream = stream.on("error", fail).on("readable", wake);
       if (this.#isClosed) stream.destroy();
     }, fail);
@@ -76,6 +96,10 @@ export class Subscription {
 
   /** Commits the offsets behind a batch. @throws KafkaError */
   async commit(messages: readonly Message[]): Promise<void> {
+    for (const topic of this.topics) {
+      const own = messages.filter((message) => message.topic === topic.name);
+      if (own.length > 0) await this.#advance(topic, own);
+    }
     const last = new Map(
       messages.map((message) => [`${message.topic}/${message.partition}`, message]),
     );
@@ -95,7 +119,47 @@ export class Subscription {
     this.#consumer.release();
   }
 
-  async #join({ startOffsets, onJoined }: GroupStart): Promise<Stream> {
+  async #advance(topic: Topic, messages: readonly Message[]): Promise<void> {
+    const nexts = new Map<number, bigint>();
+    const jumps = new Map<number, bigint>();
+    for (const { partition, offset } of messages) {
+      const name = `${topic.name}/${partition}`;
+      if (!nexts.has(partition) && this.#expected.get(name) !== offset)
+        jumps.set(partition, offset);
+      nexts.set(partition, offset + 1n);
+      this.#expected.set(name, offset + 1n);
+    }
+    // Compaction, transactions and rebalances cause jumps too, so only the broker can tell whether messages are lost.
+    if (jumps.size > 0) {
+      const committed = await committedOffsets(this.#consumer, topic).catch(failTo("read offsets"));
+      await this.#reportGaps(topic, committed, jumps);
+    }
+    await this.#listeners.onOffsets?.(topic, nexts);
+  }
+
+  /**
+   * The client continues at the earliest message when its offset is deleted, and raises no error.
+   *
+   * @param ends by partition: the first offset that was read since `committed`. Other partitions are not checked
+   */
+  async #reportGaps(
+    { name }: Topic,
+    committed: readonly bigint[],
+    ends?: ReadonlyMap<number, bigint>,
+  ): Promise<void> {
+    const earliest = await this.#consumer
+      .listOffsets({ topics: [name], timestamp: EARLIEST })
+      .catch(failTo("read offsets"));
+    for (const [partition, first] of committed.entries()) {
+      const kept = earliest.get(name)?.[partition] ?? -1n;
+      const read = ends === undefined ? kept : (ends.get(partition) ?? -1n);
+      const last = (read < kept ? read : kept) - 1n;
+      if (first >= 0n && first <= last)
+        await this.#listeners.onGap({ topic: name, partition, first, last });
+    }
+  }
+
+  async #join({ startOffsets, onJoined, onOffsets }: GroupStart): Promise<Stream> {
     const consumer = this.#consumer;
     const names = this.topics.map(({ name }) => name);
     consumer.topics.trackAll(...names);
@@ -108,6 +172,11 @@ export class Subscription {
         .map((offset, partition) => ({ topic: topic.name, partition, offset, leaderEpoch: -1 }))
         .filter(({ offset, partition }) => offset >= 0n && (committed[partition] ?? -1n) < 0n);
       if (offsets.length > 0) await consumer.commit({ offsets });
+    }
+    for (const topic of this.topics) {
+      const committed = await committedOffsets(consumer, topic);
+      await this.#reportGaps(topic, committed);
+      await onOffsets?.(topic, new Map([...committed.entries()].filter(([, next]) => next >= 0n)));
     }
     await onJoined?.(consumer.groupId);
     return consumer.consume({

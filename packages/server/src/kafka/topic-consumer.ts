@@ -21,7 +21,7 @@ import type { BoundedConsumer } from "./bounded-consumer.ts";
 import type { KafkaSender } from "./connection.ts";
 import { failTo, isRecordError, isTopicError } from "./kafka-error.ts";
 import { topicFirstId } from "./store/kafka.ts";
-import { bytesOf, Subscription, type GroupStart, type Topic } from "./subscription.ts";
+import { bytesOf, Subscription, type Gap, type GroupStart, type Topic } from "./subscription.ts";
 
 /** What a consumer reads, and what it makes of it. */
 export interface MessageSource extends GroupStart {
@@ -240,8 +240,22 @@ export class TopicConsumer {
       this.#keyPrefixes.set(name, `kafka/${isFirst ? name : id}`);
     }
     if (topics.length > 0)
-      this.#subscription = new Subscription(await open(), topics, source, wake);
+      this.#subscription = new Subscription(
+        await open(),
+        topics,
+        { ...source, onGap: this.#noteGap },
+        wake,
+      );
   }
+
+  readonly #noteGap = async ({ topic, partition, first, last }: Gap): Promise<void> => {
+    const { db, loop, warn } = this.#options;
+    const item = `messages ${topic}/${partition}/${first}-${last}`;
+    const error =
+      "Kafka deleted these offsets before Baton had read them. Produce their messages again, and raise the topic's retention.";
+    await quarantineNote(db, { loop, item, error, isRetried: false });
+    warn(`Missed ${item}. ${error}`);
+  };
 
   /** What was not committed comes again. */
   async #leave(): Promise<void> {

@@ -34,6 +34,35 @@ export async function topicGroupPut(db: Db, name: string, group: string): Promis
   await db.query(sql`update baton.kafka_topic set jobs_group = ${group} where name = ${name}`);
 }
 
+interface TopicKey {
+  readonly name: string;
+  readonly id: string;
+}
+
+/** Records the next offsets that the intake of jobs reads, by partition. */
+export async function offsetPut(
+  db: Db,
+  { name, id }: TopicKey,
+  offsets: ReadonlyMap<number, bigint>,
+): Promise<void> {
+  await db.query(sql`
+    insert into baton.kafka_offset (topic, topic_id, partition, next_offset)
+    select ${name}::text, ${id}::text, partition, next_offset
+      from unnest(${[...offsets.keys()]}::integer[], ${[...offsets.values()].map(String)}::bigint[]) as given(partition, next_offset)
+     order by partition
+    on conflict (topic, topic_id, partition) do update set next_offset = excluded.next_offset`);
+}
+
+/** By partition. A topic that was created again has none. */
+export async function offsetList(
+  db: Db,
+  { name, id }: TopicKey,
+): Promise<ReadonlyMap<number, bigint>> {
+  const rows = await db.query<{ partition: number; next_offset: string }>(sql`
+    select partition, next_offset::text from baton.kafka_offset where topic = ${name} and topic_id = ${id}`);
+  return new Map(rows.map((row) => [row.partition, BigInt(row.next_offset)]));
+}
+
 /** The tasks of ordered limits, in all namespaces. Null stands for any task. */
 export async function orderedTasks(db: Db): Promise<ReadonlySet<unknown>> {
   const rows = await db.query<{ task: string | null }>(sql`
