@@ -134,6 +134,7 @@ export async function startServer(options: StartOptions): Promise<RunningServer>
     const plugins = await startServerPlugins(options.config, logger, () => ({
       db,
       handlers: handlerSource(engine.entrance),
+      refused: engine.refusedMessages,
     }));
     shutdown.add("plugins", plugins.close);
 

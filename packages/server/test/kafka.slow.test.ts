@@ -157,7 +157,11 @@ describe("Kafka", { skip: missing }, () => {
       ...{ ...engine, db, log },
       connect: async (settings = {}) => {
         const config = { ...DEFAULTS, brokers: [broker.address], ...settings };
-        const kafka = kafkaPlugin(config, () => ({ db, handlers: handlerSource(entrance) }));
+        const kafka = kafkaPlugin(config, () => ({
+          db,
+          handlers: handlerSource(entrance),
+          refused: engine.refusedMessages,
+        }));
         const plugins = await startPlugins([kafka], [], logger);
         const stopLoops = await startPluginLoops(plugins.all, {
           db,

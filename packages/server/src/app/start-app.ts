@@ -21,6 +21,7 @@ import type { Engine } from "../engine/module.ts";
 import { every, type Module } from "../engine/server-module.ts";
 import { namespaceNames } from "../engine/jobs/store/namespace.ts";
 import type { HomeModule } from "../homes/module.ts";
+import { refusedMessages, type RefusedMessages } from "./dispatch/refused-messages.ts";
 import { createEntrance, type Entrance } from "./entrance.ts";
 import { DECLARATIONS } from "./operations.ts";
 import { activityRead } from "./store/activity.ts";
@@ -35,6 +36,7 @@ export interface App extends Pick<Engine, "retire" | "drain">, Pick<HomeModule, 
   /** The way to the operations, for all APIs. */
   readonly entrance: Entrance;
   readonly workerEndpoint: WorkerEndpoint;
+  readonly refusedMessages: RefusedMessages;
   /** The server's name as workers see it. */
   readonly serverName: string;
   /** Id of this server in `operations.serverList()`; another one after its lease was lost. */
@@ -126,6 +128,7 @@ export function startApp(
       around: modules.find((one) => one.around)?.around,
     }),
     homes: home.homes,
+    refusedMessages: refusedMessages(db, dispatch),
     workerEndpoint: dispatch.workerEndpoint,
     serverName: core.name,
     serverId: () => String(lease.id),

@@ -11,6 +11,7 @@ import {
 
 import { memberOf } from "../api/http/json-body.ts";
 import { parseBrokerEvent } from "../api/rest/app-events/broker-event.ts";
+import type { RefusedMessages } from "../app/dispatch/refused-messages.ts";
 import { reasonOf } from "../base/error-reason.ts";
 import { parseJsonText } from "../base/json/json-text.ts";
 import type { KafkaSettings } from "../config/config.ts";
@@ -37,6 +38,7 @@ export interface KafkaParts {
   readonly db: Database;
   /** The topics of event handlers. */
   readonly handlers?: MessageSource;
+  readonly refused?: RefusedMessages;
 }
 
 const NO_TOPICS: MessageSource = {
@@ -82,7 +84,7 @@ export function kafkaPlugin(config: KafkaSettings, parts: () => KafkaParts): Plu
           if (isTopicError(error))
             warn(`${reasonOf(error)} Create it for the messages that are not valid jobs.`);
         });
-        return jobSource(config, topic, { ...context, db: parts().db });
+        return jobSource(config, topic, { ...context, ...parts() });
       };
       return {
         listeners: eventsTopic === undefined ? {} : { export: exporter(eventsTopic, sender) },
@@ -144,7 +146,7 @@ function exporter(topic: string, sender: KafkaSender): EventListener {
 function jobSource(
   config: KafkaSettings,
   name: string,
-  { enqueue, db }: SourceContext & KafkaParts,
+  { enqueue, db, refused }: SourceContext & KafkaParts,
 ): MessageSource {
   let ordered: ReadonlySet<unknown> = new Set();
   const mayBeOrdered = (value: Buffer | undefined): boolean => {
@@ -166,12 +168,24 @@ function jobSource(
     },
     onOffsets: (topic, offsets) => offsetPut(db, topic, offsets),
     onJoined: (group) => topicGroupPut(db, name, group),
-    submitsOf: ({ value }, key, namespace) => [
-      {
-        run: () => enqueue(value ?? Buffer.alloc(0), { key, namespace }),
-        isOrdered: mayBeOrdered(value) || parseBrokerEvent(value) !== undefined,
-      },
-    ],
+    submitsOf: ({ value }, key, namespace) => {
+      const body = value ?? Buffer.alloc(0);
+      const run = (): Promise<string> => enqueue(body, { key, namespace });
+      const isOrderedJob = mayBeOrdered(value);
+      return [
+        {
+          run,
+          isOrdered: isOrderedJob || parseBrokerEvent(value) !== undefined,
+          onRefused: async () => {
+            if (isOrderedJob) await refused?.block(key, namespace || "default", body);
+          },
+          resend: async () => {
+            const jobId = await run();
+            await refused?.unblock(key, jobId);
+          },
+        },
+      ];
+    },
   };
 }
 

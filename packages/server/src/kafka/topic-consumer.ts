@@ -44,6 +44,10 @@ export interface Submit {
   readonly run: () => Promise<unknown>;
   /** It waits until the earlier ordered ones of its partition are accepted or refused. */
   readonly isOrdered?: boolean;
+  /** Called when it is refused, before the next ordered one runs. Safe to repeat. */
+  readonly onRefused?: () => Promise<void>;
+  /** Replaces `run` when an operator resends the refused message. */
+  readonly resend?: () => Promise<unknown>;
 }
 
 export interface TopicConsumerOptions {
@@ -143,6 +147,7 @@ export class TopicConsumer {
     } catch (error) {
       const item = nameOf(message, submit);
       if (await this.#strikes.isMessageRetried(item, error, batch.hasSuccess)) throw error;
+      await submit.onRefused?.();
       await this.#refuse(message, submit, error);
     }
     batch.open.delete(submit);
@@ -181,7 +186,7 @@ export class TopicConsumer {
       .submitsOf({ topic, value }, key, namespace)
       .filter((submit) => (submit.namespace ?? namespace) === namespace);
     if (submits.length === 0) throw new Error(`The topic ${topic} has no active handler.`);
-    for (const submit of submits) await submit.run();
+    for (const { run, resend = run } of submits) await resend();
   };
 
   /** A topic that cannot be read is recorded, and does not stop the others. */

@@ -15,6 +15,24 @@ export async function turnHold(tx: Db, heldId: string, keys: readonly string[]):
     select ${heldId}, key, 1 + greatest((extract(epoch from baton.clock()) * 1000000)::bigint, max(last) over ()), true from line`);
 }
 
+export async function turnIsHeld(db: Db, heldId: string): Promise<boolean> {
+  return (
+    (await db.query(sql`select from baton.job_turn where job_id = ${heldId} limit 1`)).length > 0
+  );
+}
+
+/** Ends a held turn that no delivery has, and gives its position to a job. @returns its keys */
+export async function turnPass(tx: Db, heldId: string, jobId: string): Promise<readonly string[]> {
+  const rows = await tx.query<{ readonly key: string }>(sql`
+    with gone as (delete from baton.job_turn where job_id = ${heldId} returning key, position),
+    moved as (
+      update baton.job_turn set position = (select min(position) from gone)
+       where job_id = ${jobId} and exists (select from gone)
+    )
+    select key from gone`);
+  return rows.map(({ key }) => key);
+}
+
 const KEYS_MAX = 100;
 
 export function keysHeldBy(

@@ -134,7 +134,8 @@ export function mayBeOrdered(
     : lanes.limits.isOrdered(namespaceId, queueOf({ queue: queue || undefined }, task), name);
 }
 
-function permitsOf(
+/** @returns undefined if the job is ordered by an input that is unknown */
+export function permitsOf(
   lanes: Lanes,
   namespaceId: number,
   job: IntentOf<"job">,
