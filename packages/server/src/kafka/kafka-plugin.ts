@@ -11,13 +11,21 @@ import {
 
 import { memberOf } from "../api/http/json-body.ts";
 import { parseBrokerEvent } from "../api/rest/app-events/broker-event.ts";
+import type { RefusedMessages } from "../app/dispatch/refused-messages.ts";
 import { reasonOf } from "../base/error-reason.ts";
 import { parseJsonText } from "../base/json/json-text.ts";
 import type { KafkaSettings } from "../config/config.ts";
 import type { Database } from "../db/db.ts";
 import { KafkaSender, openConsumer, type KafkaRecord } from "./connection.ts";
 import { isRecordError, isTopicError, KafkaError } from "./kafka-error.ts";
-import { installationId, orderedTasks, topicGroup, topicGroupPut } from "./store/kafka.ts";
+import {
+  installationId,
+  offsetList,
+  offsetPut,
+  orderedTasks,
+  topicGroup,
+  topicGroupPut,
+} from "./store/kafka.ts";
 import { committedOffsets, type Topic } from "./subscription.ts";
 import { TopicConsumer, type MessageSource } from "./topic-consumer.ts";
 
@@ -30,6 +38,7 @@ export interface KafkaParts {
   readonly db: Database;
   /** The topics of event handlers. */
   readonly handlers?: MessageSource;
+  readonly refused?: RefusedMessages;
 }
 
 const NO_TOPICS: MessageSource = {
@@ -75,7 +84,7 @@ export function kafkaPlugin(config: KafkaSettings, parts: () => KafkaParts): Plu
           if (isTopicError(error))
             warn(`${reasonOf(error)} Create it for the messages that are not valid jobs.`);
         });
-        return jobSource(config, topic, { ...context, db: parts().db });
+        return jobSource(config, topic, { ...context, ...parts() });
       };
       return {
         listeners: eventsTopic === undefined ? {} : { export: exporter(eventsTopic, sender) },
@@ -137,7 +146,7 @@ function exporter(topic: string, sender: KafkaSender): EventListener {
 function jobSource(
   config: KafkaSettings,
   name: string,
-  { enqueue, db }: SourceContext & KafkaParts,
+  { enqueue, db, refused }: SourceContext & KafkaParts,
 ): MessageSource {
   let ordered: ReadonlySet<unknown> = new Set();
   const mayBeOrdered = (value: Buffer | undefined): boolean => {
@@ -149,15 +158,34 @@ function jobSource(
     beforeBatch: async () => {
       ordered = await orderedTasks(db);
     },
-    startOffsets: async (topic) =>
-      offsetsOf(config, (await topicGroup(db, name)) ?? SHARED_GROUP, topic),
+    startOffsets: async (topic) => {
+      const ofGroup = await offsetsOf(config, (await topicGroup(db, name)) ?? SHARED_GROUP, topic);
+      const recorded = await offsetList(db, topic);
+      return Array.from({ length: topic.partitionCount }, (_, partition) => {
+        const [theirs, own] = [ofGroup[partition] ?? -1n, recorded.get(partition) ?? -1n];
+        return theirs > own ? theirs : own;
+      });
+    },
+    onOffsets: (topic, offsets) => offsetPut(db, topic, offsets),
     onJoined: (group) => topicGroupPut(db, name, group),
-    submitsOf: ({ value }, key, namespace) => [
-      {
-        run: () => enqueue(value ?? Buffer.alloc(0), { key, namespace }),
-        isOrdered: mayBeOrdered(value) || parseBrokerEvent(value) !== undefined,
-      },
-    ],
+    submitsOf: ({ value }, key, namespace) => {
+      const body = value ?? Buffer.alloc(0);
+      const run = (): Promise<string> => enqueue(body, { key, namespace });
+      const isOrderedJob = mayBeOrdered(value);
+      return [
+        {
+          run,
+          isOrdered: isOrderedJob || parseBrokerEvent(value) !== undefined,
+          onRefused: async () => {
+            if (isOrderedJob) await refused?.block(key, namespace || "default", body);
+          },
+          resend: async () => {
+            const jobId = await run();
+            await refused?.unblock(key, jobId);
+          },
+        },
+      ];
+    },
   };
 }
 

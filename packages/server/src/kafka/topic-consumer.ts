@@ -21,7 +21,7 @@ import type { BoundedConsumer } from "./bounded-consumer.ts";
 import type { KafkaSender } from "./connection.ts";
 import { failTo, isRecordError, isTopicError } from "./kafka-error.ts";
 import { topicFirstId } from "./store/kafka.ts";
-import { bytesOf, Subscription, type GroupStart, type Topic } from "./subscription.ts";
+import { bytesOf, Subscription, type Gap, type GroupStart, type Topic } from "./subscription.ts";
 
 /** What a consumer reads, and what it makes of it. */
 export interface MessageSource extends GroupStart {
@@ -44,6 +44,10 @@ export interface Submit {
   readonly run: () => Promise<unknown>;
   /** It waits until the earlier ordered ones of its partition are accepted or refused. */
   readonly isOrdered?: boolean;
+  /** Called when it is refused, before the next ordered one runs. Safe to repeat. */
+  readonly onRefused?: () => Promise<void>;
+  /** Replaces `run` when an operator resends the refused message. */
+  readonly resend?: () => Promise<unknown>;
 }
 
 export interface TopicConsumerOptions {
@@ -143,6 +147,7 @@ export class TopicConsumer {
     } catch (error) {
       const item = nameOf(message, submit);
       if (await this.#strikes.isMessageRetried(item, error, batch.hasSuccess)) throw error;
+      await submit.onRefused?.();
       await this.#refuse(message, submit, error);
     }
     batch.open.delete(submit);
@@ -181,7 +186,7 @@ export class TopicConsumer {
       .submitsOf({ topic, value }, key, namespace)
       .filter((submit) => (submit.namespace ?? namespace) === namespace);
     if (submits.length === 0) throw new Error(`The topic ${topic} has no active handler.`);
-    for (const submit of submits) await submit.run();
+    for (const { run, resend = run } of submits) await resend();
   };
 
   /** A topic that cannot be read is recorded, and does not stop the others. */
@@ -240,8 +245,22 @@ export class TopicConsumer {
       this.#keyPrefixes.set(name, `kafka/${isFirst ? name : id}`);
     }
     if (topics.length > 0)
-      this.#subscription = new Subscription(await open(), topics, source, wake);
+      this.#subscription = new Subscription(
+        await open(),
+        topics,
+        { ...source, onGap: this.#noteGap },
+        wake,
+      );
   }
+
+  readonly #noteGap = async ({ topic, partition, first, last }: Gap): Promise<void> => {
+    const { db, loop, warn } = this.#options;
+    const item = `messages ${topic}/${partition}/${first}-${last}`;
+    const error =
+      "Kafka deleted these offsets before Baton had read them. Produce their messages again, and raise the topic's retention.";
+    await quarantineNote(db, { loop, item, error, isRetried: false });
+    warn(`Missed ${item}. ${error}`);
+  };
 
   /** What was not committed comes again. */
   async #leave(): Promise<void> {
