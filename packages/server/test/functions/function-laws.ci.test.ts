@@ -69,7 +69,7 @@ describe("a durable function on a server", () => {
       plan.steps
         .map(({ step, action, isNewKey }) => `${action} ${step}${isNewKey ? " anew" : ""}`)
         .join(),
-      "keep pay,keep link,run reserve anew,redeliver uuid,redeliver review,redeliver signal:paid,run ship",
+      "keep pay,keep link,keep uuid,run reserve anew,redeliver review,redeliver signal:paid,run ship",
     );
   });
 

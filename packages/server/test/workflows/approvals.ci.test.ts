@@ -281,12 +281,9 @@ describe("approvals", () => {
     await assert.rejects(bob.runRerun(runId, "prepare", undefined), DENIED);
     await assert.rejects(bob.runRerun(itemId, "one", undefined), DENIED);
     await assert.rejects(bob.runRestart(itemId, undefined), DENIED);
-    await bob.runRerun(
-      runId,
-      "approve",
-      undefined,
-      deciding({ prepare: "happened", "*": "again" }),
-    );
+    const answers = deciding({ prepare: "happened", "*": "again" });
+    await assert.rejects(bob.runRerun(runId, "approve", undefined, answers), DENIED);
+    await ada.runRerun(runId, "approve", undefined, answers);
 
     await untilState(runId, "approve", "running");
     assert.deepEqual(bench.ran, [1, 5]);

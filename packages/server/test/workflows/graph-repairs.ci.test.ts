@@ -239,7 +239,7 @@ describe("the repairs of graphs", () => {
       const steps = { lock: job("lock"), order: { workflow: "held", needs: "lock" } };
       const graph = { steps, finally: { unlock: job("unlock") } };
       const id = await aFailedRun(graph, ["ship", "unhold"]);
-      const answers = { lock: "reversed", "charge@*": "reversed", "*": "again" };
+      const answers = { lock: "reversed", "charge@*": "reversed", "hold@*": "keep", "*": "again" };
 
       await assert.rejects(retry(id, { ...answers, order: "again" }), /order is unfinished/);
       assert.equal(await retry(id, answers), "failed");
