@@ -136,7 +136,7 @@ describe("a run with children", () => {
     const steps = { reserve: job("reserve", { compensate: job("release") }), call };
     const runId = await bench.start({ steps }, null, ["mail", "refund"]);
     assert.equal((await bench.over(runId)).error?.code, "child_compensation_failed");
-    await assert.rejects(bench.operations.runRetry(runId), /Retry that run, then rerun the step/);
+    await assert.rejects(bench.operations.runRetry(runId), /Retry that run first/);
     await assert.rejects(bench.operations.runSkip(runId, "call"), /has unfinished compensations/);
     const [{ id: childId } = assert.fail()] = await bench.children(runId);
     await bench.operations.runRetry(childId);

@@ -7,7 +7,7 @@ import { graphOf, type ProgramGraph } from "../../runs/domain/program-graph.ts";
 import { packStep, type Program, type Step } from "../../definitions/domain/program.ts";
 import { StepStates, type RunState } from "../../runs/domain/run-state.ts";
 
-type PlanFacts = Pick<DialectFacts, "id" | "dialect">;
+type PlanFacts = Pick<DialectFacts, "id" | "dialect" | "areChildrenUndone">;
 
 export class GraphRun<Facts extends PlanFacts = PlanFacts> {
   readonly program: Program;

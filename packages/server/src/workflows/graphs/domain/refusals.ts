@@ -24,8 +24,8 @@ export function refusalOf(run: GraphRun, command: Repair): string | undefined {
     // fails once more if its compensation does. Only if it starts another child, as when its workflow's name has changed, would the old
     // child's effects be repeated.
     const risky = hasUndone(run) && !hasLeftovers(state) ? stepWithLeftovers(run) : undefined;
-    if (risky === undefined) return doubtRefusal(run);
-    return `A child run of step ${run.stepAt(risky).name} has unfinished compensations. Retry that run, then rerun the step.`;
+    if (risky === undefined || facts.areChildrenUndone === true) return doubtRefusal(run);
+    return `A child run of step ${run.stepAt(risky).name} has unfinished compensations. Retry that run first.`;
   }
   const { name, action } = run.stepAt(step);
   // `isRepairPlain` marks a translated Conductor workflow. Conductor accepts more commands, so some refusals in this file leave it out.

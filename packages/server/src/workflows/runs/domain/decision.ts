@@ -156,6 +156,8 @@ export interface RunFacts {
   readonly budget: Budget;
   /** Ends a decision like its budget, for work that this does not count, such as comparisons of large values. */
   readonly isOutOfTime?: (() => boolean) | undefined;
+  /** The child runs that had ended with unfinished compensations have finished them since. */
+  readonly areChildrenUndone?: boolean | undefined;
   /** Whether a task has `idempotent: false`, as far as this server knows. */
   readonly isAtMostOnce?: ((task: string) => boolean) | undefined;
   /** The placeholder of the link by which people decide about an approval step. */

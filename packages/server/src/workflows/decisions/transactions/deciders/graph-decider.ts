@@ -11,6 +11,11 @@ import type { RunEnd } from "../../../runs/domain/decision.ts";
 import type { DialectFacts } from "../../../definitions/domain/dialect.ts";
 import { packStep } from "../../../definitions/domain/program.ts";
 import { readState } from "../../../runs/domain/run-state.ts";
+import {
+  CHILD_COMPENSATION_FAILED,
+  COMPENSATION_FAILED,
+} from "../../../graphs/domain/compensate.ts";
+import { runsEndedWith } from "../../../runs/store/run-tree.ts";
 import { runValueSave } from "../../../runs/store/run-value.ts";
 import { startChildren, startFollower } from "../child-runs.ts";
 import { messageForGraph } from "../../../mailboxes/transactions/read-messages.ts";
@@ -35,11 +40,19 @@ export const GRAPH_DECIDER: Decider = {
 
   async decide(tx, dependencies, { row, program }, events, budget) {
     let sinceMs = 0;
-    const facts = factsOf(dependencies, row, {
-      dialect: dependencies.dialectOf(program),
-      budget,
-      isOutOfTime: () => performance.now() - sinceMs > budget.ms,
-    });
+    const facts = {
+      ...factsOf(dependencies, row, {
+        dialect: dependencies.dialectOf(program),
+        budget,
+        isOutOfTime: () => performance.now() - sinceMs > budget.ms,
+      }),
+      areChildrenUndone:
+        Object.values(row.state.errors ?? {}).some(
+          ({ code }) => code === CHILD_COMPENSATION_FAILED,
+        ) &&
+        (await runsEndedWith(tx, row.id, COMPENSATION_FAILED, CHILD_COMPENSATION_FAILED)).length ===
+          0,
+    };
     let values = new ValueReader(row, dependencies.values);
     const decided: Writes[] = [];
     const children: Children = { started: [], adopted: [], timers: [] };
