@@ -9,7 +9,7 @@ import { until } from "../../packages/server/test/until.ts";
 import { TreeBooks, type Outage } from "./tree-books.ts";
 import { orRefusal, TreeOperator, type Habits, type Repair } from "./tree-operator.ts";
 import { branchesAround, lineTo, outline, resourcesOf, trees } from "./tree-plan.ts";
-import { FOLLOWER, treeCode, workflowsOf } from "./tree-workflows.ts";
+import { FOLLOWER, treeCode, workflowsOf, type Request } from "./tree-workflows.ts";
 
 const MOVES = [
   "retry the root",
@@ -66,8 +66,7 @@ export class TreeJudge {
       await baton.client.workflows.put(FOLLOWER);
       const code = treeCode(async (request, { job, idempotencyKey }) => {
         const play = this.#plays.get(request.story);
-        if (request.verb === "take")
-          await play?.noteCall(`${request.name} ${request.path}`, job.id);
+        if (request.verb !== "refund") await play?.noteCall(request, job.id);
         const fault = play?.books.serve(request, idempotencyKey);
         if (fault === "lost") throw new Error("Lost.");
         if (fault === "refused") throw new Fatal("Refused.");
@@ -95,6 +94,8 @@ class Play {
   readonly #workflows: ReturnType<typeof workflowsOf>;
   /** The failures that no repair of the root has got past yet. */
   #open: Outage[] = [];
+  /** The runs around the only compensation that can fail. */
+  #firstUndoRunIds: string[] | undefined;
   #id = "";
 
   constructor(client: Client, story: Story, name: string) {
@@ -117,11 +118,12 @@ class Play {
     for (const one of declined) this.#operator.toTell.add(one);
   }
 
-  async noteCall(resource: string, jobId: string): Promise<void> {
+  async noteCall({ verb, name, path }: Request, jobId: string): Promise<void> {
     const runIds: string[] = [];
     let id = (await this.#client.getJob(jobId)).runId;
     for (; id; id = (await this.#client.runs.get(id)).parentId) runIds.push(id);
-    this.#operator.calls.push({ resource, jobId, runIds });
+    if (verb === "take") this.#operator.calls.push({ resource: `${name} ${path}`, jobId, runIds });
+    else this.#firstUndoRunIds ??= runIds;
   }
 
   async run(): Promise<void> {
@@ -152,7 +154,7 @@ class Play {
   async #goForward(habits: Habits): Promise<void> {
     const { books } = this;
     const { root } = this.#story;
-    // One repair may only finish compensations. In a parallel tree, each failure may need a repair of its own.
+    // In a parallel tree, each failure may need a repair of its own.
     for (let spare = this.#open.length; spare > 0; spare -= 1) {
       const { resource = "" } = this.#open[spare - 1] ?? {};
       // A retry does not go back behind a run that has returned `{ ok: false }`.
@@ -161,9 +163,7 @@ class Play {
         ? { kind: "rerun", runId: this.#id, step: resource.slice(0, 2) }
         : { kind: "retry", runId: this.#id };
       await this.#finishCompensations();
-      let plan = await this.#repair(repair, habits);
-      const [, step] = /step (\w+) has .* then rerun the step/.exec(String(plan)) ?? [];
-      if (step) plan = await this.#repair({ kind: "rerun", runId: this.#id, step }, habits);
+      const plan = await this.#repair(repair, habits);
       if (typeof plan === "string") return void books.faults.push(`no way forward: ${plan}`);
       if (books.faults.length + books.failures.length > 0 || (await this.#isComplete())) return;
     }
@@ -174,7 +174,7 @@ class Play {
   /** While a compensation has failed, a retry does nothing but run it again. */
   async #finishCompensations(): Promise<void> {
     const { runs } = this.#client;
-    for (const id of this.#runIds()) {
+    for (const id of this.#firstUndoRunIds ?? []) {
       const plan = await orRefusal(runs.planRetry(id));
       if (typeof plan === "string" || plan.steps.every(({ action }) => action !== "compensate"))
         continue;
@@ -282,11 +282,12 @@ class Play {
     return new Set(ids);
   }
 
-  /** Waits until a run, the root and their hooks have ended, and answers each pause on the way. */
+  /** Waits until a run, the runs above it and their hooks have ended, and answers each pause on the way. */
   async #settle(runId: string): Promise<void> {
     const { books } = this;
     const { runs } = this.#client;
-    for (const id of new Set([runId, this.#id])) {
+    const { runIds = [] } = this.#operator.calls.find((one) => one.runIds.includes(runId)) ?? {};
+    for (const id of new Set([runId, ...runIds.slice(runIds.indexOf(runId))])) {
       let seen = -1;
       await until(async () => {
         const isRunning = (await runs.get(id)).state === "running";

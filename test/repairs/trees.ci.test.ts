@@ -81,6 +81,10 @@ const EXAMPLES: Record<string, Example> = {
     root: branch("graph", [branch("loop", [job], refund("hook"))]),
     moves: [move("skip")],
   },
+  "a child whose own child has finished its compensations late": {
+    root: branch("function", [branch("graph", [undone, branch("graph", [undone, job])])]),
+    isUndoDown: true,
+  },
   "an item that has refunded the work of its owner": {
     root: branch("graph", [job, branch("items", [job], refund("catch"))]),
     moves: [move("retry the child")],
