@@ -39,6 +39,7 @@ export class TreeBooks {
   /** What the service has answered to each key that it has applied. */
   readonly #results = new Map<string, "declined" | undefined>();
   #isUndoDown: boolean;
+  #hasUndoFailed = false;
 
   /** @param isUndoDown the first compensation fails */
   constructor(root: Branch, outages: Outage[], isUndoDown: boolean) {
@@ -68,6 +69,10 @@ export class TreeBooks {
     return fault;
   }
 
+  beginRepair(): void {
+    [this.failures, this.#hasUndoFailed] = [[], false];
+  }
+
   /** The resources of the node with this name, within one path. */
   below(name: string, path: string): Resource[] {
     return this.#wanted.filter((one) => one.startsWith(name) && one.includes(` ${path}`));
@@ -91,8 +96,10 @@ export class TreeBooks {
       let isResult = fault === "declined";
       for (const [at, branch] of around.slice(0, depth).entries()) {
         const returns: boolean = branch.returns && (isResult || branch.kind === "function");
+        // A child whose compensation fails stops its parent, which then starts nothing but its last steps.
+        const goesOn = at === 0 || !this.#hasUndoFailed;
         const isReached = {
-          ...{ result: isResult, catch: !(isResult && returns), finally: true },
+          ...{ result: goesOn && isResult, catch: goesOn && !(isResult && returns), finally: true },
           ...{ hook: at === 0 && !isResult, onFailure: !returns },
         };
         const isDue =
@@ -109,13 +116,16 @@ export class TreeBooks {
 
   #faultOf(verb: Request["verb"], resource: Resource): Outage["fault"] | undefined {
     if (verb === "undo" && this.#isUndoDown) {
-      this.#isUndoDown = false;
+      [this.#isUndoDown, this.#hasUndoFailed] = [false, true];
       return "refused";
     }
     if (verb !== "take") return undefined;
     this.requested.set(resource, this.requested.get(resource) ?? false);
     const at = this.#outages.findIndex((one) => one.resource === resource);
-    const outages = at < 0 ? [] : this.#outages.splice(at, 1);
+    // The service does not decline what it has granted already.
+    if (at < 0 || (this.#outages[at]?.fault === "declined" && this.held.has(resource)))
+      return undefined;
+    const outages = this.#outages.splice(at, 1);
     this.failures.push(...outages);
     return outages[0]?.fault;
   }

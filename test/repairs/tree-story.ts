@@ -194,7 +194,7 @@ class Play {
     const [runId = this.#id] = runIds;
     const [step = ""] = resource.split(" ");
     const { root } = this.#story;
-    books.failures = [];
+    books.beginRepair();
     switch (move.does) {
       case "retry the root":
         break;
@@ -267,7 +267,7 @@ class Play {
   }
 
   async #repair(repair: Repair, habits: Habits) {
-    this.books.failures = [];
+    this.books.beginRepair();
     const plan = await this.#operator.repair(repair, habits);
     if (typeof plan !== "string") await this.#settle(repair.runId);
     return plan;

@@ -1,5 +1,5 @@
 /** The graphs, functions and tasks that run a generated tree. The refunds of the node `n0` are the steps whose names begin with `refund_n0`. */
-import { durable, Fatal, task, type TaskContext } from "@baton/sdk";
+import { durable, Fatal, task, type HandlerContext } from "@baton/sdk";
 
 import { isRepeated, type Branch, type Node } from "./tree-plan.ts";
 
@@ -118,7 +118,7 @@ export function workflowsOf(root: Branch, story: string, declining: readonly str
 type Result = { ok: boolean } | null;
 
 /** The tasks and functions of a worker that runs any tree. */
-export function treeCode(serve: (request: Request, ctx: TaskContext) => Promise<Result>) {
+export function treeCode(serve: (request: Request, ctx: HandlerContext) => Promise<Result>) {
   const act = task({ name: "act", run: serve });
   const hooked = task({
     name: "hooked",

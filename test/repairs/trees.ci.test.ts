@@ -8,7 +8,8 @@ import { SEED, sized } from "../../packages/server/test/seed.ts";
 import { named, type Branch, type Leaf, type Node, type Refund } from "./tree-plan.ts";
 import { PLAIN, stories, TreeJudge, type Move, type Story } from "./tree-story.ts";
 
-const CASES = Number(process.env["BATON_TEST_CASES"] || sized({ usual: 40, full: 600 }));
+const CASES = Number(process.env["BATON_TEST_CASES"] || sized({ usual: 36, full: 600 }));
+const SERIES_COUNT = 6;
 
 /** The seed does not fix the order of parallel jobs, so only the long run has them. */
 const MAY_BE_PARALLEL = sized({ usual: 0, full: 1 }) === 1;
@@ -97,7 +98,7 @@ const EXAMPLES: Record<string, Example> = {
 
 describe(
   "the repairs of trees of runs",
-  { concurrency: 4, timeout: 300_000 + 3_000 * CASES },
+  { concurrency: SERIES_COUNT, timeout: 300_000 + 3_000 * CASES },
   () => {
     const judge = new TreeJudge();
     const keepsLaws = async (story: Story) => {
@@ -115,12 +116,16 @@ describe(
           ...given,
         }));
 
-    it("neither lose nor repeat an effect when the operator answers truthfully", () =>
-      fc.assert(fc.asyncProperty(stories(MAY_BE_PARALLEL), keepsLaws), {
-        ...{ seed: SEED, numRuns: CASES, includeErrorInReport: true },
-        // Each attempt at a smaller story takes about a second.
-        interruptAfterTimeLimit: 200_000 + 3_000 * CASES,
-        markInterruptAsFailure: true,
-      }));
+    // A story mostly waits for the server, so several series of stories run at the same time.
+    for (let series = 1; series <= SERIES_COUNT; series += 1)
+      it(`neither lose nor repeat an effect when the operator answers truthfully (${series})`, () =>
+        fc.assert(fc.asyncProperty(stories(MAY_BE_PARALLEL), keepsLaws), {
+          seed: SEED * SERIES_COUNT + series,
+          numRuns: Math.ceil(CASES / SERIES_COUNT),
+          includeErrorInReport: true,
+          // Each attempt at a smaller story takes seconds.
+          interruptAfterTimeLimit: 200_000 + 3_000 * CASES,
+          markInterruptAsFailure: true,
+        }));
   },
 );
