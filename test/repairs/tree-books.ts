@@ -38,6 +38,8 @@ export class TreeBooks {
   readonly #outages: Outage[];
   /** What the service has answered to each key that it has applied. */
   readonly #results = new Map<string, "declined" | undefined>();
+  /** Refunded since the last repair, beside parallel steps. Those steps cannot know that, so they may go on. */
+  readonly #raced = new Set<Resource>();
   #isUndoDown: boolean;
   #hasUndoFailed = false;
 
@@ -64,13 +66,14 @@ export class TreeBooks {
     if (fault === "refused") return fault;
     this.#results.set(key, fault === "declined" ? fault : undefined);
     if (verb === "undo") this.held.delete(resource);
-    else if (verb === "refund") for (const one of this.#refundedBy(resource)) this.held.delete(one);
+    else if (verb === "refund") this.#refund(resource);
     else if (fault !== "declined") this.#take(resource);
     return fault;
   }
 
   beginRepair(): void {
     [this.failures, this.#hasUndoFailed] = [[], false];
+    this.#raced.clear();
   }
 
   /** The resources of the node with this name, within one path. */
@@ -130,12 +133,18 @@ export class TreeBooks {
     return outages[0]?.fault;
   }
 
+  #refund(place: string): void {
+    const isRacing = branchesAround(this.#root, place).some(({ isParallel }) => isParallel);
+    for (const one of this.#refundedBy(place))
+      if (this.held.delete(one) && isRacing) this.#raced.add(one);
+  }
+
   #take(resource: Resource): void {
     if (!this.allowed.delete(resource) && this.held.has(resource))
       this.faults.push(`taken twice: ${resource}`);
     const missing = this.#wanted
       .slice(0, this.#wanted.indexOf(resource))
-      .filter((one) => !relationOf(this.#root, one, resource).areParallel)
+      .filter((one) => !relationOf(this.#root, one, resource).areParallel && !this.#raced.has(one))
       .find((one) => !this.held.has(one) && this.#needs(resource, one));
     if (missing !== undefined) this.faults.push(`taken too early: ${resource} without ${missing}`);
     this.held.add(resource);

@@ -73,10 +73,15 @@ const EXAMPLES: Record<string, Example> = {
     root: branch("graph", [branch("function", [job, job], { continues: true, returns: true })]),
   },
   "a loop that starts again under new keys, with a child's effect in its last iteration": {
-    root: branch("graph", [branch("loop", [undone, branch("graph", [job, job])])]),
+    root: branch("graph", [branch("loop", [undone, branch("graphs", [job])])]),
+    outages: [lost(0)],
   },
   "a function's child that fails after continueAsNew": {
-    root: branch("function", [undone, branch("function", [job, job], { continues: true })]),
+    root: branch(
+      "function",
+      [branch("function", [job, job], { continues: true })],
+      refund("catch"),
+    ),
   },
   "a skip in the second iteration of a loop that starts again": {
     root: branch("graph", [branch("loop", [job], refund("hook"))]),
