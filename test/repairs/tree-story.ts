@@ -159,11 +159,14 @@ class Play {
       const { resource = "" } = this.#open[spare - 1] ?? {};
       // A retry does not go back behind a run that has returned `{ ok: false }`.
       const hasReturned = branchesAround(root, resource).some(({ returns }) => returns);
-      const repair: Repair = hasReturned
-        ? { kind: "rerun", runId: this.#id, step: resource.slice(0, 2) }
-        : { kind: "retry", runId: this.#id };
+      const rerun: Repair = { kind: "rerun", runId: this.#id, step: resource.slice(0, 2) };
       await this.#finishCompensations();
-      const plan = await this.#repair(repair, habits);
+      let plan = await this.#repair(
+        hasReturned ? rerun : { kind: "retry", runId: this.#id },
+        habits,
+      );
+      if (typeof plan === "string" && plan.includes("would repeat nothing"))
+        plan = await this.#repair(rerun, habits);
       if (typeof plan === "string") return void books.faults.push(`no way forward: ${plan}`);
       if (books.faults.length + books.failures.length > 0 || (await this.#isComplete())) return;
     }
