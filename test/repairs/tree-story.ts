@@ -27,7 +27,7 @@ const MOVES = [
 /** What the operator tries after a failure. Whatever that leaves open, the plain repair must finish. */
 export type Move = Habits & { does: (typeof MOVES)[number] };
 
-const moves = fc.record<Move>({
+const aMove = fc.record<Move>({
   does: fc.constantFrom("retry the root", "retry the child", ...MOVES),
   forHeld: fc.constantFrom("happened", "happened", "happened", "keep", "again"),
   forRefund: fc.constantFrom("happened", "happened", "again", "again", "keep"),
@@ -51,7 +51,7 @@ export const stories = (mayBeParallel: boolean) =>
       { minLength: 1, maxLength: 4 },
     ),
     isUndoDown: fc.constantFrom(false, false, true),
-    moves: fc.array(moves, { minLength: 1, maxLength: 4 }),
+    moves: fc.array(aMove, { minLength: 1, maxLength: 4 }),
   });
 export type Story = ReturnType<typeof stories> extends fc.Arbitrary<infer Value> ? Value : never;
 

@@ -80,7 +80,8 @@ export function workflowsOf(root: Branch, story: string, declining: readonly str
 
   function callOf(node: Branch, path: string) {
     const workflow = workflowOf(node, story);
-    if (node.kind === "function") for (const one of node.body) "body" in one && callOf(one, path);
+    if (node.kind === "function")
+      for (const child of node.body.filter((one) => "body" in one)) callOf(child, path);
     else
       graphs.push({
         ...{ name: workflow, output: { ok: true }, ...stepsOf(node, "${input.path}") },
@@ -130,9 +131,9 @@ export function treeCode(serve: (request: Request, ctx: HandlerContext) => Promi
   });
   const giveUp = task({ name: "give-up", run: () => Promise.reject(new Fatal("Declined.")) });
 
-  const aFunction = (name: string, options: { onFailure?: string }) =>
+  const aFunction = (name: string, more: { onFailure?: string }) =>
     durable({
-      ...{ name, ...options },
+      ...{ name, ...more },
       run: async (call: Call, ctx): Promise<Result> => {
         const { story, node, path, isContinued = false } = call;
         const { at } = node.refund ?? {};

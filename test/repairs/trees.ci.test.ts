@@ -129,8 +129,7 @@ describe(
           numRuns: Math.ceil(CASES / SERIES_COUNT),
           includeErrorInReport: true,
           // Each attempt at a smaller story takes seconds.
-          interruptAfterTimeLimit: 200_000 + 3_000 * CASES,
-          markInterruptAsFailure: true,
+          plugins: [fc.interruptAfterTimeLimit(200_000 + 3_000 * CASES, { failOnInterrupt: true })],
         }));
   },
 );
