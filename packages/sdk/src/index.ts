@@ -262,7 +262,6 @@ export { definePlugin, isPlugin } from "./plugins/plugin.ts";
 export type { Plugin, PluginContext, PluginOptions } from "./plugins/plugin.ts";
 export type { SearchHit, SearchOptions, SearchPage } from "./jobs/search.ts";
 export type {
-  ChangeRunsOptions,
   PlannedStep,
   QuestionGroup,
   RepairQuestion,

@@ -36,14 +36,7 @@ const DISMISSED_MAX = 100;
 /** As many as a server names for one page. */
 const GROUP_RUN_IDS_MAX = 5;
 
-export interface ChangeRunsOptions {
-  /** Of a retry. Without `questionsId`, they must completely answer exactly one group of the runs that match. */
-  readonly decisions?: RetryOptions["decisions"];
-  /** Of a retry: a group of `planRetryMany`. The other runs are left out, each with a `refusal`. */
-  readonly questionsId?: string | undefined;
-  readonly reason?: string | undefined;
-  readonly isDryRun?: boolean | undefined;
-}
+type ChangeOptions = NonNullable<Parameters<RunTriage["changeMany"]>[2]>;
 
 export interface MoveOptions {
   /** A code version that a connected worker has. */
@@ -91,12 +84,19 @@ export interface RunTriage {
   changeMany(
     kind: "retry" | "cancel" | "pause" | "resume",
     filter: RunFilter,
-    options?: ChangeRunsOptions,
+    options?: {
+      /** Of a retry. Without `questionsId`, they must completely answer exactly one group of the runs that match. */
+      readonly decisions?: RetryOptions["decisions"];
+      /** Of a retry: a group of `planRetryMany`. The other runs are left out, each with a `refusal`. */
+      readonly questionsId?: string | undefined;
+      readonly reason?: string | undefined;
+      readonly isDryRun?: boolean | undefined;
+    },
   ): Promise<readonly RunChange[]>;
   /** The dry run of `changeMany("retry")`. It also groups the runs by their questions, because decisions apply to one group at a time. */
   planRetryMany(
     filter: RunFilter,
-    options?: Pick<ChangeRunsOptions, "decisions" | "questionsId">,
+    options?: Pick<RetryOptions, "decisions" | "questionsId">,
   ): Promise<{ readonly items: readonly RunChange[]; readonly groups: readonly QuestionGroup[] }>;
   /** Pins a run to another code version, if that fits its history. @throws BatonError run_not_found, change_refused */
   move(id: string, options: MoveOptions): Promise<void>;
@@ -134,7 +134,7 @@ export function makeRunTriage({
   const changeAll = async (
     kind: string,
     given: RunFilter,
-    options: ChangeRunsOptions,
+    options: ChangeOptions,
   ): Promise<readonly wire.RunChanges[]> => {
     checkOptionNames(options, ["reason", "isDryRun", "decisions", "questionsId"]);
     const { reason = "", isDryRun = false, ...answers } = options;
