@@ -38,7 +38,10 @@ export class TreeBooks {
   readonly #outages: Outage[];
   /** What the service has answered to each key that it has applied. */
   readonly #results = new Map<string, "declined" | undefined>();
+  /** Refunded since the last repair, beside parallel steps. Those steps cannot know that, so they may go on. */
+  readonly #raced = new Set<Resource>();
   #isUndoDown: boolean;
+  #hasUndoFailed = false;
 
   /** @param isUndoDown the first compensation fails */
   constructor(root: Branch, outages: Outage[], isUndoDown: boolean) {
@@ -63,9 +66,14 @@ export class TreeBooks {
     if (fault === "refused") return fault;
     this.#results.set(key, fault === "declined" ? fault : undefined);
     if (verb === "undo") this.held.delete(resource);
-    else if (verb === "refund") for (const one of this.#refundedBy(resource)) this.held.delete(one);
+    else if (verb === "refund") this.#refund(resource);
     else if (fault !== "declined") this.#take(resource);
     return fault;
+  }
+
+  beginRepair(): void {
+    [this.failures, this.#hasUndoFailed] = [[], false];
+    this.#raced.clear();
   }
 
   /** The resources of the node with this name, within one path. */
@@ -91,8 +99,10 @@ export class TreeBooks {
       let isResult = fault === "declined";
       for (const [at, branch] of around.slice(0, depth).entries()) {
         const returns: boolean = branch.returns && (isResult || branch.kind === "function");
+        // A child whose compensation fails stops its parent, which then starts nothing but its last steps.
+        const goesOn = at === 0 || !this.#hasUndoFailed;
         const isReached = {
-          ...{ result: isResult, catch: !(isResult && returns), finally: true },
+          ...{ result: goesOn && isResult, catch: goesOn && !(isResult && returns), finally: true },
           ...{ hook: at === 0 && !isResult, onFailure: !returns },
         };
         const isDue =
@@ -109,15 +119,24 @@ export class TreeBooks {
 
   #faultOf(verb: Request["verb"], resource: Resource): Outage["fault"] | undefined {
     if (verb === "undo" && this.#isUndoDown) {
-      this.#isUndoDown = false;
+      [this.#isUndoDown, this.#hasUndoFailed] = [false, true];
       return "refused";
     }
     if (verb !== "take") return undefined;
     this.requested.set(resource, this.requested.get(resource) ?? false);
     const at = this.#outages.findIndex((one) => one.resource === resource);
-    const outages = at < 0 ? [] : this.#outages.splice(at, 1);
+    // The service does not decline what it has granted already.
+    if (at < 0 || (this.#outages[at]?.fault === "declined" && this.held.has(resource)))
+      return undefined;
+    const outages = this.#outages.splice(at, 1);
     this.failures.push(...outages);
     return outages[0]?.fault;
+  }
+
+  #refund(place: string): void {
+    const isRacing = branchesAround(this.#root, place).some(({ isParallel }) => isParallel);
+    for (const one of this.#refundedBy(place))
+      if (this.held.delete(one) && isRacing) this.#raced.add(one);
   }
 
   #take(resource: Resource): void {
@@ -125,7 +144,7 @@ export class TreeBooks {
       this.faults.push(`taken twice: ${resource}`);
     const missing = this.#wanted
       .slice(0, this.#wanted.indexOf(resource))
-      .filter((one) => !relationOf(this.#root, one, resource).areParallel)
+      .filter((one) => !relationOf(this.#root, one, resource).areParallel && !this.#raced.has(one))
       .find((one) => !this.held.has(one) && this.#needs(resource, one));
     if (missing !== undefined) this.faults.push(`taken too early: ${resource} without ${missing}`);
     this.held.add(resource);

@@ -1,5 +1,5 @@
 /** The graphs, functions and tasks that run a generated tree. The refunds of the node `n0` are the steps whose names begin with `refund_n0`. */
-import { durable, Fatal, task, type TaskContext } from "@baton/sdk";
+import { durable, Fatal, task, type HandlerContext } from "@baton/sdk";
 
 import { isRepeated, type Branch, type Node } from "./tree-plan.ts";
 
@@ -80,7 +80,8 @@ export function workflowsOf(root: Branch, story: string, declining: readonly str
 
   function callOf(node: Branch, path: string) {
     const workflow = workflowOf(node, story);
-    if (node.kind === "function") for (const one of node.body) "body" in one && callOf(one, path);
+    if (node.kind === "function")
+      for (const child of node.body.filter((one) => "body" in one)) callOf(child, path);
     else
       graphs.push({
         ...{ name: workflow, output: { ok: true }, ...stepsOf(node, "${input.path}") },
@@ -118,7 +119,7 @@ export function workflowsOf(root: Branch, story: string, declining: readonly str
 type Result = { ok: boolean } | null;
 
 /** The tasks and functions of a worker that runs any tree. */
-export function treeCode(serve: (request: Request, ctx: TaskContext) => Promise<Result>) {
+export function treeCode(serve: (request: Request, ctx: HandlerContext) => Promise<Result>) {
   const act = task({ name: "act", run: serve });
   const hooked = task({
     name: "hooked",
@@ -130,9 +131,9 @@ export function treeCode(serve: (request: Request, ctx: TaskContext) => Promise<
   });
   const giveUp = task({ name: "give-up", run: () => Promise.reject(new Fatal("Declined.")) });
 
-  const aFunction = (name: string, options: { onFailure?: string }) =>
+  const aFunction = (name: string, more: { onFailure?: string }) =>
     durable({
-      ...{ name, ...options },
+      ...{ name, ...more },
       run: async (call: Call, ctx): Promise<Result> => {
         const { story, node, path, isContinued = false } = call;
         const { at } = node.refund ?? {};

@@ -8,7 +8,8 @@ import { SEED, sized } from "../../packages/server/test/seed.ts";
 import { named, type Branch, type Leaf, type Node, type Refund } from "./tree-plan.ts";
 import { PLAIN, stories, TreeJudge, type Move, type Story } from "./tree-story.ts";
 
-const CASES = Number(process.env["BATON_TEST_CASES"] || sized({ usual: 40, full: 600 }));
+const CASES = Number(process.env["BATON_TEST_CASES"] || sized({ usual: 36, full: 600 }));
+const SERIES_COUNT = 6;
 
 /** The seed does not fix the order of parallel jobs, so only the long run has them. */
 const MAY_BE_PARALLEL = sized({ usual: 0, full: 1 }) === 1;
@@ -72,14 +73,23 @@ const EXAMPLES: Record<string, Example> = {
     root: branch("graph", [branch("function", [job, job], { continues: true, returns: true })]),
   },
   "a loop that starts again under new keys, with a child's effect in its last iteration": {
-    root: branch("graph", [branch("loop", [undone, branch("graph", [job, job])])]),
+    root: branch("graph", [branch("loop", [undone, branch("graphs", [job])])]),
+    outages: [lost(0)],
   },
   "a function's child that fails after continueAsNew": {
-    root: branch("function", [undone, branch("function", [job, job], { continues: true })]),
+    root: branch(
+      "function",
+      [branch("function", [job, job], { continues: true })],
+      refund("catch"),
+    ),
   },
   "a skip in the second iteration of a loop that starts again": {
     root: branch("graph", [branch("loop", [job], refund("hook"))]),
     moves: [move("skip")],
+  },
+  "a child whose own child has finished its compensations late": {
+    root: branch("function", [branch("graph", [undone, branch("graph", [undone, job])])]),
+    isUndoDown: true,
   },
   "an item that has refunded the work of its owner": {
     root: branch("graph", [job, branch("items", [job], refund("catch"))]),
@@ -93,7 +103,7 @@ const EXAMPLES: Record<string, Example> = {
 
 describe(
   "the repairs of trees of runs",
-  { concurrency: 4, timeout: 300_000 + 3_000 * CASES },
+  { concurrency: SERIES_COUNT, timeout: 300_000 + 3_000 * CASES },
   () => {
     const judge = new TreeJudge();
     const keepsLaws = async (story: Story) => {
@@ -111,12 +121,15 @@ describe(
           ...given,
         }));
 
-    it("neither lose nor repeat an effect when the operator answers truthfully", () =>
-      fc.assert(fc.asyncProperty(stories(MAY_BE_PARALLEL), keepsLaws), {
-        ...{ seed: SEED, numRuns: CASES, includeErrorInReport: true },
-        // Each attempt at a smaller story takes about a second.
-        interruptAfterTimeLimit: 200_000 + 3_000 * CASES,
-        markInterruptAsFailure: true,
-      }));
+    // A story mostly waits for the server, so several series of stories run at the same time.
+    for (let series = 1; series <= SERIES_COUNT; series += 1)
+      it(`neither lose nor repeat an effect when the operator answers truthfully (${series})`, () =>
+        fc.assert(fc.asyncProperty(stories(MAY_BE_PARALLEL), keepsLaws), {
+          seed: SEED * SERIES_COUNT + series,
+          numRuns: Math.ceil(CASES / SERIES_COUNT),
+          includeErrorInReport: true,
+          // Each attempt at a smaller story takes seconds.
+          plugins: [fc.interruptAfterTimeLimit(200_000 + 3_000 * CASES, { failOnInterrupt: true })],
+        }));
   },
 );
