@@ -372,7 +372,8 @@ CREATE OR REPLACE FUNCTION baton.outbox_last(own_is_on boolean, default_is_on bo
 AS $function$
 begin
   if not coalesce(own_is_on, (select is_on from baton.outbox_setting), default_is_on) or not baton.outbox_is_usable() then return null; end if;
-  return (select max(position) from baton_outbox.entry where namespace = in_namespace and isfinite(due_at));
+  return greatest((select max(position) from baton_outbox.entry where namespace = in_namespace and isfinite(due_at)),
+                  (select max(position) from baton_outbox.entry where namespace = in_namespace and due_at is null));
 end $function$;
 
 CREATE OR REPLACE FUNCTION baton.outbox_locate(wanted uuid, in_namespace integer, tasks text[], OUT state text, OUT detail text)
@@ -1290,6 +1291,14 @@ create table baton.kafka_installation (
   id text,
   constraint kafka_installation_pkey PRIMARY KEY (is_only),
   constraint kafka_installation_is_only_check CHECK (is_only)
+);
+
+create table baton.kafka_offset (
+  topic text not null,
+  topic_id text not null,
+  partition integer not null,
+  next_offset bigint not null,
+  constraint kafka_offset_pkey PRIMARY KEY (topic, topic_id, partition)
 );
 
 create table baton.kafka_topic (

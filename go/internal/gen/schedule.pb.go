@@ -1363,7 +1363,9 @@ type BackfillScheduleRequest struct {
 	// Not included.
 	To *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
 	// Needed for more than 1,000 ticks.
-	IsConfirmed   bool `protobuf:"varint,4,opt,name=is_confirmed,json=isConfirmed,proto3" json:"is_confirmed,omitempty"`
+	IsConfirmed bool `protobuf:"varint,4,opt,name=is_confirmed,json=isConfirmed,proto3" json:"is_confirmed,omitempty"`
+	// Also runs the ticks that have succeeded or are unfinished.
+	IsRepeat      bool `protobuf:"varint,5,opt,name=is_repeat,json=isRepeat,proto3" json:"is_repeat,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1426,11 +1428,20 @@ func (x *BackfillScheduleRequest) GetIsConfirmed() bool {
 	return false
 }
 
+func (x *BackfillScheduleRequest) GetIsRepeat() bool {
+	if x != nil {
+		return x.IsRepeat
+	}
+	return false
+}
+
 type BackfillScheduleResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	TickCount int64                  `protobuf:"varint,1,opt,name=tick_count,json=tickCount,proto3" json:"tick_count,omitempty"`
 	// Otherwise there are more.
-	IsCountExact  bool `protobuf:"varint,2,opt,name=is_count_exact,json=isCountExact,proto3" json:"is_count_exact,omitempty"`
+	IsCountExact bool `protobuf:"varint,2,opt,name=is_count_exact,json=isCountExact,proto3" json:"is_count_exact,omitempty"`
+	// Ticks of the range that do not run, because they have succeeded or are unfinished.
+	SkippedCount  int64 `protobuf:"varint,3,opt,name=skipped_count,json=skippedCount,proto3" json:"skipped_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1477,6 +1488,13 @@ func (x *BackfillScheduleResponse) GetIsCountExact() bool {
 		return x.IsCountExact
 	}
 	return false
+}
+
+func (x *BackfillScheduleResponse) GetSkippedCount() int64 {
+	if x != nil {
+		return x.SkippedCount
+	}
+	return 0
 }
 
 type MissedTicksRequest struct {
@@ -2589,16 +2607,18 @@ const file_baton_v1_schedule_proto_rawDesc = "" +
 	"\x12RunScheduleRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\",\n" +
 	"\x13RunScheduleResponse\x12\x15\n" +
-	"\x06job_id\x18\x01 \x01(\tR\x05jobId\"\xac\x01\n" +
+	"\x06job_id\x18\x01 \x01(\tR\x05jobId\"\xc9\x01\n" +
 	"\x17BackfillScheduleRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12.\n" +
 	"\x04from\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
 	"\x02to\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12!\n" +
-	"\fis_confirmed\x18\x04 \x01(\bR\visConfirmed\"_\n" +
+	"\fis_confirmed\x18\x04 \x01(\bR\visConfirmed\x12\x1b\n" +
+	"\tis_repeat\x18\x05 \x01(\bR\bisRepeat\"\x84\x01\n" +
 	"\x18BackfillScheduleResponse\x12\x1d\n" +
 	"\n" +
 	"tick_count\x18\x01 \x01(\x03R\ttickCount\x12$\n" +
-	"\x0eis_count_exact\x18\x02 \x01(\bR\fisCountExact\"\x84\x01\n" +
+	"\x0eis_count_exact\x18\x02 \x01(\bR\fisCountExact\x12#\n" +
+	"\rskipped_count\x18\x03 \x01(\x03R\fskippedCount\"\x84\x01\n" +
 	"\x12MissedTicksRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12.\n" +
 	"\x04from\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +

@@ -441,6 +441,8 @@ type StartRunRequest struct {
 	UniqueKey *string `protobuf:"bytes,15,opt,name=unique_key,json=uniqueKey,proto3,oneof" json:"unique_key,omitempty"`
 	// From an outbox, if its entry was refused or parked before: its creation time, as in EmitRequest. The run gets the events that have passed it.
 	EventsAfterMs *float64 `protobuf:"fixed64,16,opt,name=events_after_ms,json=eventsAfterMs,proto3,oneof" json:"events_after_ms,omitempty"`
+	// If an unfinished run has the unique key: return_existing (default), reject, or start_after (the new run takes the key, and waits).
+	OnConflict    *string `protobuf:"bytes,17,opt,name=on_conflict,json=onConflict,proto3,oneof" json:"on_conflict,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -585,6 +587,13 @@ func (x *StartRunRequest) GetEventsAfterMs() float64 {
 		return *x.EventsAfterMs
 	}
 	return 0
+}
+
+func (x *StartRunRequest) GetOnConflict() string {
+	if x != nil && x.OnConflict != nil {
+		return *x.OnConflict
+	}
+	return ""
 }
 
 // At most this number of runs with the key run at the same time.
@@ -7142,7 +7151,7 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x15ListWorkflowsResponse\x120\n" +
 	"\tworkflows\x18\x01 \x03(\v2\x12.baton.v1.WorkflowR\tworkflows\x12\x1f\n" +
 	"\vnext_cursor\x18\x02 \x01(\tR\n" +
-	"nextCursor\"\x90\x05\n" +
+	"nextCursor\"\xc6\x05\n" +
 	"\x0fStartRunRequest\x12\x1a\n" +
 	"\bworkflow\x18\x01 \x01(\tR\bworkflow\x12\x1d\n" +
 	"\aversion\x18\x02 \x01(\x05H\x00R\aversion\x88\x01\x01\x12\x1e\n" +
@@ -7163,14 +7172,17 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\bdebounce\x18\x0e \x01(\v2\x12.baton.v1.DebounceR\bdebounce\x12\"\n" +
 	"\n" +
 	"unique_key\x18\x0f \x01(\tH\x03R\tuniqueKey\x88\x01\x01\x12+\n" +
-	"\x0fevents_after_ms\x18\x10 \x01(\x01H\x04R\reventsAfterMs\x88\x01\x01B\n" +
+	"\x0fevents_after_ms\x18\x10 \x01(\x01H\x04R\reventsAfterMs\x88\x01\x01\x12$\n" +
+	"\von_conflict\x18\x11 \x01(\tH\x05R\n" +
+	"onConflict\x88\x01\x01B\n" +
 	"\n" +
 	"\b_versionB\v\n" +
 	"\t_delay_msB\f\n" +
 	"\n" +
 	"_waited_msB\r\n" +
 	"\v_unique_keyB\x12\n" +
-	"\x10_events_after_ms\"2\n" +
+	"\x10_events_after_msB\x0e\n" +
+	"\f_on_conflict\"2\n" +
 	"\bRunLimit\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x05R\x05count\"L\n" +

@@ -858,7 +858,7 @@ export type Limit = {
   readonly queue: string | null;
   /** Only for jobs of this task. */
   readonly task: string | null;
-  /** A template such as `${input.customerId}`. Jobs with one value share the permits; those without a value are not limited. Absent: all jobs share them. */
+  /** A template such as `${input.customerId}`. Jobs with one value share the permits. A limit of a task or queue refuses a submit without a value, unless the reference ends in `?`: `${input.customerId?}`. Absent: all jobs share them. */
   readonly key: string | null;
   /** Permits per key. Absent: no concurrency limit. */
   readonly count: number | null;
@@ -1570,9 +1570,9 @@ export type Schedule = {
     readonly spreadMs?: number | null;
   };
   readonly policy: {
-    /** What a tick does while the job of an earlier one has not ended. Default: skip. */
+    /** What a tick does while the job of an earlier one has not ended. Default: skip, or buffer_all if the input refers to the tick's period. */
     readonly overlap?: "allow" | "skip" | "buffer_one" | "buffer_all" | "cancel_running" | null;
-    /** Which ticks run after an outage. Default: last. */
+    /** Which ticks run after an outage. Default: last, or all if the input refers to the tick's period. */
     readonly catchUp?: "none" | "last" | "all" | null;
     /** Maximum age of the ticks that catchUp: all runs. Default: one day. Takes 0 to 2678400000. */
     readonly catchUpWindowMs?: number | null;
@@ -1675,9 +1675,9 @@ export type ScheduleBody = {
     readonly spreadMs?: number | null;
   };
   readonly policy?: {
-    /** What a tick does while the job of an earlier one has not ended. Default: skip. */
+    /** What a tick does while the job of an earlier one has not ended. Default: skip, or buffer_all if the input refers to the tick's period. */
     readonly overlap?: "allow" | "skip" | "buffer_one" | "buffer_all" | "cancel_running" | null;
-    /** Which ticks run after an outage. Default: last. */
+    /** Which ticks run after an outage. Default: last, or all if the input refers to the tick's period. */
     readonly catchUp?: "none" | "last" | "all" | null;
     /** Maximum age of the ticks that catchUp: all runs. Default: one day. Takes 0 to 2678400000. */
     readonly catchUpWindowMs?: number | null;
@@ -1980,7 +1980,7 @@ export type Task = {
     readonly queue?: string | null;
     /** Only for jobs of this task. */
     readonly task?: string | null;
-    /** A template such as `${input.customerId}`. Jobs with one value share the permits; those without a value are not limited. Absent: all jobs share them. */
+    /** A template such as `${input.customerId}`. Jobs with one value share the permits. A limit of a task or queue refuses a submit without a value, unless the reference ends in `?`: `${input.customerId?}`. Absent: all jobs share them. */
     readonly key?: string | null;
     /** Permits per key. Absent: no concurrency limit. */
     readonly count?: number | null;

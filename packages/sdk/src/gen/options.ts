@@ -129,4 +129,6 @@ export interface RunOptions {
   readonly debounce?: Debounce | undefined;
   /** If an unfinished run of the workflow has this key, that run is returned. Messages can be addressed to it. Not together with debounce. Takes 1 to 255 characters. */
   readonly uniqueKey?: string | undefined;
+  /** If an unfinished run has the unique key: return it, fail, or start when it has ended. Takes return_existing, reject or start_after. Default: return_existing. */
+  readonly onConflict?: "return_existing" | "reject" | "start_after" | undefined;
 }

@@ -109,6 +109,8 @@ class RunOptions(TypedDict, total=False):
     """Calls with one key become one job or run, with the input and options of the last call."""
     unique_key: Annotated[str, 1, 255]
     """If an unfinished run of the workflow has this key, that run is returned. Messages can be addressed to it."""
+    on_conflict: Literal["return_existing", "reject", "start_after"]
+    """If an unfinished run has the unique key: return it, fail, or start when it has ended."""
 
 
 class TaskJobOptions(TypedDict, total=False):

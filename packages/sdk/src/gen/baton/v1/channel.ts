@@ -28,6 +28,8 @@ export interface Channels {
   channels: string[];
   /** Each a JSON object. */
   rules: string[];
+  /** For Apply: also deletes the channels and rules that are not in the request. */
+  prune?: boolean | undefined;
 }
 
 export interface TestChannelRequest {
@@ -110,7 +112,7 @@ export const ListChannelsRequest: MessageFns<ListChannelsRequest> = {
 };
 
 function createBaseChannels(): Channels {
-  return { channels: [], rules: [] };
+  return { channels: [], rules: [], prune: undefined };
 }
 
 export const Channels: MessageFns<Channels> = {
@@ -120,6 +122,9 @@ export const Channels: MessageFns<Channels> = {
     }
     for (const v of message.rules ?? []) {
       writer.uint32(18).string(v!);
+    }
+    if (message.prune !== undefined) {
+      writer.uint32(24).bool(message.prune);
     }
     return writer;
   },
@@ -153,6 +158,14 @@ export const Channels: MessageFns<Channels> = {
             message.rules.push(reader.string());
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.prune = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -172,6 +185,7 @@ export const Channels: MessageFns<Channels> = {
     const message = createBaseChannels();
     message.channels = object.channels?.map((e) => e) || [];
     message.rules = object.rules?.map((e) => e) || [];
+    message.prune = object.prune ?? undefined;
     return message;
   },
 };
@@ -565,7 +579,7 @@ export const ChannelServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Replaces all channels and rules: what is not in the request is deleted. */
+    /** Creates or replaces channels and rules by their names, and returns all. */
     apply: {
       name: "Apply",
       requestType: Channels as typeof Channels,
@@ -607,7 +621,7 @@ export const ChannelServiceService = {
     responseSerialize: (value: Channels): Buffer => Buffer.from(Channels.encode(value).finish()),
     responseDeserialize: (value: Buffer): Channels => Channels.decode(value),
   },
-  /** Replaces all channels and rules: what is not in the request is deleted. */
+  /** Creates or replaces channels and rules by their names, and returns all. */
   apply: {
     path: "/baton.v1.ChannelService/Apply" as const,
     requestStream: false as const,
@@ -644,7 +658,7 @@ export const ChannelServiceService = {
 export interface ChannelServiceServer extends UntypedServiceImplementation {
   /** All channels and rules, without secrets. */
   list: handleUnaryCall<ListChannelsRequest, Channels>;
-  /** Replaces all channels and rules: what is not in the request is deleted. */
+  /** Creates or replaces channels and rules by their names, and returns all. */
   apply: handleUnaryCall<Channels, Channels>;
   /** Sends a test message, once and now. */
   test: handleUnaryCall<TestChannelRequest, Delivery>;
@@ -669,7 +683,7 @@ export interface ChannelServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: Channels) => void,
   ): ClientUnaryCall;
-  /** Replaces all channels and rules: what is not in the request is deleted. */
+  /** Creates or replaces channels and rules by their names, and returns all. */
   apply(request: Channels, callback: (error: ServiceError | null, response: Channels) => void): ClientUnaryCall;
   apply(
     request: Channels,

@@ -220,12 +220,16 @@ export interface BackfillScheduleRequest {
     | undefined;
   /** Needed for more than 1,000 ticks. */
   isConfirmed: boolean;
+  /** Also runs the ticks that have succeeded or are unfinished. */
+  isRepeat: boolean;
 }
 
 export interface BackfillScheduleResponse {
   tickCount: number;
   /** Otherwise there are more. */
   isCountExact: boolean;
+  /** Ticks of the range that do not run, because they have succeeded or are unfinished. */
+  skippedCount: number;
 }
 
 export interface MissedTicksRequest {
@@ -2144,7 +2148,7 @@ export const RunScheduleResponse: MessageFns<RunScheduleResponse> = {
 };
 
 function createBaseBackfillScheduleRequest(): BackfillScheduleRequest {
-  return { name: "", from: undefined, to: undefined, isConfirmed: false };
+  return { name: "", from: undefined, to: undefined, isConfirmed: false, isRepeat: false };
 }
 
 export const BackfillScheduleRequest: MessageFns<BackfillScheduleRequest> = {
@@ -2160,6 +2164,9 @@ export const BackfillScheduleRequest: MessageFns<BackfillScheduleRequest> = {
     }
     if (message.isConfirmed !== false) {
       writer.uint32(32).bool(message.isConfirmed);
+    }
+    if (message.isRepeat !== false) {
+      writer.uint32(40).bool(message.isRepeat);
     }
     return writer;
   },
@@ -2209,6 +2216,14 @@ export const BackfillScheduleRequest: MessageFns<BackfillScheduleRequest> = {
             message.isConfirmed = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isRepeat = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2230,12 +2245,13 @@ export const BackfillScheduleRequest: MessageFns<BackfillScheduleRequest> = {
     message.from = object.from ?? undefined;
     message.to = object.to ?? undefined;
     message.isConfirmed = object.isConfirmed ?? false;
+    message.isRepeat = object.isRepeat ?? false;
     return message;
   },
 };
 
 function createBaseBackfillScheduleResponse(): BackfillScheduleResponse {
-  return { tickCount: 0, isCountExact: false };
+  return { tickCount: 0, isCountExact: false, skippedCount: 0 };
 }
 
 export const BackfillScheduleResponse: MessageFns<BackfillScheduleResponse> = {
@@ -2245,6 +2261,9 @@ export const BackfillScheduleResponse: MessageFns<BackfillScheduleResponse> = {
     }
     if (message.isCountExact !== false) {
       writer.uint32(16).bool(message.isCountExact);
+    }
+    if (message.skippedCount !== 0) {
+      writer.uint32(24).int64(message.skippedCount);
     }
     return writer;
   },
@@ -2278,6 +2297,14 @@ export const BackfillScheduleResponse: MessageFns<BackfillScheduleResponse> = {
             message.isCountExact = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.skippedCount = longToNumber(reader.int64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2297,6 +2324,7 @@ export const BackfillScheduleResponse: MessageFns<BackfillScheduleResponse> = {
     const message = createBaseBackfillScheduleResponse();
     message.tickCount = object.tickCount ?? 0;
     message.isCountExact = object.isCountExact ?? false;
+    message.skippedCount = object.skippedCount ?? 0;
     return message;
   },
 };

@@ -112,7 +112,11 @@ export interface StartRunRequest {
     | string
     | undefined;
   /** From an outbox, if its entry was refused or parked before: its creation time, as in EmitRequest. The run gets the events that have passed it. */
-  eventsAfterMs?: number | undefined;
+  eventsAfterMs?:
+    | number
+    | undefined;
+  /** If an unfinished run has the unique key: return_existing (default), reject, or start_after (the new run takes the key, and waits). */
+  onConflict?: string | undefined;
 }
 
 /** At most this number of runs with the key run at the same time. */
@@ -1631,6 +1635,7 @@ function createBaseStartRunRequest(): StartRunRequest {
     debounce: undefined,
     uniqueKey: undefined,
     eventsAfterMs: undefined,
+    onConflict: undefined,
   };
 }
 
@@ -1683,6 +1688,9 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
     }
     if (message.eventsAfterMs !== undefined) {
       writer.uint32(129).double(message.eventsAfterMs);
+    }
+    if (message.onConflict !== undefined) {
+      writer.uint32(138).string(message.onConflict);
     }
     return writer;
   },
@@ -1828,6 +1836,14 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
             message.eventsAfterMs = reader.double();
             continue;
           }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.onConflict = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1865,6 +1881,7 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
       : undefined;
     message.uniqueKey = object.uniqueKey ?? undefined;
     message.eventsAfterMs = object.eventsAfterMs ?? undefined;
+    message.onConflict = object.onConflict ?? undefined;
     return message;
   },
 };
