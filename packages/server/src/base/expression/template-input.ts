@@ -38,6 +38,8 @@ export interface TemplateOptions {
   readonly isAbsentNull?: boolean;
   /** For references inside of a longer text, and for the operands of operators. */
   readonly requireField?: RequireField | undefined;
+  /** `requireField` also applies to a text that is one reference. */
+  readonly isWholeRequired?: boolean;
 }
 
 /** A JSON value with its references filled in, or the first problem with them. */
@@ -80,6 +82,8 @@ export function templateInput(
       only.kind === "reference" && isAbsentNull !== true
         ? resolveReference(only, context)
         : evaluateExpression(only, context, only.kind === "reference" ? undefined : requireField);
+    if (options.isWholeRequired === true && only.kind === "reference" && (value ?? null) === null)
+      requireField?.(only, context);
     if (value === undefined) return undefined;
     const insert = insertOf(value);
     if (depth + insert.depth > JSON_DEPTH_MAX) throw new ExpressionError(0, TOO_DEEP);

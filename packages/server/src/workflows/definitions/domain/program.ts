@@ -85,7 +85,7 @@ export function readsLocalTimes({ rules = 0 }: Program): boolean {
   return rules <= 200;
 }
 
-/** Whether a missing field in a condition or inside of a longer text fails the step. Older programs read it as null. */
+/** Whether a missing field in a condition, in a switch or inside of a longer text fails the step. Older programs read it as null. */
 export function requiresFields({ rules = 0 }: Program): boolean {
   return rules >= 202;
 }

@@ -17,7 +17,10 @@ export function startBlock(
   context: ExpressionContext,
 ): void {
   if (action.kind === "switch") {
-    const value = run.values.fill(action.on, context);
+    // The case "null" tests for a missing field, as a comparison with null does in a condition.
+    const value = action.cases.includes("null")
+      ? run.values.fill(action.on, context)
+      : run.values.fillRequired(action.on, context);
     // Cases are texts. A value that is not a text matches by its JSON, as written or in canonical form.
     const spellings = typeof value === "string" ? [value] : [asText(value), canonicalJson(value)];
     const chosen = spellings.find((text) => action.cases.includes(text)) ?? "default";

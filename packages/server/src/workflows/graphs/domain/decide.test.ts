@@ -467,6 +467,30 @@ describe("a missing field", () => {
     assert.match(JSON.stringify(run.end), /input.account is missing/);
   });
 
+  const route = { switch: "${input.kind}", cases: { default: { mail: { task: "mail" } } } };
+
+  it("fails a switch", () => {
+    const run = new Rehearsal({ steps: { route } }).start({ sort: "paper" });
+
+    assert.deepEqual(run.ran, []);
+    assert.match(JSON.stringify(run.end), /input.kind is missing/);
+  });
+
+  it("selects the case null of a switch", () => {
+    const steps = { route: { ...route, cases: { null: { ask: { task: "ask" } } } } };
+
+    assert.deepEqual(new Rehearsal({ steps }).start({}).ran, ["ask"]);
+  });
+
+  it("selects the default case if it is optional, or the program is of release 0.5", () => {
+    const inputSchema = { properties: { kind: { type: "string" } } };
+    const stored = new Rehearsal({ steps: { route } });
+    Object.assign(stored.program, { rules: 200 });
+
+    assert.deepEqual(new Rehearsal({ inputSchema, steps: { route } }).start({}).ran, ["mail"]);
+    assert.deepEqual(stored.start({}).ran, ["mail"]);
+  });
+
   it("can be tested for", () => {
     const steps = { pay: { ...pay, if: "input.account != null && input.account > 0" } };
 

@@ -12,7 +12,7 @@ import {
   type RequireField,
 } from "../../../base/expression/evaluate-expression.ts";
 import { ExpressionError, parseExpression } from "../../../base/expression/parse-expression.ts";
-import { templateInput } from "../../../base/expression/template-input.ts";
+import { templateInput, type TemplateOptions } from "../../../base/expression/template-input.ts";
 import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
 import { containsOpaque, isOpaque, OPAQUE_WORDS } from "../../../base/json/opaque-json.ts";
 import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
@@ -131,11 +131,20 @@ export class RunValues {
 
   /** A template with its references filled in. @throws StepProblem */
   fill(template: unknown, context: ExpressionContext, isPlainData = true): unknown {
+    return this.#fill(template, context, { isPlainData });
+  }
+
+  /** Like {@link fill}, but a missing field also fails a text that is one reference. @throws StepProblem */
+  fillRequired(template: unknown, context: ExpressionContext): unknown {
+    return this.#fill(template, context, { isPlainData: true, isWholeRequired: true });
+  }
+
+  #fill(template: unknown, context: ExpressionContext, given: TemplateOptions): unknown {
     const { payloadBytesMax: charactersMax, dialect } = this.#run.facts;
     const isAbsentNull = dialect.isAbsentNull || this.#run.program.rules === RULES_OF_0075;
     const options = {
+      ...given,
       charactersMax,
-      isPlainData,
       isAbsentNull,
       requireField: this.#requireField(),
     };
