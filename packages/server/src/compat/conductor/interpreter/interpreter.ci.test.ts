@@ -127,6 +127,21 @@ describe("Conductor's executions", () => {
     });
   }
 
+  it("refuse a new workflow input in the rerun of a native workflow from a task", async () => {
+    const definition = { name: "native", steps: { only: { pass: 1 } } };
+    const started = await door.call("POST", "/v1/runs", { definition });
+    const { runId }: { runId: string } = JSON.parse(started.text);
+    const [task] = (await door.ended(runId)).tasks;
+
+    const { status, text } = await door.call("POST", `/workflow/${runId}/rerun`, {
+      reRunFromTaskId: task?.taskId ?? "only",
+      workflowInput: { n: 2 },
+    });
+
+    assert.notEqual(status, 200);
+    assert.match(text, /from a task with a new workflowInput/);
+  });
+
   it("refuse a rerun from a SWITCH with a task input, which it would ignore", async () => {
     const id = await door.start([choice([once("chosen")])]);
     await work("chosen");

@@ -57,6 +57,12 @@ export async function rerun(
   if (!(await hasJournal(operations, id))) {
     if (taskId === undefined)
       return pointingTo("restart", [id], operations.runRestart(id, input, { correlationId }));
+    if (Object.keys(request.workflowInput ?? {}).length > 0) {
+      const message =
+        `Cannot rerun workflow ${id} from a task with a new workflowInput: its other steps keep the old one. ` +
+        "Pass a taskInput, or omit reRunFromTaskId to run all steps with the new input.";
+      throw new AppError("change_refused", message, { runId: id });
+    }
     const step = await stepOfTask(operations, id, taskId);
     return pointingTo(
       "rerun",
