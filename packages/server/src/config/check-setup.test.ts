@@ -68,11 +68,21 @@ describe("a server without DATABASE_URL", () => {
     assert.throws(() => refuseUnnamedDatabase(configOf(t, {}), "production"), refusal);
   });
 
+  it("has a temporary database only outside production", (t) => {
+    const memory = { STORAGE_BACKEND: "memory", BATON_DATA_DIRECTORY: "/var/lib/baton" };
+    const inProduction = configOf(t, { ...PRODUCTION, ...memory });
+    const refusal = { code: "invalid_config", message: /storage.backend is memory/ };
+
+    refuseUnnamedDatabase(configOf(t, memory), undefined);
+    assert.throws(() => refuseUnnamedDatabase(inProduction, undefined), refusal);
+    assert.throws(() => refuseUnnamedDatabase(configOf(t, memory), "production"), refusal);
+  });
+
   it("starts in development, or once its storage is chosen", (t) => {
     const choices: readonly Texts[] = [
       SHARED,
       { BATON_DATA_DIRECTORY: "/var/lib/baton" },
-      { STORAGE_BACKEND: "memory" },
+      { ...SHARED, STORAGE_BACKEND: "memory" },
     ];
 
     refuseUnnamedDatabase(configOf(t, {}), undefined);

@@ -25,7 +25,7 @@ export function refuseLoneServer({ profile, databaseUrl, compatibility }: JoinCo
 }
 
 /**
- * The default data directory is in the working directory, which a deployment replaces with all its jobs.
+ * The default data directory is in the working directory, which a deployment replaces with all its jobs. A temporary database is lost sooner.
  *
  * @param nodeEnv the variable `NODE_ENV`, which the image sets to production in every profile
  * @throws AppError invalid_config
@@ -39,10 +39,16 @@ export function refuseUnnamedDatabase(
   }: JoinConfig & Pick<Config, "dataDirectory">,
   nodeEnv: string | undefined,
 ): void {
-  const isChosen =
-    (databaseUrl ?? dataDirectory) !== undefined || compatibility.isTemporary === true;
-  if (isChosen || (profile !== "production" && nodeEnv !== "production")) return;
+  if (profile !== "production" && nodeEnv !== "production") return;
   const cause = profile === "production" ? "The profile" : "NODE_ENV";
+  if (compatibility.isTemporary === true) {
+    throw new AppError(
+      "invalid_config",
+      `Production does not start with a temporary database. ${cause} is production and storage.backend is memory, so all jobs would be lost ` +
+        "when the server stops. Remove storage.backend or STORAGE_BACKEND, and set DATABASE_URL or BATON_DATA_DIRECTORY.",
+    );
+  }
+  if ((databaseUrl ?? dataDirectory) !== undefined) return;
   throw new AppError(
     "invalid_config",
     `Production does not start without a database. ${cause} is production and DATABASE_URL is missing, so jobs would be stored ` +
