@@ -12,12 +12,15 @@ export const allField = {
 /** The Python SDK of 0.5 does not know the field `all`, and sends `{}` when it means everything. */
 const OMITS_ALL = /^batonq\/0\.5\./;
 
-/** @throws AppError invalid_argument: a condition is null, an empty string or an empty list */
-export function refuseUnset(filter: object): void {
+/**
+ * @param prefix of the conditions' names in the body
+ * @throws AppError invalid_argument: a condition is null, an empty string or an empty list
+ */
+export function refuseUnset(filter: object, prefix = "filter."): void {
   const [name] =
     Object.entries(filter).find(([key, value]) => key !== "all" && isEmpty(value ?? "")) ?? [];
   if (name === undefined) return;
-  const field = `filter.${name}`;
+  const field = `${prefix}${name}`;
   const message = `${field} must not be empty; give it a value, or omit it`;
   throw new AppError("invalid_argument", message, { field });
 }

@@ -9,6 +9,7 @@ import type { HttpApp } from "../http/app.ts";
 import { sharedRead } from "../http/shared-read.ts";
 import { listOf, viewOf, withoutNulls } from "../http/view-json.ts";
 import { parseOptionalInstant } from "../../requests/instant.ts";
+import { refuseUnset } from "./change-filter.ts";
 import { reason } from "./jobs/job-change.ts";
 import { refusals } from "./refusals.ts";
 import { closed, routesOf } from "./route.ts";
@@ -59,11 +60,14 @@ export function holdRoutes(app: HttpApp): void {
       ),
     }),
     response: { 204: Type.Null(), ...refusals(400) },
-    handler: ({ body, operations }) =>
-      operations.riskDismiss(body.kind, {
+    handler: ({ body, operations }) => {
+      const { kind, ...conditions } = body;
+      refuseUnset(conditions, "");
+      return operations.riskDismiss(kind, {
         name: body.name ?? undefined,
         before: parseOptionalInstant("before", body.before),
-      }),
+      });
+    },
   });
 
   route("PUT /holds/:kind/:name", {

@@ -11,6 +11,7 @@ import type { HttpApp } from "../../http/app.ts";
 import { memberOf } from "../../http/json-body.ts";
 import { listOf, pageOf, viewOf } from "../../http/view-json.ts";
 import { jobTargetOf } from "../../job-target.ts";
+import { refuseUnset } from "../change-filter.ts";
 import { until } from "../holds.ts";
 import { parseInstant, parseOptionalInstant } from "../../../requests/instant.ts";
 import { jobSpecOf } from "../jobs/job-body.ts";
@@ -349,6 +350,7 @@ export function calendarRoutes(app: HttpApp): void {
 function rangeOf(
   body: Partial<Record<"from" | "to", string | null>>,
 ): Partial<Record<"from" | "to", Date>> {
+  refuseUnset(body, "");
   return {
     ...(typeof body.from === "string" && { from: parseInstant("from", body.from) }),
     ...(typeof body.to === "string" && { to: parseInstant("to", body.to) }),
