@@ -157,20 +157,6 @@ describe("Conductor's executions", () => {
     assert.equal((await read(id)).status, "COMPLETED");
   });
 
-  it("refuse a rerun from a SUB_WORKFLOW with a task input, which it would ignore", async () => {
-    const id = await door.start([child("kept", [typed("NOOP", "nothing")])]);
-    const [task] = (await door.ended(id)).tasks;
-
-    const { status, text } = await door.call("POST", `/workflow/${id}/rerun`, {
-      reRunFromTaskId: task?.taskId,
-      taskInput: { n: 2 },
-    });
-
-    assert.notEqual(status, 200);
-    assert.match(text, /Cannot rerun kept with a new task input/);
-    assert.equal((await read(id)).status, "COMPLETED");
-  });
-
   for (const [place, tasks, runs] of [
     ["case", [choice([once("left"), once("f")])], 1],
     ["branch", fork([[once("left"), once("f")]], ["left", "f"]), 1],

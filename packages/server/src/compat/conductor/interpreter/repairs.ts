@@ -166,12 +166,6 @@ export async function rerun(
         "To choose other branches, rerun with a new workflowInput, or from the task whose output it reads.",
     );
   }
-  if (task.type === "SUB_WORKFLOW" && Object.keys(input ?? {}).length > 0) {
-    throw new RefusedChange(
-      `Cannot rerun ${task.reference} with a new task input: a SUB_WORKFLOW starts its child with the input that it had. ` +
-        "To change that input, rerun the child itself with a new workflowInput, or rerun from an earlier task.",
-    );
-  }
   cancelTasks(execution);
   await reopen(execution);
   forgetFailures(execution);
