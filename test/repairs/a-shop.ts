@@ -60,7 +60,7 @@ export async function aShop(
 export async function heldSteps(runs: Runs, id: string): Promise<string[]> {
   let held: string[] = [];
   await until(async () => {
-    const { questions = [] } = await runs.planRetry(id).catch(() => ({ questions: [] }));
+    const { questions } = await runs.planRetry(id).catch(() => ({ questions: [] }));
     held = questions.flatMap(({ step, danger }) => (danger === "reused_result" ? step : []));
     return held.length > 0;
   });

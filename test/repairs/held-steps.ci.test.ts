@@ -17,7 +17,7 @@ describe("a repair of a run whose effects stand", () => {
     const pay = task({
       name: `${name}-pay`,
       idempotent: false,
-      run: (_: null) => {
+      run: () => {
         const isFirst = !effects.includes("pay");
         effects.push("pay");
         if (isFirst) throw new Error("Lost.");
@@ -98,7 +98,7 @@ describe("a repair of a run whose effects stand", () => {
       t.after(() => refund.resolve());
       const ship = task({
         name: `${name}-ship`,
-        run: (_: null) => {
+        run: () => {
           if (!effects.includes("refund")) throw new Fatal("Down.");
           effects.push("ship");
         },

@@ -234,10 +234,10 @@ describe("http, status", () => {
 describe("http, a POST that is redirected", () => {
   for (const status of [301, 302]) {
     it(`fails after ${status} and names the new URL, unless a GET is asked for`, async () => {
-      const seen: (string | undefined)[] = [];
+      const methods: (string | undefined)[] = [];
       await using server = await localServer((request, response) => {
         if (request.url === "/old") response.writeHead(status, { location: "/new" });
-        else seen.push(request.method);
+        else methods.push(request.method);
         response.end();
       });
       const post = { url: `${server.origin}/old`, method: "POST", body: { sku: 1 } };
@@ -246,11 +246,11 @@ describe("http, a POST that is redirected", () => {
         run(aTask(), post),
         endsForGood("http_status", /redirects to \S+\/new\./),
       );
-      assert.equal(seen.length, 0);
+      assert.equal(methods.length, 0);
 
       await run(aTask(), { ...post, redirectPostAsGet: true });
       await run(aTask(), { ...post, lenient: true });
-      assert.deepEqual(seen, ["GET", "GET"]);
+      assert.deepEqual(methods, ["GET", "GET"]);
     });
   }
 });

@@ -8,7 +8,7 @@ import { LOWEST_ID } from "../../src/base/job-id.ts";
 import type { Caller } from "../../src/base/scope.ts";
 import type { Entry } from "../../src/torture/effects/bank.ts";
 import { compileWorkflow } from "../../src/workflows/definitions/domain/compile-workflow.ts";
-import * as decision from "../../src/workflows/runs/domain/decision.ts";
+import type * as decision from "../../src/workflows/runs/domain/decision.ts";
 import { acceptedRecords, checkRecord } from "../../src/workflows/functions/domain/checkpoint.ts";
 import * as decider from "../../src/workflows/functions/domain/decide-function.ts";
 import { FunctionDraft } from "../../src/workflows/functions/domain/function-draft.ts";

@@ -647,6 +647,7 @@ describe("the OpenAPI document", () => {
     // Releases in which these had no query ignored every parameter.
     const open = new Set([
       "/api/v1/keys",
+      "/api/v1/channels",
       "/api/v1/runs/x",
       "/api/v1/runs/x/events",
       "/api/v1/app-events/x/x/retry",

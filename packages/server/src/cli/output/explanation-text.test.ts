@@ -46,6 +46,6 @@ describe("the text of an explanation", () => {
 
     assert.match(textOfRun("Waits.", { by: "ops", reason: "audit" }), /baton resume run r/);
     assert.doesNotMatch(mismatch, /resume run/);
-    assert.match(mismatch, /Deploy code that fits.*\n +The code starts b before a\./);
+    assert.match(mismatch, /deploy code that fits.*\n +The code starts b before a\./);
   });
 });

@@ -95,6 +95,7 @@ describe("proto.MasterService.SubmitJob", () => {
     assert.deepEqual(specs, [
       {
         task: "image_processing",
+        mayLackLimitKey: true,
         input: '{"width":100}',
         priority: 5,
         maxAttempts: 3,
@@ -561,7 +562,14 @@ describe("the wire of proto.MasterService", () => {
     );
 
     assert.deepEqual(specs, [
-      { task: "web", input: "[1]", priority: 9, maxAttempts: 2, attemptTimeoutMs: 30_000 },
+      {
+        task: "web",
+        input: "[1]",
+        priority: 9,
+        maxAttempts: 2,
+        attemptTimeoutMs: 30_000,
+        mayLackLimitKey: true,
+      },
     ]);
     assert.deepEqual(
       answer,

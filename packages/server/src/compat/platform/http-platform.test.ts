@@ -36,6 +36,7 @@ describe("POST /api/jobs", () => {
         input: '{"month":11}',
         priority: 1,
         runAt: new Date("2026-11-22T14:00:00Z"),
+        mayLackLimitKey: true,
       },
     ]);
   });

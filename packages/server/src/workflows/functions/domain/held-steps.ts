@@ -16,14 +16,14 @@ import type { FunctionDraft } from "./function-draft.ts";
 import { FAILURE, isAction, isFinal, unreachedEffects } from "./history.ts";
 import { accept, recordResult, release, reset } from "./reset-steps.ts";
 
-/** The pause for a worker's mismatch. It notes the step about which an operator must decide. @param accept unchecked */
+/** The pause for a worker's mismatch. It notes the step about which an operator must decide. @param offer unchecked */
 export function pauseFor(
   run: FunctionDraft,
   reason: string,
-  accept: unknown,
+  offer: unknown,
   prefix: string,
 ): Pause {
-  const pause = readPause(reason, accept, prefix);
+  const pause = readPause(reason, offer, prefix);
   const { step } = pause.accept ?? {};
   const isHeld = step?.startsWith(HELD) === true;
   run.own.asked =
@@ -35,8 +35,8 @@ export function pauseFor(
  * Whether a probe has come to a held step, about which the run does not ask yet. The code then fits again. Without a resume, the run would
  * keep the reason of its earlier pause, and no operator would learn of the question.
  */
-export function hasReachedHeld({ own: { asked } }: FunctionDraft, accept: unknown): boolean {
-  const { step = "" } = readPause("", accept, "").accept ?? {};
+export function hasReachedHeld({ own: { asked } }: FunctionDraft, offer: unknown): boolean {
+  const { step = "" } = readPause("", offer, "").accept ?? {};
   return step.startsWith(HELD) && (asked?.isHeld !== true || step !== HELD + asked.step);
 }
 

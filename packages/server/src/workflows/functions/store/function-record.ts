@@ -360,12 +360,10 @@ export async function recordListForDecider(db: Db, runId: string): Promise<reado
   return rows.map(toRecord);
 }
 
-/** The name under which a run pauses itself when the code does not fit its history. */
-export const SELF = PAUSED_BY_BATON;
-
 export async function runIsMismatched(db: Db, id: string): Promise<boolean> {
   return (
-    (await db.query(sql`select from baton.run where id = ${id} and paused_by = ${SELF}`)).length > 0
+    (await db.query(sql`select from baton.run where id = ${id} and paused_by = ${PAUSED_BY_BATON}`))
+      .length > 0
   );
 }
 
@@ -396,7 +394,7 @@ export function runsMismatched(
 ): Promise<readonly { readonly id: string }[]> {
   return db.query(sql`
     select id from baton.run
-     where namespace_id = ${namespaceId} and workflow = ${workflow} and paused_at is not null and paused_by = ${SELF}
+     where namespace_id = ${namespaceId} and workflow = ${workflow} and paused_at is not null and paused_by = ${PAUSED_BY_BATON}
      order by id
      limit ${MISMATCHED_MAX}`);
 }

@@ -16,6 +16,10 @@ const CHARACTERS_MAX = 256 * 1024;
 /** A decision as it was sent. */
 export type GivenDecision = Omit<RetryDecision, "answer"> & { readonly answer: string };
 
+export function answersWhere(isWanted: (answer: Answer) => boolean): Answer[] {
+  return ANSWERS.filter(isWanted);
+}
+
 /** A repair is refused until an operator has decided about these steps. */
 export class UndecidedRepair extends RefusedChange {
   readonly steps: readonly PlannedStep[];

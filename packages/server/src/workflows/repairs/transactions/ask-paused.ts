@@ -1,14 +1,13 @@
 /** The questions with which runs have paused themselves after a repair. A retry of such a run, or of a run above it, only answers those. */
 import { hash } from "node:crypto";
 
-import { ANSWERS, type Answer } from "@baton/sdk/internal";
-
 import type { Transaction } from "../../../db/transaction.ts";
 import { advanceRuns } from "../../decisions/transactions/advance-runs.ts";
 import { endOwnPause } from "../../decisions/transactions/own-pause.ts";
 import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/effects.ts";
 import { askedSteps, canReuse } from "../../graphs/domain/held-steps.ts";
 import {
+  answersWhere,
   decisionFinder,
   nameInChild,
   requireSameQuestions,
@@ -95,15 +94,14 @@ async function questionsAtPause(
   { state, program_id: programId }: RunRow,
 ): Promise<readonly RepairQuestionView[]> {
   const question = { hasSucceeded: true, isDiscarded: true, isRequired: true };
-  const those = (isWanted: (answer: Answer) => boolean): Answer[] => ANSWERS.filter(isWanted);
   const { step, isHeld = false } = state.function?.asked ?? {};
   if (step !== undefined) {
-    const answers = those((answer) => isHeld || !repeats(answer));
+    const answers = answersWhere((answer) => isHeld || !repeats(answer));
     return [{ ...question, step, danger: isHeld ? "reused_result" : "not_reached", answers }];
   }
   const program = await programs.get(tx, programId);
   return askedSteps(state).map((number) => ({
     ...{ ...question, step: program.steps[number]?.name ?? "", danger: "reused_result" },
-    answers: those((answer) => repeats(answer) || canReuse(program, state, number)),
+    answers: answersWhere((answer) => repeats(answer) || canReuse(program, state, number)),
   }));
 }

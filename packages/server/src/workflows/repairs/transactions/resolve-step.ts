@@ -1,12 +1,11 @@
 /** The transaction that settles an unresolved step of a run. */
-import type { Fact } from "@baton/sdk/internal";
-
 import { storableText } from "../../../base/cut-text.ts";
 import { AppError } from "../../../base/errors.ts";
 import type { Effects } from "../../../engine/jobs/transactions/effects.ts";
 import { advanceRuns } from "../../decisions/transactions/advance-runs.ts";
 import { lockRun, type ChangedRun } from "../../decisions/transactions/change-runs.ts";
 import { RefusedChange, type RunEvent } from "../../runs/domain/decision.ts";
+import type { RetryDecision } from "../../runs/domain/retry-plan.ts";
 import { isAsListed, type ListedStep } from "../../runs/domain/dismissal.ts";
 import { runCommandInsert } from "../../runs/store/run-command.ts";
 import { runFull } from "../../runs/store/run-read.ts";
@@ -30,7 +29,10 @@ export function resolveStep(
   run: ChangedRun,
   resolved: Extract<RunEvent, { readonly kind: "resolved" }>,
   by: Approver,
-  { listed, fact }: { readonly listed?: ListedStep; readonly fact?: Fact | undefined } = {},
+  {
+    listed,
+    fact,
+  }: { readonly listed?: ListedStep; readonly fact?: RetryDecision["answer"] | undefined } = {},
 ): Promise<Effects> {
   const { dependencies, namespaceId, runId } = run;
   const { name, action } = resolved;
