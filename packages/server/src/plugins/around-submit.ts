@@ -26,8 +26,9 @@ export function aroundSubmit(plugins: readonly RunningPlugin[]): AroundSubmit | 
         changed.map((job, index) => {
           const [spec, text] = [specs[index], textOf(job)];
           if (spec !== undefined && text === before[index]) return spec;
-          const { traceParent, fallback, waitedMs, isInOrder } = spec ?? {};
-          return { ...jobOfBody(Buffer.from(text)), traceParent, fallback, waitedMs, isInOrder };
+          const { traceParent, fallback, waitedMs, isInOrder, mayLackLimitKey } = spec ?? {};
+          const hidden = { traceParent, fallback, waitedMs, isInOrder, mayLackLimitKey };
+          return { ...jobOfBody(Buffer.from(text)), ...hidden };
         }),
       ),
     );
@@ -55,7 +56,8 @@ function isMalformed({ input, inputContentType }: JobSpec): boolean {
   }
 }
 
-function toPendingJob({ task, input, isInOrder: _order, ...others }: JobSpec): PendingJob {
+function toPendingJob(spec: JobSpec): PendingJob {
+  const { task, input, isInOrder: _order, mayLackLimitKey: _lacks, ...others } = spec;
   const { traceParent: _trace, fallback: _fallback, waitedMs: _waited, ...options } = others;
   const isJson = options.inputContentType === undefined || hasOpaqueForm(input);
   return {
