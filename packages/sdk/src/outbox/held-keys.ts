@@ -29,6 +29,8 @@ export interface Stuck extends First {
 export const PARKED = "waiting";
 /** Parks a job that is ordered although its keys do not say so. */
 export const ORDER_REQUIRED = "order_required";
+/** Another job does the work of an entry that is quarantined with this code, so the entry blocks nothing. */
+const DUPLICATE = "unique_conflict";
 /** A job with such a refusal has no place in an order that it would share with other tasks. */
 const TASK_REFUSALS: readonly string[] = ["task_not_found", "permission_denied"];
 /** Of entries that are retried. Other errors say nothing against the entry itself, so later ones must not use them to get ahead. */
@@ -66,7 +68,7 @@ export class HeldKeys {
 
   add(entry: Holder, errorCode: string | null): void {
     const { id, kind, name, position, isOrdered, isQuarantined = false } = entry;
-    if (isQuarantined && !isOrdered) return;
+    if (isQuarantined && (!isOrdered || errorCode === DUPLICATE)) return;
     // A quarantined deposit blocks its account as a dead job would. Its other keys, such as those of runs, are free.
     const holds = isQuarantined ? entry.holds.filter((key) => key.startsWith("j")) : entry.holds;
     const first = { id, position };

@@ -63,7 +63,8 @@ class HeldKeys:
         self, entry: Entry | Head, keys: Keys, error_code: str | None, is_quarantined: bool = False
     ) -> None:
         if is_quarantined:
-            if not keys.is_ordered:
+            # Another job does the work of a duplicate.
+            if not keys.is_ordered or error_code == "unique_conflict":
                 return
             # It blocks its ordered key as a dead job would. Its other keys are free.
             keys = keys._replace(holds=tuple(key for key in keys.holds if key.startswith("j")))
