@@ -17,3 +17,11 @@ it("lets a quarantined entry block its ordered key, unless it is a duplicate", (
   assert.equal(blocks(OF_A, "invalid_input", "j*=A"), true);
   assert.equal(blocks(OF_A, "unique_conflict", "j*=A"), false);
 });
+
+it("lets a quarantined entry block the jobs that a plugin orders only if its key is unknown", () => {
+  const unknown = { holds: ["j*unknown", "j*any", "j book", "j*"], awaits: ["j*any"] };
+  for (const key of ["j book", "j*"]) {
+    assert.equal(blocks(OF_A, "invalid_input", key), false);
+    assert.equal(blocks(unknown, "invalid_input", key), true);
+  }
+});

@@ -70,7 +70,7 @@ export class HeldKeys {
     const { id, kind, name, position, isOrdered, isQuarantined = false } = entry;
     if (isQuarantined && (!isOrdered || errorCode === DUPLICATE)) return;
     // A quarantined deposit blocks its account as a dead job would. Its other keys, such as those of runs, are free.
-    const holds = isQuarantined ? entry.holds.filter((key) => key.startsWith("j")) : entry.holds;
+    const holds = isQuarantined ? orderedKeysOf(entry) : entry.holds;
     const first = { id, position };
     if (this.#first.size >= KEYS_MAX) return this.close(first);
     const code = errorCode ?? PARKED;
@@ -105,4 +105,12 @@ export class HeldKeys {
         if (first !== undefined && first.position < position) return first.id;
     return undefined;
   }
+}
+
+/** Jobs that a plugin makes ordered await `j <task>` and `j*`, whatever their key. So only an entry with an unknown key keeps these. */
+function orderedKeysOf({ name, holds, awaits }: Holder): readonly string[] {
+  const ordered = holds.filter((key) => key.startsWith("j"));
+  // An entry with a known key also awaits the entries with unknown ones, by a key that it does not hold itself.
+  const isKnown = awaits.some((key) => key.startsWith("j") && !ordered.includes(key));
+  return isKnown ? ordered.filter((key) => key !== `j ${name}` && key !== ACROSS_TASKS) : ordered;
 }

@@ -67,7 +67,7 @@ class HeldKeys:
             if not keys.is_ordered or error_code == "unique_conflict":
                 return
             # It blocks its ordered key as a dead job would. Its other keys are free.
-            keys = keys._replace(holds=tuple(key for key in keys.holds if key.startswith("j")))
+            keys = keys._replace(holds=_ordered_keys(entry, keys))
         if len(self._first) >= _KEYS_MAX:
             self.close(entry)
             return
@@ -209,6 +209,18 @@ class Line:
                 self._cache[version + one.id] = keys
                 self._cached_count += 1 + len(keys.holds) + len(keys.awaits)
         return True
+
+
+def _ordered_keys(entry: Entry | Head, keys: Keys) -> tuple[str, ...]:
+    """Jobs that a plugin makes ordered await `j <task>` and `j*`, whatever their key.
+
+    So only an entry with an unknown key keeps these.
+    """
+    ordered = [key for key in keys.holds if key.startswith("j")]
+    # With a known key, it also awaits the entries with unknown ones, by a key that it lacks itself.
+    is_known = any(key.startswith("j") and key not in ordered for key in keys.awaits)
+    dropped = (f"j {entry.name}", _ACROSS_TASKS) if is_known else ()
+    return tuple(key for key in ordered if key not in dropped)
 
 
 def _completed(entry: Entry | Head, keys: Keys) -> Keys:
