@@ -41,7 +41,7 @@ export const HEADS_MAX = 1_000;
 /** As many as a claim has. */
 export const OUTLINES_MAX: number = 2 * CLAIM_ENTRIES_MAX;
 const IS_PARKED = `(error_code in ('${PARKED}', '${ORDER_REQUIRED}') and due_at > now())`;
-/** An operator has asked to go on without an entry that was given up. */
+/** An operator has asked to go on without an entry that was given up. The server's `baton.outbox_last` has the same condition. */
 const MAY_BLOCK = `due_at is null and kind <> 'signal' and error_code is distinct from '${GIVEN_UP}'`;
 const JOBS: Readonly<Record<HeadFilter["jobs"], string>> = {
   all: "true",

@@ -32,3 +32,18 @@ it("blocks the ordered key of a quarantined entry until it is discarded", async 
 
   await until(async () => (await outbox.list()).length === 0);
 });
+
+it("spares direct calls the look at the line if no quarantined entry can block", async (t) => {
+  const { client, outbox, pool, inTransaction } = await aSharedOutbox(testCleanup(t));
+  await client.tasks.put({ name: "book", inputSchema: { type: "integer" } });
+  const lines = async () =>
+    (await pool.query("select where baton.outbox_last(true, true, 'default') is not null"))
+      .rowCount;
+  await inTransaction((tx) => client.enqueue("book", "500", { tx }));
+  await until(async () => (await outbox.list({ state: "set_aside" })).length === 1);
+  assert.equal(await lines(), 1);
+
+  await pool.query("update baton_outbox.entry set error_code = 'given_up'");
+
+  assert.equal(await lines(), 0);
+});

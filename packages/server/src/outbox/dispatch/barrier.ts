@@ -20,7 +20,7 @@ const POLL_MS = { min: 2, max: 200 };
 interface BarrierOptions {
   readonly db: Database;
   readonly taker: Pick<Taker, "mayBeTaking" | "wake">;
-  /** The position of the last pending or quarantined entry, if this server takes entries. */
+  /** The position of the last entry that is pending, or quarantined and may block, if this server takes entries. */
   readonly lastOf: (namespace: string) => Promise<number | undefined>;
   readonly keysOf: (namespaceId: number, intents: readonly Intent[]) => Promise<VersionedKeys>;
   readonly lineOf: (namespace: string) => Line;
