@@ -237,6 +237,24 @@ describe("Kafka", { skip: missing }, () => {
     }
   });
 
+  it("does not block the ordered key of a message that is refused as a duplicate", async (t) => {
+    const [jobsTopic, baton] = [await aTopic(), await anInstallation(t)];
+    const tasks = [{ name: "book", limits: [{ name: "order", ordered: true }] }];
+    const worker = await aPlayedWorker(baton, { tasks });
+    await baton.operations.submit([{ task: "book", input: "0", uniqueKey: "once" }]);
+    const jobs = [{ input: 1, uniqueKey: "once", onConflict: "reject" }, { input: 2 }];
+    await produce(jobsTopic, 0, ...jobs.map((one) => JSON.stringify({ task: "book", ...one })));
+
+    await baton.connect({ jobsTopic });
+
+    await until(async () => (await baton.inputs("book")).length === 2);
+    for (const input of "02") {
+      const next = await worker.job();
+      assert.equal(next.input, input);
+      await worker.succeed(next);
+    }
+  });
+
   describe("export", () => {
     it("sends every event of a job in order", async (t) => {
       const [baton, eventsTopic] = [await anInstallation(t), await aTopic()];

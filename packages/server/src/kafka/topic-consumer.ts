@@ -44,7 +44,7 @@ export interface Submit {
   readonly run: () => Promise<unknown>;
   /** It waits until the earlier ordered ones of its partition are accepted or refused. */
   readonly isOrdered?: boolean;
-  /** Called when it is refused, before the next ordered one runs. Safe to repeat. */
+  /** Called when it is refused, except as a duplicate, before the next ordered one runs. Safe to repeat. */
   readonly onRefused?: () => Promise<void>;
   /** Replaces `run` when an operator resends the refused message. */
   readonly resend?: () => Promise<unknown>;
@@ -147,7 +147,8 @@ export class TopicConsumer {
     } catch (error) {
       const item = nameOf(message, submit);
       if (await this.#strikes.isMessageRetried(item, error, batch.hasSuccess)) throw error;
-      await submit.onRefused?.();
+      const isDuplicate = error instanceof AppError && error.code === "unique_conflict";
+      if (!isDuplicate) await submit.onRefused?.();
       await this.#refuse(message, submit, error);
     }
     batch.open.delete(submit);
