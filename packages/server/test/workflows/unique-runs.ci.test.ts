@@ -42,6 +42,16 @@ describe("a start whose unique key is taken", () => {
     await until(async () => (await stateOf(next)) === "succeeded");
   });
 
+  it("fails with start_after while the old run has an unread message with start", async () => {
+    const old = await hold("d");
+    const to = { workflow: "plan", key: "d", start: { input: "null" } };
+    await operations.messageSend({ to, name: "deposit", payload: "1" });
+
+    await assert.rejects(startAfter("d"), { code: "unique_conflict", message: /unread message/ });
+
+    assert.equal(await hold("d"), old);
+  });
+
   it("gives the key back if the waiting run is cancelled", async () => {
     const old = await hold("c");
     const next = await startAfter("c");
