@@ -63,3 +63,18 @@ lookup.wait_for_tasks()
 assert connection.connection is None
 """
     run("-c", program, folder=tmp_path)
+
+
+def test_a_database_without_an_outbox_names_the_setting_that_avoids_it(tmp_path):
+    program = """
+import django; django.setup()
+import pytest
+from django.core.exceptions import ImproperlyConfigured
+from django.db import connection
+from batonq.django import outbox
+
+connection.vendor = "mysql"
+with pytest.raises(ImproperlyConfigured, match='BATON = {"transactional": False}'):
+    outbox.find("any")
+"""
+    run("-c", program, folder=tmp_path)

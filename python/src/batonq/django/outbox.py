@@ -220,6 +220,7 @@ def _table() -> str:
     if vendor not in _TABLES:
         raise ImproperlyConfigured(
             f"Cannot enqueue in a transaction: the outbox needs PostgreSQL or SQLite, got {vendor}."
-            " Enqueue in transaction.on_commit() instead."
+            " Enqueue in transaction.on_commit() instead. To submit Baton tasks and workflows at"
+            ' once, even if the transaction is rolled back, set BATON = {"transactional": False}.'
         )
     return _TABLES[vendor]
