@@ -29,6 +29,8 @@ export interface Stuck extends First {
 export const PARKED = "waiting";
 /** Parks a job that is ordered although its keys do not say so. */
 export const ORDER_REQUIRED = "order_required";
+/** Another job does the work of an entry that is quarantined with this code, so the entry blocks nothing. */
+const DUPLICATE = "unique_conflict";
 /** A job with such a refusal has no place in an order that it would share with other tasks. */
 const TASK_REFUSALS: readonly string[] = ["task_not_found", "permission_denied"];
 /** Of entries that are retried. Other errors say nothing against the entry itself, so later ones must not use them to get ahead. */
@@ -66,9 +68,9 @@ export class HeldKeys {
 
   add(entry: Holder, errorCode: string | null): void {
     const { id, kind, name, position, isOrdered, isQuarantined = false } = entry;
-    if (isQuarantined && !isOrdered) return;
+    if (isQuarantined && (!isOrdered || errorCode === DUPLICATE)) return;
     // A quarantined deposit blocks its account as a dead job would. Its other keys, such as those of runs, are free.
-    const holds = isQuarantined ? entry.holds.filter((key) => key.startsWith("j")) : entry.holds;
+    const holds = isQuarantined ? orderedKeysOf(entry) : entry.holds;
     const first = { id, position };
     if (this.#first.size >= KEYS_MAX) return this.close(first);
     const code = errorCode ?? PARKED;
@@ -103,4 +105,12 @@ export class HeldKeys {
         if (first !== undefined && first.position < position) return first.id;
     return undefined;
   }
+}
+
+/** Jobs that a plugin makes ordered await `j <task>` and `j*`, whatever their key. So only an entry with an unknown key keeps these. */
+function orderedKeysOf({ name, holds, awaits }: Holder): readonly string[] {
+  const ordered = holds.filter((key) => key.startsWith("j"));
+  // An entry with a known key also awaits the entries with unknown ones, by a key that it does not hold itself.
+  const isKnown = awaits.some((key) => key.startsWith("j") && !ordered.includes(key));
+  return isKnown ? ordered.filter((key) => key !== `j ${name}` && key !== ACROSS_TASKS) : ordered;
 }
