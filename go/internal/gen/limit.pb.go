@@ -367,7 +367,8 @@ type JobLimit struct {
 	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
 	// Only for jobs of this task. "": of all.
 	Task string `protobuf:"bytes,3,opt,name=task,proto3" json:"task,omitempty"`
-	// A template such as ${input.customerId}. Jobs with one value share the permits; those without a value are not limited.
+	// A template such as ${input.customerId}. Jobs with one value share the permits.
+	// In the limit of a task or queue, a direct submit without a value is refused, unless the reference is optional: ${input.customerId?}.
 	// "": all jobs share them.
 	Key string `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
 	// Permits of each key. Absent: only the rate counts.

@@ -64,7 +64,8 @@ export interface JobLimit {
   /** Only for jobs of this task. "": of all. */
   task: string;
   /**
-   * A template such as ${input.customerId}. Jobs with one value share the permits; those without a value are not limited.
+   * A template such as ${input.customerId}. Jobs with one value share the permits.
+   * In the limit of a task or queue, a direct submit without a value is refused, unless the reference is optional: ${input.customerId?}.
    * "": all jobs share them.
    */
   key: string;
