@@ -69,8 +69,12 @@ describe("a server without DATABASE_URL", () => {
   });
 
   it("has a temporary database only outside production", (t) => {
-    const memory = { STORAGE_BACKEND: "memory", BATON_DATA_DIRECTORY: "/var/lib/baton" };
-    const inProduction = configOf(t, { ...PRODUCTION, ...memory });
+    const memory = {
+      CONDUCTOR_PROFILE: "development",
+      STORAGE_BACKEND: "memory",
+      BATON_DATA_DIRECTORY: "/var/lib/baton",
+    };
+    const inProduction = configOf(t, { ...memory, ...PRODUCTION });
     const refusal = { code: "invalid_config", message: /storage.backend is memory/ };
 
     refuseUnnamedDatabase(configOf(t, memory), undefined);

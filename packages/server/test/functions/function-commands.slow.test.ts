@@ -196,17 +196,21 @@ describe("the run of a durable function", () => {
     const { step } = aWorld("card");
     const { id } = await start(async (ctx) => {
       const failing = step(ctx, "card").catch(async (error: unknown) => {
-        await ctx.uuid();
+        await step(ctx, "mail");
         throw error;
       });
-      await Promise.allSettled([failing, ctx.waitFor("go").then(() => ctx.uuid())]);
+      await Promise.allSettled([failing, ctx.waitFor("go").then(() => step(ctx, "mail"))]);
       await failing;
     });
-    await until(async () => (await baton.steps(id)).includes("uuid succeeded"));
+    await until(async () => (await baton.steps(id)).includes("mail succeeded"));
     await baton.client.runs.signal(id, { name: "go" });
     await endOf(id);
+    const decisions = [
+      { step: "mail", answer: "again" },
+      { step: "mail~2", answer: "happened" },
+    ] as const;
 
-    await assert.rejects(baton.client.runs.retry(id), /Concurrent branches have steps named uuid/);
+    await assert.rejects(baton.client.runs.retry(id, { decisions }), /only their positions/);
   });
 
   it("continues a failed child on a retry", async () => {
