@@ -8,7 +8,7 @@ export type Repair = (
   | { readonly kind: "restart" }
   | { readonly kind: "rerun" | "skip"; readonly step: string }
 ) & {
-  /** Of a rerun or a restart, as JSON text. */
+  /** The new input for a rerun or a restart, as JSON text. */
   readonly input?: string | undefined;
 };
 
@@ -21,7 +21,7 @@ export interface Decision {
   readonly needsResult: boolean;
 }
 
-/** By the name of a step, or by a prefix and `*`. */
+/** The operator's answers. Each key is the name of a step, or a pattern such as `pay*`. */
 export type Decisions = ReadonlyMap<string, Decision>;
 
 export const NO_DECISIONS: Decisions = new Map();

@@ -25,7 +25,7 @@ import { watchRejections, type Rejections } from "./unhandled-rejections.ts";
 export class DurableProgram implements Steps {
   readonly replay: Replay<PromisedStep>;
   readonly lifecycle: Lifecycle<PromisedStep>;
-  /** It needs the server's plan. */
+  /** Set while the program needs a plan from the server. */
   planRequest: PlanRequest | undefined;
   readonly #body: FunctionBody;
   readonly #options: ProgramOptions;

@@ -102,7 +102,7 @@ export function unresolvedSteps<Step extends StepFacts>(
   });
 }
 
-/** The steps that a stopped function has asked for in vain while it was unwinding. @param summary the output of the marker `(failure)` */
+/** The steps that a stopped function has called while it was unwinding, and that did not run. @param summary the output of the marker `(failure)` */
 export function stepsNotRun(summary = "null"): string[] {
   const names: unknown = Reflect.get(Object(JSON.parse(summary)), "notRun");
   return Array.isArray(names) ? names.filter((name) => typeof name === "string") : [];

@@ -65,7 +65,7 @@ class DurableStep(FutureStep):
 class DurableProgram:
     """Also the `Steps` of its context."""
 
-    #: It needs the server's plan.
+    #: Set while the program needs a plan from the server.
     plan_request: PlanRequest | None = None
     _main: BranchTask
     _stall: BaseException | None = None

@@ -1,4 +1,4 @@
-/** One question with its answers, in the words that all dialogs of repairs and dismissals share. */
+/** Shows one question about a step with its possible answers. The dialogs for repairs and dismissals all use it, so they word the answers alike. */
 import { Link } from "@tanstack/react-router";
 import { useId, type ReactNode } from "react";
 
@@ -93,7 +93,7 @@ export function FactChoice({ subject, chosen, onChange }: FactChoiceProps) {
   );
 }
 
-/** It opens in a new tab, so that the answers in the dialog are not lost. */
+/** A link to a run. The run opens in a new tab, because leaving the page would discard the answers in the dialog. */
 export function RunLink({ id }: { readonly id: string }) {
   return (
     <Link to="/runs/$id" params={{ id }} target="_blank" className={styles.runLink}>

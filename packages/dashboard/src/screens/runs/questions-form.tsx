@@ -18,7 +18,7 @@ import {
 import { ANSWER_WORDS, AnswerChoices, PAUSES, RunLink, type Words } from "./answer-choices.tsx";
 import styles from "./questions.module.css";
 
-/** Of similar questions, until the operator asks for all. */
+/** How many questions of a similar kind the form shows until the operator asks for all of them. */
 const SHOWN_MAX = 10;
 
 const STANDS_AND_ASKS: Words = ["It stands", `${ANSWER_WORDS.happened[1]} ${PAUSES}`];
@@ -116,7 +116,7 @@ export function QuestionsForm(props: QuestionsFormProps) {
         <Similar
           key={likeness}
           questions={similar}
-          // Their names would use up the decisions that one repair takes.
+          // If the plan has left out questions, answering all listed ones by name would use up the decisions that one repair takes.
           canAnswerAll={unlistedCount === 0}
           isRepeating={repeatsStep(questions, decisions)}
           decisions={decisions}

@@ -43,7 +43,7 @@ export function RepairDialog(props: RepairDialogProps) {
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     if (ready === undefined || change.isPending) return;
-    // It stays open after a refusal, so that the answers are not lost.
+    // The dialog stays open if the server refuses the repair, so that the answers are not lost.
     change.mutate(
       { kind: "repair", repair, decisions, plan: ready },
       { onSuccess: onClose, onError: planning.planAgain },

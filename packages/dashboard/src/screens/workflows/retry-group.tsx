@@ -17,7 +17,7 @@ export type GroupAnswers = Decisions | "planning" | "unanswered";
 
 interface GroupProps {
   readonly group: RetryGroup;
-  /** It must stay the same function. */
+  /** Pass the same function on every render, because an effect depends on it. */
   readonly onChange: (questionsId: string, answers: GroupAnswers) => void;
 }
 

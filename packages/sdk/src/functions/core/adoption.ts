@@ -10,7 +10,7 @@ import { FAILURE, HALT, isFinal, STOP, UNWIND } from "./fold-record.ts";
 import type { History } from "./history.ts";
 import type { Step } from "./step.ts";
 
-/** It goes before the reason of a pause, of which the server cuts the end. */
+/** This text comes first in the reason of a pause, because the server cuts off the end of a long reason. */
 export const NOT_ADOPTED =
   "The run has begun with workflow({ run }), and durable cannot continue it. A worker with the SDK of 0.5 and the old code can finish it.\n";
 
@@ -35,7 +35,7 @@ export function obstacleIn({ steps }: History): string | undefined {
     // After a stop, the older form has given the code no results, and may have let any step start. It has also planned its own compensations.
     if (name === FAILURE || name === UNWIND || name === HALT || compensates !== "" || after >= stop)
       return ENDING;
-    // Its races list no losers, so their effects would stay.
+    // The older form did not record a race's losers, so their effects would not be undone.
     if (kind === "race") return `It has recorded the race ${name}.`;
     if (state === "cancelled" && number < stop) return `It has cancelled the step ${name}.`;
     if (isAdded === true || INFERRED.test(name))

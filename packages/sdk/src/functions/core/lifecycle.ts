@@ -89,7 +89,7 @@ export class Lifecycle<Own extends Step> {
   #isUnwinding = false;
   /** The steps after which the code is unwinding: those that a stop has rejected, and the clean-up that followed them. */
   readonly #unwinding = new WeakSet<Step>();
-  /** By their names in the code, the steps that were refused while the code was unwinding. */
+  /** The steps that could not start because the code was unwinding after a stop. The key is the step's name in the code. */
   readonly #notRun = new Map<string, string>();
   #hasStarted = false;
   #ending: Ending | undefined;

@@ -13,7 +13,7 @@ import math
 from .history import FAILURE, HALT, STOP, UNWIND, History
 from .step import Step
 
-#: It goes before the reason of a pause, of which the server cuts the end.
+#: This text comes first in the reason of a pause, because the server cuts off a long reason.
 NOT_ADOPTED = (
     "The run has begun with @workflow, and @durable cannot continue it. "
     "A worker with the SDK of 0.5 and the old code can finish it.\n"
@@ -34,7 +34,7 @@ def obstacle_in(history: History) -> str | None:
         # start. It has also planned its own compensations.
         if name in (FAILURE, UNWIND, HALT) or step.first.compensates or step.after >= stop:
             return "It has begun to clean up or to compensate."
-        # Its races list no losers, so their effects would stay.
+        # The older form did not record a race's losers, so their effects would not be undone.
         if step.kind == "race":
             return f"It has recorded the race {name}."
         if step.state == "cancelled" and step.number < stop:

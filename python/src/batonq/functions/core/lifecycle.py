@@ -122,7 +122,8 @@ class Lifecycle(Generic[Own]):
         #: The steps after which the code is unwinding: those that a stop has cancelled, and the
         #: clean-up that followed them.
         self._unwinding: set[Step] = set()
-        #: By their names in the code, the steps that were refused while the code was unwinding.
+        #: The steps that could not start because the code was unwinding after a stop. The key is
+        #: the step's name in the code.
         self._not_run: dict[str, str] = {}
         #: The history is of the older form, and the code has yet to reach its end. Nothing may be
         #: recorded meanwhile, see adoption.py.
