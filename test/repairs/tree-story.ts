@@ -223,7 +223,8 @@ class Play {
         break;
       }
       case "redrive": {
-        if (fault === "declined") break;
+        // The job of a declined request has succeeded, and a failure beside a job can have cancelled it.
+        if (fault === "declined" || (await this.#client.getJob(jobId)).state !== "dead") break;
         // To redrive a job is to ask for it again.
         const mayRepeat = books.held.has(resource) && !books.allowed.has(resource);
         if (mayRepeat) books.allowed.add(resource);

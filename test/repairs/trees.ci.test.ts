@@ -95,6 +95,14 @@ const EXAMPLES: Record<string, Example> = {
     root: branch("graph", [job, branch("items", [job], refund("catch"))]),
     moves: [move("retry the child")],
   },
+  "a finished inner loop that is not idempotent, in a loop that starts again": {
+    root: branch("graph", [
+      job,
+      branch("loop", [branch("loop", [once]), branch("items", [undone, job])]),
+    ]),
+    outages: [refused(6)],
+    moves: [move("retry the root", { forHeld: "again" })],
+  },
   "a refund in the second iteration of a loop that starts again": {
     root: branch("graph", [branch("loop", [job, job, undone], refund("catch", "own"))]),
     outages: [refused(1)],

@@ -10,7 +10,7 @@ import { keyOf, renew } from "./keys.ts";
 import { isTolerated } from "./refusals.ts";
 import { scopeOf } from "./repair-scope.ts";
 import type { RunDraft } from "./run-draft.ts";
-import { freeKey } from "./spent-keys.ts";
+import { freeKey, spentAddresses } from "./spent-keys.ts";
 import { entryAt, removeEntry, waitingEntries } from "./undo-log.ts";
 
 export interface Instructed {
@@ -170,8 +170,12 @@ function giveKey(run: RunDraft, [step, instruction]: Told): boolean {
   const isInRestartedLoop = run.loopsAround(address.step).some((loop) => loops[loop] === undefined);
   const keepsKey = isInRestartedLoop && instruction?.answer === "again" && !isLate && !isRerun;
   if (instruction?.isNewKey !== true || keepsKey) {
-    // A job with `idempotent: false` could not start under a spent key.
-    if (isEffect(step)) freeKey(run, address);
+    // A job with `idempotent: false` could not start under a spent key. A finished inner loop or `each` has one for each of its jobs.
+    const isWhole = keepsKey && step.state === "succeeded" && step.isPartial !== true;
+    const inner = isWhole
+      ? [...spentAddresses(run)].filter((one) => isWithin(run, one, address))
+      : [];
+    if (isEffect(step)) for (const one of [address, ...inner]) freeKey(run, one);
     return false;
   }
   delete jobIds?.[keyOf(run, address)];
