@@ -32,6 +32,11 @@ export function fingerprintsOf(
   };
 }
 
+/** Equal for two texts of the same value. @param given JSON text */
+export function fingerprintOf(given: string): string {
+  return hashText(sortedJson(readJson(comparable(given))));
+}
+
 /** Each upload or encryption of one value gives another text, but the same fingerprint. */
 export function comparable(given: string): string {
   // The fingerprints that releases before 0.4 have stored are of data without that tilde.

@@ -9,8 +9,8 @@
 import { AppError, invalidWorkflow } from "../../../base/errors.ts";
 import { templateInput } from "../../../base/expression/template-input.ts";
 import { newJobId } from "../../../base/job-id.ts";
-import { isJsonObject, isSameJson, readJson } from "../../../base/json/exact-json.ts";
-import { comparable } from "../../../base/json/fingerprints.ts";
+import { isJsonObject, readJson } from "../../../base/json/exact-json.ts";
+import { fingerprintOf } from "../../../base/json/fingerprints.ts";
 import { RUN_DEPTH_MAX, RUN_DESCENDANTS_MAX } from "../../../base/limits.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
@@ -238,15 +238,23 @@ async function changedInput(
   const [child] = await runStartRead(tx, childId);
   if (child === undefined) return undefined;
   const program = await dependencies.programs.get(tx, child.program_id);
-  // `continueAsNew` has replaced the child's input. With its parent's input, it would repeat the effects of its earlier generations.
-  const stored = program.isFunction === true ? await repairedRunRead(tx, childId) : undefined;
-  if (stored && stored.generation > (stored.state.function?.firstGeneration ?? 1)) return undefined;
   const [input = run.input] = await checkedInputs(dependencies, row, [
     [run, { name: child.workflow, program }],
   ]);
   if (typeof input !== "string") return input;
-  const isSame = isSameJson(readJson(comparable(input)), readJson(comparable(child.input)));
-  return isSame ? undefined : input;
+  const stored = program.isFunction === true ? await repairedRunRead(tx, childId) : undefined;
+  const { firstGeneration = 1, firstInput } = stored?.state.function ?? {};
+  const hasContinued = stored !== undefined && stored.generation > firstGeneration;
+  if (fingerprintOf(input) === (hasContinued ? firstInput : fingerprintOf(child.input)))
+    return undefined;
+  // `continueAsNew` has replaced the child's input. With its parent's input, it would repeat the effects of its earlier generations, and
+  // without it, it would finish the work for the old input.
+  return hasContinued
+    ? new AppError(
+        "change_refused",
+        `The child run ${childId} has continued as new, so it cannot take another input. Rerun the step to start a new child run.`,
+      )
+    : input;
 }
 
 /**

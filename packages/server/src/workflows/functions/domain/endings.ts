@@ -50,6 +50,7 @@ export function restart(run: FunctionDraft, isLatest = false): void {
   own.restarted ??= { generation: facts.generation - 1, isKept };
   run.generation = own.restarted.generation;
   own.firstGeneration = facts.generation;
+  own.firstInput = undefined;
   forgetReactions(state);
   cancel(run, { kind: "cancelled", reason: "The run was restarted.", isForced: true });
   Object.assign(state, { isRestarting: true, signals: {}, signalIds: [] });

@@ -49,6 +49,8 @@ export interface FunctionState {
   asked?: { readonly step: string; readonly isHeld: boolean } | undefined;
   /** The generation with which the latest restart began. A later generation has continued one whose records are deleted. */
   firstGeneration?: number | undefined;
+  /** For a child that has continued as new: the fingerprint of the input that its parent gave it. */
+  firstInput?: string | undefined;
   /** The arrivals of the buffered signals, by name, in the order of `RunState.signals`. See `ReceivedSignal`. */
   arrivals?: Record<string, number[]> | undefined;
   lastArrival?: number | undefined;

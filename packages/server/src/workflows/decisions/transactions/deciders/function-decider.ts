@@ -2,6 +2,7 @@
  * The decider of durable functions. The rules are in functions/domain, and have no I/O. This file reads what they need, applies the run
  * events to a `FunctionDraft`, starts a job for the function's code if that has something to react to, and writes what only functions have.
  */
+import { fingerprintOf } from "../../../../base/json/fingerprints.ts";
 import { nextStepForget } from "../../../../engine/lease/store/time-fit.ts";
 import { newJobId } from "../../../../base/job-id.ts";
 import type { Transaction } from "../../../../db/transaction.ts";
@@ -115,6 +116,8 @@ export const FUNCTION_DECIDER: Decider = {
     // The run ends, and may leave effects that are neither kept nor undone. Only the history shows them.
     if (run.closing !== undefined)
       listUnresolved(run, stored ?? (await recordListForDecider(tx, row.id)));
+    if (run.anew?.input !== undefined && row.parent_id !== null)
+      run.own.firstInput ??= fingerprintOf(await runInput(tx, row));
     await writeAtOnce(tx, row, run);
     // `continueAsNew` has replaced the input, from which the keys of `cancelOn` and `signalOn` are computed. Without new subscriptions,
     // events for the old input would cancel or signal the run, and those for the new one would miss it.
