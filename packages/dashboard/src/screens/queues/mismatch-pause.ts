@@ -11,7 +11,9 @@ export function isQuestionPause(pause: {
   readonly by: string | null;
   readonly reason: string | null;
 }): boolean {
-  return isMismatchPause(pause) && / runs retry \S+ --happened\b/.test(pause.reason ?? "");
+  return (
+    isMismatchPause(pause) && / runs retry \S+ --(happened|reversed)\b/.test(pause.reason ?? "")
+  );
 }
 
 /** A reason without its advice about a held step. That advice ends with a command that would skip a refund, and the dialog asks instead. */

@@ -56,7 +56,7 @@ function consider(run: RunDraft, step: number): void {
   if (condition !== undefined && !run.values.isTrue(condition, context)) {
     return run.change(step, "skipped");
   }
-  if (run.state.held !== undefined && !passHeld(run, step)) return;
+  if (run.state.held !== undefined && !passHeld(run, step, context)) return;
   start(run, step, context);
   limitAttempt(run, step);
 }

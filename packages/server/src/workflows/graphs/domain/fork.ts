@@ -5,7 +5,7 @@
  * The fork remembers its failed and cancelled branches, so that a retry runs only those and the ones that never started.
  */
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
-import { readJson } from "../../../base/json/exact-json.ts";
+import { isSameJson, readJson } from "../../../base/json/exact-json.ts";
 import { IN_DOUBT } from "../../../engine/jobs/domain/at-most-once.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { Ended } from "../../runs/domain/decision.ts";
@@ -15,7 +15,7 @@ import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import { errorOf } from "./attempts.ts";
 import { remember, rememberChild, stopForLeftovers } from "./compensate.ts";
 import { endDoubt } from "./doubts.ts";
-import { stepAddressOf } from "./keys.ts";
+import { keyOf, stepAddressOf } from "./keys.ts";
 import type { RunDraft } from "./run-draft.ts";
 import { requireReadable, withNames } from "./run-values.ts";
 import { startWork } from "./start-work.ts";
@@ -33,6 +33,18 @@ export function takeList(
   template: unknown,
   context: ExpressionContext,
 ): number {
+  const list = checkedList(run, step, template, context);
+  run.values.keepList(step, list);
+  return list.length;
+}
+
+/** @throws StepProblem */
+function checkedList(
+  run: RunDraft,
+  step: number,
+  template: unknown,
+  context: ExpressionContext,
+): readonly unknown[] {
   const list = run.values.fill(template, context);
   const items = `the items of ${run.stepAt(step).name}`;
   requireReadable(items, list);
@@ -46,8 +58,7 @@ export function takeList(
       `${items} must be at most ${LIST_ITEMS_MAX}, got ${list.length}`,
     );
   }
-  run.values.keepList(step, list);
-  return list.length;
+  return list;
 }
 
 export function startFork(
@@ -60,6 +71,46 @@ export function startFork(
   const children = action.action.kind === "run" && { childless: [] };
   run.state.forks[step] = { count, started: 0, running: 0, failed: [], ...children };
   run.touch(step);
+}
+
+/**
+ * Gives an unfinished fork the list that its step has after a repair. With the old list, it would pay a payee whom the repair has removed.
+ *
+ * @returns false if the new list has another item, or none, at the position of a branch that may have taken effect
+ */
+export function relist(run: RunDraft, step: number, context: ExpressionContext): boolean {
+  const { state, values } = run;
+  const { action } = run.stepAt(step);
+  if (action.kind !== "each") return true;
+  const [fork, before] = [forkAt(run, step), values.listOf(step)];
+  let list: readonly unknown[];
+  try {
+    list = checkedList(run, step, action.items, context);
+  } catch (error) {
+    if (error instanceof StepProblem) return false;
+    throw error;
+  }
+  if (isSameJson(list, before)) return true;
+
+  const unfinished = [...fork.failed, ...(fork.again ?? [])];
+  const isInDoubt = (branch: number): boolean =>
+    keyOf(run, stepAddressOf(run, step, branch)) in (state.jobIds ?? {});
+  const untouched = new Set(
+    action.action.kind === "run" ? fork.childless : unfinished.filter((one) => !isInDoubt(one)),
+  );
+  const fits = (item: unknown, branch: number): boolean =>
+    untouched.has(branch) || (branch < list.length && isSameJson(item, list[branch]));
+  if (!before.slice(0, fork.started).every(fits)) return false;
+
+  const isListed = (branch: number): boolean => branch < list.length;
+  state.forks[step] = {
+    ...{ ...fork, count: list.length, started: Math.min(fork.started, list.length) },
+    ...{ failed: fork.failed.filter(isListed), again: fork.again?.filter(isListed) ?? [] },
+    ...(fork.childless && { childless: fork.childless.filter(isListed) }),
+  };
+  delete state.lists[step];
+  values.keepList(step, list);
+  return true;
 }
 
 /** Starts branches while there is room for them, and ends the step after the last one. */

@@ -6,13 +6,14 @@
  * refund stands. The run charges again. If the shipping fails again, reusing the result of the refund would keep the new charge.
  */
 import { repeats } from "../../repair-rules/domain/survey.ts";
+import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import { decisionFinder } from "../../repair-rules/domain/decisions.ts";
 import type { RetryDecision } from "../../runs/domain/retry-plan.ts";
 import type { RunState, StepAddress, StepState } from "../../runs/domain/run-state.ts";
 import { remember } from "./compensate.ts";
-import { continueFork } from "./fork.ts";
+import { continueFork, relist } from "./fork.ts";
 import { keyOf, renew, stepAddressOf } from "./keys.ts";
 import { hasChildRuns, type RunDraft } from "./run-draft.ts";
 import { takeBack } from "./variables.ts";
@@ -29,10 +30,12 @@ export interface Hold {
 export type Holds = ReadonlyMap<number, Hold>;
 
 /** Whether a step starts now. Otherwise it has taken its earlier state, or the run must ask first. */
-export function passHeld(run: RunDraft, step: number): boolean {
+export function passHeld(run: RunDraft, step: number, context: ExpressionContext): boolean {
   const { state } = run;
   const held = state.held?.[step];
   if (held === undefined) return true;
+  const goesOn = held.resume === "running" && state.forks[step] !== undefined;
+  if (goesOn && !relist(run, step, context)) [held.resume, held.asks] = ["pending", "later"];
   if (held.asks !== undefined) {
     if (held.asks === "later" || !run.facts.isPaused) run.askedStep ??= step;
     held.asks = "now";
@@ -110,7 +113,7 @@ export function askedSteps({ held = {} }: Partial<RunState>): readonly number[] 
     .filter((step) => held[step]?.asks === "now");
 }
 
-/** Whether the run can go on with the earlier work of a held step. A loop that was reset has lost it. */
+/** Whether the run can go on with the earlier work of a held step. A loop that was reset has lost it, and so has an `each` with other items. */
 export function canReuse({ steps }: Program, { held }: Partial<RunState>, step: number): boolean {
   const own = steps[step];
   return held?.[step]?.resume !== "pending" || (own !== undefined && hasChildRuns(own));

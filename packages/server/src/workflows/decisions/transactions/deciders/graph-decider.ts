@@ -27,7 +27,8 @@ import type {
   Writes,
 } from "../../../runs/transactions/run-dependencies.ts";
 import { RUN_BUDGET_MIN, type Decider } from "./decider.ts";
-import { heldPause } from "../../../repair-rules/domain/retry-hint.ts";
+import { canReuse } from "../../../graphs/domain/held-steps.ts";
+import { heldPause, lostWorkPause } from "../../../repair-rules/domain/retry-hint.ts";
 import { pauseItself } from "../own-pause.ts";
 import { GRAPH_STEPS } from "./graph-steps.ts";
 
@@ -102,8 +103,10 @@ export const GRAPH_DECIDER: Decider = {
       values = new ValueReader(row, dependencies.values);
       decided.push({ ...answer, values: [] });
     }
-    if (askedStep !== undefined && end === undefined)
-      await pauseItself(tx, row, heldPause(program.steps[askedStep]?.name ?? ""));
+    if (askedStep !== undefined && end === undefined) {
+      const pauseAt = canReuse(program, state, askedStep) ? heldPause : lostWorkPause;
+      await pauseItself(tx, row, pauseAt(program.steps[askedStep]?.name ?? ""));
+    }
     if (end !== undefined && !hadEnded && state.executionsAtFailure !== state.executions)
       await startFollower(tx, dependencies, row, program, end, { children, state });
     return { row, program, decided, children, state, end, plan: plan ?? [] };
