@@ -71,9 +71,15 @@ export async function heldSteps(runs: Runs, id: string): Promise<string[]> {
 export async function confirmAtPauses(runs: Runs, id: string, steps: string): Promise<void> {
   await until(async () => {
     const { state, pause } = await runs.get(id);
-    if (pause !== undefined) await runs.retry(id, deciding({ [steps]: "happened" }));
+    if (pause !== undefined) await retryAnew(runs, id, { [steps]: "happened" });
     return state !== "running";
   });
+}
+
+/** Retries with the repair count of a new dry run, as answers that repeat those of the last repair must. */
+export async function retryAnew(runs: Runs, id: string, answers: Parameters<typeof deciding>[0]) {
+  const { repairCount } = await runs.planRetry(id);
+  await runs.retry(id, { ...deciding(answers), repairCount });
 }
 
 /** Retries a run whose child runs then go on without answers, as after a repair without questions in schema 0199. */

@@ -137,7 +137,7 @@ describe("a retry that could repeat or lose an effect", () => {
     assert.deepEqual(effects.get("wrong"), ["lock", "unlock", "lock", "ship", "unlock"]);
   });
 
-  it("does the safe runs of many, and applies a decision only where it is asked for", async () => {
+  it("does the safe runs of many without answers, and only the runs that ask with them", async () => {
     const { runs } = baton.client;
     const filter = { tag: "bulk" };
     const ids = [
@@ -157,6 +157,9 @@ describe("a retry that could repeat or lose an effect", () => {
       decisions: [{ step: "charge", answer: "happened", result: null }],
     });
 
+    assert.equal((await runs.wait(ids[2] ?? "")).state, "failed");
+    await runs.wait(ids[0] ?? "");
+    await runs.changeMany("retry", filter);
     for (const id of ids) assert.equal((await runs.wait(id)).state, "succeeded");
     for (const order of ["lost", "declined", "declined too"])
       assert.deepEqual(effects.get(order), ["charge"]);

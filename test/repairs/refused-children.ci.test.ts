@@ -6,7 +6,7 @@ import { task } from "@baton/sdk";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { until } from "../../packages/server/test/until.ts";
-import { aShop, deciding, retryWithoutAnswers } from "./a-shop.ts";
+import { aShop, deciding, retryWithoutAnswers, retryAnew } from "./a-shop.ts";
 
 describe("a child run that a repair of its parent reaches", () => {
   const baton = new TestedBaton();
@@ -74,7 +74,7 @@ describe("a child run that a repair of its parent reaches", () => {
       if (way === "resumed") await resume();
       if (way !== "live") await stateOf(id);
 
-      await runs.retry(way === "live" ? childId : id, deciding(UNSHIPPED));
+      await retryAnew(runs, way === "live" ? childId : id, UNSHIPPED);
       if (way !== "resumed") await resume();
 
       assert.deepEqual(

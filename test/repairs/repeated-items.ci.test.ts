@@ -110,7 +110,7 @@ describe("an each or a loop with succeeded children", () => {
     await runs.retry(id, answers);
     assert.equal(await stateOf(id), "failed");
 
-    await runs.retry(id, answers);
+    await runs.retry(id, { ...answers, repairCount: 1 });
 
     assert.equal(await stateOf(id), "succeeded");
   });

@@ -140,6 +140,39 @@ describe("a repair that is sent again", () => {
       assert.deepEqual(effects, ["charge", "refund", "charge"]);
     });
 
+  for (const form of ["graph", "function"] as const)
+    it(`takes the same answers for the next failure of a ${form} only with its new count`, async (t) => {
+      const { id, effects, client } = await aRefundedOrder(t, form);
+      const { questionsId } = await client.runs.planRetry(id);
+      const options = { decisions: CHARGE_AGAIN };
+      await client.runs.retry(id, options);
+      await client.runs.wait(id);
+
+      await assert.rejects(client.runs.retry(id, options), /same repair.*--repair-count 1/);
+      await assert.rejects(client.runs.retry(id, { ...options, questionsId }), /other questions/);
+
+      assert.deepEqual(effects, ["charge", "refund", "charge", "refund"]);
+      await client.runs.retry(id, { ...options, repairCount: 1 });
+      await client.runs.wait(id);
+      assert.equal(effects.length, 6);
+    });
+
+  it("does not answer a second failure with a bulk retry that is sent twice", async (t) => {
+    const { id, effects, client } = await aRefundedOrder(t);
+    const { questionsId } = await client.runs.planRetry(id);
+    const { workflow } = await client.runs.get(id);
+    const send = (more: object) =>
+      client.runs.changeMany("retry", { workflow }, { decisions: CHARGE_AGAIN, ...more });
+    await send({ questionsId });
+    await client.runs.wait(id);
+
+    await send({ questionsId });
+    await send({});
+
+    await client.runs.wait(id);
+    assert.deepEqual(effects, ["charge", "refund", "charge", "refund"]);
+  });
+
   it("accepts one of two simultaneous repairs with the same repair count", async (t) => {
     const { id, effects, declined, client } = await aRefundedOrder(t);
     declined.clear();

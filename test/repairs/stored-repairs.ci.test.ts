@@ -6,7 +6,7 @@ import { durable } from "@baton/sdk";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { until } from "../../packages/server/test/until.ts";
-import { aShop, deciding, retryWithoutAnswers } from "./a-shop.ts";
+import { aShop, retryWithoutAnswers, retryAnew } from "./a-shop.ts";
 
 describe("a stored repair that was accepted without its questions", () => {
   const baton = new TestedBaton();
@@ -21,7 +21,7 @@ describe("a stored repair that was accepted without its questions", () => {
 
     assert.deepEqual([await stateOf(id), effects], ["failed", ["charge", "refund"]]);
     await assert.rejects(runs.retry(id), /charge@/);
-    await runs.retry(id, deciding(PAID_AGAIN));
+    await retryAnew(runs, id, PAID_AGAIN);
     assert.deepEqual(
       [await stateOf(id), effects],
       ["succeeded", ["charge", "refund", "charge", "ship"]],

@@ -132,7 +132,8 @@ describe("the questions of repairs", () => {
       cursor = page.nextCursor;
     }
 
-    assert.deepEqual([items.length, changed(items)], [3, [quiet, lost]]);
+    assert.deepEqual([items.length, changed(items)], [3, [lost]]);
+    assert.match(items.find(({ runId }) => runId === quiet)?.refusal ?? "", /no questions/);
     assert.equal(await effectsAfter(lost, "b1 charge"), "charge ship");
     assert.equal(await effectsAfter(refunded, "b2 ship"), "check charge refund");
   });
@@ -259,9 +260,11 @@ describe("the questions of repairs", () => {
     await runs.dismiss(id, "charge", { answer: "reversed" });
     const decisions = [...PAID, { step: "alert", answer: "again" }] as const;
 
-    const items = await runs.changeMany("retry", { tag: "i" }, { decisions });
+    const { questionsId } = await runs.planRetry(id);
 
-    assert.equal(changed(items).length, 1);
+    const items = await runs.changeMany("retry", { tag: "i" }, { decisions, questionsId });
+
+    assert.deepEqual(changed(items), []);
     assert.match(items.find(({ runId }) => runId === id)?.refusal ?? "", /already has the answer/);
   });
 });

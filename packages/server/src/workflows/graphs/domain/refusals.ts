@@ -87,7 +87,10 @@ function redriveRefusal(
     steps.get(step) === "failed" &&
     state.forks[step]?.failed.includes(command.branch ?? 0) !== false;
   if (run.packed(step) !== command.step || !hasFailed || isTolerated(run, step)) {
-    return `Step ${run.stepAt(step).name} is not failed because of this job. Rerun the step instead.`;
+    const advice = ["succeeded", "running"].includes(steps.get(step))
+      ? "It has been started again since, and a rerun would repeat its effect."
+      : "Rerun the step instead.";
+    return `Step ${run.stepAt(step).name} is not failed because of this job. ${advice}`;
   }
   if (run.isFinally(step) || facts.dialect.isRepairPlain) return undefined;
   // The operator has asked for one job, but going on would also repeat the undone steps, such as a refunded charge.

@@ -2,6 +2,8 @@
  * Reads the decisions that an operator sends with a repair, finds the decision for each step, and words the refusals for missing decisions
  * and for a stale repair count. README.md of this feature has the rule.
  */
+import { hash } from "node:crypto";
+
 import { ANSWERS, DANGER_TEXTS, type Answer } from "@baton/sdk/internal";
 
 import { refuse } from "../../../base/pages.ts";
@@ -98,12 +100,24 @@ export function decisionFinder(
     named.get(name) ?? patterns.find(({ step }) => name.startsWith(step.slice(0, -1)));
 }
 
-/** Refuses answers that were given to other questions than the run has now. @throws RefusedChange */
-export function requireSameQuestions({ questionsId }: RepairOptions, id: string): void {
+/**
+ * The id of a plan's questions. It is equal for runs whose questions differ only in the ids of runs, and that have the same repair count.
+ * Without the count, a bulk retry that is sent twice would answer the next failure of its runs too.
+ *
+ * @param shown what the operator sees of the questions, without any answer
+ * @throws RefusedChange if the repair's answers were given to other questions
+ */
+export function checkedQuestionsId(
+  { questionsId }: RepairOptions,
+  shown: unknown,
+  repairCount: number,
+): string {
+  const id = hash("sha256", JSON.stringify([repairCount, shown])).slice(0, 12);
   if (questionsId !== undefined && questionsId !== id)
     throw new RefusedChange(
       "The run has other questions than those that were answered. Make a new dry run.",
     );
+  return id;
 }
 
 /** Turns `STEP@RUN` into the pattern `STEP@*`, which is the same for all runs of a workflow. */

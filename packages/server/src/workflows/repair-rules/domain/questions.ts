@@ -2,8 +2,6 @@
  * The rule of repairs: whether a repair may go ahead without questions, and otherwise which answer each effect has. README.md of this
  * feature states it. Nothing here depends on the kind of run, or on what a step is for.
  */
-import { hash } from "node:crypto";
-
 import { ANSWERS, type Answer, type Danger } from "@baton/sdk/internal";
 
 import { RefusedChange } from "../../runs/domain/decision.ts";
@@ -26,8 +24,8 @@ export interface Question {
 export interface Questions {
   readonly steps: readonly TreeStep[];
   readonly questions: readonly Question[];
-  /** Equal for two repairs whose questions differ only in the ids of their runs. It does not depend on the answers. */
-  readonly id: string;
+  /** What the id of the questions is made of. It depends neither on the ids of runs nor on the answers. */
+  readonly shown: unknown;
   /** Something may have reversed an effect without Baton's knowledge. */
   readonly mayBeReversed: boolean;
   readonly isQuiet: boolean;
@@ -75,8 +73,7 @@ export function questionsOf(tree: RunTree, repair: AskedRepair): Questions {
   const shown = askable
     .filter((step) => isEffect(step) || step.state === "value")
     .map((step) => [withoutRunId(step.fullName), step.state, step.isLate, step.isDiscarded]);
-  const id = hash("sha256", JSON.stringify([tree.isUnknown, shown])).slice(0, 12);
-  return { steps, questions, id, mayBeReversed, isQuiet };
+  return { steps, questions, shown: [tree.isUnknown, shown], mayBeReversed, isQuiet };
 }
 
 /** The answers that can be carried out for a step. */

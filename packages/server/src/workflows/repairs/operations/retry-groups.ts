@@ -101,19 +101,20 @@ async function examine(
 ): Promise<Omit<RetriedRun, "runId"> & { readonly retry?: Retry }> {
   const misplaced = misplacedText(run);
   if (misplaced !== undefined) return { refusal: misplaced };
+  const isPlain = !retry.decisions?.length && retry.questionsId === undefined;
   const plan = await tryPlan(context, run, UNANSWERED);
   if (typeof plan === "string") {
     // A refusal such as a full limit can be over by the time of the retry. So a dry run without answers does not report it.
-    const isPlain = (retry.decisions ?? retry.questionsId) === undefined && run.state !== "running";
-    return isPlain ? {} : { refusal: plan };
+    return isPlain && run.state !== "running" ? {} : { refusal: plan };
   }
   if (run.state === "running" && !isPausedToAsk(plan))
     return { refusal: "It is running, and has not paused to ask a question." };
   const undecided = undecidedOf(plan);
+  // The answers may be about this run too, such as a charge that was reversed by hand. A retry without them would ship the order unpaid.
   if (undecided.length === 0)
-    return retry.questionsId === undefined
+    return isPlain
       ? { warnings: plan.warnings }
-      : { refusal: `${OTHER_QUESTIONS} It needs no answer, so retry it without any.` };
+      : { refusal: "It has no questions. Retry it without answers, or alone with its own." };
   if (!isGrouped(run, plan))
     return {
       refusal: undecidedText(undecided, "Its questions fit no group, so retry this run alone."),
@@ -130,6 +131,12 @@ async function examine(
     return {
       ...group,
       refusal: `The decisions fit several groups of runs, such as ${groupIds.join(", ")}. Answer each group separately, this one with --questions ${questionsId}.`,
+    };
+
+  if (retry.questionsId === undefined && plan.repairCount > 0)
+    return {
+      ...group,
+      refusal: `It has been repaired before, perhaps by this same command. If the answers are still true, send them with --questions ${questionsId}.`,
     };
 
   const answers = { ...retry, questionsId, repairCount: plan.repairCount };

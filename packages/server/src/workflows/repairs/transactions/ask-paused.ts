@@ -1,16 +1,15 @@
 /** The questions with which runs have paused themselves after a repair. A retry of such a run, or of a run above it, only answers those. */
-import { hash } from "node:crypto";
-
 import type { Transaction } from "../../../db/transaction.ts";
 import { advanceRuns } from "../../decisions/transactions/advance-runs.ts";
 import { endOwnPause } from "../../decisions/transactions/own-pause.ts";
+import { repairCountRead } from "../../../engine/jobs/store/repair-count.ts";
 import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/effects.ts";
 import { askedSteps, canReuse } from "../../graphs/domain/held-steps.ts";
 import {
   answersWhere,
+  checkedQuestionsId,
   decisionFinder,
   nameInChild,
-  requireSameQuestions,
   withoutRunId,
 } from "../../repair-rules/domain/decisions.ts";
 import { repeats } from "../../repair-rules/domain/survey.ts";
@@ -41,7 +40,7 @@ export async function askPaused(
   const ids = await runsPausedInTree(tx, top.id, PAUSED_RUNS_MAX);
   const find = decisionFinder(retry.decisions ?? []);
   const questions: RepairQuestionView[] = [];
-  const byRun = new Map<string, readonly RetryDecision[]>();
+  const byRun = new Map<RunRow, readonly RetryDecision[]>();
   for (const row of ids.length === 0 ? [] : await runLock(tx, ids)) {
     const own = await questionsAtPause(tx, dependencies, row);
     const decisions = own.flatMap((question) => {
@@ -57,13 +56,12 @@ export async function askPaused(
     // An order for a held step that the run has not come to yet saves a further pause.
     const ahead = row.id === top.id && !retry.isBulk ? (retry.decisions ?? []) : [];
     const others = ahead.filter(({ step }) => decisions.every((one) => one.step !== step));
-    if (own.length > 0) byRun.set(row.id, [...decisions, ...others]);
+    if (own.length > 0) byRun.set(row, [...decisions, ...others]);
   }
   if (questions.length === 0) return undefined;
 
   const shown = questions.map(({ step, danger }) => [withoutRunId(step), danger]);
-  const questionsId = hash("sha256", JSON.stringify(shown)).slice(0, 12);
-  requireSameQuestions(retry, questionsId);
+  const questionsId = checkedQuestionsId(retry, shown, await repairCountRead(tx, top.id));
   const steps = questions.map(({ step, danger, answer }): PlannedStep => {
     if (answer === undefined)
       return { step, action: "decide", isNewKey: false, danger, hasSucceeded: true };
@@ -74,13 +72,13 @@ export async function askPaused(
     undecided: steps.filter(({ action }) => action === "decide"),
     async answer() {
       const effects: Effects[] = [];
-      for (const [id, decisions] of byRun) {
-        const [paused] = await runLock(tx, [id]);
+      for (const [{ id, state }, decisions] of byRun) {
         // A function ends its own pause when it has taken the answers.
-        const isGraph = paused?.state.function === undefined;
+        const isGraph = state.function === undefined;
         if (isGraph) await endOwnPause(tx, id);
         const answered = { kind: "retried", isAnswer: true, decisions } as const;
         const events = isGraph ? ([answered, { kind: "resumed" }] as const) : [answered];
+        // The end of the pause and the answers of the runs before this one can have changed its row, so it is read again.
         effects.push(await advanceRuns(tx, dependencies, await runLock(tx, [id]), () => events));
       }
       return mergeEffects(effects);

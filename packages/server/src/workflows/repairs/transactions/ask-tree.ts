@@ -1,7 +1,8 @@
 /** Asks the questions of a repair, and gives each run of the tree its instructions. */
 import type { Transaction } from "../../../db/transaction.ts";
+import { repairCountRead } from "../../../engine/jobs/store/repair-count.ts";
 import { valuesOwn } from "../../../engine/jobs/store/value-owner.ts";
-import { requireSameQuestions } from "../../repair-rules/domain/decisions.ts";
+import { checkedQuestionsId } from "../../repair-rules/domain/decisions.ts";
 import { instructionsOf } from "../../repair-rules/domain/instructions.ts";
 import {
   PLANNED_STEPS_MAX,
@@ -67,7 +68,7 @@ export async function askTree(
     );
   }
   const asked = questionsOf(tree, repair);
-  requireSameQuestions(repair, asked.id);
+  const questionsId = checkedQuestionsId(repair, asked.shown, await repairCountRead(tx, id));
   const orders = instructionsOf(asked);
   const locked = new Set([tree.top, ...tree.above]);
   const store = async (run: ReadRun): Promise<void> => {
@@ -104,7 +105,7 @@ export async function askTree(
       return {
         steps: plannedSteps(asked, orders, own),
         questions: shown.slice(0, PLANNED_STEPS_MAX).map((one) => questionView(one, repair, tree)),
-        ...{ questionCount: shown.length, questionsId: asked.id },
+        ...{ questionCount: shown.length, questionsId },
       };
     },
   };

@@ -30,17 +30,14 @@ import { stepOf } from "../../graphs/domain/refusals.ts";
 import { decisionsText, UndecidedRepair } from "../../repair-rules/domain/decisions.ts";
 import { RefusedChange, UnchangedRun, type Command } from "../../runs/domain/decision.ts";
 import { StepStates, type Repair } from "../../runs/domain/run-state.ts";
-import {
-  runCommandInsert,
-  runCommandSupersede,
-  type NewRunCommand,
-} from "../../runs/store/run-command.ts";
+import { runCommandSupersede, type NewRunCommand } from "../../runs/store/run-command.ts";
 import { runFull } from "../../runs/store/run-read.ts";
 import * as store from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { admitRepair } from "./admit-repair.ts";
 import { askPaused, type PausedQuestions } from "./ask-paused.ts";
 import { askTree, NOTHING_ASKED, type Asked, type Shown } from "./ask-tree.ts";
+import { recordRepair } from "./record-repair.ts";
 
 /**
  * Retries, reruns, skips or redrives, in a transaction of its own.
@@ -90,10 +87,15 @@ async function repairIn(
   const { program, repair, ...admitted } = await admitRepair(tx, run, repairOf, by);
   // A bulk retry takes no repair count, so its refusal must not suggest one.
   const repairCount = repair.kind === "retried" && repair.isBulk ? undefined : admitted.repairCount;
+  const record = (): Promise<void> =>
+    recordRepair(tx, runId, commandOf(repair, by), {
+      given: repair.kind === "commanded" ? {} : repair,
+      repairCount: admitted.repairCount,
+    });
   const paused = await pausedOf(tx, dependencies, admitted, repair);
   if (paused !== undefined) {
     if (paused.undecided.length > 0) throw new UndecidedRepair(paused.undecided, repairCount);
-    await runCommandInsert(tx, [runId], commandOf(repair, by));
+    await record();
     return mergeEffects([await paused.answer(), await keepTimeout(tx, admitted.row)]);
   }
 
@@ -109,7 +111,7 @@ async function repairIn(
     : admitted.row;
   const { row, resumed } = await leaveQuestion(tx, readmitted);
   const failedSteps = failedStepsOf(row.state, program);
-  await runCommandInsert(tx, [runId], commandOf(repair, by));
+  await record();
   const effects = await advanceRuns(tx, dependencies, [row], () => [event, ...resumed]);
   if (repair.kind === "rerun" || repair.kind === "skipped") {
     // The failed children of the steps that this repair has replaced are marked as superseded, because a later retry of such a child would

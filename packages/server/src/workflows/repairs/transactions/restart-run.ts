@@ -4,7 +4,7 @@
  * correlation id.
  */
 import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
-import { runCommandInsert, runCommandSupersede } from "../../runs/store/run-command.ts";
+import { runCommandSupersede } from "../../runs/store/run-command.ts";
 import { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
@@ -31,6 +31,7 @@ import { readmitTick } from "../../decisions/transactions/awaited-tick.ts";
 import { lockRevived, requireIndependent, requireOwnRoom } from "./admit-repair.ts";
 import { EMPTY_PLAN, refusable, reopenParent, type DryRun } from "./repair-run.ts";
 import { askTree, NOTHING_ASKED, type Asked } from "./ask-tree.ts";
+import { recordRepair } from "./record-repair.ts";
 import { leaveQuestion } from "../../decisions/transactions/own-pause.ts";
 import { repairCountRead } from "../../../engine/jobs/store/repair-count.ts";
 import { requireRepairCount, UndecidedRepair } from "../../repair-rules/domain/decisions.ts";
@@ -69,7 +70,8 @@ export function restartRun(run: ChangedRun, restart: Restart): Promise<Effects> 
     const input = opaqueRefusal(program, row.workflow, given ?? "") ?? checked;
     if (input instanceof AppError) throw input;
     await store.runRestart(tx, runId, { input, correlationId });
-    await runCommandInsert(tx, [runId], { kind: "restarted", by: by?.name, input });
+    const command = { kind: "restarted", by: by?.name, input } as const;
+    await recordRepair(tx, runId, command, { given: restart, repairCount });
     // The restart starts new child runs. A later retry of an old one would do its work a second time. Without the mark, `runIsSuperseded`
     // would notice that only once a replacement with the same input has started.
     await runCommandSupersede(tx, runId);

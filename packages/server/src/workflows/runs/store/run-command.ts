@@ -6,6 +6,8 @@
  * it would do the same work a second time. Exempt are a rerun, a child under Conductor's rules, and a child that only has compensations to
  * finish (`admitRepair` in `repairs`).
  */
+import { COUNTED_REPAIRS } from "@baton/sdk/internal";
+
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
 import { sql, type Db } from "../../../db/sql.ts";
@@ -46,6 +48,20 @@ export async function runCommandInsert(
     insert into baton.run_command (run_id, kind, by, step, reason, input, ended_at)
     select run_id, ${kind}, ${by ?? null}, ${step ?? null}, ${reason ?? null}, ${kept ?? null}, ${endedAt ?? null}
       from unnest(${uuidArray(runIds)}::uuid[]) as run_id`);
+}
+
+/** Whether the last repair that a run has accepted has this kind, step and reason. The reason of a retry has its answers. */
+export async function runRepairIsLast(
+  db: Db,
+  runId: string,
+  { kind, step, reason }: NewRunCommand,
+): Promise<boolean> {
+  const rows = await db.query(sql`
+    select from (select kind, step, reason from baton.run_command
+                  where run_id = ${runId} and kind = any(${COUNTED_REPAIRS}::text[])
+                  order by number desc limit 1) as last
+     where (kind, step, reason) is not distinct from (${kind}::text, ${step ?? null}::integer, ${reason ?? null}::text)`);
+  return rows.length > 0;
 }
 
 /**
