@@ -13,7 +13,7 @@ import type { JobFilter } from "./views.ts";
 /** A change of all jobs that match a filter. */
 export interface BulkChange extends Omit<View<wire.BulkChange>, "filter"> {
   /** The conditions that were given, and the states that the change applies to. */
-  readonly filter: Partial<View<wire.JobFilter>>;
+  readonly filter: Partial<View<Omit<wire.JobFilter, "all">>>;
 }
 
 type BulkFilter = ChangeFilter<JobFilter>;

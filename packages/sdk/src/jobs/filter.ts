@@ -54,11 +54,11 @@ export function toWireFilter(filter: JobFilter): WireJobFilter {
   }
   return {
     states: [...(filter.states ?? [])],
-    queue: filter.queue ?? "",
-    task: filter.task ?? "",
-    tag: filter.tag ?? "",
+    queue: filter.queue,
+    task: filter.task,
+    tag: filter.tag,
     jobIds: [...(filter.jobIds ?? [])],
-    errorCode: filter.errorCode ?? "",
+    errorCode: filter.errorCode,
     ...bounds,
   };
 }
@@ -67,7 +67,7 @@ export function toWireFilter(filter: JobFilter): WireJobFilter {
 export type ChangeFilter<Filter> = Filter & { readonly all?: boolean | undefined };
 
 /**
- * The filter of a change. On the wire an empty condition is no condition, so an unset variable would match every job.
+ * The filter of a change. The wire drops a condition that is `undefined` or an empty list, so the server could not refuse it.
  *
  * @throws BatonError invalid_argument
  */
@@ -77,7 +77,7 @@ export function toChangeFilter(filter: ChangeFilter<JobFilter>, verb: string): W
   const message = toWireFilter(conditions);
   refuseUnset(conditions);
   if (all !== true) requireCondition(conditions, `${verb} every job`);
-  return message;
+  return { ...message, all: all === true };
 }
 
 /**

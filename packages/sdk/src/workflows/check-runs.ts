@@ -9,7 +9,7 @@ import { FUNCTION_STEP } from "../portable/run-text.ts";
 import { schedulesOf, toWireSchedule } from "../schedules/schedule-message.ts";
 import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
-import { toWireRunFilter } from "./run-filter.ts";
+import { toWireListFilter } from "./run-filter.ts";
 import { extrasOf, isWorkflow, type Workflow } from "./workflow-builder.ts";
 import { toRun } from "./workflow-message.ts";
 import type { FunctionCheck } from "./workflow-views.ts";
@@ -25,7 +25,7 @@ export async function* checkRuns(
       `check needs a workflow with run(input, ctx), got ${shown(workflow)}`,
     );
   const code = { templates: await templatesOf(workflow) };
-  const filter = toWireRunFilter({ workflow: workflow.name, states: ["running"] });
+  const filter = toWireListFilter({ workflow: workflow.name, states: ["running"] });
   const pages = pagesOf((cursor) => ask(runs.list, { ...filter, cursor }));
   for await (const page of pages) {
     for (const { id: runId, generation, pinnedVersion } of page.runs) {

@@ -3,7 +3,7 @@ import type * as wire from "../gen/baton/v1/workflow.ts";
 import { toWireFilter } from "../jobs/filter.ts";
 import type { RunActivity, RunState } from "./workflow-views.ts";
 
-/** All given conditions must match. An empty filter matches every run. */
+/** All given conditions must match. In a read, an empty filter matches every run. */
 export interface RunFilter {
   readonly workflow?: string | undefined;
   readonly states?: readonly RunState[] | undefined;
@@ -36,11 +36,11 @@ export function toWireRunFilter(filter: RunFilter): wire.RunFilter {
     finishedBefore,
   });
   return {
-    workflow: workflow ?? "",
+    workflow: workflow ?? undefined,
     states: [...states],
-    correlationId: correlationId ?? "",
-    tag: tag ?? "",
-    parentId: parentId ?? "",
+    correlationId: correlationId ?? undefined,
+    tag: tag ?? undefined,
+    parentId: parentId ?? undefined,
     runIds: [],
     activity: filter.activity,
     hasUnresolved: filter.hasUnresolved,
@@ -51,4 +51,11 @@ export function toWireRunFilter(filter: RunFilter): wire.RunFilter {
     finishedAfter: shared.finishedAfter,
     finishedBefore: shared.finishedBefore,
   };
+}
+
+/** The conditions of a list of runs. Its request has them as fields of its own, in which an empty string means absent. */
+export function toWireListFilter(filter: RunFilter): Omit<wire.ListRunsRequest, "cursor"> {
+  const message = toWireRunFilter(filter);
+  const { workflow = "", correlationId = "", tag = "", parentId = "", errorCode = "" } = message;
+  return { ...message, workflow, correlationId, tag, parentId, errorCode };
 }

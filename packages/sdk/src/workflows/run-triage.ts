@@ -138,7 +138,7 @@ export function makeRunTriage({
   ): Promise<readonly wire.RunChanges[]> => {
     checkOptionNames(options, ["reason", "isDryRun", "decisions", "questionsId"]);
     const { reason = "", isDryRun = false, ...answers } = options;
-    const filter = strictFilter(conditions);
+    const filter = { ...strictFilter(conditions), all: all === true };
     refuseUnset(conditions);
     if (all !== true && !isDryRun) requireCondition(conditions, `${kind} every run`);
     const { decisions, questionsId } = await toWireAnswers(services, answers);

@@ -35,7 +35,7 @@ import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
 import type { CallLimits } from "../transport/unary.ts";
 import { encoded } from "../values/client-values.ts";
-import { toWireRunFilter } from "./run-filter.ts";
+import { toWireListFilter } from "./run-filter.ts";
 import { makeRunMessages } from "./run-messages.ts";
 import { makeSignal } from "./run-signal.ts";
 import {
@@ -311,7 +311,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       );
     },
     list: async function* (given = {}, { limit = Number.POSITIVE_INFINITY } = {}) {
-      const filter = toWireRunFilter(given);
+      const filter = toWireListFilter(given);
       let cursor = "";
       let left = limit;
       do {

@@ -131,6 +131,10 @@ const FIELD_EXCEPTIONS: Exceptions = {
     "Run.variables",
     "Workflow.definition",
   ],
+  "only the request of a change has it, and no operation sees it": [
+    "BulkChange.filter.all",
+    "RunFilter.all",
+  ],
   "released REST responses have it by accident": ["Run.steps.output"],
   "only a limit that is read by itself has them": [
     "TaskDefinition.limits.keys",

@@ -29,6 +29,7 @@ import {
   RunFilterSchema,
   type RunChangesView,
 } from "../../workflows/runs/domain/run-filter.ts";
+import { checkChangeFilter, refuseUnset, sentFields } from "../../requests/change-filter.ts";
 import { readEach } from "../../requests/read-each.ts";
 import { decodeMessage } from "./decode.ts";
 import { type IncomingCall, requestIdOf } from "./entrance-request.ts";
@@ -212,11 +213,13 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
       changeMany,
       changePinned: changeMany,
       changeDecided: changeMany,
-      moveMany: ({ filter = {}, ...options }, operations) =>
-        operations.runMoveMany({
+      moveMany: ({ filter = {}, ...options }, operations) => {
+        refuseUnset(sentFields(filter));
+        return operations.runMoveMany({
           ...options,
           filter: fromMessage(RunFilterSchema, filter, "filter."),
-        }),
+        });
+      },
       listUnresolved: ({ filter = {}, reason, ...options }, operations) =>
         forDisplay(operations).unresolvedStepList({
           ...options,
@@ -271,15 +274,12 @@ function changeMany(
   { kind, filter, reason, decisions, ...options }: ChangeRunsRequest,
   operations: Operations,
 ): Promise<RunChangesView> {
-  if (filter === undefined) {
-    const message = "filter is required. An empty filter matches every run.";
-    throw new AppError("invalid_argument", message, { field: "filter" });
-  }
+  checkChangeFilter(sentFields(filter ?? {}), options.isDryRun);
   return operations.runChangeMany({
     ...options,
     pageMsMax: CHANGE_PAGE_MS_MAX,
     kind: memberOf(RUN_CHANGE_KINDS, kind),
-    filter: fromMessage(RunFilterSchema, filter, "filter."),
+    filter: fromMessage(RunFilterSchema, filter ?? {}, "filter."),
     reason: presentText(reason),
     decisions: decisionsOf(decisions),
   });

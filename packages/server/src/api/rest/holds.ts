@@ -9,7 +9,7 @@ import type { HttpApp } from "../http/app.ts";
 import { sharedRead } from "../http/shared-read.ts";
 import { listOf, viewOf, withoutNulls } from "../http/view-json.ts";
 import { parseOptionalInstant } from "../../requests/instant.ts";
-import { refuseUnset } from "./change-filter.ts";
+import { refuseUnset } from "../../requests/change-filter.ts";
 import { reason } from "./jobs/job-change.ts";
 import { refusals } from "./refusals.ts";
 import { closed, routesOf } from "./route.ts";

@@ -18,13 +18,13 @@ import {
 import { RunActivity, RunPage, RunStateSchema } from "../../workflows/runs/domain/run-schemas.ts";
 import type { HttpApp } from "../http/app.ts";
 import { viewOf, withoutNulls } from "../http/view-json.ts";
+import { checkChangeFilter, refuseUnset } from "../../requests/change-filter.ts";
 import { parseOptionalInstantOrAge } from "../../requests/instant.ts";
 import { reason } from "./jobs/job-change.ts";
-import { INSTANT } from "./jobs/job-filter.ts";
+import { allField, INSTANT } from "./jobs/job-filter.ts";
 import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
 import { decisionFields, decisionsOf, fact } from "./repairs/decisions.ts";
-import { allField, refuseUnset, requireCondition } from "./change-filter.ts";
 
 const time = Type.Optional(Type.String({ description: INSTANT }));
 const times = {
@@ -97,9 +97,8 @@ export function runListRoutes(app: HttpApp): void {
     }),
     response: { 200: viewOf(RunChanges), ...refusals(400, 415) },
     handler: (request) => {
-      const { body, headers } = request;
-      refuseUnset(body.filter);
-      if (body.isDryRun !== true) requireCondition(body.filter, headers["user-agent"]);
+      const { body } = request;
+      checkChangeFilter(body.filter, body.isDryRun === true);
       const { filter: given, ...options } = withoutNulls(body);
       const { all: _all, ...filter } = given;
       return request.operations.runChangeMany({

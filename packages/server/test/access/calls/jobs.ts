@@ -301,7 +301,7 @@ export const JOB_CASES = {
     changes: [
       rest("POST /api/v1/jobs/cancel", { body: { filter: { all: true } } }),
       rest("POST /api/v1/jobs/cancel", { body: { filter: { queue: "q", task: "t" } } }),
-      rpc(JobServiceService.cancel, () => CancelRequest.fromPartial({ filter: {} })),
+      rpc(JobServiceService.cancel, () => CancelRequest.fromPartial({ filter: { all: true } })),
     ],
     renew: aQueuedJob,
   },
@@ -331,7 +331,7 @@ export const JOB_CASES = {
   redriveMany: {
     changes: [
       rest("POST /api/v1/jobs/redrive", { body: { filter: { all: true } } }),
-      rpc(JobServiceService.redrive, () => RedriveRequest.fromPartial({ filter: {} })),
+      rpc(JobServiceService.redrive, () => RedriveRequest.fromPartial({ filter: { all: true } })),
     ],
     renew: aDeadJob,
   },

@@ -1,23 +1,18 @@
 /** baton.v1.BulkChangeService. */
 import { BulkChangeServiceDefinition } from "@baton/sdk/contract";
 import { forDisplay } from "../../../app/display.ts";
-import { AppError } from "../../../base/errors.ts";
 import { memberOf } from "../../../base/pages.ts";
 import { BULK_CHANGE_KINDS } from "../../../engine/changes/domain/bulk-change.ts";
 import type { Method, MethodContext } from "../methods.ts";
 import { presentText } from "../../../requests/present.ts";
 import { serve } from "../serve.ts";
 import { refuseStrayChange } from "../../../requests/bulk-change.ts";
-import { changeFromMessage, jobFilterFromMessage } from "./filter-message.ts";
+import { changeFilterFromMessage, changeFromMessage } from "./filter-message.ts";
 
 export function bulkChangeMethods(context: MethodContext): readonly Method[] {
   return serve(context, BulkChangeServiceDefinition, {
     begin: ({ kind: name, filter, change, reason }, operations) => {
-      if (filter === undefined) {
-        const message = "filter is required. An empty filter matches every job.";
-        throw new AppError("invalid_argument", message, { field: "filter" });
-      }
-      const [jobs, why] = [jobFilterFromMessage(filter), presentText(reason)];
+      const [jobs, why] = [changeFilterFromMessage(filter), presentText(reason)];
       const kind = memberOf(BULK_CHANGE_KINDS, name);
       refuseStrayChange(kind, change);
       switch (kind) {

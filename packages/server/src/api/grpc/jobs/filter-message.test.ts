@@ -65,7 +65,7 @@ describe("targetFromMessage", () => {
     });
   });
 
-  it("takes an empty filter for all jobs", () => {
+  it("knows a filter", () => {
     assert.equal(targetFromMessage({ jobId: "", filter }).kind, "filter");
   });
 

@@ -6,16 +6,23 @@ import type {
 import { AppError } from "../../../base/errors.ts";
 import { Change, type JobChange } from "../../../engine/changes/domain/job-change.ts";
 import { Filter, type JobFilter } from "../../../engine/jobs/domain/job-filter.ts";
+import { checkChangeFilter, sentFields } from "../../../requests/change-filter.ts";
 import { fromMessage } from "../../../requests/present.ts";
 
 /** Either one job or all that match. */
 export type Target =
   | { readonly kind: "job"; readonly jobId: string }
-  | { readonly kind: "filter"; readonly filter: JobFilter };
+  | { readonly kind: "filter"; readonly filter: JobFilterMessage };
 
 /** @throws AppError invalid_argument for an unknown state or an instant that is none */
 export function jobFilterFromMessage(message: JobFilterMessage | undefined): JobFilter {
   return fromMessage(Filter, message ?? {}, "filter.");
+}
+
+/** @throws AppError invalid_argument, also for an empty condition, and if there is neither a condition nor `all` */
+export function changeFilterFromMessage(message: JobFilterMessage | undefined): JobFilter {
+  checkChangeFilter(sentFields(message ?? {}));
+  return jobFilterFromMessage(message);
 }
 
 /** An empty queue is kept, so that the operation refuses it instead of leaving the job where it is. */
@@ -24,8 +31,7 @@ export function changeFromMessage(message: JobChangeMessage | undefined): JobCha
 }
 
 /**
- * What a request is about. An empty filter means every job and must be there: a request that names nothing is refused,
- * since it is more often a mistake than a wish for all.
+ * What a request is about. A request that names nothing is refused, since it is more often a mistake than a wish for all.
  *
  * @throws AppError invalid_argument
  */
@@ -35,9 +41,7 @@ export function targetFromMessage(message: {
 }): Target {
   const { jobId, filter } = message;
   if (jobId !== "" && filter === undefined) return { kind: "job", jobId };
-  if (jobId === "" && filter !== undefined) {
-    return { kind: "filter", filter: jobFilterFromMessage(filter) };
-  }
+  if (jobId === "" && filter !== undefined) return { kind: "filter", filter };
   throw new AppError(
     "invalid_argument",
     `Expected either job_id or filter, got ${jobId === "" ? "neither" : "both"}.`,

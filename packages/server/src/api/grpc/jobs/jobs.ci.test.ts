@@ -514,7 +514,7 @@ describe("JobService.Redrive", () => {
 
     const answer = await bench.answer(
       JobServiceService.redrive,
-      RedriveRequest.fromPartial({ filter: {} }),
+      RedriveRequest.fromPartial({ filter: { all: true } }),
     );
 
     assert.deepEqual(answer, { redrivenCount: 9, hasMore: true, inDoubtCount: undefined });

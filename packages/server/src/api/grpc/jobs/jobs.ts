@@ -32,7 +32,12 @@ import { groupMethod } from "../group-method.ts";
 import { clientStream, type MethodContext, type Method, serverStream, unary } from "../methods.ts";
 import { presentText } from "../../../requests/present.ts";
 import { serve } from "../serve.ts";
-import { changeFromMessage, jobFilterFromMessage, targetFromMessage } from "./filter-message.ts";
+import {
+  changeFilterFromMessage,
+  changeFromMessage,
+  jobFilterFromMessage,
+  targetFromMessage,
+} from "./filter-message.ts";
 import { jobEventMessage, jobMessage, logLineMessage } from "./job-message.ts";
 import { jobOfCall, jobsOfCall } from "./submitted-jobs.ts";
 import { submitStream } from "./submit-stream.ts";
@@ -188,7 +193,7 @@ async function cancel(request: CancelRequest, operations: Operations): Promise<C
       };
     }
     case "filter":
-      return operations.cancelMany(target.filter, request.limit, reason);
+      return operations.cancelMany(changeFilterFromMessage(target.filter), request.limit, reason);
   }
 }
 
@@ -199,7 +204,7 @@ async function redrive(request: RedriveRequest, operations: Operations): Promise
       await operations.redrive(target.jobId, { repairCount: request.repairCount });
       return { redrivenCount: 1, hasMore: false };
     case "filter":
-      return operations.redriveMany(target.filter, request.limit);
+      return operations.redriveMany(changeFilterFromMessage(target.filter), request.limit);
   }
 }
 
@@ -223,7 +228,7 @@ async function* watch(
       }
       return;
     case "filter": {
-      const { filter } = target;
+      const filter = jobFilterFromMessage(target.filter);
       const { afterSequence, includesPositions } = request;
       const events = operations.watchEvents(filter, afterSequence, signal, includesPositions);
       for await (const event of events) {

@@ -33,11 +33,8 @@ export function bulkChangeRoutes(app: HttpApp): void {
       reason,
     }),
     response: { 202: viewOf(BulkChange), ...refusals(400, 415, 429) },
-    handler: async ({ body, headers, operations }, reply) => {
-      const [filter, why] = [
-        filterOfBody(body.filter, headers["user-agent"]),
-        body.reason ?? undefined,
-      ];
+    handler: async ({ body, operations }, reply) => {
+      const [filter, why] = [filterOfBody(body.filter), body.reason ?? undefined];
       refuseStrayChange(body.kind, body.change);
       const begin = {
         cancel: () => operations.bulkCancel(filter, why),

@@ -87,9 +87,9 @@ export function jobChangeRoutes(app: HttpApp): void {
       ),
       ...refusals(400, 415),
     },
-    handler: ({ body, headers, operations }) =>
+    handler: ({ body, operations }) =>
       operations.cancelMany(
-        filterOfBody(body.filter, headers["user-agent"]),
+        filterOfBody(body.filter),
         body.limit ?? undefined,
         body.reason ?? undefined,
       ),
@@ -179,10 +179,7 @@ export function jobChangeRoutes(app: HttpApp): void {
       ),
       ...refusals(400, 415),
     },
-    handler: ({ body, headers, operations }) =>
-      operations.redriveMany(
-        filterOfBody(body.filter, headers["user-agent"]),
-        body.limit ?? undefined,
-      ),
+    handler: ({ body, operations }) =>
+      operations.redriveMany(filterOfBody(body.filter), body.limit ?? undefined),
   });
 }

@@ -5,7 +5,7 @@ import { Filter, type JobFilter } from "../../../engine/jobs/domain/job-filter.t
 import { State } from "../../../engine/jobs/domain/job-view.ts";
 import { withoutNulls } from "../../http/view-json.ts";
 import { parseOptionalInstantOrAge } from "../../../requests/instant.ts";
-import { allField, refuseUnset, requireCondition } from "../change-filter.ts";
+import { checkChangeFilter } from "../../../requests/change-filter.ts";
 
 export const INSTANT =
   "RFC 3339 with an offset, a date (midnight UTC), or an age such as 15m, 24h or 7d.";
@@ -45,6 +45,10 @@ export const listQuery = {
 };
 const FilterQuery = Type.Object(listQuery);
 
+export const allField = {
+  all: optional(Type.Boolean({ description: "A filter without conditions needs true." })),
+};
+
 /** The filter of a change. Its times may be ages. */
 export const FilterBody = Type.Object(
   {
@@ -81,12 +85,8 @@ export function filterOfQuery(query: Static<typeof FilterQuery>): JobFilter {
 }
 
 /** @throws AppError invalid_argument: a time is not an instant, a condition is empty, or there is neither a condition nor `all` */
-export function filterOfBody(
-  given: Static<typeof FilterBody>,
-  userAgent: string | undefined,
-): JobFilter {
-  refuseUnset(given);
-  requireCondition(given, userAgent);
+export function filterOfBody(given: Static<typeof FilterBody>): JobFilter {
+  checkChangeFilter(given);
   const { all: _all, ...body } = given;
   return {
     ...withoutNulls(body),

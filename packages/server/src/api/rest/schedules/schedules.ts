@@ -11,7 +11,7 @@ import type { HttpApp } from "../../http/app.ts";
 import { memberOf } from "../../http/json-body.ts";
 import { listOf, pageOf, viewOf } from "../../http/view-json.ts";
 import { jobTargetOf } from "../../job-target.ts";
-import { refuseUnset } from "../change-filter.ts";
+import { refuseUnset } from "../../../requests/change-filter.ts";
 import { until } from "../holds.ts";
 import { parseInstant, parseOptionalInstant } from "../../../requests/instant.ts";
 import { jobSpecOf } from "../jobs/job-body.ts";

@@ -10,11 +10,7 @@ import { checkLimit, refuse, type PageOptions } from "../../../base/pages.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { checkCodeVersion } from "../../../engine/jobs/domain/code-versions.ts";
 import { CHECK_MS_MAX } from "../domain/pins.ts";
-import {
-  checkNoneEmpty,
-  type RunChangesView,
-  type RunFilter,
-} from "../../runs/domain/run-filter.ts";
+import type { RunChangesView, RunFilter } from "../../runs/domain/run-filter.ts";
 import { runMoves } from "../store/run-pin.ts";
 import { beginMove, type MoveRequest } from "../../deployments/transactions/move-runs.ts";
 import { CHANGES_RUN, type WorkflowContext } from "../../context.ts";
@@ -49,7 +45,7 @@ export const RUN_MOVES = {
     run: async (context: WorkflowContext, options: RunMoveOptions): Promise<RunChangesView> => {
       const { filter, to, cursor, limit = CHANGED_MAX, isDryRun = false } = options;
       checkLimit(limit, CHANGED_MAX);
-      refuse(checkCodeVersion("to", to) ?? checkNoneEmpty(filter, "filter."));
+      refuse(checkCodeVersion("to", to));
       const { workflow: name, pinnedVersion: from, runIds } = filter;
       if (runIds === undefined && (name === undefined || from === undefined))
         refuse({

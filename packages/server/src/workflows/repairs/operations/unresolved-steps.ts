@@ -39,7 +39,7 @@ export const UNRESOLVED_STEPS = {
       const { reads } = context;
       const { filter, step: name, reason: wanted, limit = LISTED_RUNS_MAX, cursor } = options;
       checkLimit(limit, LISTED_RUNS_MAX);
-      refuse(checkNoneEmpty({ ...filter, step: name }, ""));
+      refuse(checkNoneEmpty({ ...filter, step: name }));
       if (filter.hasUnresolved === false) return { items: [] };
       const { items: runs, nextCursor } = await listRuns(context, {
         ...{ limit, cursor },

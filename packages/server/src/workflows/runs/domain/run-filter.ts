@@ -65,16 +65,11 @@ export function checkRunFilter({
   );
 }
 
-/**
- * Refuses an empty text in the filter of a change, as from an unset shell variable. Otherwise a bulk cancel would succeed without matching
- * the runs that were meant. An empty `workflow` would even match the items of every `each`, which have no workflow name.
- *
- * @param path the prefix of the field's name in the message
- */
-export function checkNoneEmpty(filter: object, path: string): SpecProblem | undefined {
+/** Refuses an empty text, as from an unset shell variable. Otherwise the call would succeed without matching the runs that were meant. */
+export function checkNoneEmpty(filter: object): SpecProblem | undefined {
   const [name] = Object.entries(filter).find(([, value]) => value === "") ?? [];
   if (name === undefined) return undefined;
-  return { field: path + name, message: `${path}${name} must not be empty` };
+  return { field: name, message: `${name} must not be empty` };
 }
 
 const counts = resource({

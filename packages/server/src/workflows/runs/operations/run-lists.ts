@@ -166,7 +166,6 @@ function sumsOf(rows: readonly RunCountRow[]): Pick<RunCountsView, "counts" | "a
  * @throws AppError invalid_argument
  */
 function selectionOf(kind: RunChangeKind, filter: RunFilter): RunSelection {
-  refuse(checkNoneEmpty(filter, "filter."));
   const isRoot = (filter.workflow ?? filter.parentId ?? filter.runIds) === undefined;
   return { ...filter, isRoot, states: statesOf(kind, filter) };
 }
@@ -193,7 +192,7 @@ async function changeRuns(
   const { kind, reason, questionsId, limit = CHANGED_MAX, isDryRun = false } = options;
   checkLimit(limit, CHANGED_MAX);
   refuse(checkReason(reason));
-  refuse(checkNoneEmpty({ questionsId }, ""));
+  refuse(checkNoneEmpty({ questionsId }));
   const retry = { ...(await retryOf(context, options.decisions)), isBulk: true, questionsId };
   if (kind !== "retry" && (retry.decisions ?? questionsId) !== undefined)
     refuse({ field: "decisions", message: "Only a retry takes decisions and a questionsId." });
