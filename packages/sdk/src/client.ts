@@ -207,7 +207,11 @@ export interface Client {
     list(): Promise<readonly TaskDefinition[]>;
     /** @throws BatonError task_not_found */
     get(name: string): Promise<TaskDefinition>;
-    /** Creates or replaces a definition, so that jobs can be submitted before any worker has come. */
+    /**
+     * Creates or replaces a definition, so that jobs can be submitted before any worker has come.
+     *
+     * A definition without `limits` keeps the task's limits. `{ name, limits: [] }` deletes them.
+     */
     put(task: Task | TaskDefinition): Promise<TaskDefinition>;
     /**
      * Deletes a task with its limits. Safe to repeat.

@@ -280,7 +280,10 @@ export class BatonClient implements Client {
       list: async () => (await this.#ask(tasks.list, {})).tasks.map(toTask),
       get: async (name) => toTask(await this.#ask(tasks.get, { name })),
       delete: (name) => this.#ask(tasks.delete, { name }),
-      put: async (task) => toTask(await this.#ask(tasks.put, toWireTaskDefinition(task))),
+      put: async (task) => {
+        const clearsLimits = task.limits?.length === 0;
+        return toTask(await this.#ask(tasks.put, { ...toWireTaskDefinition(task), clearsLimits }));
+      },
     };
     const calls: Calls = {
       services: this.#services,

@@ -158,7 +158,7 @@ export function toQueue(queue: wire.Queue): QueueView {
 }
 
 export function toTaskDefinition(
-  { wants, ...task }: wire.TaskDefinition,
+  { wants, clearsLimits: _clearsLimits, ...task }: wire.TaskDefinition,
   parse?: ParseJson,
 ): TaskDefinition {
   return {

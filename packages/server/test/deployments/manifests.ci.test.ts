@@ -152,6 +152,23 @@ describe("manifests", () => {
     }
   });
 
+  it("keep a task's limits when a put does not mention them", async (t) => {
+    const { client, deploy } = aPlace(t);
+    const counts = async () => (await client.limits.list()).map(({ count }) => count);
+    await deploy([aTask("a", { limits: [{ count: 1 }] })]);
+    await client.limits.set({ name: "a/limit", task: "a", count: 9 });
+    await client.tasks.put({ name: "by-hand", limits: [{ count: 2 }] });
+
+    for (const name of ["a", "by-hand"]) {
+      await client.tasks.put({ name });
+      await client.tasks.put(aTask(name));
+    }
+    assert.deepEqual(await counts(), [9, 2]);
+
+    await client.tasks.put({ name: "by-hand", limits: [] });
+    assert.deepEqual(await counts(), [9]);
+  });
+
   it("report what has left the code, and remove it only under prune", async (t) => {
     const { deploy, stored, risks } = aPlace(t);
     const code = (name: string) => [aTask(name, { on: "placed" }).schedule(RARELY)];

@@ -214,7 +214,7 @@ export const TROUBLES: Readonly<Record<RiskKind, readonly Trouble[]>> = {
   order_undeclared: [
     trouble(["limits delete"], async ({ client }) => {
       await client.tasks.put({ name: "a", ...ORDERED });
-      await client.tasks.put({ name: "a" });
+      await client.tasks.put({ name: "a", limits: [] });
       return { limit: "a/order" };
     }),
   ],

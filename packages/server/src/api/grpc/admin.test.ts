@@ -131,6 +131,7 @@ describe("TaskService", () => {
     updatedAt: AT,
     batch: undefined,
     hasFailureHook: undefined,
+    clearsLimits: undefined,
     wants: { requires: { gpu: "true" }, prefers: {}, slots: 4 },
     limits: [
       {

@@ -135,6 +135,7 @@ const FIELD_EXCEPTIONS: Exceptions = {
     "BulkChange.filter.all",
     "RunFilter.all",
   ],
+  "JSON tells an empty list from an absent one without it": ["TaskDefinition.clearsLimits"],
   "released REST responses have it by accident": ["Run.steps.output"],
   "only a limit that is read by itself has them": [
     "TaskDefinition.limits.keys",

@@ -6,8 +6,11 @@ import { taskDefinitionFromMessage, taskDefinitionMessage } from "./task-message
 
 export function taskMethods(context: MethodContext): readonly Method[] {
   return serve(context, TaskServiceDefinition, {
-    put: async (task, operations) =>
-      taskDefinitionMessage(await operations.taskPut(taskDefinitionFromMessage(task))),
+    put: async (task, operations) => {
+      const keepsLimits = task.limits.length === 0 && task.clearsLimits !== true;
+      const stored = await operations.taskPut(taskDefinitionFromMessage(task), { keepsLimits });
+      return taskDefinitionMessage(stored);
+    },
     get: async ({ name }, operations) => taskDefinitionMessage(await operations.taskGet(name)),
     delete: ({ name = "" }, operations) => operations.taskDelete(name),
     list: async (_request, operations) => ({

@@ -50,18 +50,19 @@ export const TASKS = {
       const { db, lanes, namespaceId, announce, manifests } = context;
       const { name } = given;
       const known = await withRetry(db, () => checkTask(db, namespaceId, given));
+      // REST and gRPC set `keepsLimits` when the request does not mention limits. Without this, changing only a description would delete
+      // the task's limits. The kept limits are not defined again either, because that would undo an operator's changes to them.
+      const keepsLimits = options?.keepsLimits === true;
       const definition = {
         ...given,
-        // Only the REST API sets `keepsLimits`, when the request has no `limits`. Without this, changing only a description would delete
-        // the task's limits.
-        ...(options?.keepsLimits && { limits: known?.limits }),
+        ...(keepsLimits && { limits: known?.limits }),
         // Only a worker's manifest declares a batch or a failure hook, so a caller cannot change or remove them.
         batch: known?.batch,
         hasFailureHook: known?.hasFailureHook,
       };
       // `isNewOnly` is for compatibility APIs whose clients define no tasks, and must not replace a definition (compat/submit-defining.ts).
       const isNewOnly = options?.isNewOnly === true;
-      if (!isNewOnly) await defineLimits(context, context, [definition]);
+      if (!isNewOnly && !keepsLimits) await defineLimits(context, context, [definition]);
       await withRetry(db, () => laneStore.taskPut(db, namespaceId, [definition], isNewOnly));
       await withRetry(db, () => lanes.refreshTasks(namespaceId, [name]));
       announce({ changedTasks: [{ namespaceId, names: [name] }] });
