@@ -142,6 +142,20 @@ describe("Conductor's executions", () => {
     assert.match(text, /from a task with a new workflowInput/);
   });
 
+  it("refuse only a new correlation id in the rerun of a native workflow from a task", async () => {
+    const definition = { name: "native", steps: { only: { pass: 1 } } };
+    const started = await door.call("POST", "/v1/runs", { definition, correlationId: "old" });
+    const { runId }: { runId: string } = JSON.parse(started.text);
+    const [task] = (await door.ended(runId)).tasks;
+    const answerTo = async (correlationId: string) => {
+      const request = { reRunFromTaskId: task?.taskId ?? "only", correlationId };
+      return (await door.call("POST", `/workflow/${runId}/rerun`, request)).text;
+    };
+
+    assert.match(await answerTo("new"), /from a task with a new correlationId/);
+    assert.doesNotMatch(await answerTo("old"), /correlationId/);
+  });
+
   it("refuse a rerun from a SWITCH with a task input, which it would ignore", async () => {
     const id = await door.start([choice([once("chosen")])]);
     await work("chosen");

@@ -53,7 +53,7 @@ export async function rerun(
   const input = request.workflowInput ? JSON.stringify(request.workflowInput) : undefined;
   const correlationId = request.correlationId ?? undefined;
   refuse(checkRunOptions({ correlationId }));
-  await requireEnded(operations, id);
+  const run = await requireEnded(operations, id);
   if (!(await hasJournal(operations, id))) {
     if (taskId === undefined)
       return pointingTo("restart", [id], operations.runRestart(id, input, { correlationId }));
@@ -61,6 +61,12 @@ export async function rerun(
       const message =
         `Cannot rerun workflow ${id} from a task with a new workflowInput: its other steps keep the old one. ` +
         "Pass a taskInput, or omit reRunFromTaskId to run all steps with the new input.";
+      throw new AppError("change_refused", message, { runId: id });
+    }
+    if (correlationId && correlationId !== run.correlationId) {
+      const message =
+        `Cannot rerun workflow ${id} from a task with a new correlationId: its other steps have run with the old one. ` +
+        "Omit correlationId, or omit reRunFromTaskId to run all steps with the new one.";
       throw new AppError("change_refused", message, { runId: id });
     }
     const step = await stepOfTask(operations, id, taskId);
