@@ -2,7 +2,6 @@ package baton
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -92,7 +91,7 @@ func decodeDeadInput[In any](text []byte, contentType string) (input In, err err
 func (e *execution) sealResult(outcome *gen.Outcome) *gen.Outcome {
 	job, welcome, text := e.attempt.Job, e.attempt.Welcome(), outcome.Result
 	limits := values.Limits{
-		PayloadBytesMax: int(cmp.Or(welcome.PayloadBytesMax, values.PayloadBytesMaxDefault)),
+		PayloadBytesMax: int(welcome.PayloadBytesMax),
 		ValueBytesMax:   int(welcome.GetValueBytesMax()),
 	}
 	if job.ResultBytesMax != nil {

@@ -84,7 +84,11 @@ async function play(t: TestContext, style: string, scenario: Data): Promise<void
       if (!isWelcomeDue) await hello({});
       [isWelcomeDue, grantedMs] = [false, leaseMs];
       stream().answerHeartbeats(() => grantedMs);
-      const limits = { heartbeatIntervalMs: 150_000, payloadBytesMax: 1024 * 1024 };
+      const limits = {
+        heartbeatIntervalMs: 150_000,
+        messageBytesMax: 4 * 1024 * 1024,
+        payloadBytesMax: 1024 * 1024,
+      };
       send({ welcome: { leaseMs, ...limits, ...fields } });
     },
     grant: (leaseMs) => (grantedMs = leaseMs),

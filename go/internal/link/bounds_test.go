@@ -39,7 +39,7 @@ func TestNoJobStartsWhileTooManyOutcomesAreUnacknowledged(t *testing.T) {
 			count := 0
 			for _, message := range sent(s, (*gen.WorkerMessage).GetOutcomes) {
 				count += len(message.Outcomes)
-				s.equal("within bounds", len(message.Outcomes) <= messageItemsMax && proto.Size(message) <= defaultMessageBytesMax, true)
+				s.equal("within bounds", len(message.Outcomes) <= messageItemsMax && proto.Size(message) <= testMessageBytesMax, true)
 			}
 			s.equal("outcomes", count, want)
 		})

@@ -1,7 +1,6 @@
 package link
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,8 +17,7 @@ const (
 	// Behind a load balancer, a quick next try may reach a server that is not frozen.
 	quickWelcomeTimeout = 3 * time.Second
 	// queuedWelcomeTimeout is for a server that has queued the Hello. A new Hello would only queue again.
-	queuedWelcomeTimeout   = time.Minute
-	defaultMessageBytesMax = 4 << 20
+	queuedWelcomeTimeout = time.Minute
 )
 
 // A session is one stream, from its connection to its end.
@@ -212,8 +210,7 @@ func (l *Link) takeMessages(s *session, messages []*gen.WorkerMessage) []*gen.Wo
 			messages = append(messages, &gen.WorkerMessage{Message: &gen.WorkerMessage_Progress{Progress: reports}})
 		}
 	}
-	bytesMax := int(cmp.Or(l.welcome.MessageBytesMax, defaultMessageBytesMax))
-	if outcomes := l.outcomes.take(logsTaken, bytesMax); outcomes != nil {
+	if outcomes := l.outcomes.take(logsTaken, int(l.welcome.MessageBytesMax)); outcomes != nil {
 		messages = append(messages, &gen.WorkerMessage{Message: &gen.WorkerMessage_Outcomes{Outcomes: outcomes}})
 	}
 	if len(l.appends.unsent) > 0 {

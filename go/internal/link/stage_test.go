@@ -19,7 +19,10 @@ import (
 	"baton.invalid/baton.git/go/internal/transport"
 )
 
-const testLease = 8 * time.Second
+const (
+	testLease           = 8 * time.Second
+	testMessageBytesMax = 4 << 20
+)
 
 // A stage is a link with a scripted server. Its handlers ignore their contexts, and run until the test finishes them.
 type stage struct {
@@ -47,7 +50,7 @@ type stage struct {
 func play(t *testing.T, prepare func(*stage, *Config), test func(*stage)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &stage{T: t, ended: make(chan struct{}), grantedLease: testLease, started: map[string]*Attempt{}}
-		s.welcome = &gen.Welcome{LeaseMs: 8_000, HeartbeatIntervalMs: 2_000}
+		s.welcome = &gen.Welcome{LeaseMs: 8_000, HeartbeatIntervalMs: 2_000, MessageBytesMax: testMessageBytesMax}
 		s.renew = func(context.Context) *gen.RenewLeaseResponse { return nil }
 		config := Config{
 			Hello:               &gen.Hello{Slots: 2, LeaseMs: 8_000},

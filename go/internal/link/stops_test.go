@@ -157,7 +157,7 @@ func TestDeclarationsAreSentAgainAfterAnOutage(t *testing.T) {
 	play(t, func(s *stage, _ *Config) {
 		s.welcome.Registration = &gen.Registration{Refusals: []*gen.DeclarationRefusal{{Kind: "subscription", Code: "unavailable"}}}
 	}, func(s *stage) {
-		s.change(func() { s.welcome = &gen.Welcome{LeaseMs: 8_000} })
+		s.change(func() { s.welcome = &gen.Welcome{LeaseMs: 8_000, MessageBytesMax: testMessageBytesMax} })
 
 		<-s.link.Ready()
 

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// PayloadBytesMaxDefault is the limit of a server that has not named its own.
+	// PayloadBytesMaxDefault applies until a client has asked a server for its limits.
 	PayloadBytesMaxDefault = 1 << 20
 	// No reference to a stored value is longer.
 	referenceBytesMax = 330

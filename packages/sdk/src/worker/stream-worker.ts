@@ -13,12 +13,7 @@ import { randomUUID } from "node:crypto";
 
 import { deferred, type Deferred } from "../base/deferred.ts";
 import { BatonError } from "../base/errors.ts";
-import {
-  ORPHANED_MS,
-  QUICK_WELCOME_TIMEOUT_MS,
-  RESULT_BYTES_MAX_DEFAULT,
-  STOP_GRACE_MS,
-} from "../base/limits.ts";
+import { ORPHANED_MS, QUICK_WELCOME_TIMEOUT_MS, STOP_GRACE_MS } from "../base/limits.ts";
 import { BatonClient } from "../create-client.ts";
 import type {
   LeasedJob,
@@ -411,7 +406,7 @@ class StreamWorker implements GuestWorker {
     this.#wasEverWelcomed = true;
     this.#leftServer = undefined;
     this.#lease.welcome(welcome);
-    this.#attempts.setResultBytesMax(welcome.payloadBytesMax || RESULT_BYTES_MAX_DEFAULT);
+    this.#attempts.setResultBytesMax(welcome.payloadBytesMax);
     this.#values.welcome(welcome);
     this.#outgoing.outcomes.discard(welcome.stale);
     this.#attempts.abandon(welcome.stale);

@@ -19,7 +19,7 @@ from ..gen import wire
 from ..job_error import job_error
 from ..loop_state import LoopState
 from ..pipe import now
-from ..values import PAYLOAD_BYTES_MAX_DEFAULT, ValueLimits
+from ..values import ValueLimits
 from .abandoned_handlers import POSTPONED_MS, AbandonedHandlers
 from .attempt import Attempt
 from .attempt_values import AttemptValues
@@ -177,8 +177,7 @@ class Runner(ConnectedHost):
         is_resumed = self.is_connected and task_count == self._introduced_count
         self.is_connected = self.settings.has_connected = True
         self.connection_count += 1
-        payload_bytes_max = welcome.payload_bytes_max or PAYLOAD_BYTES_MAX_DEFAULT
-        self.limits = ValueLimits(payload_bytes_max, welcome.value_bytes_max)
+        self.limits = ValueLimits(welcome.payload_bytes_max, welcome.value_bytes_max)
         # After a blockage, the worker has been introduced already.
         if is_resumed:
             return
