@@ -2,16 +2,22 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
+import type { Database } from "../../src/db/db.ts";
+import { runLock } from "../../src/workflows/runs/store/run.ts";
 import { anEngine, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
+import { untilLockWaits } from "../lock-waits.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
 
 describe("a start whose unique key is taken", () => {
   const cleanup = suiteCleanup();
+  let database: Database;
   let operations: StartedEngine["operations"];
   before(async () => {
-    ({ operations } = await anEngine(await aDatabase(cleanup), cleanup));
+    database = await aDatabase(cleanup);
+    ({ operations } = await anEngine(database, cleanup));
+    await operations.workflowPut({ name: "gate", steps: { only: { wait: { signal: "go" } } } });
     await operations.workflowPut({ name: "plan", steps: { only: { pass: 1 } } });
   });
   const plan = { workflow: "plan", input: "null" };
@@ -60,5 +66,55 @@ describe("a start whose unique key is taken", () => {
     await until(async () => (await stateOf(next)) === "cancelled");
 
     assert.equal(await hold("c"), old);
+  });
+
+  const startGate = async (uniqueKey: string) => {
+    const request = { workflow: "gate", input: "null", uniqueKey };
+    return (await operations.runStart({ ...request, onConflict: "start_after" })).runId;
+  };
+  /** No run of `gate` reads this message. */
+  const deposit = (key: string) =>
+    operations.messageSend({
+      to: { workflow: "gate", key, start: { input: "null" } },
+      name: "deposit",
+      payload: "1",
+    });
+  const finishGate = async (runId: string) => {
+    await operations.messageSend({ to: runId, name: "go", payload: "null" });
+    await until(async () => (await stateOf(runId)) === "succeeded");
+  };
+
+  it("gives the new run a message with start that was waiting for the old run's lock", async () => {
+    const old = await startGate("e");
+
+    const { sending, next } = await database.transaction(async (tx) => {
+      await runLock(tx, [old]);
+      const blocked = deposit("e");
+      await untilLockWaits(database);
+      return { sending: blocked, next: await startGate("e") };
+    });
+
+    assert.equal((await sending).runId, next);
+  });
+
+  it("fails with start_after while a successor has not read the messages that moved to it", async () => {
+    const old = await startGate("f");
+    await deposit("f");
+    await finishGate(old);
+
+    await assert.rejects(startGate("f"), { code: "unique_conflict", message: /unread message/ });
+  });
+
+  it("lets a run that has got its key back pass an unread message to a successor", async () => {
+    const old = await startGate("g");
+    const cancelled = await startGate("g");
+    await operations.runCancel(cancelled, undefined);
+    await until(async () => (await stateOf(cancelled)) === "cancelled");
+    await deposit("g");
+
+    await finishGate(old);
+
+    const { state } = await operations.stateGet({ workflow: "gate", key: "g" });
+    assert.equal(state, "running");
   });
 });

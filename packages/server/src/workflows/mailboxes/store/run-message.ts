@@ -202,6 +202,15 @@ export async function messageNextStart(tx: Db, runId: string): Promise<KeyedStar
   return row?.start;
 }
 
+/** Whether a run has an unread message that may need a successor. A forwarded message counts too, because the run can still read another. */
+export async function messageHasUnreadStart(tx: Db, runId: string): Promise<boolean> {
+  const rows = await tx.query(sql`
+    select from baton.run_message
+     where run_id = ${runId} and read_in is null and reply is null and start is not null
+     limit 1`);
+  return rows.length > 0;
+}
+
 /**
  * Moves the unread messages that were sent to the key to a successor. Those sent to the run's id stay, and so do those that have a reply.
  *

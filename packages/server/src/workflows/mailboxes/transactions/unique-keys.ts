@@ -12,7 +12,7 @@ import { keyHashOf, type KeyAddress, type KeyedStart } from "../../runs/domain/m
 import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
 import { keyClaim, keyPass, keyRunsAhead } from "../store/run-key.ts";
-import { messageNextStart } from "../store/run-message.ts";
+import { messageHasUnreadStart } from "../store/run-message.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import { workflowProgram } from "../../definitions/store/workflow.ts";
 import type { RunDependencies, RunStart } from "../../runs/transactions/run-dependencies.ts";
@@ -60,7 +60,7 @@ export async function queueBehindHolders(
   for (const { start, holderId } of conflicts) {
     const { id, namespaceId, workflow, uniqueKey: key = "", delay = { forMs: 0 } } = start;
     // Only a run that has its key passes messages to a successor. Moving them to the new run later would need the locks of both runs.
-    if (!queues.has(holderId) && (await messageNextStart(tx, holderId)) !== undefined)
+    if (!queues.has(holderId) && (await messageHasUnreadStart(tx, holderId)))
       throw uniqueConflict(
         { start, holderId },
         "It has an unread message that was sent with start. Try again when it has read that message, or has ended.",
