@@ -17,8 +17,9 @@ def test_a_quarantined_entry_blocks_its_ordered_key_unless_it_is_a_duplicate():
     assert not blocks(OF_A, "unique_conflict", "j*=A")
 
 
-def test_a_quarantined_entry_blocks_jobs_that_a_plugin_orders_only_if_its_key_is_unknown():
-    unknown = Keys(("j*unknown", "j*any", "j book", "j*"), ("j*any",), is_ordered=True)
+def test_every_quarantined_job_blocks_the_jobs_that_a_plugin_orders():
+    plain = Keys(("job debounced", "j book", "j*"))
     for key in ("j book", "j*"):
-        assert not blocks(OF_A, "invalid_input", key)
-        assert blocks(unknown, "invalid_input", key)
+        assert blocks(OF_A, "invalid_input", key)
+        assert blocks(plain, "invalid_input", key)
+    assert not blocks(plain, "invalid_input", "job debounced")

@@ -67,8 +67,8 @@ export class HeldKeys {
   }
 
   add(entry: Holder, errorCode: string | null): void {
-    const { id, kind, name, position, isOrdered, isQuarantined = false } = entry;
-    if (isQuarantined && (!isOrdered || errorCode === DUPLICATE)) return;
+    const { id, kind, name, position, isQuarantined = false } = entry;
+    if (isQuarantined && errorCode === DUPLICATE) return;
     // A quarantined deposit blocks its account as a dead job would. Its other keys, such as those of runs, are free.
     const holds = isQuarantined ? orderedKeysOf(entry) : entry.holds;
     const first = { id, position };
@@ -107,10 +107,12 @@ export class HeldKeys {
   }
 }
 
-/** Jobs that a plugin makes ordered await `j <task>` and `j*`, whatever their key. So only an entry with an unknown key keeps these. */
-function orderedKeysOf({ name, holds, awaits }: Holder): readonly string[] {
-  const ordered = holds.filter((key) => key.startsWith("j"));
-  // An entry with a known key also awaits the entries with unknown ones, by a key that it does not hold itself.
-  const isKnown = awaits.some((key) => key.startsWith("j") && !ordered.includes(key));
-  return isKnown ? ordered.filter((key) => key !== `j ${name}` && key !== ACROSS_TASKS) : ordered;
+/**
+ * Jobs that a plugin makes ordered await `j <task>` and `j*`. Every quarantined job keeps these two keys, because the plugin may give it
+ * the same ordered key.
+ */
+function orderedKeysOf({ name, holds, isOrdered }: Holder): readonly string[] {
+  return holds.filter((key) =>
+    isOrdered ? key.startsWith("j") : key === `j ${name}` || key === ACROSS_TASKS,
+  );
 }

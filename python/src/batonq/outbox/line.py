@@ -64,7 +64,7 @@ class HeldKeys:
     ) -> None:
         if is_quarantined:
             # Another job does the work of a duplicate.
-            if not keys.is_ordered or error_code == "unique_conflict":
+            if error_code == "unique_conflict":
                 return
             # It blocks its ordered key as a dead job would. Its other keys are free.
             keys = keys._replace(holds=_ordered_keys(entry, keys))
@@ -212,15 +212,13 @@ class Line:
 
 
 def _ordered_keys(entry: Entry | Head, keys: Keys) -> tuple[str, ...]:
-    """Jobs that a plugin makes ordered await `j <task>` and `j*`, whatever their key.
+    """Jobs that a plugin makes ordered await `j <task>` and `j*`.
 
-    So only an entry with an unknown key keeps these.
+    Every quarantined job keeps these two keys, because the plugin may give it the same ordered key.
     """
-    ordered = [key for key in keys.holds if key.startswith("j")]
-    # With a known key, it also awaits the entries with unknown ones, by a key that it lacks itself.
-    is_known = any(key.startswith("j") and key not in ordered for key in keys.awaits)
-    dropped = (f"j {entry.name}", _ACROSS_TASKS) if is_known else ()
-    return tuple(key for key in ordered if key not in dropped)
+    if keys.is_ordered:
+        return tuple(key for key in keys.holds if key.startswith("j"))
+    return tuple(key for key in keys.holds if key in (f"j {entry.name}", _ACROSS_TASKS))
 
 
 def _completed(entry: Entry | Head, keys: Keys) -> Keys:

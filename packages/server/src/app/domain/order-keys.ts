@@ -94,7 +94,11 @@ function addJob(keys: Keys, job: IntentOf<"job">, facts: OrderFacts): void {
   const permits = facts.permitsOf(job);
   for (const { key, whenFull } of permits?.caps ?? [])
     if (picksByArrival(whenFull)) keys.takeTurns(`~job limit ${key}`);
-  for (const key of permits === undefined ? [undefined] : (permits.orderedKeys ?? [])) {
+  // An ordered job that lacks its key has a placeholder and a problem. A plugin can fill in any key, so the key counts as unknown.
+  const isUnknown =
+    permits === undefined ||
+    (facts.hasMiddleware && permits.orderedKeys !== undefined && permits.problem !== undefined);
+  for (const key of isUnknown ? [undefined] : (permits.orderedKeys ?? [])) {
     // The job of an unknown or forbidden task gives up the first role.
     const roles = [ACROSS_TASKS, `job ${job.task}`];
     keys.at(["order", key], roles, roles);
