@@ -8,6 +8,7 @@ import { runCli } from "../../packages/server/test/cli.ts";
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { testCleanup } from "../../packages/server/test/suite.ts";
 import { until } from "../../packages/server/test/until.ts";
+import { aShop } from "./a-shop.ts";
 
 const REFUSED = { code: "change_refused" };
 const STALE = { ...REFUSED, message: /repair count is 1, not 0/ };
@@ -119,6 +120,43 @@ describe("a repair that is sent again", () => {
       ...REFUSED,
       message: /still stopping/,
     });
+  });
+
+  it("refuses a retry while a compensation is running", async (t) => {
+    const { step, start, stateOf, calls, gates, runs } = await aShop(baton, t, ["ship"]);
+    const refund = Promise.withResolvers<void>();
+    t.after(() => refund.resolve());
+    gates.set("refund", refund.promise);
+    const charge = step("charge", { compensate: step("refund") });
+    const id = await start({ steps: { charge, ship: step("ship", { needs: ["charge"] }) } });
+    await until(() => calls.includes("refund"));
+
+    await assert.rejects(runs.retry(id), { ...REFUSED, message: /still stopping/ });
+
+    refund.resolve();
+    assert.deepEqual([await stateOf(id), calls], ["failed", ["charge", "ship", "refund"]]);
+  });
+
+  it("refuses a retry while a function that has thrown is compensating", async (t) => {
+    const [refunding, refunded] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    t.after(() => refunded.resolve());
+    const compensate = () => (refunding.resolve(), refunded.promise);
+    const order = durable({
+      name: "compensating-order",
+      run: async (_: null, ctx) => {
+        await ctx.step("charge", () => 1, { compensate });
+        throw new Fatal("Down.");
+      },
+    });
+    await baton.worker({ workflows: [order] });
+    const { runs } = baton.client;
+    const { id } = await runs.start("compensating-order", null);
+    await refunding.promise;
+
+    await assert.rejects(runs.retry(id), { ...REFUSED, message: /still stopping/ });
+
+    refunded.resolve();
+    assert.equal((await runs.wait(id)).state, "failed");
   });
 
   for (const form of ["graph", "function"] as const)

@@ -269,8 +269,14 @@ function repairLive(run: FunctionDraft, command: Repair, named: RecordedStep | u
   // The transaction of every repair deletes the timer of the run's timeout. A live run keeps its deadline, so the timer is set again.
   const { timeoutAtMs: dueMs, ending } = run.state;
   if (dueMs !== undefined) run.timers.push({ step: 0, what: "run_timeout", dueMs });
-  if (command.kind === "retried" && (ending === undefined || command.isAnswer === true))
+  if (command.kind === "retried" && (ending === undefined || command.isAnswer === true)) {
+    // A function that has thrown has no `ending` while it compensates. Its retry would be confirmed, and the run would fail all the same.
+    if (run.facts.steps.has(FAILURE) && (command.decisions ?? []).length === 0)
+      throw new RefusedChange(
+        "The function is still stopping. Wait for its end, and retry it then.",
+      );
     return continuePaused(run, command);
+  }
   if (command.kind !== "skipped" || named === undefined || isFinal(named))
     throw new RefusedChange("The function has not ended. Wait for its end, or cancel it first.");
   const [step] = waitsOf(run.own).find(([, { name }]) => name === named.name) ?? [];

@@ -217,11 +217,12 @@ class TreeReader {
     }
     const dialect = this.#dependencies.dialectOf(program);
     if (!isGraph(state, program) || dialect.isRepairPlain) return undefined;
-    if (mayBeExempt && hasLeftovers(state)) return undefined;
     const run = new GraphRun(program, { id, dialect }, readState(state, program));
-    // The jobs that are being cancelled can still succeed, and the steps in `finally` are still to come.
+    // The jobs that are being cancelled can still succeed, a running compensation can still succeed or fail, and the steps in `finally` are
+    // still to come. A repair that waited for them could meet questions that its caller is no longer there to answer.
     if (repair !== undefined && (waitsForEnd(run, repair) || waitsForFork(run, repair)))
       throw new RefusedChange(`Run ${id} is still stopping. Wait for its end, and repair it then.`);
+    if (mayBeExempt && hasLeftovers(state)) return undefined;
     return surveyGraph(run, repair ?? RETRY);
   }
 
