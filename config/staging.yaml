@@ -6,7 +6,7 @@
 #   CONDUCTOR_PROFILE=staging make run-master
 #
 # The first start prints an API key. Give it to workers and clients in BATON_API_KEY, with BATON_CA_FILE=config/certs/ca.pem.
-# To accept other machines, set BATON_HOST=0.0.0.0. All keys: docs/compatibility.md#keys
+# To accept other machines, set BATON_HOST=0.0.0.0, and DATABASE_URL or BATON_DATA_DIRECTORY. All keys: docs/compatibility.md#keys
 
 security:
   tls:

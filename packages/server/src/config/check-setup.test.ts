@@ -68,6 +68,19 @@ describe("a server without DATABASE_URL", () => {
     assert.throws(() => refuseUnnamedDatabase(configOf(t, {}), "production"), refusal);
   });
 
+  it("starts in staging only on loopback, or with a named data directory", (t) => {
+    const staging = { ...PRODUCTION, CONDUCTOR_PROFILE: "staging" };
+    const deployed = { ...staging, BATON_HOST: "0.0.0.0" };
+    const named = { ...deployed, BATON_DATA_DIRECTORY: "/var/lib/baton" };
+
+    refuseUnnamedDatabase(configOf(t, staging), undefined);
+    refuseUnnamedDatabase(configOf(t, named), undefined);
+    assert.throws(() => refuseUnnamedDatabase(configOf(t, deployed), undefined), {
+      code: "invalid_config",
+      message: /^Staging does not start without a database/,
+    });
+  });
+
   it("has a temporary database only outside production", (t) => {
     const memory = {
       CONDUCTOR_PROFILE: "development",

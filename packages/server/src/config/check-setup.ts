@@ -26,6 +26,7 @@ export function refuseLoneServer({ profile, databaseUrl, compatibility }: JoinCo
 
 /**
  * The default data directory is in the working directory, which a deployment replaces with all its jobs. A temporary database is lost sooner.
+ * Staging counts as deployed once it accepts other machines. On loopback it is the quick start of a clone, which names no directory.
  *
  * @param nodeEnv the variable `NODE_ENV`, which the image sets to production in every profile
  * @throws AppError invalid_config
@@ -35,23 +36,28 @@ export function refuseUnnamedDatabase(
     profile,
     databaseUrl,
     dataDirectory,
+    host,
     compatibility,
-  }: JoinConfig & Pick<Config, "dataDirectory">,
+  }: JoinConfig & Pick<Config, "dataDirectory" | "host">,
   nodeEnv: string | undefined,
 ): void {
-  if (profile !== "production" && nodeEnv !== "production") return;
-  const cause = profile === "production" ? "The profile" : "NODE_ENV";
+  const isProduction = profile === "production" || nodeEnv === "production";
+  if (!isProduction && (profile !== "staging" || isLoopback(host))) return;
+  const subject = isProduction ? "Production" : "Staging";
+  const cause = isProduction
+    ? `${profile === "production" ? "The profile" : "NODE_ENV"} is production`
+    : `The server listens on ${host}`;
   if (compatibility.isTemporary === true) {
     throw new AppError(
       "invalid_config",
-      `Production does not start with a temporary database. ${cause} is production and storage.backend is memory, so all jobs would be lost ` +
+      `${subject} does not start with a temporary database. ${cause} and storage.backend is memory, so all jobs would be lost ` +
         "when the server stops. Remove storage.backend or STORAGE_BACKEND, and set DATABASE_URL or BATON_DATA_DIRECTORY.",
     );
   }
   if ((databaseUrl ?? dataDirectory) !== undefined) return;
   throw new AppError(
     "invalid_config",
-    `Production does not start without a database. ${cause} is production and DATABASE_URL is missing, so jobs would be stored ` +
+    `${subject} does not start without a database. ${cause} and DATABASE_URL is missing, so jobs would be stored ` +
       "on a disk that a deployment may replace. Set DATABASE_URL, or set BATON_DATA_DIRECTORY to a persistent directory. " +
       "If this server has run without both, its data is in .baton, or below /var/lib/baton.",
   );
