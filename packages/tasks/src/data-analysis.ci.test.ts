@@ -442,6 +442,7 @@ describe("data_analysis, a table that can be read in several ways", () => {
     ["ada\nbob\ncid\n", /csv.hasHeader/, { hasHeader: false }, 3],
     ["day,n\n01/05/2026,1\n02/01/2026,7\n", /csv.dateFormat/, { dateFormat: "MM/DD/YYYY" }, 2],
     ["item,n\ntea,1\ncup,2\nTotal,3\n", /csv.skipLastRows/, { skipLastRows: 1 }, 2],
+    ["n,card\n1,1.23457E+15\n2,1.23457E+15\n", /lost digits/, { types: { card: "text" } }, 2],
   ] as const) {
     it(`has no result until an option settles ${JSON.stringify(text)}`, async () => {
       await assert.rejects(count(text), endsForGood("analysis_failed", option));
@@ -449,6 +450,11 @@ describe("data_analysis, a table that can be read in several ways", () => {
       assert.deepEqual((await count(text, csv)).rows, [{ n }]);
     });
   }
+
+  it("is read if its large numbers are measurements, and no ids", async () => {
+    for (const text of ["n,hertz\n1,4.5E+14\n2,2.4E+09\n", "n,mass\n1,5E+11\n2,0.25\n"])
+      assert.partialDeepStrictEqual(await count(text), { rows: [{ n: 2 }] });
+  });
 
   it("is read if its header or its values settle it", async () => {
     for (const text of ["Name\nada\nbob\n", "to\na@b.example\nc@d.example\n", "1,2\n3,4\n"])

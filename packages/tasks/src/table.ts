@@ -32,10 +32,9 @@ export async function readTable(request: ReadTableRequest): Promise<ReadTable> {
       `${option === undefined ? "options" : request.nameOf(option)}: ${issue?.message}.`,
     );
   }
-  const file = await openTableFile({ ...request, options: checked.data });
-  const texts = request.textColumns(file.layout.names).map((name) => [name, "text"] as const);
-  const types = { ...file.options.types, ...Object.fromEntries(texts) };
-  const table = await profileTable({ ...file, options: { ...file.options, types } });
+  const { textColumns, ...source } = request;
+  const file = await openTableFile({ ...source, options: checked.data });
+  const table = await profileTable({ ...file, textColumns: textColumns(file.layout.names) });
   const { columns, rowCount, warnings } = table;
   return { columns, rowCount, warnings, rows: () => readValues(table) };
 }

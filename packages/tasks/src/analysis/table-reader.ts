@@ -8,6 +8,7 @@ import { createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
 
 import type { Column } from "../table/choose-types.ts";
+import { CUT_NUMBER } from "../table/column-profile.ts";
 import type { Layout } from "../table/layout.ts";
 import { TableError } from "../table/table-error.ts";
 import { openTableFile, type TableRequest } from "../table/table-file.ts";
@@ -96,8 +97,8 @@ const CLEAN: Readonly<Record<string, string>> = {
   "TIMESTAMP WITH TIME ZONE": String.raw`${DATE}[T ]${TIME}(Z|[-+](0\d|1[0-4])(:[0-5]\d)?)`,
   BOOLEAN: "(?i)true|false",
 };
-/** White space at an end, a carriage return, or the label of a total. */
-const UNCLEAN_TEXT = String.raw`^[\s\pZ\x{B}\x{1A}\x{FEFF}]|[\s\pZ\x{B}\x{FEFF}]$|\r|(?i:${TOTAL.source})`;
+/** White space at an end, a carriage return, the label of a total, or an id that a spreadsheet has cut. */
+const UNCLEAN_TEXT = String.raw`^[\s\pZ\x{B}\x{1A}\x{FEFF}]|[\s\pZ\x{B}\x{FEFF}]$|\r|(?i:${TOTAL.source})|${CUT_NUMBER.source}`;
 
 /** The number of rows, if the rest of a file has the types of its sample and nothing that needs a rewrite. */
 async function countIfClean(

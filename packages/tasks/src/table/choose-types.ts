@@ -78,12 +78,13 @@ export function chooseTypes(
       void warnings.push({ message: `Column ${shown(name)} ${message}`, isAmbiguity });
     const isEmpty = profile.valueCount === 0;
     const hasGaps = profile.valueCount < context.rowCount;
+    const hasOwnType = Object.hasOwn(context.options.types ?? {}, name);
     const serial = kind === undefined ? serialDoubt(name, profile, context.nameOf) : undefined;
     if (serial !== undefined) warn(serial, false);
-    if (profile.cut !== undefined && kind !== "number")
+    if (profile.cut !== undefined && !profile.hasMeasurement && !hasOwnType)
       warn(
-        `has ${place(profile.cut)}, which has probably lost digits in a spreadsheet. Save the column as text, or set ${context.nameOf("types")} to number for it.`,
-        false,
+        `has ${place(profile.cut)}, which has probably lost digits in a spreadsheet. Export the column again with all digits. If the value is right, set ${context.nameOf("types")} to number or text for it.`,
+        true,
       );
     const [first] = fits;
     if (first === undefined) {

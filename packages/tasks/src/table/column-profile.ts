@@ -24,8 +24,10 @@ export interface Fit {
 /** After so many misses, and more misses than hits, a reading is no longer tried. */
 const MISSES_MAX = 20;
 const MISSING_KINDS_MAX = 10;
-/** How a spreadsheet saves an id of 12 to 20 digits: it keeps six. */
-const CUT_NUMBER = /^\d(?:[.,]\d{1,5})?E\+1[1-9]$/;
+/** How a spreadsheet saves an id of 12 to 20 digits: it keeps six. RE2 reads this pattern too. */
+export const CUT_NUMBER = /^\d(?:[.,]\d{1,5})?E\+1[1-9]$/;
+/** A spreadsheet writes no whole number with an exponent below 11. */
+const SMALL_EXPONENT = /e(?:-\d+|\+(?:0?\d|10))$/i;
 
 export class ColumnProfile {
   /** The readings that may still be meant. */
@@ -41,6 +43,8 @@ export class ColumnProfile {
   serial: Cell | undefined;
   /** The first number that a spreadsheet has probably cut. */
   cut: Cell | undefined;
+  /** The column has a number such as `0.5` or `2E+03`, which no id is. */
+  hasMeasurement = false;
   /** How the column says that a value is missing. */
   readonly missing = new Set<string>();
 
@@ -74,6 +78,8 @@ export class ColumnProfile {
       fit.forms.add(value.form);
       if (value.isDoubtful === true) fit.doubtful ??= { line, text };
       if (value.form === "fraction") fit.firstFraction ??= { line, text };
+      this.hasMeasurement ||=
+        value.form === "fraction" || (value.form === "scientific" && SMALL_EXPONENT.test(text));
       const point = value.text.indexOf(".");
       fit.wholeDigitsMax = Math.max(fit.wholeDigitsMax, point < 0 ? value.text.length : point);
       if (point >= 0)

@@ -19,6 +19,8 @@ export interface TableFile extends TableRequest {
   readonly text: TextStream;
   readonly layout: Layout;
   readonly sheet?: string;
+  /** The columns that stay text whatever the option `types` says. */
+  readonly textColumns?: readonly string[];
   readonly warnings: readonly TableWarning[];
 }
 

@@ -13,6 +13,7 @@ import { run } from "../../test/exercise-task.ts";
 import { endsForGood } from "../../test/refusals.ts";
 import { temporaryFolder } from "../../test/temporary-folder.ts";
 import { dataAnalysisTask } from "../data-analysis.ts";
+import { readTable } from "../table.ts";
 import { TableError } from "./table-error.ts";
 import { openTableFile } from "./table-file.ts";
 import { profileTable, readValues } from "./table.ts";
@@ -416,16 +417,38 @@ describe("a large table", () => {
 
 describe("a long number that a spreadsheet has cut", () => {
   for (const cell of ["4.00638E+12", "4,00638E+12", "5E+11"]) {
-    it(`gets a warning: ${cell}`, async () => {
+    it(`is refused until its column has a type: ${cell}`, async () => {
       const text = `name;ean\nnut;4006381333931\nbolt;${cell}\n`;
       const warningsOf = async (types: object) =>
-        (await analyse(text, { csv: { types } })).warnings.join("\n");
+        (await analyse(text, { csv: { types } })).warnings;
 
-      assert.match(await warningsOf({}), /line 3, .*lost digits/);
-      assert.match(await warningsOf({ ean: "text" }), /lost digits/);
-      assert.equal(await warningsOf({ ean: "number" }), "");
+      await assert.rejects(analyse(text), refused(/line 3, .*lost digits.*csv.types/));
+      assert.deepEqual(await warningsOf({ ean: "text" }), []);
+      assert.deepEqual(await warningsOf({ ean: "number" }), []);
     });
   }
+
+  it("is refused far down in a column of text", async () => {
+    const text = `n,id\n${lines(20_000, (index) => `${index},A${index}`)}7,4.00638E+12\n`;
+
+    await assert.rejects(analyse(text), refused(/lost digits/));
+  });
+
+  it("is refused in a column that the caller keeps as text, such as that of a job's key", async () => {
+    const { warnings } = await readTable({
+      format: "csv",
+      bytes: () => [Buffer.from("n,key\n1,4006381333931\n2,4.00638E+12\n")],
+      options: {},
+      nameOf: String,
+      textColumns: () => ["key"],
+      signal: new AbortController().signal,
+    });
+
+    assert.deepEqual(
+      warnings.map(({ isAmbiguity }) => isAmbiguity),
+      [true],
+    );
+  });
 });
 
 describe("a workbook", () => {

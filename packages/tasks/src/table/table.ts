@@ -63,7 +63,9 @@ export async function profileTable(file: TableFile, rowsMax = Infinity): Promise
   return { file, columns, rowCount, isComplete, warnings: all };
 }
 
-function profilesOf({ layout: { names }, options, nameOf }: TableFile): readonly ProfiledColumn[] {
+function profilesOf(file: TableFile): readonly ProfiledColumn[] {
+  const { options, nameOf, textColumns = [] } = file;
+  const { names } = file.layout;
   const kinds = new Map(Object.entries(options.types ?? {}));
   const unknown = kinds.keys().find((name) => !names.includes(name));
   if (unknown !== undefined) {
@@ -73,7 +75,7 @@ function profilesOf({ layout: { names }, options, nameOf }: TableFile): readonly
     );
   }
   return names.map((name) => {
-    const kind = kinds.get(name);
+    const kind = textColumns.includes(name) ? "text" : kinds.get(name);
     return { name, kind, profile: new ColumnProfile(readingsOf(options, kind)) };
   });
 }
