@@ -443,6 +443,7 @@ describe("data_analysis, a table that can be read in several ways", () => {
     ["day,n\n01/05/2026,1\n02/01/2026,7\n", /csv.dateFormat/, { dateFormat: "MM/DD/YYYY" }, 2],
     ["item,n\ntea,1\ncup,2\nTotal,3\n", /csv.skipLastRows/, { skipLastRows: 1 }, 2],
     ["n,card\n1,1.23457E+15\n2,1.23457E+15\n", /lost digits/, { types: { card: "text" } }, 2],
+    ["n,due_date\n1,46037\n2,46038\n", /serial/, { types: { due_date: "date" } }, 2],
   ] as const) {
     it(`has no result until an option settles ${JSON.stringify(text)}`, async () => {
       await assert.rejects(count(text), endsForGood("analysis_failed", option));

@@ -3,7 +3,7 @@
  * columns decide. If they cannot, there is a warning.
  */
 import type { Cell, ColumnProfile, Fit } from "./column-profile.ts";
-import { isDateName, readSerial } from "./date-serial.ts";
+import { dateNameLikelihood, readSerial } from "./date-serial.ts";
 import { dateOrderOf, type ColumnKind, type OptionNames, type TableOptions } from "./options.ts";
 import { shown, type TableWarning } from "./table-error.ts";
 import {
@@ -80,7 +80,7 @@ export function chooseTypes(
     const hasGaps = profile.valueCount < context.rowCount;
     const hasOwnType = Object.hasOwn(context.options.types ?? {}, name);
     const serial = kind === undefined ? serialDoubt(name, profile, context.nameOf) : undefined;
-    if (serial !== undefined) warn(serial, false);
+    if (serial !== undefined) warn(serial.message, serial.isAmbiguity);
     if (profile.cut !== undefined && !profile.hasMeasurement && !hasOwnType)
       warn(
         `has ${place(profile.cut)}, which has probably lost digits in a spreadsheet. Export the column again with all digits. If the value is right, set ${context.nameOf("types")} to number or text for it.`,
@@ -187,12 +187,17 @@ function doubtOf(
 /** For a column that is named like dates, or has some. */
 function serialDoubt(
   name: string,
-  { serial, fits }: ColumnProfile,
+  { serial, fits, hasText }: ColumnProfile,
   nameOf: OptionNames,
-): string | undefined {
+): TableWarning | undefined {
   const hasDates = fits.some(({ reading, hitCount }) => reading.kind === "date" && hitCount > 0);
-  if (serial === undefined || !(hasDates || isDateName(name))) return undefined;
-  return `has ${place(serial)}, which may be a spreadsheet's serial for the date ${readSerial(serial.text)?.text}. Set ${nameOf("types")} to date or number for it.`;
+  const likelihood = dateNameLikelihood(name);
+  if (serial === undefined || (!hasDates && likelihood === undefined)) return undefined;
+  return {
+    message: `has ${place(serial)}, which may be a spreadsheet's serial for the date ${readSerial(serial.text)?.text}. Set ${nameOf("types")} to date, number or text for it.`,
+    // A column with words, dates and numbers may have values of any kind, as in a list of settings.
+    isAmbiguity: likelihood === "likely" || (hasDates && !hasText),
+  };
 }
 
 /** For a column that is text although at least half of it is not. */

@@ -41,6 +41,8 @@ export class ColumnProfile {
   valueCount = 0;
   /** A number near the top that a spreadsheet may have written for a date. */
   serial: Cell | undefined;
+  /** A cell near the top fits no reading. */
+  hasText = false;
   /** The first number that a spreadsheet has probably cut. */
   cut: Cell | undefined;
   /** The column has a number such as `0.5` or `2E+03`, which no id is. */
@@ -87,6 +89,7 @@ export class ColumnProfile {
       if (before !== undefined && before !== value.text) this.ambiguous ??= { line, text };
       before = value.text;
     }
+    if (before === undefined && this.valueCount <= MISSES_MAX) this.hasText = true;
     const isSampled = this.valueCount <= MISSES_MAX || this.decorated !== undefined;
     if (before === undefined && isSampled && DECORATED_NUMBER.test(text)) {
       this.decorated ??= { line, text };
