@@ -20,9 +20,13 @@ export interface SheetText {
   readonly hasUnsavedFormulas: boolean;
   /** The first cell that would be a number with a decimal comma. */
   readonly commaCell: string | undefined;
+  /** The first cell such as `1,200`, unless another cell shows that commas separate thousands. */
+  readonly ambiguousCell: string | undefined;
 }
 
 const COMMA_NUMBER = /^-?\d[\d. ]*,\d+$/;
+const AMBIGUOUS_NUMBER = /^-?[1-9]\d{0,2},\d{3}$/;
+const GROUPED_NUMBER = /^-?[1-9]\d{0,2},\d{3}(?:(?:,\d{3})+|(?:,\d{3})*\.\d+)$/;
 /** About three million cells. */
 const XML_BYTES_MAX = 128 * 1024 * 1024;
 /** The value of a formula that gives text may be empty. */
@@ -52,12 +56,19 @@ serve(async ({ bytes, sheet, decimal }: WorkbookRequest): Promise<SheetText> => 
     throw new Refused("analysis_failed", `it has no sheet ${JSON.stringify(sheet)}, only ${names}`);
   }
   const rows = found.data.map((row) => row.map(cellText));
-  return {
-    csv: Papa.unparse(rows, { newline: "\n" }),
-    commaCell: rows
+  const firstCell = (pattern: RegExp): string | undefined =>
+    rows
       .values()
       .flatMap((row) => row)
-      .find((cell) => COMMA_NUMBER.test(cell)),
+      .find((cell) => pattern.test(cell));
+  const ambiguousCell = firstCell(AMBIGUOUS_NUMBER);
+  return {
+    csv: Papa.unparse(rows, { newline: "\n" }),
+    commaCell: firstCell(COMMA_NUMBER),
+    ambiguousCell:
+      ambiguousCell !== undefined && firstCell(GROUPED_NUMBER) === undefined
+        ? ambiguousCell
+        : undefined,
     name: found.sheet,
     others: filled.filter((one) => one !== found).map((one) => one.sheet),
     hasUnsavedFormulas,

@@ -61,7 +61,10 @@ async function sheetAsCsv(request: TableRequest): Promise<Omit<TableFile, "text"
     warnings.push({ message, isAmbiguity: true });
   }
   // Not detected as in CSV: a comma would then make thousands of the cell with the number 1.234.
-  if (request.options.decimal === undefined && read.commaCell !== undefined) {
+  if (request.options.decimal === undefined && read.ambiguousCell !== undefined) {
+    const message = `The workbook has the text ${shown(read.ambiguousCell)}, whose comma can separate decimals or thousands. Set ${request.nameOf("decimal")} to "," or ".".`;
+    warnings.push({ message, isAmbiguity: true });
+  } else if (request.options.decimal === undefined && read.commaCell !== undefined) {
     const message = `The workbook has the text ${shown(read.commaCell)}, whose comma is not read as a decimal separator. Set ${request.nameOf("decimal")} to "," or ".".`;
     warnings.push({ message, isAmbiguity: false });
   }

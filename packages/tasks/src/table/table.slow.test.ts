@@ -498,6 +498,18 @@ describe("a workbook", () => {
     assert.deepEqual([column(asked), asked.warnings], [[39.95, 1149.5], []]);
   });
 
+  it("is refused if the comma of a text cell can separate decimals or thousands", async () => {
+    const read = async (cells: readonly string[], csv: object = {}) => {
+      const data = [["price"], ...cells.map((cell) => [cell])];
+      const workbook = await writeExcelFile([{ sheet: "Prices", data }]).toBuffer();
+      return column(await analyse(workbook, { format: "xlsx", csv }));
+    };
+
+    await assert.rejects(read(["1,250", "7"]), refused(/"1,250".*csv.decimal/));
+    assert.deepEqual(await read(["1,250", "7"], { decimal: "," }), [1.25, 7]);
+    assert.deepEqual(await read(["1,250", "2,000.50"]), [1_250, 2_000.5]);
+  });
+
   it("shows errors, and refuses formulas without a value", async () => {
     const price = /<c r="B4".*?<\/c>/;
     const error = await changed((xml) => xml.replace(price, '<c r="B4" t="e"><v>#REF!</v></c>'));
