@@ -92,13 +92,19 @@ describe("readCrontab", () => {
   });
 
   it("names what it cannot take over, with its line", () => {
-    const { schedules, warnings } = readCrontab("@reboot /bin/start\nnonsense\n", USER);
+    const { schedules, warnings } = readCrontab("@reboot /bin/start\n", USER);
 
     assert.deepEqual(schedules, []);
-    assert.deepEqual(warnings, [
-      "line 1: @reboot has no time to run at; left out: /bin/start",
-      "line 2: expected five fields or a macro, and a command; left out: nonsense",
-    ]);
+    assert.deepEqual(warnings, ["line 1: @reboot has no time to run at; left out: /bin/start"]);
+  });
+
+  it("reports a line that it cannot read as a problem", () => {
+    const { problems } = readLines("0 3 * * * /opt/backup\n0 4 * * /opt/payouts\n", USER);
+
+    assert.deepEqual(
+      problems.map(({ line }) => line),
+      [2],
+    );
   });
 
   const doubts = {

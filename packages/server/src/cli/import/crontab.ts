@@ -4,6 +4,7 @@
  */
 import { cutText } from "../../base/cut-text.ts";
 import { DESCRIPTION_CHARACTERS_MAX } from "../../base/limits.ts";
+import type { FileProblem } from "../../config/definition-file.ts";
 import { withoutReferences, type ImportedSchedule } from "./imported-schedule.ts";
 
 export interface CrontabOptions {
@@ -23,6 +24,8 @@ export interface ReadCrontab {
   readonly lines: readonly CrontabLine[];
   /** What could not be taken over, with the line's number. */
   readonly warnings: readonly string[];
+  /** The lines that are neither an entry nor a variable. */
+  readonly problems: readonly Omit<FileProblem, "file">[];
 }
 
 const ENVIRONMENT = /^(?:"([^"]+)"|'([^']+)'|([A-Za-z_]\w*))\s*=(.*)$/s;
@@ -66,6 +69,7 @@ export function readCrontab(text: string, options: CrontabOptions): ReadCrontab 
   const hasZone = numbered.some((line) => line.text.startsWith("CRON_TZ"));
   const environment = new Map<string, string>();
   const lines: CrontabLine[] = [];
+  const problems: Omit<FileProblem, "file">[] = [];
   const told = new Set<string>();
   for (const { text: line, number } of numbered) {
     const warn = (message: string): void => {
@@ -84,7 +88,9 @@ export function readCrontab(text: string, options: CrontabOptions): ReadCrontab 
     }
     const entry = entryOf(line, isSystem);
     if (entry === undefined) {
-      warn(`expected five fields or a macro, and a command; left out: ${line}`);
+      const expected = `five fields or a macro, ${isSystem ? "a user, " : ""}and a command`;
+      const message = `Expected ${expected}. Correct the line, or make it a comment with #.`;
+      problems.push({ line: number, column: 1, message });
     } else if (entry.cron.toLowerCase() === "@reboot") {
       warn(`@reboot has no time to run at; left out: ${entry.command}`);
     } else {
@@ -96,7 +102,7 @@ export function readCrontab(text: string, options: CrontabOptions): ReadCrontab 
       });
     }
   }
-  return { lines, warnings };
+  return { lines, warnings, problems };
 }
 
 interface Entry {

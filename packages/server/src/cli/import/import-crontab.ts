@@ -32,8 +32,10 @@ export async function importCrontab(file: string, flags: CrontabFlags): Promise<
   checkSource(source);
   const absolute = path.resolve(file);
   const isSystem = flags.system ?? (/\/etc\/crontab$|\/cron\.d\//.test(absolute) || undefined);
-  const { lines, warnings } = readCrontab(await readText(file), { isSystem, prefix });
+  const { lines, warnings, problems } = readCrontab(await readText(file), { isSystem, prefix });
   for (const warning of warnings) warn(warning);
+  // An import without such a line would look complete, and `--prune` would delete the line's schedule.
+  refuseProblems(problems.map((problem) => ({ file, ...problem })));
   if (lines.length === 0) note(`${file} has no lines to import.`);
   const fileTag = fileTagOf(file === STDIN ? file : `${hostname()}:${absolute}`);
   const plan = (present: readonly Present[]): Plan => {

@@ -255,6 +255,14 @@ describe("files", () => {
     );
   });
 
+  it("of cron are refused if a line cannot be read", async (t) => {
+    const baton = inFolder(t, { typo: "0 3 29 2 * backup\n0 4 29 2 payouts\n" });
+
+    const { stderr } = await baton("import crontab typo");
+
+    assert.match(stderr, /1 problem, nothing was changed.\ntypo:2:1: Expected five fields/);
+  });
+
   it("of Kubernetes give the schedules that they can, and name the others", async (t) => {
     const cronJob = (name: string, more: string, container = "") =>
       `kind: CronJob\nmetadata: { name: ${name} }\nspec:\n  schedule: "* * * * *"\n  ${more}\n  jobTemplate: { spec: { template: { spec: { containers: [{ image: "a:1"${container} }] } } } }\n`;
