@@ -13,6 +13,7 @@ import { run } from "../../test/exercise-task.ts";
 import { endsForGood } from "../../test/refusals.ts";
 import { temporaryFolder } from "../../test/temporary-folder.ts";
 import { dataAnalysisTask } from "../data-analysis.ts";
+import { readTable } from "../table.ts";
 import { TableError } from "./table-error.ts";
 import { openTableFile } from "./table-file.ts";
 import { profileTable, readValues } from "./table.ts";
@@ -248,13 +249,9 @@ describe("values of a table", () => {
       ["", [], /no header and no rows/, { hasHeader: false }],
       ["name,n", [], /has no rows/, { hasHeader: true }],
       ["name,n\nTotal,0", [], /has no rows/, { skipLastRows: 1 }],
-      ["ordered_on\n46037", [46_037], /"46037" on line 2.* 2026-01-15.*csv.types/],
-      ["n;Lieferdatum\n1;46037,5", [46_037.5], /2026-01-15 12:00:00/],
-      [
-        "dueDate\n2026-01-14\n46037\n46038",
-        ["2026-01-14", "46037", "46038"],
-        /2026-01-15.*csv.types/,
-      ],
+      ["response_time\n46037", [46_037], /"46037" on line 2.* 2026-01-15.*csv.types/],
+      ["n,sales_to_date\n1,46037", [46_037], /2026-01-15.*csv.types/],
+      ["n,value\n1,2026-01-14\n2,46037\n3,red", ["2026-01-14", "46037", "red"], /2026-01-15/],
       ["x\n46037\n2026-01-16", ["2026-01-15", "2026-01-16"], undefined, { types: { x: "date" } }],
       ["x\n46037.4375", ["2026-01-15T10:30:00"], undefined, { types: { x: "date" } }],
       ["date\n46037", [46_037], undefined, { types: { date: "number" } }],
@@ -286,6 +283,10 @@ describe("values of a table", () => {
     ["Report,,\nFrom,2026-01-01,\nname,n,price\na,1,2.5", /header on line 3/],
     ["item,n\na,1\nb,2\n,3", /Line 4 .* total/],
     ['price,tags\n1.5,"1,2"', /"1,2" on line 2.*csv.types/],
+    ["ordered_on\n46037", /"46037" on line 2.* 2026-01-15.*csv.types/],
+    ["n;Lieferdatum\n1;46037,5", /2026-01-15 12:00:00/],
+    ["dueDate\n2026-01-14\n46037\n46038", /2026-01-15.*csv.types/],
+    ["n,x\n1,2026-01-14\n2,46037", /2026-01-15.*csv.types/],
     ["code\n12E3\n1234", /"12E3" on line 2.*csv.types/],
     ["id,weight\ntext,[kg]\nA,7", /Line 2 may be a row of units/],
     ["item;n\na;1\nb;2\nGesamtergebnis;3\nSource: x;", /Line 4 .* total.* to 2 /],
@@ -416,16 +417,38 @@ describe("a large table", () => {
 
 describe("a long number that a spreadsheet has cut", () => {
   for (const cell of ["4.00638E+12", "4,00638E+12", "5E+11"]) {
-    it(`gets a warning: ${cell}`, async () => {
+    it(`is refused until its column has a type: ${cell}`, async () => {
       const text = `name;ean\nnut;4006381333931\nbolt;${cell}\n`;
       const warningsOf = async (types: object) =>
-        (await analyse(text, { csv: { types } })).warnings.join("\n");
+        (await analyse(text, { csv: { types } })).warnings;
 
-      assert.match(await warningsOf({}), /line 3, .*lost digits/);
-      assert.match(await warningsOf({ ean: "text" }), /lost digits/);
-      assert.equal(await warningsOf({ ean: "number" }), "");
+      await assert.rejects(analyse(text), refused(/line 3, .*lost digits.*csv.types/));
+      assert.deepEqual(await warningsOf({ ean: "text" }), []);
+      assert.deepEqual(await warningsOf({ ean: "number" }), []);
     });
   }
+
+  it("is refused far down in a column of text", async () => {
+    const text = `n,id\n${lines(20_000, (index) => `${index},A${index}`)}7,4.00638E+12\n`;
+
+    await assert.rejects(analyse(text), refused(/lost digits/));
+  });
+
+  it("is refused in a column that the caller keeps as text, such as that of a job's key", async () => {
+    const { warnings } = await readTable({
+      format: "csv",
+      bytes: () => [Buffer.from("n,key\n1,4006381333931\n2,4.00638E+12\n")],
+      options: {},
+      nameOf: String,
+      textColumns: () => ["key"],
+      signal: new AbortController().signal,
+    });
+
+    assert.deepEqual(
+      warnings.map(({ isAmbiguity }) => isAmbiguity),
+      [true],
+    );
+  });
 });
 
 describe("a workbook", () => {
@@ -473,6 +496,18 @@ describe("a workbook", () => {
 
     assert.match(warnings.join("\n"), /"39,95".*csv.decimal/);
     assert.deepEqual([column(asked), asked.warnings], [[39.95, 1149.5], []]);
+  });
+
+  it("is refused if the comma of a text cell can separate decimals or thousands", async () => {
+    const read = async (cells: readonly string[], csv: object = {}) => {
+      const data = [["price"], ...cells.map((cell) => [cell])];
+      const workbook = await writeExcelFile([{ sheet: "Prices", data }]).toBuffer();
+      return column(await analyse(workbook, { format: "xlsx", csv }));
+    };
+
+    await assert.rejects(read(["1,250", "7"]), refused(/"1,250".*csv.decimal/));
+    assert.deepEqual(await read(["1,250", "7"], { decimal: "," }), [1.25, 7]);
+    assert.deepEqual(await read(["1,250", "2,000.50"]), [1_250, 2_000.5]);
   });
 
   it("shows errors, and refuses formulas without a value", async () => {
