@@ -2458,25 +2458,27 @@ func (*DeleteJobResponse) Descriptor() ([]byte, []int) {
 	return file_baton_v1_job_proto_rawDescGZIP(), []int{32}
 }
 
-// All given conditions must hold.
+// All given conditions must hold. A change refuses an empty string, and a read takes it as absent.
 type JobFilter struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Any of these.
 	States        []string               `protobuf:"bytes,1,rep,name=states,proto3" json:"states,omitempty"`
-	Queue         string                 `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
-	Task          string                 `protobuf:"bytes,3,opt,name=task,proto3" json:"task,omitempty"`
-	Tag           string                 `protobuf:"bytes,4,opt,name=tag,proto3" json:"tag,omitempty"`
+	Queue         *string                `protobuf:"bytes,2,opt,name=queue,proto3,oneof" json:"queue,omitempty"`
+	Task          *string                `protobuf:"bytes,3,opt,name=task,proto3,oneof" json:"task,omitempty"`
+	Tag           *string                `protobuf:"bytes,4,opt,name=tag,proto3,oneof" json:"tag,omitempty"`
 	CreatedAfter  *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=created_after,json=createdAfter,proto3" json:"created_after,omitempty"`
 	CreatedBefore *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=created_before,json=createdBefore,proto3" json:"created_before,omitempty"`
 	// Any of these, at most 10,000.
 	JobIds []string `protobuf:"bytes,7,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
 	// Code of the latest error, or the fingerprint of an error group.
-	ErrorCode string `protobuf:"bytes,8,opt,name=error_code,json=errorCode,proto3" json:"error_code,omitempty"`
+	ErrorCode *string `protobuf:"bytes,8,opt,name=error_code,json=errorCode,proto3,oneof" json:"error_code,omitempty"`
 	// Of finished jobs.
 	FinishedAfter  *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=finished_after,json=finishedAfter,proto3" json:"finished_after,omitempty"`
 	FinishedBefore *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=finished_before,json=finishedBefore,proto3" json:"finished_before,omitempty"`
 	// The first characters of the id, at least 8. Servers of schema 0075 and before ignore it.
-	IdPrefix      *string `protobuf:"bytes,11,opt,name=id_prefix,json=idPrefix,proto3,oneof" json:"id_prefix,omitempty"`
+	IdPrefix *string `protobuf:"bytes,11,opt,name=id_prefix,json=idPrefix,proto3,oneof" json:"id_prefix,omitempty"`
+	// A change refuses a filter without conditions, unless this is true. Conditions still apply, and reads ignore it.
+	All           *bool `protobuf:"varint,12,opt,name=all,proto3,oneof" json:"all,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2519,22 +2521,22 @@ func (x *JobFilter) GetStates() []string {
 }
 
 func (x *JobFilter) GetQueue() string {
-	if x != nil {
-		return x.Queue
+	if x != nil && x.Queue != nil {
+		return *x.Queue
 	}
 	return ""
 }
 
 func (x *JobFilter) GetTask() string {
-	if x != nil {
-		return x.Task
+	if x != nil && x.Task != nil {
+		return *x.Task
 	}
 	return ""
 }
 
 func (x *JobFilter) GetTag() string {
-	if x != nil {
-		return x.Tag
+	if x != nil && x.Tag != nil {
+		return *x.Tag
 	}
 	return ""
 }
@@ -2561,8 +2563,8 @@ func (x *JobFilter) GetJobIds() []string {
 }
 
 func (x *JobFilter) GetErrorCode() string {
-	if x != nil {
-		return x.ErrorCode
+	if x != nil && x.ErrorCode != nil {
+		return *x.ErrorCode
 	}
 	return ""
 }
@@ -2586,6 +2588,13 @@ func (x *JobFilter) GetIdPrefix() string {
 		return *x.IdPrefix
 	}
 	return ""
+}
+
+func (x *JobFilter) GetAll() bool {
+	if x != nil && x.All != nil {
+		return *x.All
+	}
+	return false
 }
 
 type CountJobsRequest struct {
@@ -4353,23 +4362,29 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"\x11ChangeJobResponse\")\n" +
 	"\x10DeleteJobRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\"\x13\n" +
-	"\x11DeleteJobResponse\"\xd3\x03\n" +
+	"\x11DeleteJobResponse\"\xb0\x04\n" +
 	"\tJobFilter\x12\x16\n" +
-	"\x06states\x18\x01 \x03(\tR\x06states\x12\x14\n" +
-	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x12\n" +
-	"\x04task\x18\x03 \x01(\tR\x04task\x12\x10\n" +
-	"\x03tag\x18\x04 \x01(\tR\x03tag\x12?\n" +
+	"\x06states\x18\x01 \x03(\tR\x06states\x12\x19\n" +
+	"\x05queue\x18\x02 \x01(\tH\x00R\x05queue\x88\x01\x01\x12\x17\n" +
+	"\x04task\x18\x03 \x01(\tH\x01R\x04task\x88\x01\x01\x12\x15\n" +
+	"\x03tag\x18\x04 \x01(\tH\x02R\x03tag\x88\x01\x01\x12?\n" +
 	"\rcreated_after\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\fcreatedAfter\x12A\n" +
 	"\x0ecreated_before\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\rcreatedBefore\x12\x17\n" +
-	"\ajob_ids\x18\a \x03(\tR\x06jobIds\x12\x1d\n" +
+	"\ajob_ids\x18\a \x03(\tR\x06jobIds\x12\"\n" +
 	"\n" +
-	"error_code\x18\b \x01(\tR\terrorCode\x12A\n" +
+	"error_code\x18\b \x01(\tH\x03R\terrorCode\x88\x01\x01\x12A\n" +
 	"\x0efinished_after\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\rfinishedAfter\x12C\n" +
 	"\x0ffinished_before\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\x0efinishedBefore\x12 \n" +
-	"\tid_prefix\x18\v \x01(\tH\x00R\bidPrefix\x88\x01\x01B\f\n" +
+	"\tid_prefix\x18\v \x01(\tH\x04R\bidPrefix\x88\x01\x01\x12\x15\n" +
+	"\x03all\x18\f \x01(\bH\x05R\x03all\x88\x01\x01B\b\n" +
+	"\x06_queueB\a\n" +
+	"\x05_taskB\x06\n" +
+	"\x04_tagB\r\n" +
+	"\v_error_codeB\f\n" +
 	"\n" +
-	"_id_prefix\"?\n" +
+	"_id_prefixB\x06\n" +
+	"\x04_all\"?\n" +
 	"\x10CountJobsRequest\x12+\n" +
 	"\x06filter\x18\x01 \x01(\v2\x13.baton.v1.JobFilterR\x06filter\"`\n" +
 	"\x11CountJobsResponse\x12,\n" +

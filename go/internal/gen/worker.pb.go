@@ -1276,8 +1276,10 @@ type TaskDefinition struct {
 	// See JobSpec. With either field, the worker must stop unless Welcome.features has retention.
 	RetentionMs     *int64 `protobuf:"varint,19,opt,name=retention_ms,json=retentionMs,proto3,oneof" json:"retention_ms,omitempty"`
 	DeadRetentionMs *int64 `protobuf:"varint,20,opt,name=dead_retention_ms,json=deadRetentionMs,proto3,oneof" json:"dead_retention_ms,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// In TaskService.Put: an empty list of limits deletes the task's limits. Otherwise such a call keeps them.
+	ClearsLimits  *bool `protobuf:"varint,21,opt,name=clears_limits,json=clearsLimits,proto3,oneof" json:"clears_limits,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TaskDefinition) Reset() {
@@ -1450,6 +1452,13 @@ func (x *TaskDefinition) GetDeadRetentionMs() int64 {
 	return 0
 }
 
+func (x *TaskDefinition) GetClearsLimits() bool {
+	if x != nil && x.ClearsLimits != nil {
+		return *x.ClearsLimits
+	}
+	return false
+}
+
 type TaskBatch struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The most items in a batch, 1 to 1,000.
@@ -1520,9 +1529,9 @@ type Welcome struct {
 	HeartbeatIntervalMs int64                  `protobuf:"varint,3,opt,name=heartbeat_interval_ms,json=heartbeatIntervalMs,proto3" json:"heartbeat_interval_ms,omitempty"`
 	// Of Hello.held: attempts that are this worker's no more. It must abandon them.
 	Stale []*AttemptRef `protobuf:"bytes,4,rep,name=stale,proto3" json:"stale,omitempty"`
-	// Largest message that the server takes, in bytes. 0: unknown, take 4 MiB.
+	// Largest message that the server takes, in bytes. Never 0.
 	MessageBytesMax int64 `protobuf:"varint,5,opt,name=message_bytes_max,json=messageBytesMax,proto3" json:"message_bytes_max,omitempty"`
-	// Largest result that the server takes, in bytes. 0: unknown, take 1 MiB.
+	// Largest result that the server takes, in bytes. Never 0.
 	PayloadBytesMax int64 `protobuf:"varint,6,opt,name=payload_bytes_max,json=payloadBytesMax,proto3" json:"payload_bytes_max,omitempty"`
 	// How often to send a heartbeat while the worker holds nothing. 0: as often as at any time.
 	IdleHeartbeatIntervalMs int64 `protobuf:"varint,7,opt,name=idle_heartbeat_interval_ms,json=idleHeartbeatIntervalMs,proto3" json:"idle_heartbeat_interval_ms,omitempty"`
@@ -3762,7 +3771,7 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"=\n" +
 	"\x11AutomaticPrefetch\x12(\n" +
-	"\x04lost\x18\x01 \x03(\v2\x14.baton.v1.AttemptRefR\x04lost\"\x92\b\n" +
+	"\x04lost\x18\x01 \x03(\v2\x14.baton.v1.AttemptRefR\x04lost\"\xce\b\n" +
 	"\x0eTaskDefinition\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12&\n" +
@@ -3789,7 +3798,8 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"\x10has_failure_hook\x18\x12 \x01(\bH\bR\x0ehasFailureHook\x88\x01\x01\x12&\n" +
 	"\fretention_ms\x18\x13 \x01(\x03H\tR\vretentionMs\x88\x01\x01\x12/\n" +
 	"\x11dead_retention_ms\x18\x14 \x01(\x03H\n" +
-	"R\x0fdeadRetentionMs\x88\x01\x01B\x0f\n" +
+	"R\x0fdeadRetentionMs\x88\x01\x01\x12(\n" +
+	"\rclears_limits\x18\x15 \x01(\bH\vR\fclearsLimits\x88\x01\x01B\x0f\n" +
 	"\r_max_attemptsB\x15\n" +
 	"\x13_attempt_timeout_msB\x13\n" +
 	"\x11_queue_timeout_msB\x0e\n" +
@@ -3800,7 +3810,8 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"\v_idempotentB\x13\n" +
 	"\x11_has_failure_hookB\x0f\n" +
 	"\r_retention_msB\x14\n" +
-	"\x12_dead_retention_ms\"W\n" +
+	"\x12_dead_retention_msB\x10\n" +
+	"\x0e_clears_limits\"W\n" +
 	"\tTaskBatch\x12\x12\n" +
 	"\x04size\x18\x01 \x01(\x05R\x04size\x12\x17\n" +
 	"\await_ms\x18\x02 \x01(\x05R\x06waitMs\x12\x15\n" +

@@ -5814,7 +5814,7 @@ type ChangeRunsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// retry, cancel, pause, resume.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	// Required. An empty one matches every run.
+	// It needs a condition or all, except in a dry run.
 	Filter *RunFilter `protobuf:"bytes,2,opt,name=filter,proto3" json:"filter,omitempty"`
 	Reason string     `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Lists and counts the runs, and changes nothing.
@@ -5996,17 +5996,17 @@ func (x *MoveRunsRequest) GetCursor() string {
 	return ""
 }
 
-// All given conditions must match.
+// All given conditions must match. A change refuses an empty string, and a read takes it as absent.
 type RunFilter struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Workflow      string                 `protobuf:"bytes,1,opt,name=workflow,proto3" json:"workflow,omitempty"`
+	Workflow      *string                `protobuf:"bytes,1,opt,name=workflow,proto3,oneof" json:"workflow,omitempty"`
 	States        []string               `protobuf:"bytes,2,rep,name=states,proto3" json:"states,omitempty"`
-	CorrelationId string                 `protobuf:"bytes,3,opt,name=correlation_id,json=correlationId,proto3" json:"correlation_id,omitempty"`
-	Tag           string                 `protobuf:"bytes,4,opt,name=tag,proto3" json:"tag,omitempty"`
-	ParentId      string                 `protobuf:"bytes,5,opt,name=parent_id,json=parentId,proto3" json:"parent_id,omitempty"`
+	CorrelationId *string                `protobuf:"bytes,3,opt,name=correlation_id,json=correlationId,proto3,oneof" json:"correlation_id,omitempty"`
+	Tag           *string                `protobuf:"bytes,4,opt,name=tag,proto3,oneof" json:"tag,omitempty"`
+	ParentId      *string                `protobuf:"bytes,5,opt,name=parent_id,json=parentId,proto3,oneof" json:"parent_id,omitempty"`
 	RunIds        []string               `protobuf:"bytes,6,rep,name=run_ids,json=runIds,proto3" json:"run_ids,omitempty"`
 	// Runs with an unrepaired dead step that has this error code or fingerprint.
-	ErrorCode      string                 `protobuf:"bytes,7,opt,name=error_code,json=errorCode,proto3" json:"error_code,omitempty"`
+	ErrorCode      *string                `protobuf:"bytes,7,opt,name=error_code,json=errorCode,proto3,oneof" json:"error_code,omitempty"`
 	CreatedAfter   *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=created_after,json=createdAfter,proto3" json:"created_after,omitempty"`
 	CreatedBefore  *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=created_before,json=createdBefore,proto3" json:"created_before,omitempty"`
 	FinishedAfter  *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=finished_after,json=finishedAfter,proto3" json:"finished_after,omitempty"`
@@ -6017,6 +6017,8 @@ type RunFilter struct {
 	Activity *string `protobuf:"bytes,13,opt,name=activity,proto3,oneof" json:"activity,omitempty"`
 	// Unfinished runs that are pinned to this code version.
 	PinnedVersion *string `protobuf:"bytes,14,opt,name=pinned_version,json=pinnedVersion,proto3,oneof" json:"pinned_version,omitempty"`
+	// ChangeMany refuses a filter without conditions, unless this is true. Conditions still apply, and other calls ignore it.
+	All           *bool `protobuf:"varint,15,opt,name=all,proto3,oneof" json:"all,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6052,8 +6054,8 @@ func (*RunFilter) Descriptor() ([]byte, []int) {
 }
 
 func (x *RunFilter) GetWorkflow() string {
-	if x != nil {
-		return x.Workflow
+	if x != nil && x.Workflow != nil {
+		return *x.Workflow
 	}
 	return ""
 }
@@ -6066,22 +6068,22 @@ func (x *RunFilter) GetStates() []string {
 }
 
 func (x *RunFilter) GetCorrelationId() string {
-	if x != nil {
-		return x.CorrelationId
+	if x != nil && x.CorrelationId != nil {
+		return *x.CorrelationId
 	}
 	return ""
 }
 
 func (x *RunFilter) GetTag() string {
-	if x != nil {
-		return x.Tag
+	if x != nil && x.Tag != nil {
+		return *x.Tag
 	}
 	return ""
 }
 
 func (x *RunFilter) GetParentId() string {
-	if x != nil {
-		return x.ParentId
+	if x != nil && x.ParentId != nil {
+		return *x.ParentId
 	}
 	return ""
 }
@@ -6094,8 +6096,8 @@ func (x *RunFilter) GetRunIds() []string {
 }
 
 func (x *RunFilter) GetErrorCode() string {
-	if x != nil {
-		return x.ErrorCode
+	if x != nil && x.ErrorCode != nil {
+		return *x.ErrorCode
 	}
 	return ""
 }
@@ -6147,6 +6149,13 @@ func (x *RunFilter) GetPinnedVersion() string {
 		return *x.PinnedVersion
 	}
 	return ""
+}
+
+func (x *RunFilter) GetAll() bool {
+	if x != nil && x.All != nil {
+		return *x.All
+	}
+	return false
 }
 
 type CountRunsRequest struct {
@@ -7716,27 +7725,35 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"is_dry_run\x18\x03 \x01(\bR\bisDryRun\x12\x19\n" +
 	"\x05limit\x18\x04 \x01(\x05H\x00R\x05limit\x88\x01\x01\x12\x16\n" +
 	"\x06cursor\x18\x05 \x01(\tR\x06cursorB\b\n" +
-	"\x06_limit\"\x85\x05\n" +
-	"\tRunFilter\x12\x1a\n" +
-	"\bworkflow\x18\x01 \x01(\tR\bworkflow\x12\x16\n" +
-	"\x06states\x18\x02 \x03(\tR\x06states\x12%\n" +
-	"\x0ecorrelation_id\x18\x03 \x01(\tR\rcorrelationId\x12\x10\n" +
-	"\x03tag\x18\x04 \x01(\tR\x03tag\x12\x1b\n" +
-	"\tparent_id\x18\x05 \x01(\tR\bparentId\x12\x17\n" +
-	"\arun_ids\x18\x06 \x03(\tR\x06runIds\x12\x1d\n" +
+	"\x06_limit\"\x82\x06\n" +
+	"\tRunFilter\x12\x1f\n" +
+	"\bworkflow\x18\x01 \x01(\tH\x00R\bworkflow\x88\x01\x01\x12\x16\n" +
+	"\x06states\x18\x02 \x03(\tR\x06states\x12*\n" +
+	"\x0ecorrelation_id\x18\x03 \x01(\tH\x01R\rcorrelationId\x88\x01\x01\x12\x15\n" +
+	"\x03tag\x18\x04 \x01(\tH\x02R\x03tag\x88\x01\x01\x12 \n" +
+	"\tparent_id\x18\x05 \x01(\tH\x03R\bparentId\x88\x01\x01\x12\x17\n" +
+	"\arun_ids\x18\x06 \x03(\tR\x06runIds\x12\"\n" +
 	"\n" +
-	"error_code\x18\a \x01(\tR\terrorCode\x12?\n" +
+	"error_code\x18\a \x01(\tH\x04R\terrorCode\x88\x01\x01\x12?\n" +
 	"\rcreated_after\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\fcreatedAfter\x12A\n" +
 	"\x0ecreated_before\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\rcreatedBefore\x12A\n" +
 	"\x0efinished_after\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\rfinishedAfter\x12C\n" +
 	"\x0ffinished_before\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\x0efinishedBefore\x12*\n" +
-	"\x0ehas_unresolved\x18\f \x01(\bH\x00R\rhasUnresolved\x88\x01\x01\x12\x1f\n" +
-	"\bactivity\x18\r \x01(\tH\x01R\bactivity\x88\x01\x01\x12*\n" +
-	"\x0epinned_version\x18\x0e \x01(\tH\x02R\rpinnedVersion\x88\x01\x01B\x11\n" +
+	"\x0ehas_unresolved\x18\f \x01(\bH\x05R\rhasUnresolved\x88\x01\x01\x12\x1f\n" +
+	"\bactivity\x18\r \x01(\tH\x06R\bactivity\x88\x01\x01\x12*\n" +
+	"\x0epinned_version\x18\x0e \x01(\tH\aR\rpinnedVersion\x88\x01\x01\x12\x15\n" +
+	"\x03all\x18\x0f \x01(\bH\bR\x03all\x88\x01\x01B\v\n" +
+	"\t_workflowB\x11\n" +
+	"\x0f_correlation_idB\x06\n" +
+	"\x04_tagB\f\n" +
+	"\n" +
+	"_parent_idB\r\n" +
+	"\v_error_codeB\x11\n" +
 	"\x0f_has_unresolvedB\v\n" +
 	"\t_activityB\x11\n" +
-	"\x0f_pinned_version\"?\n" +
+	"\x0f_pinned_versionB\x06\n" +
+	"\x04_all\"?\n" +
 	"\x10CountRunsRequest\x12+\n" +
 	"\x06filter\x18\x01 \x01(\v2\x13.baton.v1.RunFilterR\x06filter\"\xd1\x01\n" +
 	"\tRunCounts\x120\n" +

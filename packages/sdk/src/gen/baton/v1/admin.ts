@@ -3151,7 +3151,7 @@ export const TaskServiceDefinition = {
   name: "TaskService",
   fullName: "baton.v1.TaskService",
   methods: {
-    /** Creates or replaces a definition. */
+    /** Creates or replaces a definition. One without limits keeps those of the task, unless it has clears_limits. */
     put: {
       name: "Put",
       requestType: TaskDefinition as typeof TaskDefinition,
@@ -3190,7 +3190,7 @@ export const TaskServiceDefinition = {
 
 export type TaskServiceService = typeof TaskServiceService;
 export const TaskServiceService = {
-  /** Creates or replaces a definition. */
+  /** Creates or replaces a definition. One without limits keeps those of the task, unless it has clears_limits. */
   put: {
     path: "/baton.v1.TaskService/Put" as const,
     requestStream: false as const,
@@ -3231,7 +3231,7 @@ export const TaskServiceService = {
 } as const;
 
 export interface TaskServiceServer extends UntypedServiceImplementation {
-  /** Creates or replaces a definition. */
+  /** Creates or replaces a definition. One without limits keeps those of the task, unless it has clears_limits. */
   put: handleUnaryCall<TaskDefinition, TaskDefinition>;
   get: handleUnaryCall<GetTaskRequest, TaskDefinition>;
   list: handleUnaryCall<ListTasksRequest, ListTasksResponse>;
@@ -3240,7 +3240,7 @@ export interface TaskServiceServer extends UntypedServiceImplementation {
 }
 
 export interface TaskServiceClient extends Client {
-  /** Creates or replaces a definition. */
+  /** Creates or replaces a definition. One without limits keeps those of the task, unless it has clears_limits. */
   put(
     request: TaskDefinition,
     callback: (error: ServiceError | null, response: TaskDefinition) => void,

@@ -24,7 +24,7 @@ import { JobChange, JobFilter } from "./job.ts";
 export interface BeginBulkChangeRequest {
   /** cancel, redrive, change or delete. */
   kind: string;
-  /** Required. An empty filter matches every job. */
+  /** It needs a condition, or all. */
   filter:
     | JobFilter
     | undefined;

@@ -463,13 +463,13 @@ export interface DeleteJobRequest {
 export interface DeleteJobResponse {
 }
 
-/** All given conditions must hold. */
+/** All given conditions must hold. A change refuses an empty string, and a read takes it as absent. */
 export interface JobFilter {
   /** Any of these. */
   states: string[];
-  queue: string;
-  task: string;
-  tag: string;
+  queue?: string | undefined;
+  task?: string | undefined;
+  tag?: string | undefined;
   createdAfter: Date | undefined;
   createdBefore:
     | Date
@@ -477,14 +477,20 @@ export interface JobFilter {
   /** Any of these, at most 10,000. */
   jobIds: string[];
   /** Code of the latest error, or the fingerprint of an error group. */
-  errorCode: string;
+  errorCode?:
+    | string
+    | undefined;
   /** Of finished jobs. */
   finishedAfter: Date | undefined;
   finishedBefore:
     | Date
     | undefined;
   /** The first characters of the id, at least 8. Servers of schema 0075 and before ignore it. */
-  idPrefix?: string | undefined;
+  idPrefix?:
+    | string
+    | undefined;
+  /** A change refuses a filter without conditions, unless this is true. Conditions still apply, and reads ignore it. */
+  all?: boolean | undefined;
 }
 
 export interface CountJobsRequest {
@@ -4111,16 +4117,17 @@ export const DeleteJobResponse: MessageFns<DeleteJobResponse> = {
 function createBaseJobFilter(): JobFilter {
   return {
     states: [],
-    queue: "",
-    task: "",
-    tag: "",
+    queue: undefined,
+    task: undefined,
+    tag: undefined,
     createdAfter: undefined,
     createdBefore: undefined,
     jobIds: [],
-    errorCode: "",
+    errorCode: undefined,
     finishedAfter: undefined,
     finishedBefore: undefined,
     idPrefix: undefined,
+    all: undefined,
   };
 }
 
@@ -4129,13 +4136,13 @@ export const JobFilter: MessageFns<JobFilter> = {
     for (const v of message.states ?? []) {
       writer.uint32(10).string(v!);
     }
-    if (message.queue !== "") {
+    if (message.queue !== undefined) {
       writer.uint32(18).string(message.queue);
     }
-    if (message.task !== "") {
+    if (message.task !== undefined) {
       writer.uint32(26).string(message.task);
     }
-    if (message.tag !== "") {
+    if (message.tag !== undefined) {
       writer.uint32(34).string(message.tag);
     }
     if (message.createdAfter !== undefined) {
@@ -4147,7 +4154,7 @@ export const JobFilter: MessageFns<JobFilter> = {
     for (const v of message.jobIds ?? []) {
       writer.uint32(58).string(v!);
     }
-    if (message.errorCode !== "") {
+    if (message.errorCode !== undefined) {
       writer.uint32(66).string(message.errorCode);
     }
     if (message.finishedAfter !== undefined) {
@@ -4158,6 +4165,9 @@ export const JobFilter: MessageFns<JobFilter> = {
     }
     if (message.idPrefix !== undefined) {
       writer.uint32(90).string(message.idPrefix);
+    }
+    if (message.all !== undefined) {
+      writer.uint32(96).bool(message.all);
     }
     return writer;
   },
@@ -4263,6 +4273,14 @@ export const JobFilter: MessageFns<JobFilter> = {
             message.idPrefix = reader.string();
             continue;
           }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.all = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4281,16 +4299,17 @@ export const JobFilter: MessageFns<JobFilter> = {
   fromPartial<I extends Exact<DeepPartial<JobFilter>, I>>(object: I): JobFilter {
     const message = createBaseJobFilter();
     message.states = object.states?.map((e) => e) || [];
-    message.queue = object.queue ?? "";
-    message.task = object.task ?? "";
-    message.tag = object.tag ?? "";
+    message.queue = object.queue ?? undefined;
+    message.task = object.task ?? undefined;
+    message.tag = object.tag ?? undefined;
     message.createdAfter = object.createdAfter ?? undefined;
     message.createdBefore = object.createdBefore ?? undefined;
     message.jobIds = object.jobIds?.map((e) => e) || [];
-    message.errorCode = object.errorCode ?? "";
+    message.errorCode = object.errorCode ?? undefined;
     message.finishedAfter = object.finishedAfter ?? undefined;
     message.finishedBefore = object.finishedBefore ?? undefined;
     message.idPrefix = object.idPrefix ?? undefined;
+    message.all = object.all ?? undefined;
     return message;
   },
 };

@@ -271,7 +271,11 @@ export interface TaskDefinition {
     | undefined;
   /** See JobSpec. With either field, the worker must stop unless Welcome.features has retention. */
   retentionMs?: number | undefined;
-  deadRetentionMs?: number | undefined;
+  deadRetentionMs?:
+    | number
+    | undefined;
+  /** In TaskService.Put: an empty list of limits deletes the task's limits. Otherwise such a call keeps them. */
+  clearsLimits?: boolean | undefined;
 }
 
 export interface TaskBatch {
@@ -289,9 +293,9 @@ export interface Welcome {
   heartbeatIntervalMs: number;
   /** Of Hello.held: attempts that are this worker's no more. It must abandon them. */
   stale: AttemptRef[];
-  /** Largest message that the server takes, in bytes. 0: unknown, take 4 MiB. */
+  /** Largest message that the server takes, in bytes. Never 0. */
   messageBytesMax: number;
-  /** Largest result that the server takes, in bytes. 0: unknown, take 1 MiB. */
+  /** Largest result that the server takes, in bytes. Never 0. */
   payloadBytesMax: number;
   /** How often to send a heartbeat while the worker holds nothing. 0: as often as at any time. */
   idleHeartbeatIntervalMs: number;
@@ -2382,6 +2386,7 @@ function createBaseTaskDefinition(): TaskDefinition {
     hasFailureHook: undefined,
     retentionMs: undefined,
     deadRetentionMs: undefined,
+    clearsLimits: undefined,
   };
 }
 
@@ -2446,6 +2451,9 @@ export const TaskDefinition: MessageFns<TaskDefinition> = {
     }
     if (message.deadRetentionMs !== undefined) {
       writer.uint32(160).int64(message.deadRetentionMs);
+    }
+    if (message.clearsLimits !== undefined) {
+      writer.uint32(168).bool(message.clearsLimits);
     }
     return writer;
   },
@@ -2623,6 +2631,14 @@ export const TaskDefinition: MessageFns<TaskDefinition> = {
             message.deadRetentionMs = longToNumber(reader.int64());
             continue;
           }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.clearsLimits = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2664,6 +2680,7 @@ export const TaskDefinition: MessageFns<TaskDefinition> = {
     message.hasFailureHook = object.hasFailureHook ?? undefined;
     message.retentionMs = object.retentionMs ?? undefined;
     message.deadRetentionMs = object.deadRetentionMs ?? undefined;
+    message.clearsLimits = object.clearsLimits ?? undefined;
     return message;
   },
 };

@@ -933,7 +933,7 @@ export interface RunHistoryEntry {
 export interface ChangeRunsRequest {
   /** retry, cancel, pause, resume. */
   kind: string;
-  /** Required. An empty one matches every run. */
+  /** It needs a condition or all, except in a dry run. */
   filter: RunFilter | undefined;
   reason: string;
   /** Lists and counts the runs, and changes nothing. */
@@ -963,16 +963,16 @@ export interface MoveRunsRequest {
   cursor: string;
 }
 
-/** All given conditions must match. */
+/** All given conditions must match. A change refuses an empty string, and a read takes it as absent. */
 export interface RunFilter {
-  workflow: string;
+  workflow?: string | undefined;
   states: string[];
-  correlationId: string;
-  tag: string;
-  parentId: string;
+  correlationId?: string | undefined;
+  tag?: string | undefined;
+  parentId?: string | undefined;
   runIds: string[];
   /** Runs with an unrepaired dead step that has this error code or fingerprint. */
-  errorCode: string;
+  errorCode?: string | undefined;
   createdAfter: Date | undefined;
   createdBefore: Date | undefined;
   finishedAfter: Date | undefined;
@@ -988,7 +988,11 @@ export interface RunFilter {
     | string
     | undefined;
   /** Unfinished runs that are pinned to this code version. */
-  pinnedVersion?: string | undefined;
+  pinnedVersion?:
+    | string
+    | undefined;
+  /** ChangeMany refuses a filter without conditions, unless this is true. Conditions still apply, and other calls ignore it. */
+  all?: boolean | undefined;
 }
 
 export interface CountRunsRequest {
@@ -9060,13 +9064,13 @@ export const MoveRunsRequest: MessageFns<MoveRunsRequest> = {
 
 function createBaseRunFilter(): RunFilter {
   return {
-    workflow: "",
+    workflow: undefined,
     states: [],
-    correlationId: "",
-    tag: "",
-    parentId: "",
+    correlationId: undefined,
+    tag: undefined,
+    parentId: undefined,
     runIds: [],
-    errorCode: "",
+    errorCode: undefined,
     createdAfter: undefined,
     createdBefore: undefined,
     finishedAfter: undefined,
@@ -9074,30 +9078,31 @@ function createBaseRunFilter(): RunFilter {
     hasUnresolved: undefined,
     activity: undefined,
     pinnedVersion: undefined,
+    all: undefined,
   };
 }
 
 export const RunFilter: MessageFns<RunFilter> = {
   encode(message: RunFilter, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.workflow !== "") {
+    if (message.workflow !== undefined) {
       writer.uint32(10).string(message.workflow);
     }
     for (const v of message.states ?? []) {
       writer.uint32(18).string(v!);
     }
-    if (message.correlationId !== "") {
+    if (message.correlationId !== undefined) {
       writer.uint32(26).string(message.correlationId);
     }
-    if (message.tag !== "") {
+    if (message.tag !== undefined) {
       writer.uint32(34).string(message.tag);
     }
-    if (message.parentId !== "") {
+    if (message.parentId !== undefined) {
       writer.uint32(42).string(message.parentId);
     }
     for (const v of message.runIds ?? []) {
       writer.uint32(50).string(v!);
     }
-    if (message.errorCode !== "") {
+    if (message.errorCode !== undefined) {
       writer.uint32(58).string(message.errorCode);
     }
     if (message.createdAfter !== undefined) {
@@ -9120,6 +9125,9 @@ export const RunFilter: MessageFns<RunFilter> = {
     }
     if (message.pinnedVersion !== undefined) {
       writer.uint32(114).string(message.pinnedVersion);
+    }
+    if (message.all !== undefined) {
+      writer.uint32(120).bool(message.all);
     }
     return writer;
   },
@@ -9249,6 +9257,14 @@ export const RunFilter: MessageFns<RunFilter> = {
             message.pinnedVersion = reader.string();
             continue;
           }
+          case 15: {
+            if (tag !== 120) {
+              break;
+            }
+
+            message.all = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -9266,13 +9282,13 @@ export const RunFilter: MessageFns<RunFilter> = {
   },
   fromPartial<I extends Exact<DeepPartial<RunFilter>, I>>(object: I): RunFilter {
     const message = createBaseRunFilter();
-    message.workflow = object.workflow ?? "";
+    message.workflow = object.workflow ?? undefined;
     message.states = object.states?.map((e) => e) || [];
-    message.correlationId = object.correlationId ?? "";
-    message.tag = object.tag ?? "";
-    message.parentId = object.parentId ?? "";
+    message.correlationId = object.correlationId ?? undefined;
+    message.tag = object.tag ?? undefined;
+    message.parentId = object.parentId ?? undefined;
     message.runIds = object.runIds?.map((e) => e) || [];
-    message.errorCode = object.errorCode ?? "";
+    message.errorCode = object.errorCode ?? undefined;
     message.createdAfter = object.createdAfter ?? undefined;
     message.createdBefore = object.createdBefore ?? undefined;
     message.finishedAfter = object.finishedAfter ?? undefined;
@@ -9280,6 +9296,7 @@ export const RunFilter: MessageFns<RunFilter> = {
     message.hasUnresolved = object.hasUnresolved ?? undefined;
     message.activity = object.activity ?? undefined;
     message.pinnedVersion = object.pinnedVersion ?? undefined;
+    message.all = object.all ?? undefined;
     return message;
   },
 };

@@ -24,7 +24,9 @@ export async function recordRepair(
 ): Promise<void> {
   const isUnbound = (given.repairCount ?? given.questionsId) === undefined;
   // The `happened` of a named step may come twice, for example to correct its result.
-  const isRisky = given.decisions?.some(({ step, answer }) => repeats(answer) || step.endsWith("*"));
+  const isRisky = given.decisions?.some(
+    ({ step, answer }) => repeats(answer) || step.endsWith("*"),
+  );
   if (isUnbound && isRisky === true && (await runRepairIsLast(tx, runId, command)))
     throw new RefusedChange(
       `The run has accepted the same repair last time, so this one may have been sent twice. Make a new dry run. If the answers are still true, send them with the repair count ${repairCount} (--repair-count ${repairCount}).`,
