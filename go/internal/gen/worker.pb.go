@@ -3017,7 +3017,10 @@ func (x *LoadJobCheckpointRequest) GetAttempt() int32 {
 type LoadJobCheckpointResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// JSON. Absent: no attempt has saved one.
-	Checkpoint    []byte `protobuf:"bytes,1,opt,name=checkpoint,proto3,oneof" json:"checkpoint,omitempty"`
+	Checkpoint []byte `protobuf:"bytes,1,opt,name=checkpoint,proto3,oneof" json:"checkpoint,omitempty"`
+	// Present if an earlier attempt has saved the checkpoint. Append it to the automatic idempotency keys of this attempt's later submits and
+	// starts. The server then refuses a call whose key was taken before that save. See docs/protocol.md.
+	KeySuffix     *string `protobuf:"bytes,2,opt,name=key_suffix,json=keySuffix,proto3,oneof" json:"key_suffix,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3057,6 +3060,13 @@ func (x *LoadJobCheckpointResponse) GetCheckpoint() []byte {
 		return x.Checkpoint
 	}
 	return nil
+}
+
+func (x *LoadJobCheckpointResponse) GetKeySuffix() string {
+	if x != nil && x.KeySuffix != nil {
+		return *x.KeySuffix
+	}
+	return ""
 }
 
 type SaveJobCheckpointRequest struct {
@@ -3959,12 +3969,15 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"\x11has_other_servers\x18\x02 \x01(\bR\x0fhasOtherServers\"K\n" +
 	"\x18LoadJobCheckpointRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x18\n" +
-	"\aattempt\x18\x02 \x01(\x05R\aattempt\"O\n" +
+	"\aattempt\x18\x02 \x01(\x05R\aattempt\"\x82\x01\n" +
 	"\x19LoadJobCheckpointResponse\x12#\n" +
 	"\n" +
 	"checkpoint\x18\x01 \x01(\fH\x00R\n" +
-	"checkpoint\x88\x01\x01B\r\n" +
-	"\v_checkpoint\"\x87\x01\n" +
+	"checkpoint\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"key_suffix\x18\x02 \x01(\tH\x01R\tkeySuffix\x88\x01\x01B\r\n" +
+	"\v_checkpointB\r\n" +
+	"\v_key_suffix\"\x87\x01\n" +
 	"\x18SaveJobCheckpointRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\x05R\aattempt\x12\x1a\n" +

@@ -95,13 +95,13 @@ describe("when attempts are lost", () => {
     await kill(worker);
     await assert.rejects(save(ref, 6, '"late"'), { code: "stale_lease" });
     const next = refOf(await (await aPlayedWorker(second, { tasks })).job());
-    assert.equal(await first.operations.jobCheckpointLoad(next), '"first"');
+    assert.equal((await first.operations.jobCheckpointLoad(next)).json, '"first"');
 
     await save(next, 1, '"second"');
 
     await assert.rejects(save(ref, 7, '"late"'), { code: "stale_lease" });
     await assert.rejects(first.operations.jobCheckpointLoad(ref), { code: "stale_lease" });
-    assert.equal(await first.operations.jobCheckpointLoad(next), '"second"');
+    assert.equal((await first.operations.jobCheckpointLoad(next)).json, '"second"');
   });
 
   it("a repeated, delayed or bad save changes nothing", async () => {
@@ -116,7 +116,7 @@ describe("when attempts are lost", () => {
     await assert.rejects(save(ref, 3, stored), /stored value/);
     await assert.rejects(save({ ...ref, jobId: "7" }, 3, "3"), { code: "invalid_argument" });
 
-    assert.equal(await first.operations.jobCheckpointLoad(ref), "2");
+    assert.equal((await first.operations.jobCheckpointLoad(ref)).json, "2");
   });
 
   it("checkpoints are deleted by the retention once their jobs are gone", async () => {

@@ -535,7 +535,14 @@ export interface LoadJobCheckpointRequest {
 
 export interface LoadJobCheckpointResponse {
   /** JSON. Absent: no attempt has saved one. */
-  checkpoint?: Buffer | undefined;
+  checkpoint?:
+    | Buffer
+    | undefined;
+  /**
+   * Present if an earlier attempt has saved the checkpoint. Append it to the automatic idempotency keys of this attempt's later submits and
+   * starts. The server then refuses a call whose key was taken before that save. See docs/protocol.md.
+   */
+  keySuffix?: string | undefined;
 }
 
 export interface SaveJobCheckpointRequest {
@@ -4761,13 +4768,16 @@ export const LoadJobCheckpointRequest: MessageFns<LoadJobCheckpointRequest> = {
 };
 
 function createBaseLoadJobCheckpointResponse(): LoadJobCheckpointResponse {
-  return { checkpoint: undefined };
+  return { checkpoint: undefined, keySuffix: undefined };
 }
 
 export const LoadJobCheckpointResponse: MessageFns<LoadJobCheckpointResponse> = {
   encode(message: LoadJobCheckpointResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.checkpoint !== undefined) {
       writer.uint32(10).bytes(message.checkpoint);
+    }
+    if (message.keySuffix !== undefined) {
+      writer.uint32(18).string(message.keySuffix);
     }
     return writer;
   },
@@ -4793,6 +4803,14 @@ export const LoadJobCheckpointResponse: MessageFns<LoadJobCheckpointResponse> = 
             message.checkpoint = Buffer.from(reader.bytes());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.keySuffix = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4811,6 +4829,7 @@ export const LoadJobCheckpointResponse: MessageFns<LoadJobCheckpointResponse> = 
   fromPartial<I extends Exact<DeepPartial<LoadJobCheckpointResponse>, I>>(object: I): LoadJobCheckpointResponse {
     const message = createBaseLoadJobCheckpointResponse();
     message.checkpoint = object.checkpoint ?? undefined;
+    message.keySuffix = object.keySuffix ?? undefined;
     return message;
   },
 };

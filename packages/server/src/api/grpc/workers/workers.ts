@@ -36,8 +36,8 @@ export function workerMethods(
       renewLease: ({ workerId: instance, ...times }, operations) =>
         operations.workerRenew({ instance, ...times }),
       loadJobCheckpoint: async (ref, operations) => {
-        const text = await operations.jobCheckpointLoad(ref);
-        return { checkpoint: text === undefined ? undefined : Buffer.from(text) };
+        const { json, keySuffix } = await operations.jobCheckpointLoad(ref);
+        return { checkpoint: json === undefined ? undefined : Buffer.from(json), keySuffix };
       },
       saveJobCheckpoint: (sent, operations) => operations.jobCheckpointSave(sent),
       list: async (_request, operations) => ({ workers: await operations.workerList() }),

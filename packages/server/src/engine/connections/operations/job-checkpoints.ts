@@ -18,6 +18,7 @@ import {
   type ClaimedAttempt,
 } from "../../jobs/store/job-checkpoint.ts";
 import type { EngineContext } from "../../context.ts";
+import { keySuffixOf } from "../../jobs/domain/follow-up-key.ts";
 
 /** Leaves room for encryption and its base64. */
 const SEALED_BYTES_MAX = 2 * CHECKPOINT_BYTES_MAX;
@@ -32,15 +33,23 @@ const OF_ATTEMPT = {
   payloads: "none",
 } as const;
 
+export interface LoadedCheckpoint {
+  /** Absent: no attempt has saved one. */
+  readonly json: string | undefined;
+  /** For the attempt's follow-up keys, if an earlier attempt has saved the checkpoint. */
+  readonly keySuffix: string | undefined;
+}
+
 export const JOB_CHECKPOINTS = {
-  /** @returns JSON text, or undefined if no attempt has saved one @throws AppError stale_lease, invalid_argument */
+  /** @throws AppError stale_lease, invalid_argument */
   jobCheckpointLoad: operation({
     ...OF_ATTEMPT,
-    run: async (context: EngineContext, ref: AttemptRef): Promise<string | undefined> => {
+    run: async (context: EngineContext, ref: AttemptRef): Promise<LoadedCheckpoint> => {
       const claimed = claimOf(context, ref);
       const row = await withRetry(context.db, () => checkpointGet(context.db, claimed));
       if (row === undefined) throw stale(ref);
-      return row.value ?? undefined;
+      const { value, inherited_at_us: atUs } = row;
+      return { json: value ?? undefined, keySuffix: atUs === null ? undefined : keySuffixOf(atUs) };
     },
   }),
   /** Answers after the commit. Safe to repeat. @throws AppError stale_lease, invalid_argument, malformed_json, payload_too_large */

@@ -14,6 +14,7 @@ import type { JobSpec } from "./job-spec.ts";
 import type { Owner } from "./job.ts";
 import type { TaskDefinition } from "../../queues/domain/task-view.ts";
 import type { Cap } from "../../limits/domain/when-full.ts";
+import { isFollowUpKey } from "./follow-up-key.ts";
 
 /** Where jobs go that name no queue. */
 export const DEFAULT_QUEUE = "default";
@@ -195,8 +196,7 @@ export function newJobExtra(
  */
 export function fingerprintOf(spec: JobSpec): Fingerprints {
   // An SDK has derived this key from a handler's job and from the request, without the start time, which each attempt computes anew.
-  if (spec.idempotencyKey?.startsWith("baton:follow-up:") === true)
-    return fingerprintsOf(() => [spec.task], undefined);
+  if (isFollowUpKey(spec.idempotencyKey)) return fingerprintsOf(() => [spec.task], undefined);
   const {
     idempotencyKey: _key,
     traceParent: _trace,

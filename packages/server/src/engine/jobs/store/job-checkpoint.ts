@@ -26,6 +26,11 @@ export const checkpointOfJob: Statement = sql`(
     from baton.job_checkpoint as checkpoint
    where checkpoint.job_id = job.id and checkpoint.effect_key = ${effectKey})`;
 
+/** A time as the text of its microseconds since 1970, in which the times of checkpoints and of follow-up keys are compared. */
+export function microsecondsOf(time: Statement): Statement {
+  return sql`(extract(epoch from ${time}) * 1000000)::bigint::text`;
+}
+
 /** The `from` and `where` of a row called `job`, if it runs as claimed. */
 function runningAs({ jobId, attempt, namespaceId, callerName, tasks }: ClaimedAttempt): Statement {
   return sql`
@@ -37,13 +42,23 @@ function runningAs({ jobId, attempt, namespaceId, callerName, tasks }: ClaimedAt
        and coalesce(lane.task = any(${tasks ?? null}::text[]), true)`;
 }
 
+interface CheckpointRow {
+  readonly value: string | null;
+  /** When an earlier attempt has saved the value, in microseconds since 1970. Null if this attempt has saved it. */
+  readonly inherited_at_us: string | null;
+}
+
 /** @returns undefined if the attempt does not run */
 export async function checkpointGet(
   db: Db,
   claimed: ClaimedAttempt,
-): Promise<{ readonly value: string | null } | undefined> {
-  const [row] = await db.query<{ readonly value: string | null }>(
-    sql`select ${checkpointOfJob} as value ${runningAs(claimed)}`,
+): Promise<CheckpointRow | undefined> {
+  const [row] = await db.query<CheckpointRow>(
+    sql`
+    select checkpoint.value,
+           case when checkpoint.attempt <> held.attempt then ${microsecondsOf(sql`checkpoint.saved_at`)} end as inherited_at_us
+      from (select job.id, job.attempt, ${effectKey} as effect_key ${runningAs(claimed)}) as held
+      left join baton.job_checkpoint as checkpoint on checkpoint.job_id = held.id and checkpoint.effect_key = held.effect_key`,
     "job_checkpoint_get",
   );
   return row;

@@ -14,6 +14,7 @@ import {
   type AdmissionVerdict,
 } from "../transactions/candidate.ts";
 import type { CheckedJob } from "./submit-check.ts";
+import { checkpointConflict, readKey } from "../../jobs/domain/follow-up-key.ts";
 
 /**
  * A job's idempotency, unique and debounce keys, each prefixed by its kind. Two calls that have one of these in common cannot be in one
@@ -22,9 +23,11 @@ import type { CheckedJob } from "./submit-check.ts";
 export function keysOf({ keyed }: CheckedJob): readonly string[] {
   if (keyed === undefined) return [];
   const { idempotencyKey = "", uniqueKey = "" } = keyed;
-  return [`i${idempotencyKey}`, `u${uniqueKey}`, `d${debounceKeyOf(keyed) ?? ""}`].filter(
-    (key) => key.length > 1,
-  );
+  return [
+    `i${readKey(idempotencyKey).key}`,
+    `u${uniqueKey}`,
+    `d${debounceKeyOf(keyed) ?? ""}`,
+  ].filter((key) => key.length > 1);
 }
 
 /** The result for one job, or its error. A duplicate is answered with the id of the earlier job. */
@@ -51,12 +54,13 @@ function refusal(job: CheckedJob, result: Refusal): AppError {
   const holder = jobId === undefined ? "another job" : `job ${jobId}`;
   const details = jobId === undefined ? {} : { jobId };
   return result.kind === "idempotency_conflict"
-    ? new AppError(
-        "idempotency_conflict",
-        `The idempotency key ${JSON.stringify(job.keyed?.idempotencyKey)} belongs to ${holder}, which was submitted with ` +
-          "another task, input or options. This call has had no effect. Check whether that job already does this work.",
-        details,
-      )
+    ? (checkpointConflict(readKey(job.keyed?.idempotencyKey ?? ""), holder, details) ??
+        new AppError(
+          "idempotency_conflict",
+          `The idempotency key ${JSON.stringify(job.keyed?.idempotencyKey)} belongs to ${holder}, which was submitted with ` +
+            "another task, input or options. This call has had no effect. Check whether that job already does this work.",
+          details,
+        ))
     : new AppError(
         "unique_conflict",
         `The unique key ${JSON.stringify(job.keyed?.uniqueKey)} is held by ${jobId === undefined ? holder : `unfinished ${holder}`}.`,
@@ -88,7 +92,7 @@ export function candidateOf(
       : job,
     task: lane.task,
     callerTasks,
-    idempotency: key === undefined ? undefined : { key, ...fingerprintOf(keyed) },
+    idempotency: key === undefined ? undefined : { ...readKey(key), ...fingerprintOf(keyed) },
     debounce:
       keyed.debounce && debounceKey !== undefined
         ? { ...keyed.debounce, key: debounceKey }

@@ -10,6 +10,8 @@ import { BatchColumns, nameFor } from "../../../db/batch-columns.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { JobState } from "../../jobs/domain/job.ts";
+import type { GivenKey } from "../../jobs/domain/follow-up-key.ts";
+import { microsecondsOf } from "../../jobs/store/job-checkpoint.ts";
 
 export interface PresentJob {
   readonly id: string;
@@ -56,13 +58,13 @@ export function jobByUniqueKey(db: Db, keys: readonly string[]): Promise<readonl
     select id, state, unique_key, unique_task, is_unique_in_namespace from baton.job where unique_key = any(${keys}::text[])`);
 }
 
-export interface IdempotencyClaim extends Fingerprints {
-  readonly key: string;
+export interface IdempotencyClaim extends Fingerprints, GivenKey {
   readonly jobId: string;
 }
 
 export interface TakenKey {
   readonly key: string;
+  /** A follow-up key needs only the unordered fingerprint. It has the time of its claim here, in microseconds since 1970. */
   readonly fingerprint: string;
   readonly unordered_fingerprint: string | null;
   readonly job_id: string;
@@ -72,8 +74,14 @@ export interface TakenKey {
  * Whether a key was taken by the same request, perhaps with its fields in another order. The unordered fingerprint ends with the job's
  * id, because releases before schema 0115 left that column unchanged when they reused an expired key. A stale value then does not match. Without the
  * id, a request that equals the expired one would be answered as a duplicate of the different job that has the key, and would never run.
+ *
+ * A follow-up key that was taken before the loaded checkpoint may belong to another call: see jobs/domain/follow-up-key.ts.
  */
-export function isTakenFor(holder: TakenKey, { fingerprint, unordered }: Fingerprints): boolean {
+export function isTakenFor(
+  holder: TakenKey,
+  { fingerprint, unordered, checkpointAtUs = 0 }: Fingerprints & Partial<GivenKey>,
+): boolean {
+  if (checkpointAtUs > 0 && !(Number(holder.fingerprint) > checkpointAtUs)) return false;
   return (
     holder.fingerprint === fingerprint || holder.unordered_fingerprint === unordered + holder.job_id
   );
@@ -96,9 +104,12 @@ export async function idempotencyClaim(
     sql`
     with claimed as (
       insert into baton.idempotency (namespace_id, key, fingerprint, unordered_fingerprint, job_id, expires_at)
-      select ${namespaceId}::integer, ${column.text(({ key }) => key)}, ${column.text(({ fingerprint }) => fingerprint)},
-             ${column.text(({ unordered, jobId }) => unordered + jobId)}, ${column.uuid(({ jobId }) => jobId)},
+      select ${namespaceId}::integer, key, coalesce(fingerprint, ${microsecondsOf(sql`baton.clock()`)}), unordered, job_id,
              (select baton.clock() + ${keepMs}::bigint * interval '1 ms')
+        from (select ${column.text(({ key }) => key)} as key,
+                     ${column.text((claim) => (claim.checkpointAtUs === undefined ? claim.fingerprint : undefined))} as fingerprint,
+                     ${column.text(({ unordered, jobId }) => unordered + jobId)} as unordered,
+                     ${column.uuid(({ jobId }) => jobId)} as job_id) as claim
       on conflict (namespace_id, key) do update
          set fingerprint = excluded.fingerprint, unordered_fingerprint = excluded.unordered_fingerprint,
              job_id = excluded.job_id, expires_at = excluded.expires_at

@@ -5,6 +5,7 @@
 import { fingerprintsOf, type Fingerprints } from "../../../base/json/fingerprints.ts";
 import { RULES, type Program } from "../../definitions/domain/program.ts";
 import type { RunRequest } from "./run-request.ts";
+import { isFollowUpKey } from "../../../engine/jobs/domain/follow-up-key.ts";
 
 interface Started {
   readonly programId: number;
@@ -32,6 +33,11 @@ export function runFingerprints(
   started: Started,
   delay: object | undefined,
 ): RunFingerprints {
+  // An SDK has derived this key from a handler's job and from the request, without the start time, which each attempt computes anew.
+  if (isFollowUpKey(request.idempotencyKey)) {
+    const fingerprints = fingerprintsOf(() => [started.workflow], undefined);
+    return { ...fingerprints, earlierFingerprints: () => undefined };
+  }
   const { correlationId, tags, limit, debounce, uniqueKey } = request;
   const around =
     (program: object) =>

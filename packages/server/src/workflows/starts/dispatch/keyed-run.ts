@@ -18,6 +18,7 @@ import type { RunDependencies, RunStart } from "../../runs/transactions/run-depe
 import type { KeyedRun } from "../transactions/start-keyed-runs.ts";
 import type { WorkflowLookup } from "../../definitions/dispatch/workflow-lookup.ts";
 import { runMapping, type Mapping } from "../../../engine/deployments/domain/templates.ts";
+import { readKey } from "../../../engine/jobs/domain/follow-up-key.ts";
 
 export type RunProgram = Pick<RunStart, "programId" | "workflow" | "workflowVersion">;
 
@@ -70,7 +71,7 @@ export function keyedRun(
     idempotencyKey === undefined
       ? undefined
       : {
-          key: idempotencyKey,
+          ...readKey(idempotencyKey),
           ...runFingerprints(request, program, delay),
           keepMs: context.idempotencyMs(),
           isFreedAtEnd: request.isKeyFreedAtEnd === true,

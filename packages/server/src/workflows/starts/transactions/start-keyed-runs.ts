@@ -44,6 +44,7 @@ import {
   uniqueConflict,
 } from "../../mailboxes/transactions/unique-keys.ts";
 import { subscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
+import { checkpointConflict, type GivenKey } from "../../../engine/jobs/domain/follow-up-key.ts";
 
 export interface RunKeys {
   readonly idempotency:
@@ -310,7 +311,7 @@ async function claimKeys(
       // processed.
       const isSame =
         isTakenFor(holder, claim) || (await isTakenByEarlierRelease(tx, holder, claim));
-      taken.set(jobId, isSame ? duplicate : conflictOf(given, holder.job_id));
+      taken.set(jobId, isSame ? duplicate : conflictOf({ ...claim, key: given }, holder.job_id));
     }
   }
   return runs.map(({ start: { id } }) => taken.get(id) ?? { runId: id, isDuplicate: false });
@@ -355,11 +356,14 @@ async function holdersOf(
   return new Map(takenKeys.map((holder) => [holder.key, holder]));
 }
 
-function conflictOf(key: string, runId: string): AppError {
-  return new AppError(
-    "idempotency_conflict",
-    `The idempotency key ${JSON.stringify(key)} belongs to run ${runId}, which was started with another ` +
-      "workflow, input or options. This call has had no effect. Check whether that run already does this work.",
-    { runId },
+function conflictOf(given: GivenKey, runId: string): AppError {
+  return (
+    checkpointConflict(given, `run ${runId}`, { runId }) ??
+    new AppError(
+      "idempotency_conflict",
+      `The idempotency key ${JSON.stringify(given.key)} belongs to run ${runId}, which was started with another ` +
+        "workflow, input or options. This call has had no effect. Check whether that run already does this work.",
+      { runId },
+    )
   );
 }
