@@ -86,8 +86,10 @@ func (r JobRequest) sealed(ctx context.Context, sealing values.Sealing) (*gen.Jo
 //
 // In a handler, pass the handler's context or one derived from it. The new job then stores references in place of the handler's secrets,
 // and a retry of the handler gets the job of the earlier attempt instead of a second one.
-func (t *Task[In, Out]) Enqueue(ctx context.Context, client *Client, input In, options ...JobOption) (*JobHandle[Out], error) {
-	request := t.Request(input, options...).withoutGivenSecrets(ctx, client).withFollowUpKey(ctx)
+func (t *Task[In, Out]) Enqueue(ctx context.Context, client *Client, input In, options ...JobOption) (_ *JobHandle[Out], err error) {
+	followUps := newFollowUpCall(ctx)
+	defer followUps.end(&err)
+	request := followUps.keyedJob(t.Request(input, options...).withoutGivenSecrets(ctx, client))
 	if request.err != nil {
 		return nil, request.err
 	}
@@ -128,13 +130,15 @@ func (c *Client) EnqueueMany(ctx context.Context, requests []JobRequest) ([]*Job
 	return enqueueMany[json.RawMessage](ctx, c, requests)
 }
 
-func enqueueMany[Out any](ctx context.Context, client *Client, requests []JobRequest) ([]*JobHandle[Out], error) {
+func enqueueMany[Out any](ctx context.Context, client *Client, requests []JobRequest) (_ []*JobHandle[Out], err error) {
+	followUps := newFollowUpCall(ctx)
+	defer followUps.end(&err)
 	requests = allWithoutGivenSecrets(ctx, client, requests)
+	for index, request := range requests {
+		requests[index] = followUps.keyedJob(request)
+	}
 	if err := checkRequests(requests); err != nil || len(requests) == 0 {
 		return nil, err
-	}
-	for index, request := range requests {
-		requests[index] = request.withFollowUpKey(ctx)
 	}
 	ctx, cancel := transport.Bounded(ctx)
 	defer cancel()

@@ -60,6 +60,9 @@ func (j *JobInfo) LoadCheckpoint(ctx context.Context, target any) (bool, error) 
 	if err := values.Unmarshal(text, target); err != nil {
 		return false, fault.New(ErrInvalidArgument, "the checkpoint does not fit the type %T: %w", target, err)
 	}
+	if response.KeySuffix != nil {
+		j.attempt.KeySuffix.Store(*response.KeySuffix)
+	}
 	return true, nil
 }
 

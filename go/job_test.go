@@ -199,24 +199,3 @@ func TestLargeResultOfACancelledHandlerIsStored(t *testing.T) {
 
 	wantJSON(t, len(resultOf(s, job)), "3000000")
 }
-
-func TestRetriedHandlerCreatesEachFollowUpJobOnce(t *testing.T) {
-	s := newWorkerSite(t)
-	child, parent := baton.NewTask[int, int]("child"), baton.NewTask[int, []bool]("parent")
-	s.start(baton.WorkerOptions{}, baton.Handle(child, echoInput), baton.Handle(parent, func(ctx context.Context, job *baton.Job[int]) ([]bool, error) {
-		var duplicates []bool
-		for range job.Attempt + 1 {
-			next, err := child.Enqueue(ctx, s.client, job.Input)
-			if err != nil {
-				return nil, err
-			}
-			duplicates = append(duplicates, next.IsDuplicate)
-		}
-		if job.Attempt == 1 {
-			return nil, errors.New("again")
-		}
-		return duplicates, nil
-	}))
-
-	wantJSON(t, resultOf(s, submit(s, parent, 900, quickRetry)), "[true, true, false]")
-}

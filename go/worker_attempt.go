@@ -4,7 +4,6 @@ package baton
 // decode, validate, encode or describe a value. A panic or runtime.Goexit in any of them ends only this attempt.
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,7 +88,7 @@ func (e *execution) run() *gen.Outcome {
 
 func (e *execution) callHandler(call handlerCall) (any, error) {
 	handlerCtx := withGivenSecrets(e.attempt.Context(), e.worker.namespace, e.attempt.Job.Secrets)
-	handlerCtx = withFollowUps(handlerCtx, cmp.Or(e.attempt.Job.GetIdempotencyKey(), e.attempt.Job.JobId))
+	handlerCtx = withFollowUps(handlerCtx, e.attempt)
 	if len(e.worker.middleware) == 0 {
 		return call.run(handlerCtx)
 	}

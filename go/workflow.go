@@ -78,9 +78,16 @@ func (w *Workflow[In, Out]) request(input In, options []RunOption) (*gen.StartRu
 }
 
 // Start starts a run, and returns after its commit. Like [Task.Enqueue], it never creates the run twice.
-func (w *Workflow[In, Out]) Start(ctx context.Context, client *Client, input In, options ...RunOption) (*RunHandle[Out], error) {
+//
+// In a handler, pass the handler's context or one derived from it. A retry of the handler then gets the run of the earlier attempt.
+func (w *Workflow[In, Out]) Start(ctx context.Context, client *Client, input In, options ...RunOption) (_ *RunHandle[Out], err error) {
 	request, text, err := w.request(input, options)
 	if err != nil {
+		return nil, err
+	}
+	followUps := newFollowUpCall(ctx)
+	defer followUps.end(&err)
+	if err := followUps.keyRun(request, text); err != nil {
 		return nil, err
 	}
 	ctx, cancel := transport.Bounded(ctx)

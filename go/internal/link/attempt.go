@@ -24,6 +24,8 @@ const (
 type Attempt struct {
 	// Job must not be changed.
 	Job *gen.LeasedJob
+	// KeySuffix is a string that ends the keys of follow-up jobs, once the handler has loaded the checkpoint of an earlier attempt.
+	KeySuffix atomic.Value
 
 	link    *Link
 	arrival int64

@@ -68,6 +68,8 @@ export class Attempt {
   onEnd: (() => void) | undefined;
   /** Set when a blocked event loop has cost the lease while it ran. */
   blocked: JobError | undefined;
+  /** Ends the keys of its follow-up jobs, once its handler has loaded the checkpoint of an earlier attempt. */
+  keySuffix: string | undefined;
   /** What its handler writes to streams. */
   chunks: ChunkSource | undefined;
   /** Chunks may exist that a new attempt of its handler, or of a step in it, must void. */

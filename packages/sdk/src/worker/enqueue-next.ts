@@ -9,19 +9,35 @@ import { isTask } from "../jobs/task.ts";
 import type { ReportSink } from "./attempt-context.ts";
 import type { Attempt } from "./attempt.ts";
 
-/** By attempt, the number of calls so far with each hash. */
-const callCounts = new WeakMap<Attempt, Map<string, number>>();
+/** The numbers of one attempt's equal calls. `free` has those of failed calls, in ascending order. */
+interface CallNumbers {
+  highest: number;
+  readonly free: number[];
+}
+
+/** By attempt and by the hash of a call. */
+const callNumbers = new WeakMap<Attempt, Map<string, CallNumbers>>();
 
 /** `ctx.enqueue` through a client. @param client asked for each job, so that it is made for the first */
 export function enqueueNext(client: () => BatonClient): ReportSink["enqueue"] {
   return async (attempt, next, input, options) => {
     if (typeof next === "string" || isTask(next)) {
-      // A handler can call `ctx.enqueue` from a listener, which runs outside its async context.
-      return holdingSecrets(attempt, () =>
-        client().enqueueChild<never>({ task: next, input, options }, (spec) =>
-          followUpKey(attempt, spec),
-        ),
-      );
+      let giveBack: (() => void) | undefined;
+      const keyOf = (spec: JobSpec): string => {
+        const taken = takeKey(attempt, spec);
+        giveBack = taken.giveBack;
+        return taken.key;
+      };
+      try {
+        // A handler can call `ctx.enqueue` from a listener, which runs outside its async context.
+        return await holdingSecrets(attempt, () =>
+          client().enqueueChild<never>({ task: next, input, options }, keyOf),
+        );
+      } catch (error) {
+        // The failed call may have created its job. With another number, a repeat of the call would create a second one.
+        giveBack?.();
+        throw error;
+      }
     }
     throw new BatonError(
       "invalid_argument",
@@ -34,7 +50,7 @@ export function enqueueNext(client: () => BatonClient): ReportSink["enqueue"] {
  * The same key for the same call in each attempt of a job. Equal calls within one attempt are numbered, so each creates a job. The server
  * knows the prefix, and does not compare the options of jobs with such a key.
  */
-function followUpKey(attempt: Attempt, spec: JobSpec): string {
+function takeKey(attempt: Attempt, spec: JobSpec): { key: string; giveBack: () => void } {
   const lasting = {
     ...withoutGivenSecrets(spec, attempt.namespace),
     // These can differ between attempts.
@@ -45,8 +61,15 @@ function followUpKey(attempt: Attempt, spec: JobSpec): string {
     .update(`${attempt.job.idempotencyKey ?? attempt.job.jobId}\n`)
     .update(JobSpec.encode(lasting).finish())
     .digest("base64url");
-  const counts = callCounts.get(attempt) ?? new Map<string, number>();
-  const count = (counts.get(hash) ?? 0) + 1;
-  callCounts.set(attempt, counts.set(hash, count));
-  return `baton:follow-up:${hash}:${count}`;
+  const byHash = callNumbers.get(attempt) ?? new Map<string, CallNumbers>();
+  const numbers = byHash.get(hash) ?? { highest: 0, free: [] };
+  callNumbers.set(attempt, byHash.set(hash, numbers));
+  const number = numbers.free.shift() ?? (numbers.highest += 1);
+  return {
+    key: `baton:follow-up:${hash}:${number}${attempt.keySuffix ?? ""}`,
+    giveBack: () => {
+      numbers.free.push(number);
+      numbers.free.sort((a, b) => a - b);
+    },
+  };
 }

@@ -31,6 +31,7 @@ export class ServerCheckpoints implements CheckpointStore {
     return this.#inTurn(attempt, async (services) => {
       const request = { jobId, attempt: number };
       const answer = await callUnary(services, services.workers.loadJobCheckpoint, request, CALL);
+      attempt.keySuffix ??= answer.keySuffix;
       return answer.checkpoint?.toString();
     });
   }

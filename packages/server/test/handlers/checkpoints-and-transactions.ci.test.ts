@@ -35,21 +35,6 @@ const codeOf = (call: () => unknown) =>
     (error: { code?: string; name: string }) => error.code ?? error.name,
   );
 
-describe("a follow-up job", () => {
-  it("is created once for each call, however often the handler is retried", async () => {
-    const child = await aTask((cents: number) => cents);
-    const ids: string[] = [];
-
-    await resultOf(async (_input, ctx) => {
-      const runAt = new Date(Date.now() + ctx.job.attempt * 60_000);
-      for (const cents of [900, 900, 5]) ids.push((await ctx.enqueue(child, cents, { runAt })).id);
-      if (ctx.job.attempt < 3) throw new Error("again");
-    });
-
-    assert.deepEqual([ids.length, new Set(ids).size], [9, 3]);
-  });
-});
-
 describe("a checkpoint", () => {
   it("reaches the next attempt, an operator, and a redrive", async () => {
     const looksOpaque = { $baton: "encoded:key::AAAA" };

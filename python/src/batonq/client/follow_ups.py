@@ -1,9 +1,14 @@
-"""Keeps a retried handler from submitting its follow-up jobs again."""
+"""Keeps a retried handler from creating its follow-up jobs and runs again."""
 
 import json
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from hashlib import sha256
+from heapq import heappop, heappush
 from threading import Lock
+from typing import Literal
 
 from .submissions import Submission
 
@@ -12,29 +17,51 @@ _CHANGING = frozenset({"delayMs", "runAt", "deadlineMs", "priority"})
 
 
 class FollowUps:
-    """The submits of one attempt. Equal ones are numbered, so each creates a job."""
+    """The submits and starts of one attempt. Equal ones are numbered, so each takes effect."""
+
+    key_suffix = ""
+    """From the server, once the handler has loaded the checkpoint of an earlier attempt."""
 
     def __init__(self, parent_key: str) -> None:
         self._parent_key = parent_key
-        self._counts: dict[str, int] = {}
+        self._highest = Counter[str]()
+        self._free = defaultdict[str, list[int]](list)
         self._lock = Lock()
 
-    def key_of(self, job: Submission) -> str:
-        """The server knows the prefix, and does not compare the options of such jobs."""
-        options = {name: one for name, one in job.options.items() if name not in _CHANGING}
-        head = json.dumps([self._parent_key, job.name, options], sort_keys=True, default=str)
-        digest = sha256(head.encode() + job.input.json).hexdigest()
+    def keyed(self, kind: str, one: Submission, on_failure: ExitStack) -> Submission:
+        """The server knows the prefix, and does not compare the options of such requests."""
+        if "idempotencyKey" in one.options:
+            return one
+        options = {name: value for name, value in one.options.items() if name not in _CHANGING}
+        head = json.dumps([self._parent_key, kind, one.name, options], sort_keys=True, default=str)
+        digest = sha256(head.encode() + one.input.json).hexdigest()
         with self._lock:
-            count = self._counts[digest] = self._counts.get(digest, 0) + 1
-        return f"baton:follow-up:{digest}:{count}"
+            if self._free.get(digest):
+                number = heappop(self._free[digest])
+            else:
+                number = self._highest[digest] = self._highest[digest] + 1
+        on_failure.callback(self._give_back, digest, number)
+        key = f"baton:follow-up:{digest}:{number}{self.key_suffix}"
+        return one._replace(options={**one.options, "idempotencyKey": key})
+
+    def _give_back(self, digest: str, number: int) -> None:
+        with self._lock:
+            heappush(self._free[digest], number)
 
 
 FOLLOW_UPS: ContextVar[FollowUps | None] = ContextVar("baton_follow_ups", default=None)
 
 
-def with_follow_up_key(job: Submission) -> Submission:
-    """Changes nothing outside of a handler, or if the job has an idempotency key."""
+@contextmanager
+def follow_up_keys(
+    kind: Literal["job", "run"], given: Sequence[Submission]
+) -> Iterator[Sequence[Submission]]:
+    """Inside a handler, gives an idempotency key to each submission that has none.
+
+    A call that raises may have taken effect. Its numbers are given back, because with other numbers
+    a repeat of the call would take effect again.
+    """
     follow_ups = FOLLOW_UPS.get()
-    if follow_ups is None or "idempotencyKey" in job.options:
-        return job
-    return job._replace(options={**job.options, "idempotencyKey": follow_ups.key_of(job)})
+    with ExitStack() as on_failure:
+        yield [follow_ups.keyed(kind, one, on_failure) for one in given] if follow_ups else given
+        on_failure.pop_all()

@@ -15,11 +15,11 @@ from ..tracing import trace_parent
 from ..warn_once import warn_once
 from .api import Api, body_of, defining, new_id, segment, wait_of
 from .explanation import AwaitedJob, Risk
-from .follow_ups import with_follow_up_key
+from .follow_ups import follow_up_keys
 from .guards import WAITER, refuse_in_function, waiting_for
 from .http.transport import SUBSTITUTES, Request
 from .remote import FINAL_STATES, Remote
-from .submissions import job_of, job_of_call, take_detour
+from .submissions import Submission, job_of, job_of_call, take_detour
 from .transaction import submit_in
 from .views import Job, JobFailedError, view_of
 
@@ -86,7 +86,11 @@ async def enqueue(
         return (await submit_in(tx, api, RemoteJob, [job], [task]))[0]
     if ids := take_detour(api.settings, "job", [job]):
         return _accepted(api, task, {"id": ids[0], "isDuplicate": False})
-    job = with_follow_up_key(job)
+    with follow_up_keys("job", [job]) as [keyed]:
+        return await _submit(api, task, keyed)
+
+
+async def _submit(api: Api, task: Task[..., Any] | str, job: Submission) -> RemoteJob:
     _note_submitted([task])
     [sealed] = await api.seal(job.input)
     item, request_id = body_of({"task": job.name, **job.options}, input=sealed), new_id()
@@ -118,7 +122,13 @@ async def enqueue_many(api: Api, given: Iterable[Call[Any]], tx: Any = ...) -> l
     if ids := take_detour(api.settings, "job", jobs):
         stored = ({"id": id, "isDuplicate": False} for id in ids)
         return [_accepted(api, *pair) for pair in zip(tasks, stored, strict=True)]
-    jobs = [with_follow_up_key(job) for job in jobs]
+    with follow_up_keys("job", jobs) as keyed:
+        return await _submit_bulk(api, tasks, keyed)
+
+
+async def _submit_bulk(
+    api: Api, tasks: Sequence[Task[..., Any] | str], jobs: Sequence[Submission]
+) -> list[RemoteJob]:
     _note_submitted(tasks)
     inputs = await api.seal(*(job.input for job in jobs))
     items = b",".join(

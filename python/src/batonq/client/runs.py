@@ -13,6 +13,7 @@ from ..typed.messages import with_classes
 from ..typed.restoring import without_marks
 from ..values import escape
 from .api import Api, Payload, body_of, defining, new_id, segment, wait_of
+from .follow_ups import follow_up_keys
 from .guards import waiting_for
 from .http.transport import Request
 from .http.waits import Wait, events
@@ -94,10 +95,11 @@ async def start(
     signature = None if isinstance(workflow, str) else workflow.signature
     if ids := take_detour(api.settings, "run", [run]):
         return RemoteRun(api, ids[0], signature)
-    [sealed] = await api.seal(run.input)
-    body = body_of({"workflow": run.name, **run.options, "requestId": new_id()}, input=sealed)
-    request = Request("POST", "/runs", body)
-    started = await defining(lambda: api.call(request), lambda: define_workflow(api, workflow))
+    with follow_up_keys("run", [run]) as [run]:
+        [sealed] = await api.seal(run.input)
+        body = body_of({"workflow": run.name, **run.options, "requestId": new_id()}, input=sealed)
+        request = Request("POST", "/runs", body)
+        started = await defining(lambda: api.call(request), lambda: define_workflow(api, workflow))
     return RemoteRun(api, started["runId"], signature, started["isDuplicate"])
 
 

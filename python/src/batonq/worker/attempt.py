@@ -58,7 +58,7 @@ class Attempt(JobState):
     has_writers = False
     seal_chunks: Callable[[wire.StreamAppend], Awaitable[None]] | None = None
     checkpoints: Callable[[bytes], Awaitable[bytes]] | None = None
-    """Saves or loads, on the loop of the host. Raises `BatonError`."""
+    """`ServerCheckpoints.exchange`, on the loop of the host. Raises `BatonError`."""
     _stop_code = ""
     _progress: bytes | None = None
     _reported_at = 0.0
@@ -174,7 +174,10 @@ class Attempt(JobState):
         async def exchange() -> bytes:
             try:
                 if self.checkpoints is not None and not self.is_over:
-                    return await self.checkpoints(text)
+                    suffix, _, loaded = (await self.checkpoints(text)).partition(b"\n")
+                    if suffix and self._follow_ups:
+                        self._follow_ups.key_suffix = suffix.decode()
+                    return loaded
             except BatonError as error:
                 if error.code != "stale_lease":
                     raise
@@ -243,13 +246,14 @@ class Attempt(JobState):
     def stop_order(self) -> tuple[str, str]:
         return self._stop_code, str(self.stop_reason)
 
+    @cached_property
     def _follow_ups(self) -> FollowUps | None:
         return FollowUps(self.idempotency_key)
 
     def enter(self) -> None:
         """Makes it the job of the current context."""
         CURRENT_JOB.set(self)
-        FOLLOW_UPS.set(self._follow_ups())
+        FOLLOW_UPS.set(self._follow_ups)
         GIVEN_SECRETS.set((self.host.namespace, self.redactor.input) if self.redactor else None)
         IS_CALLER_RUNNING.set(self.is_running if self.outlasts_lease else None)
         WAITER.set(self.host.waiter_of(self.serial))

@@ -49,6 +49,7 @@ class _Whole(Attempt):
     def idempotency_key(self) -> str:
         refuse("a batch has no idempotency key; use item.job.idempotency_key")
 
+    @cached_property
     def _follow_ups(self) -> None:
         """A retry can have other items, so a call cannot be matched with an earlier one."""
 

@@ -23,14 +23,18 @@ class ServerCheckpoints:
         self._sequence = 0
 
     async def exchange(self, text: bytes) -> bytes:
-        """See `JobState`. The calls of an attempt take effect in their order."""
+        """See `JobState`. The calls of an attempt take effect in their order.
+
+        A load returns a line with the suffix for follow-up keys, and then the checkpoint.
+        """
         job_id, attempt = self._attempt.id, self._attempt.attempt
         async with self._turn:
             if not text:
                 load = wire.LoadJobCheckpointRequest(job_id=job_id, attempt=attempt)
                 reply = await self._call("LoadJobCheckpoint", load)
-                saved = wire.LoadJobCheckpointResponse.FromString(reply).checkpoint
-                return await self._values.open_checkpoint(saved)
+                saved = wire.LoadJobCheckpointResponse.FromString(reply)
+                loaded = await self._values.open_checkpoint(saved.checkpoint)
+                return b"%b\n%b" % (saved.key_suffix.encode(), loaded)
             self._sequence += 1
             save = wire.SaveJobCheckpointRequest(job_id=job_id, attempt=attempt)
             save.sequence, save.checkpoint = (

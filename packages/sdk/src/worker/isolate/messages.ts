@@ -30,6 +30,7 @@ export type ToProcess =
       readonly kind: "checkpoint";
       readonly ticket: number;
       readonly json?: string | undefined;
+      readonly keySuffix?: string | undefined;
       readonly refusal?: { readonly code: string; readonly message: string };
     }
   | { readonly kind: "stop"; readonly reason: StopReason; readonly message: string };

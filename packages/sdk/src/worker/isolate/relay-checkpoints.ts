@@ -11,12 +11,13 @@ type Request = Extract<FromProcess, { readonly kind: "checkpoint" }>;
 /** In the attempt's process. */
 export function relayedCheckpoints(send: (request: Request) => void): CheckpointStore {
   let count = 0;
-  const ask = (json?: string): Promise<string | undefined> =>
+  const ask = (attempt: Attempt, json?: string): Promise<string | undefined> =>
     new Promise((resolve, reject) => {
       const ticket = (count += 1);
       const listen = (told: ToProcess): void => {
         if (told.kind !== "checkpoint" || told.ticket !== ticket) return;
         process.off("message", listen);
+        attempt.keySuffix ??= told.keySuffix;
         if (told.refusal === undefined) return resolve(told.json);
         const { code, message } = told.refusal;
         reject(code === "stale_lease" ? new LeaseLost(message) : new BatonError(code, message));
@@ -24,7 +25,7 @@ export function relayedCheckpoints(send: (request: Request) => void): Checkpoint
       process.on("message", listen);
       send({ kind: "checkpoint", ticket, json });
     });
-  return { load: () => ask(), save: async (_attempt, json) => void (await ask(json)) };
+  return { load: ask, save: async (attempt, json) => void (await ask(attempt, json)) };
 }
 
 /** In the worker. Never rejects. */
@@ -34,7 +35,8 @@ export async function answerCheckpoint(
   { kind, ticket, json }: Request,
 ): Promise<ToProcess> {
   try {
-    if (json === undefined) return { kind, ticket, json: await store.load(attempt) };
+    if (json === undefined)
+      return { kind, ticket, json: await store.load(attempt), keySuffix: attempt.keySuffix };
     await store.save(attempt, json);
     return { kind, ticket };
   } catch (error) {
