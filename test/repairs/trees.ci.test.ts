@@ -103,6 +103,11 @@ const EXAMPLES: Record<string, Example> = {
     outages: [refused(6)],
     moves: [move("retry the root", { forHeld: "again" })],
   },
+  "the compensation of a loop's step that an operator has confirmed": {
+    root: branch("graph", [branch("loop", [undone])]),
+    outages: [lost(1), refused(0)],
+    moves: [move("skip")],
+  },
   "a refund in the second iteration of a loop that starts again": {
     root: branch("graph", [branch("loop", [job, job, undone], refund("catch", "own"))]),
     outages: [refused(1)],

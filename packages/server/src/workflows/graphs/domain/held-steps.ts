@@ -84,7 +84,13 @@ export function confirm(
   const { step } = address;
   const fork = state.forks[step];
   const own = { state: "succeeded", output: readJson(result ?? "null"), error: null };
-  const names = { [run.stepAt(step).name]: own };
+  // The loops around the step have failed with it, and a failed loop shows no item to the compensation's templates.
+  const names = (): ExpressionContext => ({
+    ...Object.fromEntries(
+      run.loopsAround(step).map((loop) => [run.stepAt(loop).name, values.iterationOf(loop)]),
+    ),
+    [run.stepAt(step).name]: own,
+  });
   delete state.doubts?.[keyOf(run, address)];
   delete state.jobIds?.[keyOf(run, address)];
   if (branch === undefined || fork === undefined) {
@@ -96,13 +102,13 @@ export function confirm(
     values.keep(step, result);
     state.held = { ...state.held, [step]: { resume: "succeeded" } };
     if (run.stepAt(step).action.kind !== "each")
-      remember(run, step, undefined, () => names, result === undefined);
+      remember(run, step, undefined, names, result === undefined);
     return;
   }
   fork.failed = fork.failed.filter((one) => one !== branch);
   fork.again &&= fork.again.filter((one) => one !== branch);
   values.keepBranch(step, branch, result);
-  const item = () => ({ ...names, item: values.listOf(step)[branch] ?? null, index: branch });
+  const item = () => ({ ...names(), item: values.listOf(step)[branch] ?? null, index: branch });
   remember(run, step, branch, item, result === undefined);
 }
 

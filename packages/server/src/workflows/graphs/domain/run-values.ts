@@ -327,15 +327,18 @@ export class RunValues {
     return this.read(ref);
   }
 
+  /** What the steps in a loop see under its name. */
+  iterationOf(step: number): unknown {
+    const { count, iteration = 0 } = this.#run.state.loops[step] ?? {};
+    const item = count === undefined ? null : this.listOf(step)[iteration - 1];
+    return { state: "running", iteration, index: iteration - 1, item: item ?? null };
+  }
+
   /** What a template sees under the name of a step. @param reads all steps that the template sees, whose rows are fetched together */
   #view(step: number, reads: readonly number[]): unknown {
     const { program, steps, state: run } = this.#run;
     const state = shownState(program, steps, step);
-    const loop = run.loops[step];
-    if (loop !== undefined && state === "running") {
-      const item = loop.count === undefined ? null : this.listOf(step)[loop.iteration - 1];
-      return { state, iteration: loop.iteration, index: loop.iteration - 1, item: item ?? null };
-    }
+    if (run.loops[step] !== undefined && state === "running") return this.iterationOf(step);
     const error = run.errors[step] ?? null;
     const kept = this.hasOutput(step) ? run.values[step] : { value: null };
     if (kept !== undefined && "value" in kept) return { state, output: kept.value, error };
