@@ -626,3 +626,40 @@
     - end: returned
     - expect: [reject mail]
     - expect: [end failed]
+
+- name: an early failure in a branch that nothing awaits fails the run when the function returns
+  script:
+    - expect: [start]
+    - create: mail
+    - expect: [run mail, wait]
+    - attempted: mail failed
+    - expect: [commit mail failed, reject mail]
+    - end: returned
+    - unhandled: mail
+    - expect: [commit (failure) succeeded, end failed]
+
+- name: but not if the function awaits that branch before it returns
+  history: [mail failed watched, ship succeeded after=1]
+  script:
+    - expect: [start]
+    - create: mail
+    - expect: [reject mail]
+    - unhandled: mail
+    - create: ship
+    - expect: [resolve ship]
+    - end: returned
+    - expect: [end returned]
+
+- name: nor in a run that began without that rule
+  history: [mail failed]
+  script:
+    - expect: [start]
+    - create: mail
+    - expect: [reject mail]
+    - create: ship
+    - expect: [run ship, wait]
+    - attempted: ship succeeded
+    - expect: [commit ship succeeded, resolve ship]
+    - end: returned
+    - unhandled: mail
+    - expect: [end returned]

@@ -213,6 +213,7 @@ export class Machine {
       output: state === "succeeded" ? Buffer.from("1") : undefined,
       compensates: /^(.*)\.(compensate|recover)$/.exec(head.name)?.[1] ?? "",
       isUndoable: words.includes("undo"),
+      failsUnhandled: words.includes("watched") || undefined,
       isInDoubt: words.includes("doubt") || undefined,
       isIdempotent: words.includes("undo") ? words.includes("idempotent") : undefined,
     });

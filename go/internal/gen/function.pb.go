@@ -80,9 +80,11 @@ type StepRecord struct {
 	// Of a race: the losing steps that it has cancelled, or that have a compensation.
 	Losers []string `protobuf:"bytes,31,rep,name=losers,proto3" json:"losers,omitempty"`
 	// Of the request of a task: its idempotency key has the short form.
-	HasShortKey   *bool `protobuf:"varint,32,opt,name=has_short_key,json=hasShortKey,proto3,oneof" json:"has_short_key,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	HasShortKey *bool `protobuf:"varint,32,opt,name=has_short_key,json=hasShortKey,proto3,oneof" json:"has_short_key,omitempty"`
+	// With the first rules of a run: a step's failure in a branch that nothing awaits fails the run, also if it precedes the return.
+	FailsUnhandled *bool `protobuf:"varint,33,opt,name=fails_unhandled,json=failsUnhandled,proto3,oneof" json:"fails_unhandled,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *StepRecord) Reset() {
@@ -300,6 +302,13 @@ func (x *StepRecord) GetLosers() []string {
 func (x *StepRecord) GetHasShortKey() bool {
 	if x != nil && x.HasShortKey != nil {
 		return *x.HasShortKey
+	}
+	return false
+}
+
+func (x *StepRecord) GetFailsUnhandled() bool {
+	if x != nil && x.FailsUnhandled != nil {
+		return *x.FailsUnhandled
 	}
 	return false
 }
@@ -991,7 +1000,7 @@ var File_baton_v1_function_proto protoreflect.FileDescriptor
 
 const file_baton_v1_function_proto_rawDesc = "" +
 	"\n" +
-	"\x17baton/v1/function.proto\x12\bbaton.v1\x1a\x12baton/v1/job.proto\"\x89\b\n" +
+	"\x17baton/v1/function.proto\x12\bbaton.v1\x1a\x12baton/v1/job.proto\"\xcb\b\n" +
 	"\n" +
 	"StepRecord\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x13\n" +
@@ -1025,7 +1034,8 @@ const file_baton_v1_function_proto_rawDesc = "" +
 	"R\fisIdempotent\x88\x01\x01\x12,\n" +
 	"\x10is_undone_by_key\x18\x1e \x01(\bH\vR\risUndoneByKey\x88\x01\x01\x12\x16\n" +
 	"\x06losers\x18\x1f \x03(\tR\x06losers\x12'\n" +
-	"\rhas_short_key\x18  \x01(\bH\fR\vhasShortKey\x88\x01\x01B\t\n" +
+	"\rhas_short_key\x18  \x01(\bH\fR\vhasShortKey\x88\x01\x01\x12,\n" +
+	"\x0ffails_unhandled\x18! \x01(\bH\rR\x0efailsUnhandled\x88\x01\x01B\t\n" +
 	"\a_outputB\x0e\n" +
 	"\f_is_in_doubtB\v\n" +
 	"\t_is_addedB\x0e\n" +
@@ -1040,7 +1050,8 @@ const file_baton_v1_function_proto_rawDesc = "" +
 	"\x06_rulesB\x10\n" +
 	"\x0e_is_idempotentB\x13\n" +
 	"\x11_is_undone_by_keyB\x10\n" +
-	"\x0e_has_short_key\"\xd5\x03\n" +
+	"\x0e_has_short_keyB\x12\n" +
+	"\x10_fails_unhandled\"\xd5\x03\n" +
 	"\rNewStepRecord\x12,\n" +
 	"\x06record\x18\x01 \x01(\v2\x14.baton.v1.StepRecordR\x06record\x12\x1d\n" +
 	"\arequest\x18\x02 \x01(\fH\x00R\arequest\x88\x01\x01\x12#\n" +

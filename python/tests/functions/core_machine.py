@@ -52,6 +52,7 @@ class Machine:
             output=b"1" if state == "succeeded" else None,
             compensates=name.rpartition(".")[0],
             is_undoable="undo" in words,
+            fails_unhandled="watched" in words or None,
             is_in_doubt="doubt" in words or None,
             is_idempotent="idempotent" in words if "undo" in words else None,
         )

@@ -287,6 +287,12 @@ async def forget_a_gather(ctx):
     asyncio.gather(ctx.step("a", raising(Fatal("no"))))
 
 
+async def outlive_a_gather(ctx):
+    await forget_a_gather(ctx)
+    await ctx.step("b", int)
+    await ctx.step("c", int)
+
+
 async def spin(ctx):
     while True:
         await asyncio.sleep(0)
@@ -304,6 +310,7 @@ async def use_a_loser(ctx):
     [
         (forget_a_task, "forgotten"),
         (forget_a_gather, "Step a failed"),
+        (outlive_a_gather, "Step a failed"),
         (lambda ctx: asyncio.wait([ctx.step("a", raising(Fatal("no")))]), "Step a failed"),
         (lambda ctx: asyncio.sleep(1), "Use ctx.sleep"),
         (lambda ctx: asyncio.Event().wait(), "none of its steps"),

@@ -101,7 +101,7 @@ describe("generated functions in real processes", () => {
   });
 
   // Node's test runner takes every unhandled rejection of its own process for a failure.
-  it("warn of the failure of a step that nothing awaits", async (t) => {
+  it("fail with the error of a step in a branch that nothing awaits", async (t) => {
     const options = ["--no-built-in", "--metrics-port", "off", "--address", baton.server.address];
     await startCli(t, ["worker", "--tasks", MODULE, ...options]).line(/connected/);
     await until(async () =>
@@ -114,10 +114,10 @@ describe("generated functions in real processes", () => {
 
     const ends = await Promise.all(runs.map(({ id }) => baton.client.runs.wait(id)));
     assert.deepEqual(
-      ends.map(({ output, warnings }) => [output, /Step charge has failed/.test(String(warnings))]),
+      ends.map(({ state, output, error }) => [state, error?.message ?? output]),
       [
-        ["paid", true],
-        ["paid", false],
+        ["failed", "Step charge failed: declined"],
+        ["succeeded", "paid"],
       ],
     );
   });

@@ -62,6 +62,11 @@ export class History {
   lastNumber = 0;
   /** The rules that the run follows: `durable`, or those of the older form (see adoption.ts). The latest record with rules counts. */
   rules: string | undefined;
+  /**
+   * A step's failure in a branch that nothing awaits fails the run, also if it came before the function returned. Runs that releases up to
+   * 0.5 have begun lack this rule. They may have gone on from such a failure for days, and must not compensate all that work.
+   */
+  failsUnhandled = false;
   /** The older form has made some of the records, whether or not the run is adopted by now. */
   hasOlderPast = false;
   /** The revision of the run up to which this copy is complete. The next checkpoint names it. */
@@ -96,6 +101,7 @@ export class History {
     this.#noteKey(record);
     this.lastNumber = record.number;
     this.rules = record.rules ?? this.rules;
+    this.failsUnhandled ||= record.failsUnhandled === true;
     if (!foldRecord(this, record, this.#merge)) return;
     if (before?.state === "waiting") this.waitingCount -= 1;
     if (state === "waiting") this.waitingCount += 1;

@@ -17,6 +17,7 @@ import { KeptEffects } from "./kept-effects.ts";
 import type { Replay } from "./replay.ts";
 import type { Intent } from "./scheduler.ts";
 import { Signals } from "./signals.ts";
+import { StepFailures } from "./step-failures.ts";
 import { isPost, isValue, isWait, type Step } from "./step.ts";
 import { Undoing, type FunctionEnd, type UndoCommand } from "./undoing.ts";
 
@@ -75,13 +76,7 @@ export class Lifecycle<Own extends Step> {
   readonly #awaited = new Set<Step>();
   /** The open steps that must end before the function can succeed: all but the waits outside of clean-up. */
   readonly #work = new Set<Step>();
-  /** The failed steps that the code has not awaited. If it never does, they fail the run although the function has returned. */
-  readonly #unseen = new Map<Step, Failure>();
-  /**
-   * The awaited steps that have failed after the code had ended. They only give a warning, because a `Promise.all` or `Promise.race` that
-   * has already settled swallows their errors without a sign.
-   */
-  readonly #late = new Map<Step, Failure>();
+  readonly #failures = new StepFailures();
   /** The refused steps, which the next command rejects. They never start, and get no record. */
   #refused: Own[] = [];
   #refusalCount = 0;
@@ -123,7 +118,11 @@ export class Lifecycle<Own extends Step> {
 
   /** Whether the code goes on, and has awaited each step that has failed. */
   get hasSeenFailures(): boolean {
-    return this.#unseen.size === 0 && (this.#ending ?? this.#fault) === undefined && !this.isEnding;
+    return (
+      this.#failures.unseen.size === 0 &&
+      (this.#ending ?? this.#fault) === undefined &&
+      !this.isEnding
+    );
   }
 
   /** Whether the code awaits something that is no step, and nothing else. */
@@ -172,8 +171,7 @@ export class Lifecycle<Own extends Step> {
   awaited(step: Own): void {
     if (step.state !== "settled") this.#awaited.add(step);
     else if (this.#unwinding.has(step)) this.unwinds();
-    this.#unseen.delete(step);
-    this.#late.delete(step);
+    this.#failures.awaited(step);
     this.#signals.awaited(step, this.replay.turn);
   }
 
@@ -182,10 +180,10 @@ export class Lifecycle<Own extends Step> {
     this.#isUnwinding = true;
   }
 
-  /** The failures of these steps have reached a branch that nothing awaits. */
+  /** The failures of these steps have reached a branch that nothing awaits. Until the code has ended, it may still await that branch. */
   unhandled(names: readonly string[]): void {
-    for (const [step, failure] of this.#late)
-      if (names.includes(step.name)) this.#unseen.set(step, failure);
+    const { failsUnhandled } = this.replay.history;
+    this.#failures.unhandled(names, failsUnhandled && this.#ending !== undefined);
   }
 
   /**
@@ -414,8 +412,9 @@ export class Lifecycle<Own extends Step> {
     const failure = failureOf(errorOf(recorded));
     // The code cannot handle these failures: it gets only `Cancelled` for such a child, and does not await a reply or a published value.
     if (cancellation !== undefined || isPost(kind)) this.misused(failure);
-    else if (!isAwaited || (this.#ending && this.#isFailing())) this.#unseen.set(step, failure);
-    else if (this.#ending !== undefined) this.#late.set(step, failure);
+    else if (!isAwaited || (this.#ending && this.#isFailing()))
+      this.#failures.add(step, failure, "unseen");
+    else this.#failures.add(step, failure, this.#ending ? "late" : "seen");
     return cancellation ? { kind: "cancel", steps: [step] } : { kind: "reject", step, recorded };
   }
 
@@ -431,7 +430,7 @@ export class Lifecycle<Own extends Step> {
   /** Whether the code has returned or continued as new, its work has ended, and nothing has failed or stopped it. */
   #hasSucceeded(): boolean {
     const isBad =
-      this.#fault !== undefined || this.#unseen.size > 0 || this.#ending?.kind === "threw";
+      this.#fault !== undefined || this.#failures.unseen.size > 0 || this.#ending?.kind === "threw";
     const isStopped = this.stopReason !== undefined || this.replay.history.steps.has(STOP);
     return this.#ending !== undefined && this.#work.size === 0 && !isBad && !isStopped;
   }
@@ -442,7 +441,7 @@ export class Lifecycle<Own extends Step> {
     const ending = this.#ending;
     const hasFailed = history.steps.has(FAILURE);
     if (ending !== undefined && ending.kind !== "threw")
-      this.#fault ??= this.#unseen.values().next().value;
+      this.#fault ??= this.#failures.unseen.values().next().value;
     const failure = this.#fault ?? (ending?.kind === "threw" ? ending.failure : undefined);
     const isStopped =
       ending !== undefined && (this.stopReason !== undefined || history.steps.has(STOP));
@@ -513,7 +512,7 @@ export class Lifecycle<Own extends Step> {
       this.#signals.doubt() !== undefined ||
       cursor.unused.some(({ kind }) => kind === "signal") ||
       this.#hasHalfOfWaits();
-    const [late] = this.#late.keys();
+    const [late] = this.#failures.late.keys();
     const end = {
       ...ending,
       ...(late && {

@@ -153,8 +153,10 @@ export class Scheduler {
       if (record && version && history.codeVersion !== version) record.codeVersion = version;
       // A run with recorded rules counts as begun, and its input is not validated again. A marker can be committed before the input is, so
       // only the records of steps carry the rules. Otherwise a crash after that marker would let the function run with an invalid input.
-      if (record && history.rules !== "durable" && (step ?? !isMarker(record.name)))
+      if (record && history.rules !== "durable" && (step ?? !isMarker(record.name))) {
         record.rules = "durable";
+        if (!history.isOlder) record.failsUnhandled = true;
+      }
       return sent;
     });
   }

@@ -177,6 +177,10 @@ class History:
         #: The rules that the run follows: `durable`, or those of the older form (see adoption.py).
         #: The latest record with rules counts.
         self.rules = ""
+        #: A step's failure in a branch that nothing awaits fails the run, also if it came before
+        #: the function returned. Runs that releases up to 0.5 have begun lack this rule. They may
+        #: have gone on from such a failure for days, and must not compensate all that work.
+        self.fails_unhandled = False
         #: The older form has made some of the records, whether or not the run is adopted by now.
         self.has_older_past = False
         self.revision = 0
@@ -212,6 +216,7 @@ class History:
         self._note_key(record)
         self.last_number = record.number
         self.rules = record.rules or self.rules
+        self.fails_unhandled |= record.fails_unhandled
         if before and before.state == "waiting":
             self.waiting_count -= 1
         if record.state == "reset":

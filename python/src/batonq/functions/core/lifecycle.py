@@ -24,6 +24,7 @@ from .replay import Own, Replay
 from .scheduler import Intent
 from .signals import Signals
 from .step import POSTS, UNORDERED, WAITS, Request, Spec, Step
+from .step_failures import StepFailures
 from .undoing import Closing, End, UndoCommand, Undoing
 
 #: After a stop, each new step is refused: it raises at once. Code that catches this in a loop would
@@ -111,12 +112,7 @@ class Lifecycle(Generic[Own]):
         #: The open steps that must end before the function can succeed: all but the waits outside
         #: of clean-up.
         self._work: set[Step] = set()
-        #: The failed steps that the code has not awaited. If it never does, they fail the run
-        #: although the function has returned.
-        self._unseen: dict[Step, Failure] = {}
-        #: The awaited steps that have failed after the code had ended. They only give a warning,
-        #: because a `gather` that has already raised swallows their errors without a sign.
-        self._late: dict[Step, Failure] = {}
+        self._failures = StepFailures()
         #: The refused steps, which the next command cancels. They never start, and get no record.
         self._refused: list[Own] = []
         #: The steps after which the code is unwinding: those that a stop has cancelled, and the
@@ -141,7 +137,7 @@ class Lifecycle(Generic[Own]):
     @property
     def has_seen_failures(self) -> bool:
         """Whether the code goes on, and has awaited each step that has failed."""
-        return not (self._unseen or self.ending or self.fault or self.is_ending)
+        return not (self._failures.unseen or self.ending or self.fault or self.is_ending)
 
     @property
     def is_ending(self) -> bool:
@@ -213,8 +209,7 @@ class Lifecycle(Generic[Own]):
             self._awaited.add(step)
         elif step in self._unwinding:
             self.unwinds()
-        self._unseen.pop(step, None)
-        self._late.pop(step, None)
+        self._failures.awaited(step)
         self._signals.awaited(step, self.replay.turn)
 
     def unwinds(self) -> None:
@@ -222,8 +217,8 @@ class Lifecycle(Generic[Own]):
         self._is_unwinding = True
 
     def unhandled(self, names: Sequence[str]) -> None:
-        """The failures of these steps have reached a branch that nothing awaits."""
-        self._unseen.update({step: one for step, one in self._late.items() if step.name in names})
+        """The failures of these steps have reached a branch that nothing awaits so far."""
+        self._failures.unhandled(names, self.ending is not None and self._history.fails_unhandled)
 
     def raced(self, race: Own, losers: Iterable[Own]) -> None:
         """The code has just created `race`, which records the losers."""
@@ -468,9 +463,11 @@ class Lifecycle(Generic[Own]):
         is_leftover = recorded.kind == "workflow" and error.code in LEFTOVER_CODES
         if is_leftover if why else recorded.kind in POSTS:
             self.misused(failure_of_step(step.name, error))
-        elif not why and (self.ending or not was_awaited):
-            failures = self._late if was_awaited and not self.is_failing else self._unseen
-            failures[step] = failure_of_step(step.name, error)
+        elif not why and (not was_awaited or (self.ending and self.is_failing)):
+            self._failures.add(step, failure_of_step(step.name, error), "unseen")
+        elif not why:
+            failure = failure_of_step(step.name, error)
+            self._failures.add(step, failure, "late" if self.ending else "seen")
         return Cancel([step]) if why else Settle(step, recorded, has_result=False)
 
     def _failure(self) -> Failure | None:
@@ -482,15 +479,15 @@ class Lifecycle(Generic[Own]):
     def _is_done(self) -> bool:
         """Whether the function has succeeded."""
         return self.ending is not None and not (
-            self._work or self._unseen or self._failure() or self._is_stopped()
+            self._work or self._failures.unseen or self._failure() or self._is_stopped()
         )
 
     def _conclude(self) -> Command | None:
         """With nothing left to deliver, lets the function succeed, fail, pause or keep waiting."""
         replay, ending = self.replay, self.ending
         has_failed = FAILURE in self._history.steps
-        if ending and not ending.failure and self._unseen:
-            self.misused(next(iter(self._unseen.values())))
+        if ending and not ending.failure and self._failures.unseen:
+            self.misused(next(iter(self._failures.unseen.values())))
         failure = self._failure()
         if failure:
             self.failing(failure)
@@ -517,8 +514,8 @@ class Lifecycle(Generic[Own]):
     def _succeed(self, ending: Ending) -> Command | None:
         value = read_marked(ending.json or b"null")
         end = {"kind": ending.kind, "value": value, "unread": list(self._signals.unread)}
-        if self._late:
-            end["warning"] = LEFT_BEHIND.format(next(iter(self._late)).name)
+        if self._failures.late:
+            end["warning"] = LEFT_BEHIND.format(next(iter(self._failures.late)).name)
         # `unread` lacks a wait to whose signal the code has not reacted, and a wait that a
         # deployment has removed. This flag makes the server look for such waits in the history.
         # Without it, their messages would be dropped without a warning.

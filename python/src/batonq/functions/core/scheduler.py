@@ -183,6 +183,8 @@ class Scheduler:
             # input.
             if history.rules != "durable" and (step or not is_marker(new.record.name)):
                 new.record.rules = "durable"
+                if not history.is_older:
+                    new.record.fails_unhandled = True
         self._starts = [one.start for one in sent if one.start]
         return [one.new for one in sent]
 

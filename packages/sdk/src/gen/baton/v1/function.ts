@@ -94,7 +94,11 @@ export interface StepRecord {
   /** Of a race: the losing steps that it has cancelled, or that have a compensation. */
   losers: string[];
   /** Of the request of a task: its idempotency key has the short form. */
-  hasShortKey?: boolean | undefined;
+  hasShortKey?:
+    | boolean
+    | undefined;
+  /** With the first rules of a run: a step's failure in a branch that nothing awaits fails the run, also if it precedes the return. */
+  failsUnhandled?: boolean | undefined;
 }
 
 export interface NewStepRecord {
@@ -236,6 +240,7 @@ function createBaseStepRecord(): StepRecord {
     isUndoneByKey: undefined,
     losers: [],
     hasShortKey: undefined,
+    failsUnhandled: undefined,
   };
 }
 
@@ -321,6 +326,9 @@ export const StepRecord: MessageFns<StepRecord> = {
     }
     if (message.hasShortKey !== undefined) {
       writer.uint32(256).bool(message.hasShortKey);
+    }
+    if (message.failsUnhandled !== undefined) {
+      writer.uint32(264).bool(message.failsUnhandled);
     }
     return writer;
   },
@@ -554,6 +562,14 @@ export const StepRecord: MessageFns<StepRecord> = {
             message.hasShortKey = reader.bool();
             continue;
           }
+          case 33: {
+            if (tag !== 264) {
+              break;
+            }
+
+            message.failsUnhandled = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -600,6 +616,7 @@ export const StepRecord: MessageFns<StepRecord> = {
     message.isUndoneByKey = object.isUndoneByKey ?? undefined;
     message.losers = object.losers?.map((e) => e) || [];
     message.hasShortKey = object.hasShortKey ?? undefined;
+    message.failsUnhandled = object.failsUnhandled ?? undefined;
     return message;
   },
 };

@@ -109,6 +109,7 @@ function headOf(record: wire.StepRecord | undefined): NewRecord {
     compensates: compensates || undefined,
     codeVersion: codeVersion || undefined,
     rules: record.rules === undefined ? undefined : oneOf("rules", RULES, record.rules),
+    failsUnhandled: record.failsUnhandled || undefined,
     isInDoubt: record.isInDoubt,
     isIdempotent: record.isIdempotent,
     isUndoneByKey: record.isUndoneByKey || undefined,

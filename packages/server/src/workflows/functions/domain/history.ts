@@ -105,6 +105,7 @@ export interface RecordHead {
   readonly compensates?: string | undefined;
   readonly codeVersion?: string | undefined;
   readonly rules?: (typeof RULES)[number] | undefined;
+  readonly failsUnhandled?: boolean | undefined;
   readonly isIdempotent?: boolean | undefined;
   readonly isUndoneByKey?: boolean | undefined;
   readonly losers?: readonly string[] | undefined;
