@@ -78,3 +78,24 @@ with pytest.raises(ImproperlyConfigured, match='BATON = {"transactional": False}
     outbox.find("any")
 """
     run("-c", program, folder=tmp_path)
+
+
+def test_a_client_that_cannot_join_the_transaction_is_refused(baton, tmp_path):
+    program = """
+import django; django.setup()
+import os, pytest
+from django.db import connection, transaction
+from batonq import BatonError, Client, configure
+from batonq.django import outbox
+
+outbox.install(connection)
+url = os.environ["BATON_URL"]
+configure(url=url)
+with transaction.atomic():
+    for other in (Client(namespace="other"), Client(url=url + "/other")):
+        with pytest.raises(BatonError, match=r"transaction.on_commit\\(\\)"):
+            other.enqueue("mail", None)
+    for same in (url + "/", url.removeprefix("http://"), f"{url}/other,{url}"):
+        assert Client(url=same).enqueue("mail", None).id.startswith("outbox-")
+"""
+    run("-c", program, folder=tmp_path)

@@ -2,7 +2,6 @@
 
 import json
 import time
-import warnings
 from collections.abc import Sequence
 from datetime import datetime, timedelta, timezone
 from typing import Any, Literal, NamedTuple
@@ -83,7 +82,7 @@ def through_outbox(
         return None
     own = default_client()._api.settings
     # The relay serves one namespace of one installation.
-    if (own.namespace, own.servers[0].url) == (settings.namespace, settings.servers[0].url):
+    if _places_of(own) & _places_of(settings):
         entries = [entry_of(settings, kind, one) for one in submissions]
         # A tag of its own would make a repeat another job, which its key refuses.
         return [
@@ -91,15 +90,20 @@ def through_outbox(
             for one in entries
         ]
     if not is_of_test:
-        warnings.warn(
-            f'"{submissions[0].name}" is submitted inside atomic(), but not in its transaction: it '
-            "can run before the commit, and also after a rollback. "
-            "Its client has another server or namespace than the outbox, "
-            "so submit it in transaction.on_commit().",
-            RuntimeWarning,
-            stacklevel=1,
+        refuse(
+            f'cannot submit "{submissions[0].name}" inside atomic(): its client has another server '
+            "or namespace than the default client, so it cannot join the transaction, and could "
+            "run after a rollback. Submit it in transaction.on_commit()"
         )
     return None
+
+
+def _places_of(settings: Settings) -> set[tuple[object, ...]]:
+    """Two clients can spell one URL differently, or list the servers in another order."""
+    return {
+        (settings.namespace, one.host.lower(), one.port, one.prefix, one.socket_path)
+        for one in settings.servers
+    }
 
 
 def insert_tagged(entry: NewEntry) -> str:
