@@ -108,7 +108,7 @@ export async function workflowModule(
   const runInputs = new InputCheck(core);
   const deliveryHint = new Hint();
   const runs: RunDependencies = {
-    ...{ owners, insertJobs, payloadBytesMax, ...translations },
+    ...{ owners, insertJobs, payloadBytesMax, idempotencyMs, ...translations },
     // Epoch 0 means that the database was never restored.
     epoch: lease.epoch === 0 ? undefined : lease.epoch,
     // Features that come before `decisions` may not import it, so they get this function as a dependency.

@@ -15,6 +15,7 @@ export const NO_PARTS: RunDependencies = {
   journals: new Journals(),
   feed: new HistoryFeed(),
   wakeDeliveries: () => undefined,
+  idempotencyMs: () => 24 * 60 * 60 * 1_000,
   awaitedReplies: new Map(),
   knownTask: () => undefined,
   ensureLane: () => Promise.resolve({ id: 0 }),

@@ -121,6 +121,27 @@ describe("a large or odd run", () => {
     }
   });
 
+  it("ignores a repeated signal after 100 later ones, until it is restarted", async () => {
+    const runId = await bench.start({ steps: { paid: { wait: { signal: "paid" } } } });
+    const send = (name: string, id: string, payload = "0") =>
+      bench.operations.runSignal(runId, { name, payload, id });
+    const sendLater = async () => {
+      for (const index of numbers(102)) await send(`note-${index % 2}`, `later-${index}`);
+    };
+    await send("note-0", "first");
+    await sendLater();
+
+    await send("paid", "first", "1");
+    await send("paid", "later-0", "1");
+    await send("paid", "new", "2");
+
+    assert.equal((await bench.over(runId)).output, "2");
+    await bench.operations.runRestart(runId, undefined);
+    await sendLater();
+    await send("paid", "first", "3");
+    assert.equal((await bench.over(runId)).output, "3");
+  });
+
   it("checks the new input of a restart, and fills in its defaults", async () => {
     const inputSchema = { type: "object", properties: { currency: { default: "EUR" } } };
     const runId = await bench.start({ inputSchema, steps: { a: { pass: "${input}" } } }, {});

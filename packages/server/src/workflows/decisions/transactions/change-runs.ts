@@ -23,6 +23,7 @@ import * as store from "../../runs/store/run.ts";
 import { advanceRuns } from "./advance-runs.ts";
 import { deciderOf } from "./deciders/choose-decider.ts";
 import { handSignals, lockWaitingItem } from "./hand-signals.ts";
+import { recallSignalId } from "./older-signal-ids.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { approvedStep } from "../../definitions/domain/approval-signal.ts";
 
@@ -48,7 +49,9 @@ export function changeRun(
   const { db, dependencies, namespaceId, runId } = run;
   return db
     .transaction(async (tx) => {
-      const row = await lockLive(tx, run);
+      let row = await lockLive(tx, run);
+      if (event.kind === "signalled" && event.id !== undefined)
+        row = await recallSignalId(tx, row, event.id, dependencies.idempotencyMs());
       if (requestId !== undefined)
         await receiptInsert(tx, [{ namespaceId, requestId, items: [row] }], false);
       if (event.kind === "cancelled")

@@ -27,8 +27,8 @@ import type { RunDraft } from "./run-draft.ts";
 import { asText } from "./run-values.ts";
 import { approvedStep } from "../../definitions/domain/approval-signal.ts";
 
-/** The most buffered signals of one name, and the number of signal ids that a run remembers to detect duplicates. */
-const KEPT_SIGNALS_MAX = 100;
+/** The most buffered signals of one name, and the number of signal ids that a run has in its state to detect duplicates. */
+export const KEPT_SIGNALS_MAX = 100;
 
 /** Title and details are stored in the run's state, which each decision writes. */
 const REQUEST_CHARACTERS_MAX = 16_384;

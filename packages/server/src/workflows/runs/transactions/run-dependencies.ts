@@ -58,6 +58,8 @@ export interface RunDependencies extends Translations {
   readonly epoch?: number | undefined;
   readonly readEnvironment: ReadEnvironment;
   readonly payloadBytesMax: number;
+  /** How long idempotency keys are kept. */
+  readonly idempotencyMs: () => number;
   readonly links: ApprovalLinks;
   /** Inserts jobs in a transaction. They reach their workers with its commit. */
   readonly insertJobs: (tx: Transaction, jobs: readonly OwnedJob[]) => Promise<Effects>;
