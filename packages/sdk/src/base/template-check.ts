@@ -1,5 +1,5 @@
 /** Finds what JavaScript did wrong with references and values before they reached a step of `workflow()`. */
-import { COMPUTE, isReference, MARKED, withoutMarks } from "../workflows/reference.ts";
+import { ADDED, COMPUTE, isReference, MARKED, withoutMarks } from "../workflows/reference.ts";
 import { BatonError } from "./errors.ts";
 import { emitWarning } from "./runtime.ts";
 import { shown } from "./shown.ts";
@@ -17,8 +17,8 @@ const NO_JSON =
 
 /** The checks of one workflow. Code that is certainly wrong throws; code that may be right gets a warning. */
 export class TemplateCheck {
-  /** The references that JavaScript converted to strings, with their JSON Schema types. */
-  readonly converted = new Map<string, unknown>();
+  /** The references that JavaScript converted to strings. */
+  readonly converted = new Set<string>();
   readonly #used = new Set<string>();
   readonly #workflow: string;
 
@@ -28,7 +28,7 @@ export class TemplateCheck {
 
   /** @throws BatonError invalid_argument */
   check(field: string, value: unknown, parents: readonly unknown[] = []): void {
-    if (typeof value === "string") return this.#checkText(field, withoutMarks(value));
+    if (typeof value === "string") return this.#checkText(field, value);
     // Throws when the reference is out of its scope.
     if (isReference(value)) return void value.toJSON();
     // `NaN` is what arithmetic makes of a reference. `jsonText` warns about an infinity.
@@ -74,30 +74,31 @@ export class TemplateCheck {
 
   /** `==`, `table[reference]` and string functions convert a reference to a string, and then drop that. */
   warnOfUnused(): void {
-    for (const found of this.converted.keys()) {
+    for (const found of this.converted) {
       if (this.#used.has(found)) continue;
       const message = `${found.slice(2, -1)} was converted to a string that no step uses; it has no value until the workflow runs`;
       warn(this.#workflow, message);
     }
   }
 
-  #checkText(field: string, text: string): void {
+  #checkText(field: string, marked: string): void {
+    const text = withoutMarks(marked);
     if (text.includes(encodeURIComponent(MARKED.slice(1)))) {
       throw fault(field, `has a URL-encoded reference, which is not filled in. ${COMPUTE}`);
     }
-    const references = text.match(REFERENCE) ?? [];
-    for (const found of references) this.#used.add(found);
-    // `+` converts its operands in the same way for a sum and for a concatenation.
+    for (const found of text.match(REFERENCE) ?? []) this.#used.add(found);
+    // `+` converts its operands in the same way for a sum and for a concatenation. A template literal can express each concatenation.
+    const references = marked.match(REFERENCE) ?? [];
     const isSum =
       references.length > 0 &&
-      text !== references[0] &&
-      references.every((found) => this.converted.has(found)) &&
-      text.split(REFERENCE).every((part) => NUMBERS.test(part));
-    const types = references.map((found) => this.converted.get(found));
-    if (!isSum || types.includes("string")) return;
-    const problem = `adds to a reference, which gives the string ${shown(text)}. Join strings with text\`…\`. ${COMPUTE}`;
-    if (types.every((type) => type === "number" || type === "integer")) throw fault(field, problem);
-    warn(this.#workflow, `${field} ${problem}`);
+      marked !== references[0] &&
+      references.every((found) => found.startsWith(ADDED)) &&
+      marked.split(REFERENCE).every((part) => NUMBERS.test(part));
+    if (!isSum) return;
+    throw fault(
+      field,
+      `adds to a reference, which gives the string ${shown(text)}. Join strings with text\`…\`. ${COMPUTE}`,
+    );
   }
 }
 

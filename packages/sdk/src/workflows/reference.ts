@@ -39,8 +39,8 @@ type Parts<Value> = Value extends string | number | boolean | null | undefined
 
 /** What is known of a reference while its workflow is built. */
 export interface ReferenceFacts {
-  /** Collects the references that JavaScript converted to strings, with their JSON Schema types. */
-  readonly converted: Map<string, unknown>;
+  /** Collects the references that JavaScript converted to strings. */
+  readonly converted: Set<string>;
   /** JSON Schema of its value. */
   readonly schema?: unknown;
   /** Of `item` and `index`: whether an inner `each` has taken over their names. */
@@ -56,10 +56,12 @@ const REFERENCE = Symbol.for("@baton/sdk reference");
  * white space for the server.
  */
 export const MARKED = "${\uFEFF";
+/** How a reference begins that `+` has converted, unless its value is known to be a string. A template literal gives only {@link MARKED}. */
+export const ADDED = `${MARKED}\uFEFF`;
 
 /** Removes the marks of references, and keeps dollar signs directly before one from escaping it. */
 export function withoutMarks(written: string): string {
-  return written.replace(/(?<!\$)(\$*)\$\{\uFEFF/g, (_found, signs: string) =>
+  return written.replace(/(?<!\$)(\$*)\$\{\uFEFF+/g, (_found, signs: string) =>
     signs === "" ? "${" : `\${'${signs}'}\${`,
   );
 }
@@ -77,10 +79,9 @@ export function referenceTo<Value>(place: string, facts: ReferenceFacts): Refere
   const convert = (hint?: string): string => {
     if (hint === "number") refuse(`use ${place} as a number`, `Compare in a condition. ${COMPUTE}`);
     const written = write();
+    facts.converted.add(written);
     // Only `+` and `==` give the hint "default"; all other conversions ask for a string.
-    if (hint === "default") facts.converted.set(written, type);
-    else if (!facts.converted.has(written)) facts.converted.set(written, "string");
-    return MARKED + written.slice(2);
+    return (hint === "default" && type !== "string" ? ADDED : MARKED) + written.slice(2);
   };
   const member = (name: string): unknown => {
     if (name.includes("${")) refuse(`use a reference as a key of ${place}`, COMPUTE);

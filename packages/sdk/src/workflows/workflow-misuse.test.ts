@@ -50,6 +50,8 @@ describe("misuse of a reference", () => {
     ["input.items.length > 0", /cannot use input.items.length as a number/],
     ["Math.max(input.count, 1)", /as a number/],
     ["input.count + 1", /steps.b.input adds to a reference/],
+    ["a.output.cents + 1", /steps.b.input adds to a reference/],
+    ["[`${a.output.net}`, a.output.net + a.output.tax]", /steps.b.input\[1\] adds to a reference/],
     ["{ n: input.count + input.items.length }", /steps.b.input.n adds to a reference/],
     ["input.items.map((item) => item.sku)", /cannot call input.items.map:/],
     ["a.output.toUpperCase()", /cannot call a.output.toUpperCase:/],
@@ -146,7 +148,6 @@ describe("misuse of a reference", () => {
   });
 
   for (const [expression, message] of [
-    ["a.output.cents + 1", /steps.b.input adds to a reference/],
     ["({ A: 1 })[input.id]", /input.id was converted to a string that no step uses/],
     ["input.count == 5", /input.count was converted to a string that no step uses/],
   ] as const) {
@@ -165,6 +166,7 @@ describe("correct use of a reference", () => {
     ["'order ' + input.count", "order ${input.count}"],
     ["`${input.count}00`", "${input.count}00"],
     ["input.id + 1", "${input.id}1"],
+    ["['n' + a.output, `${a.output}00`]", ["n${a.output}", "${a.output}00"]],
     ["[input.id, input.count].join('/')", "${input.id}/${input.count}"],
     ["input.id.toString()", "${input.id}"],
     ["JSON.parse(JSON.stringify({ id: input.id }))", { id: "${input.id}" }],
