@@ -39,7 +39,7 @@ export interface RunConnection {
 
 /** Requests nothing until it is used, and needs no closing. @throws BatonError invalid_argument */
 export function connectRun(given: ConnectRunOptions): RunConnection {
-  const options = readOptions(given, ["url", "token", "fetch", "timeoutMs"]);
+  const options = readOptions(given, ["url", "token", "fetch", "timeoutMs", "largeIntegers"]);
   const http = connect(options);
   // Browsers use HTTP/2 only with TLS.
   const isRationed = /^http:/i.test(options.url);

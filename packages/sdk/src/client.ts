@@ -67,8 +67,15 @@ export interface ClientOptions extends ConnectionOptions, Durations<"timeout" | 
    */
   readonly logger?: WorkerLogger | undefined;
   /**
-   * Reads the inputs, results, progress, variables, log fields and definitions that the server sends. Give a parser of your own
-   * for numbers that a double cannot hold. @default JSON.parse
+   * How the client gives integers beyond 2^53: with all digits as `bigint`, or rounded to a `number`.
+   *
+   * @default a result, reply, state or chunk with an integer that a number would change fails with `invalid_result`. Views of jobs and
+   *   runs have such an integer as a `bigint`.
+   */
+  readonly largeIntegers?: "bigint" | "round" | undefined;
+  /**
+   * Reads the inputs, results, progress, variables, log fields and definitions that the server sends, in place of `largeIntegers`. Give
+   * a parser of your own to keep the digits of long decimals too.
    */
   readonly parseJson?: ((text: string) => unknown) | undefined;
   /** `enqueue` wraps each call that submits jobs. */

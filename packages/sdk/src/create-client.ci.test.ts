@@ -46,16 +46,15 @@ const unreadable = {
   },
 };
 const NOT_JSON = [
-  ["a BigInt", 1n, "input must be JSON, got a BigInt; send it as a string"],
   [
-    "a BigInt inside",
-    { order: { lines: [{ id: 1 }, { id: 2n }] } },
-    "input.order.lines[1].id must be JSON, got a BigInt; send it as a string",
+    "a Set under an odd name, behind a BigInt",
+    { id: 1n, lines: [{}, { "first name": new Set() }] },
+    'input.lines[1]["first name"] must be JSON, got a Set; use [...set]',
   ],
   [
-    "a BigInt under an odd name",
-    { "first name": 1n },
-    'input["first name"] must be JSON, got a BigInt; send it as a string',
+    "bytes inside",
+    { file: new Uint8Array(2) },
+    "input.file must be JSON, got a typed array; use a Base64 string or a list",
   ],
   ["a Set", { s: new Set([1]) }, "input.s must be JSON, got a Set; use [...set]"],
   ["a Map", [new Map([[1, 2]])], "input[0] must be JSON, got a Map; use Object.fromEntries(map)"],

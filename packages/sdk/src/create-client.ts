@@ -97,6 +97,7 @@ import { makeChannels } from "./notifications/channels.ts";
 import { makeUndelivered } from "./notifications/undelivered.ts";
 import { pagesOf } from "./transport/pages.ts";
 import { encoded } from "./values/client-values.ts";
+import { clientReader, type ClientReader } from "./values/large-integers.ts";
 import { makeWebhooks } from "./webhooks/webhooks.ts";
 import { entryOfJob } from "./outbox/new-entry.ts";
 import { withResult, type OutboxResultHandle } from "./outbox/result-handle.ts";
@@ -120,7 +121,7 @@ import { makeRunTokens } from "./workflows/run-tokens.ts";
 import { toRedriveChecks, type RedriveOptions } from "./workflows/step-decisions.ts";
 import type { RetryPlan } from "./workflows/run-triage.ts";
 import { makeRuns, makeWorkflows } from "./workflows/workflows.ts";
-import { makeStreams } from "./streams/streams.ts";
+import { makeStreams, readStream } from "./streams/streams.ts";
 import { makeHomes } from "./access/homes.ts";
 
 const OPTION_NAMES = optionNames<ClientOptions>({
@@ -136,6 +137,7 @@ const OPTION_NAMES = optionNames<ClientOptions>({
   timeoutMs: true,
   connectTimeoutMs: true,
   logger: true,
+  largeIntegers: true,
   parseJson: true,
   middleware: true,
   showsStoredInputs: true,
@@ -239,7 +241,7 @@ export class BatonClient implements Client {
     };
     this.#safe = { ...limits, repeat: "safe" };
     this.#once = { ...limits, repeat: "once" };
-    this.#services = openServices(connection, options.parseJson, this.#safe);
+    this.#services = openServices(connection, clientReader(options), this.#safe);
     this.#services.values.unescapesInputs = options.showsStoredInputs !== true;
     this.#submits = new CallGroups(this.#services, SUBMIT, this.#once);
     const explainWait = waitExplainer(
@@ -250,13 +252,14 @@ export class BatonClient implements Client {
     );
     this.#batchCalls = {
       explainWait,
+      exact: this.#services.exact,
       countJobs: (filter) => this.countJobs(filter),
       pollJobs: (filter, signal) => this.#count(filter, { ...THROUGH_OUTAGES, signal }),
       jobs: <Output>(filter: JobFilter) => this.#jobs<Output>(filter, true),
     };
     this.#jobCalls = {
       get: (id) => this.getJob(id),
-      watch: (...given) => watchJob(this.#services, ...given),
+      ...readingCalls(this.#services),
       cancel: (id, reason) => this.#cancel(id, reason),
       change: async (jobId, given, reason = "") => {
         const change = readJobChange(given);
@@ -265,7 +268,6 @@ export class BatonClient implements Client {
       },
       delete: async (jobId) => void (await this.#ask(this.#services.jobs.delete, { jobId })),
       logs: (id) => this.logs(id),
-      stream: (jobId) => (stream, wanted) => this.streams.read({ jobId }, stream, wanted),
       onHold: (id, { kind, message }) =>
         this.#warnings.tell(message, { job: id }, PASSING_HOLDS.has(kind) ? "info" : "warn"),
     };
@@ -369,10 +371,16 @@ export class BatonClient implements Client {
     return written.map((one) => withResult(one, (id, wanted) => this.job(id).result(wanted)));
   }
 
-  /** Submits one job outside a transaction. @param keyOf gives the idempotency key of a job that has none */
+  /**
+   * Submits one job outside a transaction.
+   *
+   * @param keyOf gives the idempotency key of a job that has none
+   * @param reader reads the job's result and streams, in place of the client's own
+   */
   async enqueueChild<Output>(
     request: JobRequest,
     keyOf?: (spec: JobSpec) => string,
+    reader?: ClientReader,
   ): Promise<JobHandle<Output>> {
     const { task } = request;
     const spec = await toJobSpec(request);
@@ -387,7 +395,9 @@ export class BatonClient implements Client {
     ]);
     assert(submitted !== undefined);
     if (submitted.warning !== undefined) this.#warnings.tell(submitted.warning);
-    return this.#handle<Output>(submitted);
+    if (reader === undefined) return this.#handle<Output>(submitted);
+    const reading = readingCalls({ ...this.#services, ...reader });
+    return new SubmittedJob<Output>({ ...this.#jobCalls, ...reading }, submitted);
   }
 
   enqueueMany<Output>(
@@ -670,6 +680,14 @@ export class BatonClient implements Client {
     checkMessage(request);
     return callUnary(this.#services, method, request, options);
   }
+}
+
+function readingCalls(services: Services): Pick<JobCalls, "watch" | "stream" | "exact"> {
+  return {
+    watch: (...given) => watchJob(services, ...given),
+    stream: (jobId) => (stream, wanted) => readStream(services, { jobId }, stream, wanted),
+    exact: services.exact,
+  };
 }
 
 interface PageOf<Output> extends JobPage {

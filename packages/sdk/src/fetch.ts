@@ -45,6 +45,8 @@ export interface FetchClientOptions extends HttpOptions {
   readonly namespace?: string | undefined;
   /** Encrypts payloads, as for the gRPC client. @default the environment's BATON_CODEC_KEYS */
   readonly codec?: Codec | string | undefined;
+  /** As for the gRPC client. */
+  readonly largeIntegers?: "bigint" | "round" | undefined;
 }
 
 /** Each method does what that of the gRPC client does. A call is repeated until `timeoutMs`, and takes effect at most once. */
@@ -82,6 +84,7 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
     "gatewayHeaders",
     "timeoutMs",
     "codec",
+    "largeIntegers",
   ]);
   const { apiKey = "", namespace = "default" } = options;
   // The error of `fetch` would quote the key.

@@ -49,11 +49,27 @@ describe("testContext", () => {
     ]);
   });
 
+  it("rejects a checkpoint that a retry would not get back, and logs that", async () => {
+    const ctx = testContext();
+    const cases = [
+      [{ mean: Number.NaN }, /^checkpoint.mean must be JSON, got NaN/],
+      [{ seen: new Map() }, /^checkpoint.seen must be JSON, got a Map/],
+      [{ pages: [{ at: new Date(0) }] }, /^checkpoint.pages\[0\].at must be plain JSON/],
+      [{ offset: 5n }, /^checkpoint.offset must be JSON, got a BigInt/],
+      ["x".repeat(100_000), /^checkpoint must be at most/],
+    ] as const;
+
+    for (const [value, message] of cases)
+      await assert.rejects(ctx.saveCheckpoint(value), { message });
+
+    assert.deepEqual([ctx.checkpoints, ctx.logs.length], [[], cases.length]);
+  });
+
   it("refuses the progress that a worker refuses", () => {
     const { progress } = testContext();
 
     assert.throws(() => progress("x".repeat(20_000)), { code: "payload_too_large" });
-    assert.throws(() => progress(1n), { code: "invalid_argument" });
+    assert.throws(() => progress(Symbol("x")), { code: "invalid_argument" });
   });
 
   for (const [reason, expected] of [

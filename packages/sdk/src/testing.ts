@@ -14,6 +14,7 @@ import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
 import { SubmittedJob, type JobCalls } from "./jobs/submitted-job.ts";
 import { stepsOf, type Task } from "./jobs/task.ts";
 import type { LogLevel } from "./jobs/views.ts";
+import { checkLargeIntegers, readValue } from "./values/large-integers.ts";
 import { AttemptContext } from "./worker/attempt-context.ts";
 import { Attempt, type StopReason } from "./worker/attempt.ts";
 import { jobTransactions } from "./worker/job-transaction.ts";
@@ -30,6 +31,8 @@ export type TestContextOptions = {
 } & {
   /** As if an earlier attempt had saved it. */
   readonly checkpoint?: unknown;
+  /** The option of the task, for its checkpoints and transactions. */
+  readonly largeIntegers?: "bigint" | "round" | undefined;
 };
 
 /** A line that the handler wrote by `ctx.log`. `fields` is absent when it gave none. */
@@ -78,6 +81,7 @@ export interface TestContext extends HandlerContext {
  */
 export function testContext(options: TestContextOptions = {}): TestContext {
   checkOptionNames(options, OPTION_NAMES);
+  checkLargeIntegers(options.largeIntegers);
   const attempt = options.attempt ?? 1;
   return new RecordingContext(
     new Attempt(
@@ -176,19 +180,21 @@ const OPTION_NAMES = optionNames<TestContextOptions>({
   failureCount: true,
   priority: true,
   checkpoint: true,
+  largeIntegers: true,
 });
 
 const noServer = (): never => {
   throw new BatonError("connection_failed", "a job of a test context has no server");
 };
 const NO_SERVER: JobCalls = {
-  get: noServer,
+  get: async () => noServer(),
   watch: noServer,
-  cancel: noServer,
+  cancel: async () => noServer(),
   logs: noServer,
   stream: () => noServer,
-  change: noServer,
-  delete: noServer,
+  change: async () => noServer(),
+  delete: async () => noServer(),
+  exact: noServer,
   onHold: noServer,
 };
 
@@ -204,16 +210,19 @@ class RecordingContext extends AttemptContext implements TestContext {
 
   readonly #transaction: HandlerContext["transaction"];
 
-  constructor(attempt: Attempt, { id, checkpoint }: TestContextOptions) {
+  constructor(attempt: Attempt, { id, checkpoint, largeIntegers }: TestContextOptions) {
+    attempt.largeIntegers = largeIntegers;
     let saved = checkpoint === undefined ? undefined : jsonText("checkpoint", checkpoint);
     super(attempt, {
       checkpoints: {
         load: async () => saved,
-        save: async (_attempt, json) => void this.checkpoints.push(JSON.parse((saved = json))),
+        save: async (_attempt, json) =>
+          void this.checkpoints.push(readValue((saved = json), largeIntegers)),
       },
       chunks: () => (attempt.chunks ??= this.#streams.open("")),
       progress: (_attempt, value) => {
-        if (value !== undefined) this.progressValues.push(JSON.parse(value.toString()));
+        if (value !== undefined)
+          this.progressValues.push(readValue(value.toString(), largeIntegers));
       },
       log: (_attempt, level, message, fields) => {
         this.logs.push({ level, message, ...(fields !== undefined && { fields }) });
@@ -231,7 +240,7 @@ class RecordingContext extends AttemptContext implements TestContext {
     this.stop = (reason = "cancelled") => attempt.stop(reason, `${reason}, by the test`);
     // All contexts have the same default id. Under that id, a test would find the transaction of an earlier test, and write nothing.
     const job = { jobId: id ?? randomUUID() };
-    this.#transaction = jobTransactions({ job, watchSignal: () => attempt.signal });
+    this.#transaction = jobTransactions({ job, largeIntegers, watchSignal: () => attempt.signal });
   }
 
   override get transaction(): HandlerContext["transaction"] {

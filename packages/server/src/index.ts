@@ -104,7 +104,7 @@ const READERS = {
   ...{ codeVersion: WORKER, onError: WORKER, loader: WORKER, fatal: WORKER },
   ...{ prune: WORKER, restartGraceMs: WORKER, databaseSchema: WORKER, databasePassword: SERVER },
   ...{ address: BOTH, namespace: BOTH, apiKey: BOTH, token: BOTH, tls: BOTH, credentials: BOTH },
-  ...{ proxy: BOTH, gatewayHeaders: BOTH },
+  ...{ proxy: BOTH, gatewayHeaders: BOTH, largeIntegers: CLIENT },
   ...{ codec: BOTH, logger: BOTH, middleware: BOTH },
 };
 const OPTION_NAMES = optionNames<EmbedOptions>(READERS);

@@ -1,19 +1,15 @@
 /** Writes values as JSON, or says why that would fail or lose data, and where. */
 import { refuseTransactionIn } from "../outbox/misplaced.ts";
+import { stringifyValue, type LargeIntegers } from "../values/large-integers.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { BatonError } from "./errors.ts";
+import { pathStep } from "./find-member.ts";
 import { types } from "./runtime.ts";
 import { withReferences } from "./secret.ts";
 import { shown } from "./shown.ts";
 
 /** What to say of a value that JSON does not keep. */
 type Loss = (value: unknown) => string | undefined;
-
-export interface WrittenJson {
-  readonly text: string;
-  /** Names the first value that became `{}` or `null`, such as a `Set` or `NaN`. */
-  readonly loss: string | undefined;
-}
 
 /**
  * The JSON of something that a caller sends.
@@ -36,53 +32,56 @@ export function taggedJson(
   details: Readonly<Record<string, unknown>> = { field: name },
 ): string {
   refuseTransactionIn(name, value);
-  const { text, loss } = withLosses(name, value, stringify(name, value, details));
-  if (loss !== undefined) throw new BatonError("invalid_argument", loss, details);
-  return text;
+  return checkedJson(name, value, { details, takesBigInt: true });
 }
 
-/** Converts as `JSON.stringify` does. @throws BatonError invalid_argument: the value has no JSON */
+/**
+ * The same for what a task or a function stores itself: a result or a checkpoint. A replay or a retry could not read a `bigint` back
+ * without `largeIntegers: "bigint"`, so it is refused then.
+ */
+export function ownJson(name: string, value: unknown, largeIntegers: LargeIntegers): string {
+  const writing = { details: { field: name }, takesBigInt: largeIntegers === "bigint" };
+  return withReferences(checkedJson(name, value, writing), true);
+}
+
+/** Turns `NaN` into `null` and a `Set` into `{}`, as `JSON.stringify` does. @throws BatonError invalid_argument: the value has no JSON */
 export function lossyJson(
   name: string,
   value: unknown,
   details: Readonly<Record<string, unknown>> = {},
 ): string {
-  return withReferences(stringify(name, value, details), true);
+  return withReferences(stringify(name, value, { details, takesBigInt: true }), true);
 }
 
-function stringify(
-  name: string,
-  value: unknown,
-  details: Readonly<Record<string, unknown>>,
-): string {
-  let text: string | undefined;
-  let cause: unknown;
-  try {
-    text = JSON.stringify(value);
-  } catch (error) {
-    cause = error;
-  }
-  if (text === undefined) {
-    throw new BatonError("invalid_argument", jsonFault(name, value, cause), details, { cause });
-  }
+interface Writing {
+  /** Of the error. */
+  readonly details: Readonly<Record<string, unknown>>;
+  readonly takesBigInt: boolean;
+}
+
+function checkedJson(name: string, value: unknown, writing: Writing): string {
+  const text = stringify(name, value, writing);
+  // Each loss leaves a trace in the text. Most values have none of them, and need no second look.
+  const find = (trace: string, lossOf: Loss): string | undefined =>
+    text.includes(trace) && hasLoss(value, lossOf)
+      ? findFault({ place: name, key: "", value }, [], lossOf)
+      : undefined;
+  const loss = find("{}", emptiedBy) ?? find("null", nulledBy) ?? find('{"0":', spreadBy);
+  if (loss !== undefined) throw new BatonError("invalid_argument", loss, writing.details);
   return text;
 }
 
-/** The same, and says what was lost. */
-export function writeJson(
-  name: string,
-  value: unknown,
-  details: Readonly<Record<string, unknown>> = {},
-): WrittenJson {
-  return withLosses(name, value, lossyJson(name, value, details));
-}
-
-function withLosses(name: string, value: unknown, text: string): WrittenJson {
-  const find = (lossOf: Loss): string | undefined =>
-    hasLoss(value, lossOf) ? findFault({ place: name, key: "", value }, [], lossOf) : undefined;
-  // Most values have neither text, and need no second look.
-  const emptied = text.includes("{}") ? find(emptiedBy) : undefined;
-  return { text, loss: emptied ?? (text.includes("null") ? find(nulledBy) : undefined) };
+function stringify(name: string, value: unknown, { details, takesBigInt }: Writing): string {
+  let text: string | undefined;
+  let cause: unknown;
+  try {
+    text = takesBigInt ? stringifyValue(value) : JSON.stringify(value);
+  } catch (error) {
+    cause = error;
+  }
+  if (text !== undefined) return text;
+  const message = jsonFault(name, value, cause, takesBigInt);
+  throw new BatonError("invalid_argument", message, details, { cause });
 }
 
 /** For a value that `JSON.stringify` has accepted, so it has no cycle. */
@@ -100,6 +99,11 @@ function nulledBy(value: unknown): string | undefined {
   return types.isDate(value) && Number.isNaN(value.getTime()) ? "an invalid Date" : undefined;
 }
 
+/** JSON makes an object of them, with a member for each byte. */
+function spreadBy(value: unknown): string | undefined {
+  return ArrayBuffer.isView(value) ? "a typed array; use a Base64 string or a list" : undefined;
+}
+
 function emptiedBy(value: unknown): string | undefined {
   if (typeof value !== "object" || value === null || value.constructor === Object) return undefined;
   if (types.isSet(value)) return "a Set; use [...set]";
@@ -115,14 +119,23 @@ function emptiedBy(value: unknown): string | undefined {
 }
 
 /**
- * The error message for a value that `JSON.stringify` refused or had no text for: `input.user.id must be JSON, got a
- * BigInt`. Never throws, whatever the value's own code does.
+ * The error message for a value that `JSON.stringify` refused or had no text for: `input.user must be JSON, got an
+ * object that contains itself`. Never throws, whatever the value's own code does.
  *
  * @param name   of the value, for instance `input`
  * @param thrown what `JSON.stringify` threw; undefined when it returned nothing
  */
-export function jsonFault(name: string, value: unknown, thrown?: unknown): string {
-  const fault = findFault({ place: name, key: "", value }, [], () => undefined);
+export function jsonFault(
+  name: string,
+  value: unknown,
+  thrown?: unknown,
+  takesBigInt: boolean = true,
+): string {
+  const lossOf: Loss = (member) =>
+    typeof member === "bigint" && !takesBigInt
+      ? 'a BigInt; use a string, or set largeIntegers: "bigint"'
+      : undefined;
+  const fault = findFault({ place: name, key: "", value }, [], lossOf);
   if (fault !== undefined) return fault;
   const reason = thrown === undefined ? `got ${shown(value)}` : messageOf(thrown);
   return `${name} must be JSON: ${reason}`;
@@ -130,7 +143,6 @@ export function jsonFault(name: string, value: unknown, thrown?: unknown): strin
 
 /** What servers take. */
 const DEPTH_MAX = 200;
-const IDENTIFIER = /^[\p{L}_$][\p{L}\p{N}_$]*$/u;
 
 /** Follows the way of `JSON.stringify` to the first value that stops it. */
 function findFault(
@@ -146,9 +158,6 @@ function findFault(
   } catch (error) {
     return `${place} must be JSON, but reading it failed: ${messageOf(error)}`;
   }
-  if (typeof written === "bigint") {
-    return `${place} must be JSON, got a BigInt; send it as a string`;
-  }
   const loss = lossOf(written ?? value);
   if (loss !== undefined) return `${place} must be JSON, got ${loss}`;
   // Below the top, `JSON.stringify` leaves out functions and symbols.
@@ -160,10 +169,9 @@ function findFault(
   if (parents.length === DEPTH_MAX) {
     return `${nameOf(place)} must be JSON of at most ${DEPTH_MAX} levels, got more`;
   }
-  const isList = Array.isArray(written);
   const inside = [...parents, written];
   for (const [name, member] of members) {
-    const below = `${place}${isList ? `[${name}]` : step(name)}`;
+    const below = place + pathStep(written, name);
     const fault = findFault({ place: below, key: name, value: member }, inside, lossOf);
     if (fault !== undefined) return fault;
   }
@@ -175,10 +183,6 @@ function toJson(value: unknown, key: string): unknown {
   if (value === undefined || value === null) return value;
   const method: unknown = Reflect.get(Object(value), "toJSON");
   return typeof method === "function" ? Reflect.apply(method, value, [key]) : value;
-}
-
-function step(name: string): string {
-  return IDENTIFIER.test(name) ? `.${name}` : `[${shown(name)}]`;
 }
 
 /** The name that a place begins with. */

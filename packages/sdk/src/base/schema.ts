@@ -3,6 +3,7 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import { BatonError } from "./errors.ts";
 import { issueText } from "./issue-text.ts";
+import { memberAt } from "./member-at.ts";
 
 /** What a validator said. */
 export type Validation<Value = unknown> =
@@ -30,9 +31,33 @@ export function validate<Schema extends StandardSchemaV1>(
   | Validation<StandardSchemaV1.InferOutput<Schema>>
   | Promise<Validation<StandardSchemaV1.InferOutput<Schema>>> {
   const result = schema["~standard"].validate(value);
-  return result instanceof Promise
-    ? result.then((settled) => toValidation(settled, value))
-    : toValidation(result, value);
+  if (result instanceof Promise)
+    return result.then(async (settled) => {
+      const widened = withBigInts(value, settled.issues);
+      return widened === undefined ? toValidation(settled, value) : validate(schema, widened);
+    });
+  const widened = withBigInts(value, result.issues);
+  return widened === undefined ? toValidation(result, value) : validate(schema, widened);
+}
+
+/**
+ * JSON does not tell `5n` from `5`, so `z.bigint()` would refuse every small id.
+ *
+ * @returns a copy with a `bigint` for each safe integer in whose place the validator has expected one; undefined if there is none
+ */
+function withBigInts(input: unknown, issues?: readonly StandardSchemaV1.Issue[]): unknown {
+  if (issues === undefined) return undefined;
+  const paths = issues
+    .filter((issue) => memberAt(issue, "expected") === "bigint")
+    .map((issue) => ["input", ...toIssue(issue).path.map(String)])
+    .filter((path) => Number.isSafeInteger(memberAt({ input }, ...path)));
+  if (paths.length === 0) return undefined;
+  const copy = structuredClone({ input });
+  for (const path of paths) {
+    const integer = BigInt(Number(memberAt(copy, ...path)));
+    Reflect.set(Object(memberAt(copy, ...path.slice(0, -1))), path.at(-1) ?? "", integer);
+  }
+  return copy.input;
 }
 
 function toValidation<Value>(

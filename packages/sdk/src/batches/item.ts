@@ -124,7 +124,7 @@ function copyOf(given: unknown, parents: readonly object[] = []): unknown {
   if (Array.isArray(value)) return value.map((member) => copyOf(member, path));
   const isRaw = "rawJSON" in value && Object.isFrozen(value);
   const isHidden = value.constructor !== Object && Object.keys(value).length === 0;
-  if (isRaw || isHidden || types.isBoxedPrimitive(value)) return value;
+  if (isRaw || isHidden || types.isBoxedPrimitive(value) || ArrayBuffer.isView(value)) return value;
   return Object.fromEntries(
     Object.entries(value).map(([name, member]) => [name, copyOf(member, path)]),
   );

@@ -24,6 +24,8 @@ export interface ChatOptions<Context>
     Durations<"idleTimeout"> {
   /** Of each model call. @default 5 */
   readonly maxAttempts?: number | undefined;
+  /** Lets a conversation go on, with a rounded number, when its input or a message has an integer beyond 2^53. @default it pauses */
+  readonly largeIntegers?: "round" | undefined;
   /** Ends the conversation after this long without a message. @default never */
   readonly idleTimeoutMs?: number | undefined;
   /** Runs in each step of the model and of tools, and gives further settings. Its `tools` and `steps` add to the others. */
@@ -36,6 +38,7 @@ const OWN_OPTIONS = [
   "queue",
   "requires",
   "notify",
+  "largeIntegers",
   "retry",
   "limit",
   "maxAttempts",

@@ -1,17 +1,21 @@
 /** The steps that undo a step. */
 import { trusted } from "../base/trusted.ts";
 import { Fatal } from "../jobs/control-errors.ts";
-import { parseTrusted } from "../jobs/from-wire.ts";
+import { readValue, type LargeIntegers } from "../values/large-integers.ts";
 import { messageOf } from "../worker/job-error.ts";
 import type { History, RecordedStep } from "./core/history.ts";
 import { instantly, type Step, type StepSpec } from "./core/step.ts";
 
 /** What the code gets for a step that has ended well. */
-export function resultOf(spec: StepSpec, recorded: RecordedStep): never {
+export function resultOf(
+  spec: StepSpec,
+  recorded: RecordedStep,
+  largeIntegers: LargeIntegers,
+): never {
   const { output, error } = recorded;
   if (spec.fallback !== undefined && error?.code === "signal_timed_out")
     return trusted(spec.fallback.value);
-  return trusted(spec.resultOf?.(recorded) ?? (output && parseTrusted(String(output), "result")));
+  return trusted(spec.resultOf?.(recorded) ?? (output && readValue(String(output), largeIntegers)));
 }
 
 /** @param given the result of the step, or its key */

@@ -28,6 +28,12 @@ export interface DurableSettings
     EventSettings,
     Pick<TaskSettings, "abortOnLeaseExpiry">,
     OptionsAt<"function"> {
+  /**
+   * How the function gets integers beyond 2^53: with all digits as `bigint`, which it and its steps may then also return, or rounded.
+   *
+   * @default an integer that a number would change fails a new run with `invalid_input`, and pauses a run that has begun
+   */
+  readonly largeIntegers?: "bigint" | "round" | undefined;
   /** New names of steps by their old names. Runs that began earlier keep the old names and keys. A final `*` in both matches any rest. */
   readonly renamed?: Readonly<Record<string, string>> | undefined;
   /** Steps that runs may have recorded, and that the code has dropped on purpose. A final `*` matches any rest. */
@@ -69,7 +75,7 @@ const OPTION_NAMES = optionNames<LooseFunctionOptions>({
   ...{ name: true, input: true, run: true },
   ...DEFINITION_FIELDS,
   ...JOB_ROWS,
-  ...{ renamed: true, removed: true, abortOnLeaseExpiry: true },
+  ...{ renamed: true, removed: true, abortOnLeaseExpiry: true, largeIntegers: true },
   ...{ on: true, cancelOn: true, signalOn: true },
 });
 
@@ -90,6 +96,7 @@ export function defineFunction(given: LooseFunctionOptions): {
     renamed = {},
     removed = [],
     abortOnLeaseExpiry,
+    largeIntegers,
     ...settings
   } = readOptions(given, OPTION_NAMES);
   const { name } = settings;
@@ -109,7 +116,7 @@ export function defineFunction(given: LooseFunctionOptions): {
     refuse(
       `renamed must be like { "old name": "new name" } or { "old *": "new *" }, with each name once, got ${shown(renamed)}`,
     );
-  const code: DurableFunction = { name, schema, run, renamed, removed };
+  const code: DurableFunction = { name, schema, run, renamed, removed, largeIntegers };
   const ofJobs = { cancelGraceMs: CANCEL_GRACE_MS, ...pickOptions(JOB_ROWS, settings) };
   const task = functionTask(code, {
     ...pickOptions(optionsAt("task"), ofJobs),

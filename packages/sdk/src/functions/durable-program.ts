@@ -4,11 +4,12 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { BatonError } from "../base/errors.ts";
 import type { PlannedUndo, PlanRequest } from "../gen/baton/v1/function.ts";
 import { Cancelled } from "../jobs/control-errors.ts";
+import { integerProblem, type LargeIntegers } from "../values/large-integers.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { isOfAbandonedReplay, PendingSteps, SHARED_ADVICE } from "./abandoned-replays.ts";
 import { compensationOf, recoveryOf, resultOf } from "./compensation.ts";
 import { failureOf, misuse } from "./core/failure.ts";
-import type { History } from "./core/history.ts";
+import type { History, RecordedStep } from "./core/history.ts";
 import { Lifecycle, type Command, type Ending } from "./core/lifecycle.ts";
 import { Replay } from "./core/replay.ts";
 import type { Intent } from "./core/scheduler.ts";
@@ -54,6 +55,10 @@ export class DurableProgram implements Steps {
     const isSameCode = (): boolean => options.isCodeChanged() === false;
     const [{ undo }, { isOlder }] = [options, history];
     this.lifecycle = new Lifecycle(this.replay, { isCodeChanged, isSameCode, undo, isOlder });
+  }
+
+  get largeIntegers(): LargeIntegers {
+    return this.#body.largeIntegers;
   }
 
   get end(): FunctionEnd | undefined {
@@ -209,9 +214,10 @@ export class DurableProgram implements Steps {
         );
         return true;
       case "resolve":
+        if (this.#pausesAt(command.recorded)) return false;
         this.#pending.steps.delete(command.step);
         command.step.hasResult = true;
-        command.step.resolve(resultOf(command.step.spec, command.recorded));
+        command.step.resolve(resultOf(command.step.spec, command.recorded, this.largeIntegers));
         return true;
       case "reject":
         this.#hasRejected = true;
@@ -231,8 +237,9 @@ export class DurableProgram implements Steps {
         return command.step.context.runInAsyncScope(() => this.#begin(recoveryOf(command.step)));
       case "compensate": {
         const { step, result } = command;
+        if (result && this.#pausesAt(result)) return false;
         const given = result
-          ? resultOf(step.spec, result)
+          ? resultOf(step.spec, result, this.largeIntegers)
           : keyOf(this.#options.keyPrefix, this.replay, step.name);
         const mustSettle =
           !result && this.replay.history.steps.get(step.name)?.state !== "succeeded";
@@ -244,6 +251,19 @@ export class DurableProgram implements Steps {
         );
       }
     }
+  }
+
+  /**
+   * Pauses the run if the code cannot get an integer of this result. An error would run the compensations of a run that only lacks an
+   * option, and code that caught it would go on as if the step had failed.
+   */
+  #pausesAt({ name, kind, output }: RecordedStep): boolean {
+    const reader = { largeIntegers: this.largeIntegers, owner: "the function" };
+    const what = kind === "signal" ? "payload" : "result";
+    const problem = output && integerProblem(what, String(output), reader);
+    if (problem === undefined) return false;
+    this.replay.reject(`The code cannot read step ${name}: ${problem}`, { isSteady: true });
+    return true;
   }
 
   /** A step of the runtime. */

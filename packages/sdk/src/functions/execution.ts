@@ -229,6 +229,7 @@ export class Execution {
     const attempt: StepAttempt = new StepAttempt(step, code, {
       workflow,
       host,
+      largeIntegers: program.largeIntegers,
       failures,
       wasInDoubt: wasInDoubt || step.spec.isRecovery === true,
       hasTimedOut: timedOut.has(keyOwner(step)),

@@ -1,9 +1,10 @@
 /** The task whose jobs run a durable function. */
 import { RETAINED_BYTES_MAX } from "../base/memory/heap.ts";
+import { trusted } from "../base/trusted.ts";
 import type { StepRecord } from "../gen/baton/v1/function.ts";
 import type { HandlerContext } from "../jobs/context.ts";
 import { Fatal, Snooze } from "../jobs/control-errors.ts";
-import { task, type Task, type TaskSettings } from "../jobs/task.ts";
+import { defineTask, type Task, type TaskSettings } from "../jobs/task.ts";
 import { activationOf } from "../worker/checkpoints.ts";
 import type { FunctionCheck } from "../workflows/workflow-views.ts";
 import { checkFunction } from "./check-function.ts";
@@ -126,13 +127,17 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
       messages.release();
     }
   };
-  const made = task({
-    ...settings,
-    name: FUNCTION_TASK_PREFIX + code.name,
-    description: `Runs the workflow ${code.name}.`,
-    attemptTimeoutMs: 0,
-    run,
-  });
+  const made: Task = defineTask(
+    {
+      ...settings,
+      name: FUNCTION_TASK_PREFIX + code.name,
+      description: `Runs the workflow ${code.name}.`,
+      attemptTimeoutMs: 0,
+      largeIntegers: code.largeIntegers,
+      run: (given, context) => run(trusted(given), trusted(context)),
+    },
+    true,
+  );
   codes.set(made, code);
   return made;
 }

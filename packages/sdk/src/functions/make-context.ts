@@ -11,6 +11,7 @@ import { warnOnce } from "../base/warn-once.ts";
 import type { TaskLog } from "../jobs/context.ts";
 import { durationHint, DURATION_EXAMPLES, readDuration } from "../time/duration.ts";
 import { readOptions } from "../time/time-options.ts";
+import { readValue } from "../values/large-integers.ts";
 import { instantly, type StepCode, type StepSpec } from "./core/step.ts";
 import { outgoingStep, post, receivedOf } from "./message-steps.ts";
 import { asCleanUp, type Branches, type Steps } from "./program.ts";
@@ -22,6 +23,7 @@ import type {
   FunctionWaitOptions,
   RaceBranch,
   RaceOptions,
+  StepContext,
   WorkflowContext,
 } from "./workflow-context.ts";
 
@@ -46,7 +48,7 @@ export function makeContext(
   logOf: (() => TaskLog) | undefined,
   workflow: string,
 ): WorkflowContext<unknown> {
-  const { replay } = steps;
+  const { replay, largeIntegers } = steps;
   const create = (name: string, spec: Unnamed): Promise<never> =>
     steps.create({ name: checkedName(name), ...spec });
   // A retry can hand a value back.
@@ -86,8 +88,14 @@ export function makeContext(
     transaction: (name, source, run, { compensate, ...options } = {}) => {
       requireFunction(`transaction ${name}`, run);
       if (compensate !== undefined) requireFunction(`compensate of ${name}`, compensate);
+      const attemptOf = ({ idempotencyKey, signal }: StepContext) => ({
+        idempotencyKey,
+        signal,
+        largeIntegers,
+      });
       // Its table tells whether it has committed, so it needs no declaration to run again.
-      const code: StepCode["run"] = (own) => runOnce(source, own, (tx) => run(trusted(tx), own));
+      const code: StepCode["run"] = (own) =>
+        runOnce(source, attemptOf(own), (tx) => run(trusted(tx), own));
       return create(
         name,
         codeStep(
@@ -96,7 +104,7 @@ export function makeContext(
             ...options,
             compensate: compensate && {
               byKey: async (key, own) => {
-                await undoOnce(source, key, own, (result, tx) =>
+                await undoOnce(source, key, attemptOf(own), (result, tx) =>
                   compensate(trusted(result), trusted(tx), own),
                 );
                 return { settled: true };
@@ -152,7 +160,7 @@ export function makeContext(
     random: (name = "random") => value(name, "random", Math.random),
     uuid: (name = "uuid") => value(name, "uuid", randomUUID),
     continueAsNew: (input) => {
-      steps.continueAsNew(JSON.parse(jsonText("input", input ?? null)));
+      steps.continueAsNew(readValue(jsonText("input", input ?? null), largeIntegers));
       return new Promise<never>(() => undefined);
     },
   };

@@ -1,8 +1,8 @@
 /** The steps by which a function replies, publishes, and reaches other runs. */
 import { jsonText } from "../base/json-text.ts";
+import { trusted } from "../base/trusted.ts";
 import type { StepRecord } from "../gen/baton/v1/function.ts";
 import { readEnqueueOptions } from "../jobs/enqueue-options.ts";
-import { parseTrusted } from "../jobs/from-wire.ts";
 import { RUN_OPTIONS } from "../jobs/option-table.ts";
 import { readOptions } from "../time/time-options.ts";
 import {
@@ -11,6 +11,7 @@ import {
   type RunAddress,
   type RunMessage,
 } from "../workflows/run-address.ts";
+import { readValue } from "../values/large-integers.ts";
 import { posting, type StepSpec } from "./core/step.ts";
 import { asCleanUp, type Steps } from "./program.ts";
 import type { ReceivedMessage, StepTimeout } from "./workflow-context.ts";
@@ -33,7 +34,7 @@ export function receivedOf(steps: Steps, { name, output, arrival }: StepRecord):
     arrival,
   };
   return {
-    payload: output && parseTrusted(output, "payload"),
+    payload: output && trusted(readValue(String(output), steps.largeIntegers)),
     reply: (value) => post(steps, spec, value ?? null),
   };
 }

@@ -2,6 +2,7 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import type { TaskLog } from "../jobs/context.ts";
+import { stringifyValue, type LargeIntegers } from "../values/large-integers.ts";
 import { FACTS, type ContextFacts } from "./context-facts.ts";
 import type { Changes } from "./core/cursor.ts";
 import type { History } from "./core/history.ts";
@@ -15,6 +16,7 @@ import type { WorkflowContext } from "./workflow-context.ts";
 export interface DurableFunction extends Changes {
   readonly name: string;
   readonly schema: StandardSchemaV1 | undefined;
+  readonly largeIntegers?: LargeIntegers;
   run(this: void, input: unknown, ctx: WorkflowContext<unknown>): unknown;
 }
 
@@ -37,11 +39,13 @@ export async function openProgram(
 ): Promise<DurableProgram> {
   const options = { ...open, keyPrefix: `${id}:${generation}` };
   // The function may change its input, and each replay needs the original.
-  const input = { workflow: code.name, schema: code.schema, text: JSON.stringify(given ?? null) };
+  const { name: workflow, schema, largeIntegers } = code;
+  const input = { workflow, schema, largeIntegers, text: stringifyValue(given ?? null) };
   history.bytes += input.text.length;
   const read = await fixInput(history, input);
   const body: FunctionBody = {
     identity: code,
+    largeIntegers,
     renamed: code.renamed,
     removed: code.removed,
     async run(steps) {

@@ -1,6 +1,7 @@
 /** A function's code, as its context and its execution see it. */
 import { AsyncLocalStorage } from "node:async_hooks";
 
+import type { LargeIntegers } from "../values/large-integers.ts";
 import type { ContextFacts } from "./context-facts.ts";
 import type { Changes } from "./core/cursor.ts";
 import type { Replay } from "./core/replay.ts";
@@ -11,6 +12,7 @@ import type { RaceBranch } from "./workflow-context.ts";
 /** What `ctx` needs. */
 export interface Steps {
   readonly replay: Replay;
+  readonly largeIntegers: LargeIntegers;
   create(spec: StepSpec): Promise<never>;
   race(name: string, branches: Branches, keep: readonly unknown[]): Promise<unknown>;
   /** @returns a function that throws a stop which has come since this call, for code that no step would tell of it */
@@ -24,6 +26,7 @@ export type Branches = readonly (readonly [key: string, branch: RaceBranch])[];
 export interface FunctionBody extends Changes {
   /** The same in all its runs. */
   readonly identity: object;
+  readonly largeIntegers: LargeIntegers;
   readonly run: (steps: Steps) => Promise<unknown>;
 }
 

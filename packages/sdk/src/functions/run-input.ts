@@ -6,10 +6,10 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { invalidInput, validate } from "../base/schema.ts";
 import { fromTagged, toTagged, untaggable } from "../base/tagged-json.ts";
 import { Fatal } from "../jobs/control-errors.ts";
-import { parseTrusted } from "../jobs/from-wire.ts";
+import { integerProblem, readValue, type LargeIntegers } from "../values/large-integers.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { asRefusedInput } from "../worker/refused-input.ts";
-import { INPUT } from "./core/fold-record.ts";
+import { INPUT, isMarker } from "./core/fold-record.ts";
 import { posting } from "./core/step.ts";
 import { asCleanUp, type Steps } from "./program.ts";
 import { failureOf, fatalOf } from "./core/failure.ts";
@@ -18,13 +18,14 @@ import type { History } from "./core/history.ts";
 interface RunInput {
   readonly workflow: string;
   readonly schema: StandardSchemaV1 | undefined;
+  readonly largeIntegers: LargeIntegers;
   /** JSON, as the run was started with it. */
   readonly text: string;
 }
 
 /** @throws BatonError invalid_input */
-async function validated({ workflow, schema, text }: RunInput): Promise<unknown> {
-  const given = parseTrusted(text, "input");
+async function validated({ workflow, schema, text, largeIntegers }: RunInput): Promise<unknown> {
+  const given = readValue(text, largeIntegers);
   const validation = schema && (await validate(schema, given));
   if (validation?.kind === "invalid") throw invalidInput(workflow, validation);
   return validation ? validation.value : given;
@@ -38,7 +39,14 @@ export async function fixInput(
   history: History,
   input: RunInput,
 ): Promise<(steps: Steps) => unknown> {
-  const given = (): unknown => parseTrusted(input.text, "input");
+  const { text, largeIntegers } = input;
+  const refusal = integerProblem("input", text, { largeIntegers, owner: "the function" });
+  if (refusal !== undefined) {
+    if ([...history.steps.keys(), ...history.resets.keys()].every(isMarker))
+      throw asRefusedInput(new Fatal(refusal, { code: "invalid_input" }));
+    return pausing(refusal);
+  }
+  const given = (): unknown => readValue(text, largeIntegers);
   const recorded = (json?: string) => async (steps: Steps) =>
     fromTagged(
       await asCleanUp(() => steps.create({ name: INPUT, kind: "step", work: posting(json) })),
@@ -70,9 +78,9 @@ function unrecordable(problem: string): Fatal {
  * it a last time. `(input)` is a plain marker here: as a step, it would have to precede the steps that are recorded already.
  */
 async function adoptedInput(history: History, input: RunInput): Promise<(steps: Steps) => unknown> {
-  const given = (): unknown => parseTrusted(input.text, "input");
+  const given = (): unknown => readValue(input.text, input.largeIntegers);
   const { output } = history.steps.get(INPUT) ?? {};
-  const first = output && ((): unknown => fromTagged(parseTrusted(output, "input")));
+  const first = output && ((): unknown => fromTagged(readValue(String(output))));
   // A marker that could not be stored has no output, so each replay must validate.
   const isPlain = !history.steps.has(INPUT) && !history.resets.has(INPUT);
   if (!history.isOlder && (first ?? isPlain)) return first ?? given;
@@ -92,12 +100,16 @@ async function adoptedInput(history: History, input: RunInput): Promise<(steps: 
       return fromTagged(JSON.parse(json));
     };
   } catch (error) {
-    // The run has steps, so failing it here would leave them without their compensations.
-    return ({ replay }) => {
-      replay.reject(`The code no longer accepts the input of the run: ${messageOf(error)}`);
-      return new Promise(() => undefined);
-    };
+    return pausing(messageOf(error));
   }
+}
+
+/** For a run that has steps. Failing it before its code runs would leave them without their compensations. */
+function pausing(problem: string): (steps: Steps) => unknown {
+  return ({ replay }) => {
+    replay.reject(`The code no longer accepts the input of the run: ${problem}`);
+    return new Promise(() => undefined);
+  };
 }
 
 /** The validated value, with the first values of all members that the caller has omitted. */

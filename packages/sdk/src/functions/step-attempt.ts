@@ -12,6 +12,7 @@ import { controlOf, LeaseLost, RetryAfter, TimedOut } from "../jobs/control-erro
 import { retryDelayMs } from "../jobs/retry-delay.ts";
 import { aroundStep } from "../middleware/around-step.ts";
 import { ChunkSource } from "../streams/chunk-source.ts";
+import type { LargeIntegers } from "../values/large-integers.ts";
 import { encodeProgress } from "../worker/attempt-context.ts";
 import type { Activation } from "../worker/checkpoints.ts";
 import { LEASE_EXPIRED_MESSAGE, type Ending } from "../worker/attempt.ts";
@@ -28,6 +29,7 @@ const withSignal = sharedGetter("signal");
 export interface AttemptFacts extends Pick<StepContext, "attempt" | "idempotencyKey"> {
   readonly workflow: string;
   readonly host: Activation & { readonly log: TaskLog };
+  readonly largeIntegers: LargeIntegers;
   /** Before this attempt. */
   readonly failures: number;
   /** An earlier attempt may have had the effect. */
@@ -144,6 +146,7 @@ export class StepAttempt {
     return classifyOutcome(settlement, {
       ...{ task: "", knownTasks: [], stopReason: undefined, resultBytesMax, isExact: true },
       fatal: [this.#code.fatal, fatal, () => this.#isRefused],
+      largeIntegers: this.#facts.largeIntegers,
     });
   }
 

@@ -2,12 +2,13 @@
 import { once } from "node:events";
 
 import { BatonError, refuse } from "../base/errors.ts";
-import { jsonText } from "../base/json-text.ts";
+import { ownJson } from "../base/json-text.ts";
 import { pause } from "../base/timeout.ts";
-import { parseTrusted } from "../jobs/from-wire.ts";
 import { Fatal } from "../jobs/control-errors.ts";
 import { JOB_RESULT_OFFSET } from "../outbox/job-result.ts";
+import { refuseTransactionIn } from "../outbox/misplaced.ts";
 import { firstId, type OutboxTransaction } from "../outbox/transaction.ts";
+import { integerProblem, readValue, type LargeIntegers } from "../values/large-integers.ts";
 import { messageOf } from "../worker/job-error.ts";
 
 interface Attempt {
@@ -15,6 +16,7 @@ interface Attempt {
   readonly signal: AbortSignal;
   /** The transaction belongs to a job's handler, and not to a step. */
   readonly isOfJob?: boolean;
+  readonly largeIntegers: LargeIntegers;
 }
 
 type Work<Tx> = (tx: Tx) => Promise<unknown>;
@@ -39,7 +41,7 @@ export type TransactionSource<Tx extends OutboxTransaction> =
 /** The row is claimed first, so an attempt that overlaps with another one waits for it, and then reads its result. */
 export async function runOnce(
   source: unknown,
-  { idempotencyKey: key, signal, isOfJob = false }: Attempt,
+  { idempotencyKey: key, signal, isOfJob = false, largeIntegers }: Attempt,
   run: (tx: unknown, transactionId: string) => unknown,
 ): Promise<unknown> {
   let finishedId: string | undefined;
@@ -51,7 +53,7 @@ export async function runOnce(
     if ((await firstId(tx, isOfJob ? CLAIM_OF_JOB : CLAIM, [key, transactionId])) === undefined) {
       text = await firstId(tx, READ, [key]);
     } else {
-      const own = encode(await run(tx, transactionId));
+      const own = encode(await run(tx, transactionId), largeIntegers);
       signal.throwIfAborted();
       text = await firstId(tx, WRITE, [own, key, transactionId]);
       // Not `Fatal`, which would state that it had no effect. The next attempt finds the row, and fails for good.
@@ -63,7 +65,7 @@ export async function runOnce(
   await transact(source, work, signal);
   if (finishedId === undefined) throw misuse(STAYS_OPEN);
   const committed = await readCommitted(source, key, finishedId);
-  if (committed !== undefined) return decode(committed);
+  if (committed !== undefined) return decode(committed, largeIntegers);
   throw new Error(
     "the transaction of ctx.transaction did not commit; its database must commit it, or throw",
   );
@@ -105,12 +107,12 @@ export function undoOnce(
     if ((await firstId(tx, CLAIM, [key, transactionId])) !== undefined) return;
     const text = await firstId(tx, READ, [key]);
     if (text === undefined) throw new Fatal(COMMITTED_EARLY, { code: "result_lost" });
-    await undo(decode(text), tx);
+    await undo(decode(text, own.largeIntegers), tx);
   });
 }
 
-function decode(text: string): unknown {
-  return text === "" ? undefined : parseTrusted(text, "result");
+function decode(text: string, largeIntegers: LargeIntegers): unknown {
+  return text === "" ? undefined : readValue(text, largeIntegers);
 }
 
 const STAYS_OPEN = "needs one transaction that stays open while its code runs";
@@ -141,9 +143,14 @@ const WRITE = `with written as (
   select result as id from written`;
 
 /** Inside the transaction, so that a result which is no JSON rolls the writes back. */
-function encode(result: unknown): string {
+function encode(result: unknown, largeIntegers: LargeIntegers): string {
+  if (result === undefined) return "";
   try {
-    return result === undefined ? "" : jsonText("result", result);
+    refuseTransactionIn("result", result);
+    const json = ownJson("result", result, largeIntegers);
+    const owner = "the task or function";
+    const problem = integerProblem("result", json, { largeIntegers, owner });
+    return problem === undefined ? json : refuse(problem);
   } catch (error) {
     throw new Fatal(messageOf(error), { code: "invalid_argument" });
   }

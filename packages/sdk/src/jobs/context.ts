@@ -14,7 +14,7 @@ export interface TaskContext extends Omittable<{
    * Saves any JSON of up to 64 KiB for the later attempts of the job, in place of the last checkpoint. Resolves when it is committed.
    * Counts as a heartbeat.
    *
-   * @throws LeaseLost: the attempt is over. BatonError payload_too_large, invalid_argument (no JSON, or a secret)
+   * @throws LeaseLost: the attempt is over. BatonError payload_too_large, invalid_argument (a secret, or no plain JSON, such as a `Date`)
    */
   readonly saveCheckpoint?: (value: unknown) => Promise<void>;
   /** The latest checkpoint of any attempt of the job, or undefined. Its type is not checked. @throws as `saveCheckpoint` */
@@ -33,8 +33,8 @@ export interface TaskContext extends Omittable<{
 }> {
   readonly job: JobInfo;
   /**
-   * The job's input as JSON text, in which numbers have all their digits: the handler's `input` has doubles. Undefined for an
-   * input with another content type, and in a test context.
+   * The job's input as JSON text, in which numbers have all their digits, also long decimals. Undefined for an input with another
+   * content type, and in a test context.
    */
   readonly inputText?: string | undefined;
   /**

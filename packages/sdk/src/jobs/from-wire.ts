@@ -1,6 +1,7 @@
 /** Turns messages into the shapes of views.ts: "" becomes undefined, bytes become JSON. */
 import { BatonError } from "../base/errors.ts";
 import { toView } from "../base/view.ts";
+import { readValue } from "../values/large-integers.ts";
 import type * as wire from "../wire.ts";
 import type { RetryPolicy } from "../gen/options.ts";
 import { JOB_OPTIONS } from "./option-table.ts";
@@ -254,7 +255,7 @@ export function parseTrusted<Value>(json: Buffer | string, what: string, parse?:
 /** The client option `parseJson`. */
 export type ParseJson = (text: string) => unknown;
 
-function parseJson(json: Buffer | string, what: string, parse: ParseJson = JSON.parse): unknown {
+function parseJson(json: Buffer | string, what: string, parse: ParseJson = readValue): unknown {
   try {
     return parse(String(json));
   } catch (cause) {

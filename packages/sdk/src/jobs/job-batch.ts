@@ -1,5 +1,6 @@
 import { BatonError, JobFailedError } from "../base/errors.ts";
 import { pause, withTimeout } from "../base/timeout.ts";
+import type { ClientReader } from "../values/large-integers.ts";
 import type { ExplainWait } from "./explain-wait.ts";
 import { readWaitOptions, type JobHandle, type ResultOptions } from "./job-handle.ts";
 import type { Job, JobCounts, JobFilter, JobState } from "./views.ts";
@@ -40,7 +41,7 @@ export interface JobBatch<Output = unknown> extends ReadonlyArray<JobHandle<Outp
 }
 
 /** What a batch asks its client for. */
-export interface BatchCalls {
+export interface BatchCalls extends Pick<ClientReader, "exact"> {
   countJobs(filter: JobFilter): Promise<JobCounts>;
   /** The same for a watch: it outlasts an outage of the server. @throws the signal's reason */
   pollJobs(filter: JobFilter, signal: AbortSignal | undefined): Promise<JobCounts>;
@@ -166,7 +167,7 @@ export class SubmittedBatch<Output> extends Array<JobHandle<Output>> implements 
           outcomes.set(job.id, { status: "rejected", reason: new JobFailedError(job) });
         else if (job.state !== "succeeded") return undefined;
         else if (job.result !== undefined)
-          outcomes.set(job.id, { status: "fulfilled", value: job.result });
+          outcomes.set(job.id, this.#outcomeOf(job.id, job.result));
       }
     }
     return this.map(
@@ -176,6 +177,15 @@ export class SubmittedBatch<Output> extends Array<JobHandle<Output>> implements 
           reason: new BatonError("job_not_found", `the result of job ${id} has been deleted`),
         },
     );
+  }
+
+  /** A result that the client cannot give must not hide the results of the other jobs. */
+  #outcomeOf(id: string, result: Output): PromiseSettledResult<Output> {
+    try {
+      return { status: "fulfilled", value: this.#calls.exact(`job ${id}: result`, result) };
+    } catch (reason) {
+      return { status: "rejected", reason };
+    }
   }
 
   #jobIds(): readonly string[] {

@@ -16,6 +16,7 @@ import {
   type EnqueueOptions,
   type ReadEnqueueOptions,
 } from "./enqueue-options.ts";
+import { arrivingInput } from "./arriving-input.ts";
 import { isJson } from "./from-wire.ts";
 import { optionsAt } from "./option-table.ts";
 import { pickOptions } from "./option.ts";
@@ -64,9 +65,8 @@ export function toJobSpec(
   spec.traceParent = activeTraceParent() ?? "";
   spec.wants = toWireWants(options);
   if (!isTask(request.task) || !stepsOf(request.task).hasSchema) return spec;
-  // The validator sees what the worker will see: a Date, for instance, arrives as a string.
-  const arriving: unknown = isJson(options.inputContentType)
-    ? JSON.parse(withReferences(spec.input.toString("utf8"), true))
+  const arriving = isJson(options.inputContentType)
+    ? arrivingInput(request.task, spec.input.toString("utf8"), details)
     : spec.input;
   const answer = stepsOf(request.task).validate(arriving);
   return answer instanceof Promise

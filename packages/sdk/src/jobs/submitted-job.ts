@@ -1,5 +1,6 @@
 import type { SubmitResponse } from "../gen/baton/v1/job.ts";
 import { refusingTransactions } from "../outbox/misplaced.ts";
+import type { ClientReader } from "../values/large-integers.ts";
 import { toJobState } from "./from-wire.ts";
 import type { JobChange } from "./job-change.ts";
 import { awaitResult, type JobHandle, type ResultOptions } from "./job-handle.ts";
@@ -7,7 +8,7 @@ import type { Hold, Job, JobState, LogLine } from "./views.ts";
 import type { ReadStream } from "../streams/stream.ts";
 
 /** What a handle asks its client for. */
-export interface JobCalls {
+export interface JobCalls extends Pick<ClientReader, "exact"> {
   get<Output>(id: string): Promise<Job<Output>>;
   watch<Output>(
     id: string,
@@ -45,8 +46,11 @@ export class SubmittedJob<Output> implements JobHandle<Output> {
     const watch = (signal: AbortSignal | undefined): AsyncIterable<Job<Output>> =>
       this.#calls.watch<Output>(this.id, signal, true);
     const onHold = (hold: Hold): void => this.#calls.onHold(this.id, hold);
-    return (options: ResultOptions = {}) =>
-      awaitResult<Output>(watch, this.id, { ...options, onHold });
+    return async (options: ResultOptions = {}) =>
+      this.#calls.exact(
+        "result",
+        await awaitResult<Output>(watch, this.id, { ...options, onHold }),
+      );
   }
 
   get get(): JobHandle<Output>["get"] {

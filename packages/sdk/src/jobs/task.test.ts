@@ -170,7 +170,7 @@ describe("task", () => {
       true,
     );
     same<JsonOf<readonly [1, Date]>, readonly [1, string]>(true);
-    same<JsonOf<bigint>, never>(true);
+    same<JsonOf<bigint>, number | bigint>(true);
     same<JsonOf<unknown>, unknown>(true);
     assert.ok(true);
   });

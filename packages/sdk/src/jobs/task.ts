@@ -20,6 +20,7 @@ import {
   type TaskSchedule,
 } from "../schedules/schedule-options.ts";
 import { readOptions } from "../time/time-options.ts";
+import { checkLargeIntegers } from "../values/large-integers.ts";
 import { checkLimit, checkOrderDeclared, watchingKeys } from "./check-limit.ts";
 import type { HandlerContext, TaskContext } from "./context.ts";
 import { readRetryPolicy, type OptionsAt } from "./enqueue-options.ts";
@@ -56,6 +57,12 @@ export interface TaskSettings extends OptionsAt<"task">, Pick<EventSettings, "on
    * @default false
    */
   readonly abortOnLeaseExpiry?: boolean | undefined;
+  /**
+   * How the code gets integers beyond 2^53: with all digits as `bigint`, which it may then also return, or rounded to a `number`.
+   *
+   * @default a job whose input has an integer that a number would change fails with `invalid_input`
+   */
+  readonly largeIntegers?: "bigint" | "round" | undefined;
 }
 
 /** A task with a validator: the input's type flows from it. */
@@ -136,6 +143,8 @@ export interface TaskSteps {
   readonly declared?: Declared | undefined;
   /** The task that runs its `onFailure`. A worker with this task has that one too. */
   readonly failureHook?: Task<unknown> | undefined;
+  /** See {@link defineTask}. */
+  readonly takesAnyInteger?: boolean | undefined;
 }
 
 /** Defines a task whose handler takes many jobs at once, and gives each an outcome. See docs/batches.md. */
@@ -168,7 +177,14 @@ export function task(given: LooseTaskOptions): Task {
   return defineTask(given);
 }
 
-function defineTask(given: LooseTaskOptions): Task<unknown> {
+/**
+ * @param takesAnyInteger the handler is the SDK's own, and runs even if its input has a large integer that the user's code cannot get. A
+ *   failure hook must report the job that has died of it, and a function that has begun must pause.
+ */
+export function defineTask(
+  given: LooseTaskOptions,
+  takesAnyInteger: boolean = false,
+): Task<unknown> {
   const declared = readDeclared("task", { ...given });
   const options = readOptions(given, OPTION_NAMES);
   checkBatchIsObject(options);
@@ -200,7 +216,7 @@ function defineTask(given: LooseTaskOptions): Task<unknown> {
           schedules,
         };
   const hook = hookTaskOptions(settings.name, onFailure, steps.validate);
-  const failureHook = hook && defineTask(hook);
+  const failureHook = hook && defineTask({ ...hook, largeIntegers: settings.largeIntegers }, true);
   const made: Task<unknown> = Object.freeze({
     ...settings,
     maxAttempts: settings.maxAttempts ?? JOB_OPTIONS.maxAttempts.default,
@@ -220,7 +236,7 @@ function defineTask(given: LooseTaskOptions): Task<unknown> {
     get inputSchema() {
       return options.inputSchema ?? (schema === undefined ? undefined : jsonSchemaOf(schema));
     },
-    [TASK]: { ...steps, declared, failureHook },
+    [TASK]: { ...steps, declared, failureHook, takesAnyInteger },
   });
   if (settings.isolate !== undefined) shared[COLLECTED]?.set(settings.name, made);
   return made;
@@ -279,6 +295,7 @@ const OPTION_NAMES = optionNames<LooseTaskOptions>({
   isolate: true,
   fatal: true,
   abortOnLeaseExpiry: true,
+  largeIntegers: true,
   batch: true,
   on: true,
   onFailure: true,
@@ -294,6 +311,7 @@ function checkOptions(options: LooseTaskOptions): void {
   const { name, input, run, limits = [] } = options;
   for (const limit of limits) checkLimit(limit);
   checkFatal(options.fatal);
+  checkLargeIntegers(options.largeIntegers);
   if (typeof name !== "string" || !NAME.test(name)) {
     throw new BatonError(
       "invalid_argument",

@@ -4,6 +4,7 @@ import type { HandlerContext } from "../jobs/context.ts";
 import { Fatal } from "../jobs/control-errors.ts";
 import { isJson } from "../jobs/from-wire.ts";
 import { encodeInput } from "../jobs/job-spec.ts";
+import { readValue, stringifyValue } from "../values/large-integers.ts";
 import { classifyOutcome } from "../worker/classify-outcome.ts";
 import { readInput, returned, threw, type Settlement } from "../worker/execute.ts";
 import { handled } from "./around-enqueue.ts";
@@ -58,13 +59,12 @@ function fault(problem: string): Fatal {
   return new Fatal(`run middleware ${problem}`, { code: "middleware_failed" });
 }
 
-/** An input that is unchanged keeps its text, and so the digits that a double cannot hold. */
+/** An input that is unchanged keeps its text, and so the digits of its long decimals. */
 function withInput(job: LeasedJob, changed: unknown): LeasedJob {
   const contentType = job.inputContentType || undefined;
   const input = encodeInput(job.task, changed, contentType, {});
   const isSame =
-    isJson(contentType) &&
-    String(input) === JSON.stringify(JSON.parse(String(job.input) || "null"));
+    isJson(contentType) && String(input) === stringifyValue(readValue(String(job.input) || "null"));
   return isSame ? job : { ...job, input };
 }
 
@@ -76,7 +76,7 @@ function seenByMiddleware(
   const facts = { task, knownTasks: [], stopReason: undefined, resultBytesMax: Infinity };
   const ending = classifyOutcome(settlement, facts);
   if (ending.kind === "succeeded") {
-    return { kind: "returned", value: ending.result && JSON.parse(String(ending.result)) };
+    return { kind: "returned", value: ending.result && readValue(String(ending.result)) };
   }
   const { code = "Snooze", message = "snoozed" } = "error" in ending ? ending.error : {};
   return { kind: "threw", error: Object.assign(new Error(message), { name: code }) };

@@ -1,5 +1,6 @@
 /** Schedules and calendars as messages. */
 import { BatonError } from "../base/errors.ts";
+import { jsonText } from "../base/json-text.ts";
 import { shown } from "../base/shown.ts";
 import { toView, withoutAbsent } from "../base/view.ts";
 import type {
@@ -18,6 +19,7 @@ import { optionsAt } from "../jobs/option-table.ts";
 import { pickOptions } from "../jobs/option.ts";
 import { optionsOfSpec } from "../middleware/client-middleware.ts";
 import { readDurations } from "../time/time-options.ts";
+import { readValue, stringifyValue } from "../values/large-integers.ts";
 import { escapeFields } from "../values/message-payloads.ts";
 import { extrasOf, type Workflow } from "../workflows/workflow-builder.ts";
 import {
@@ -45,7 +47,7 @@ export async function toWireSchedule(request: ScheduleRequest): Promise<WireSpec
   const options = pickOptions(JOB_ROWS, schedule);
   const { input } = schedule;
   // What references become is known at each tick only, so that a validator would judge their text.
-  const hasReferences = (JSON.stringify(input ?? null) ?? "").includes("${");
+  const hasReferences = (stringifyValue(input ?? null) ?? "").includes("${");
   const spec = await toJobSpec({ task: hasReferences ? nameOf(task) : task, input, options });
   // The server reads the input of every schedule in the stored form, so the option is not sent.
   const job = { ...withSecrets({ ...spec, fillSecrets: isDefinition }), fillSecrets: undefined };
@@ -77,7 +79,10 @@ export function toWireRule(given: ScheduleRule): WireRule {
       anchorAt: instantText("every.anchorAt", every.anchorAt),
     },
     at: listOf("at", rule.at).map((instant) => instantText("at", instant)),
-    custom: custom && { kind: custom.kind, options: JSON.stringify(custom.options) ?? "" },
+    custom: custom && {
+      kind: custom.kind,
+      options: custom.options === undefined ? "" : jsonText("custom.options", custom.options),
+    },
     timeZone: rule.timeZone ?? "",
     skippedTimes: clockChange?.skipped ?? "",
     doubledTimes: clockChange?.doubled ?? "",
@@ -119,7 +124,7 @@ export function toWireCalendar(calendar: Calendar): WireCalendar {
   };
 }
 
-export function toSchedule(schedule: WireSchedule, parse: ParseJson = JSON.parse): Schedule {
+export function toSchedule(schedule: WireSchedule, parse: ParseJson = readValue): Schedule {
   const { id, summary, spec, source, sourceVersion, ...status } = schedule;
   const { pause } = status;
   const { rule, policy, job } = spec ?? {};
@@ -128,7 +133,7 @@ export function toSchedule(schedule: WireSchedule, parse: ParseJson = JSON.parse
     name: spec?.name ?? "",
     description: present(spec?.description),
     summary,
-    rule: rule === undefined ? {} : toRule(rule),
+    rule: rule === undefined ? {} : toRule(rule, parse),
     policy: policy === undefined ? {} : withoutEmpty(policy),
     job: withoutAbsent({
       task: job?.task ?? "",
@@ -144,7 +149,10 @@ export function toSchedule(schedule: WireSchedule, parse: ParseJson = JSON.parse
   };
 }
 
-function toRule({ skippedTimes, doubledTimes, ...rule }: WireRule): Schedule["rule"] {
+function toRule(
+  { skippedTimes, doubledTimes, ...rule }: WireRule,
+  parse: ParseJson,
+): Schedule["rule"] {
   const { every, custom, calendars } = rule;
   const clockChange = withoutEmpty({ skipped: skippedTimes, doubled: doubledTimes });
   return withoutEmpty({
@@ -152,7 +160,7 @@ function toRule({ skippedTimes, doubledTimes, ...rule }: WireRule): Schedule["ru
     every: every && withoutEmpty(every),
     custom: custom && {
       kind: custom.kind,
-      ...(custom.options !== "" && { options: JSON.parse(custom.options) as unknown }),
+      ...(custom.options !== "" && { options: parse(custom.options) }),
     },
     clockChange: Object.keys(clockChange).length === 0 ? undefined : clockChange,
     calendars: calendars && withoutEmpty(calendars),

@@ -149,7 +149,7 @@ export function makeSchedules({
       toView(await ask(schedules.pause, { name, reason, until })),
     resume: async (name) => toView(await ask(schedules.resume, { name })),
     run: async (name) => job((await once(schedules.run, { name })).jobId),
-    backfill: (name, { from, to, isConfirmed = false, isRepeat = false }) =>
+    backfill: async (name, { from, to, isConfirmed = false, isRepeat = false }) =>
       once(schedules.backfill, { name, from, to, isConfirmed, isRepeat }),
     replayMissed: async (name, range = {}) => {
       refuseUnset(range, "");

@@ -5,6 +5,7 @@
  * start of a secret, its chunks and all later ones are held back. The number and order of chunks never change.
  */
 import { redactJson, type Redactor } from "../base/redactor.ts";
+import { readValue, stringifyValue } from "../values/large-integers.ts";
 
 /** Texts end with so short a start by chance, so it is held only for `HOLD_MS`. The rest of its secret is still masked. */
 const SHORT_START_CHARACTERS = 3;
@@ -46,7 +47,7 @@ export class ChunkMask {
   }
 
   add(json: string): void {
-    const value: unknown = JSON.parse(redactJson(json, this.#redactor.data));
+    const value = readValue(redactJson(json, this.#redactor.data));
     const chunk = {
       number: this.#releasedCount + this.#held.length,
       characters: json.length,
@@ -71,7 +72,7 @@ export class ChunkMask {
       this.#extend(path, piece);
     } else if (typeof value === "object" && value !== null) {
       const ids = Object.entries(value).filter(([key]) => ID_KEY.test(key));
-      const inner = ids.length === 0 ? id : id + JSON.stringify(ids);
+      const inner = ids.length === 0 ? id : id + stringifyValue(ids);
       for (const key of Object.keys(value)) {
         if (!ID_KEY.test(key))
           this.#visit({ ...place, holder: value, key }, `${path}.${key}`, inner);
@@ -127,7 +128,7 @@ export class ChunkMask {
       this.#releasedCount += 1;
       clearTimeout(this.#timer);
       this.#timer = undefined;
-      this.#emit(JSON.stringify(chunk.value));
+      this.#emit(stringifyValue(chunk.value));
     }
     if (this.#held.length > 0)
       this.#timer ??= setTimeout(() => {

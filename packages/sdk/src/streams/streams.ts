@@ -69,7 +69,10 @@ export async function* readStream(
       for (const [index, chunk] of chunks.entries()) {
         if (isAborted(signal)) return;
         after = position + index;
-        const value = parseTrusted<never>(chunk, "chunk", services.parseJson);
+        const value = services.exact(
+          "chunk",
+          parseTrusted<never>(chunk, "chunk", services.parseJson),
+        );
         yield { kind: "chunk", position: after, source, value };
       }
     }

@@ -3,9 +3,9 @@ import type { Client, ClientReadableStream, Metadata, MethodDefinition } from "@
 
 import type { ExplainWait } from "../jobs/explain-wait.ts";
 import { ClientValues } from "../values/client-values.ts";
+import { clientReader, type ClientReader } from "../values/large-integers.ts";
 import { noteMarker } from "../values/message-payloads.ts";
 import * as wire from "../wire.ts";
-import type { ParseJson } from "../jobs/from-wire.ts";
 import type { JobHandle } from "../jobs/job-handle.ts";
 import type { Connection } from "./connection.ts";
 import { Multiplexer } from "./multiplexer.ts";
@@ -53,8 +53,7 @@ type Stub<Method> = Method extends MethodDefinition<infer Request, infer Respons
     : UnaryMethod<Request, Response>
   : never;
 
-export interface Services extends CallTarget, Stubs {
-  readonly parseJson: ParseJson | undefined;
+export interface Services extends CallTarget, Stubs, ClientReader {
   readonly values: ClientValues;
   /** See {@link Multiplexer.flush}. */
   readonly flush: () => void;
@@ -78,7 +77,7 @@ export interface Calls {
 /** Makes the stubs; the channel connects with the first call. */
 export function openServices(
   connection: Connection,
-  parseJson?: ParseJson,
+  reader: ClientReader = clientReader({}),
   limits: CallLimits = REPEATED,
 ): Services {
   const { target, credentials, channelOptions } = connection;
@@ -108,7 +107,7 @@ export function openServices(
     raw.close();
   };
   const flush = (): void => multiplexer.flush();
-  return { ...stubs, jobs, runs, connection, parseJson, calls, serverSwitch, values, flush, close };
+  return { ...stubs, jobs, runs, connection, ...reader, calls, serverSwitch, values, flush, close };
 }
 
 /** A client is only a channel: it can call the methods of any service. */

@@ -14,6 +14,9 @@ export interface Member {
   readonly end: number;
 }
 
+/** Gets each number and literal, and the byte after it. */
+type OnWord = (word: string, end: number) => void;
+
 type Expected = "value" | "first value" | "name" | "first name" | "colon" | "comma";
 
 /** The server's limit, and the levels of a request around a payload. */
@@ -27,6 +30,7 @@ const NAME_BYTES_MAX = 72;
 export class JsonScanner {
   readonly members: Member[] = [];
   readonly #memberBytesMin: number;
+  readonly #onWord: OnWord | undefined;
   /** For each open object the name of its latest member; undefined for a list. */
   readonly #open: (string | undefined)[] = [];
   #expected: Expected = "value";
@@ -38,8 +42,10 @@ export class JsonScanner {
   #at = 0;
   #memberStart = 0;
 
-  constructor(memberBytesMin: number = Infinity) {
+  /** @param onWord makes this the scanner of a reader, which takes any valid JSON: the server's further rules do not apply */
+  constructor(memberBytesMin: number = Infinity, onWord?: OnWord) {
     this.#memberBytesMin = memberBytesMin;
+    this.#onWord = onWord;
   }
 
   /** @throws BatonError malformed_json */
@@ -83,6 +89,7 @@ export class JsonScanner {
     }
     if (this.#word !== "") {
       this.#require(WORD.test(this.#word));
+      this.#onWord?.(this.#word, this.#at);
       this.#word = "";
       this.#endValue(this.#at);
     }
@@ -99,7 +106,7 @@ export class JsonScanner {
       this.#expected = "colon";
     } else if (character === "{" || character === "[") {
       this.#beginValue();
-      this.#require(open.push(character === "{" ? "" : undefined) <= DEPTH_MAX, "less nesting");
+      this.#requireRule(open.push(character === "{" ? "" : undefined) <= DEPTH_MAX, "less nesting");
       this.#expected = character === "{" ? "first name" : "first value";
     } else if (character === "," || character === ":") {
       this.#require(open.length > 0 && expected === (character === "," ? "comma" : "colon"));
@@ -117,7 +124,7 @@ export class JsonScanner {
     const name = written.includes("\\") ? String(JSON.parse(`"${written}"`)) : written;
     this.#name = undefined;
     this.#open[this.#open.length - 1] = name;
-    this.#require(
+    this.#requireRule(
       name !== "__proto__" && (name !== "prototype" || this.#open.at(-2) !== "constructor"),
       "no key that changes prototypes",
     );
@@ -132,6 +139,10 @@ export class JsonScanner {
     this.#expected = "comma";
     if (this.#open.length === 1 && end - this.#memberStart >= this.#memberBytesMin)
       this.members.push({ name: this.#open[0], start: this.#memberStart, end });
+  }
+
+  #requireRule(isValid: boolean, expected: string): void {
+    if (this.#onWord === undefined) this.#require(isValid, expected);
   }
 
   #require(isValid: boolean, expected: string = "valid JSON"): void {

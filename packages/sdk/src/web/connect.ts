@@ -5,6 +5,8 @@ import { Http, type HttpOptions } from "./http.ts";
 export interface TokenOptions extends HttpOptions {
   /** From `client.tokens.create`. A function is called at the first request and after each expiry, and must keep to one run or key. */
   readonly token: string | (() => string | Promise<string>);
+  /** As for the gRPC client. */
+  readonly largeIntegers?: "bigint" | "round" | undefined;
 }
 
 export function connect(options: TokenOptions): Http {

@@ -4,6 +4,7 @@ import { taggedJson } from "../base/json-text.ts";
 import { invalidInput } from "../base/schema.ts";
 import { SECRET_BEGIN, withReferences } from "../base/secret.ts";
 import { shown } from "../base/shown.ts";
+import { arrivingInput } from "../jobs/arriving-input.ts";
 import {
   readEnqueueOptions,
   toWireDebounce,
@@ -49,7 +50,9 @@ export async function enqueue<Output>(
   const bytes = isJson ? undefined : inputBytes(input);
   const json = bytes ? `"${toBase64(bytes)}"` : taggedJson("input", input ?? null);
   const validation =
-    own && (await stepsOf(own).validate(bytes ?? JSON.parse(withReferences(json, true))));
+    own !== undefined && stepsOf(own).hasSchema
+      ? await stepsOf(own).validate(bytes ?? arrivingInput(own, json))
+      : undefined;
   if (validation?.kind === "invalid") throw invalidInput(name, validation);
   const fields = {
     ...options,
@@ -106,7 +109,8 @@ export function jobHandle<Output>(
     result: (options = {}) =>
       waitWithin(options, { missing: `job ${id} has not ended`, jobId: id }, async (signal) => {
         for await (const job of handle.watch({ signal })) {
-          if (job.state === "succeeded" && job.result !== undefined) return job.result;
+          if (job.state === "succeeded" && job.result !== undefined)
+            return http.reader.exact("result", job.result);
           if (FINAL.includes(job.state)) throw new JobFailedError(job);
         }
         throw signal.reason;

@@ -75,7 +75,8 @@ export function makeFetchRuns(http: Http): FetchRuns {
     stream: streamsAt(http, pathOf(id)),
     result: async (options) => {
       const run = await runs.wait<Output>(id, options);
-      if (run.state === "succeeded" && run.output !== undefined) return run.output;
+      if (run.state === "succeeded" && run.output !== undefined)
+        return http.reader.exact("output", run.output);
       throw new RunFailedError(run);
     },
   });
@@ -177,7 +178,7 @@ async function inputText(target: Target, input: unknown): Promise<string> {
   const json = jsonText("input", input ?? null);
   if (!isWorkflow(target)) return json;
   const { schema, function: code } = target[WORKFLOW];
-  return schema ? validatedInput(target.name, schema, json, code !== undefined) : json;
+  return schema ? validatedInput(target.name, schema, json, code?.task) : json;
 }
 
 async function addressText(to: Address): Promise<string> {

@@ -5,6 +5,7 @@ import { CALL_TIMEOUT_MS_DEFAULT, RECOVERY_MS_MAX } from "../base/limits.ts";
 import { shown } from "../base/shown.ts";
 import { checkedTimeoutMs, pause } from "../base/timeout.ts";
 import type { Durations } from "../time/duration.ts";
+import { clientReader, type ClientReader, type LargeIntegers } from "../values/large-integers.ts";
 import { eventParser } from "./event-parser.ts";
 import { Watchdog } from "./watchdog.ts";
 
@@ -69,13 +70,17 @@ const TRANSIENT = [...LOST, "resource_exhausted", "query_timed_out", "internal"]
 
 export class Http {
   codec: HttpCodec | undefined;
+  readonly reader: ClientReader;
   readonly #base: string;
   readonly #fetch: NonNullable<HttpOptions["fetch"]>;
   readonly #timeoutMs: number;
   readonly #credentials: Credentials;
 
   /** @throws BatonError invalid_argument */
-  constructor(options: HttpOptions, credentials: Credentials) {
+  constructor(
+    options: HttpOptions & { readonly largeIntegers?: LargeIntegers },
+    credentials: Credentials,
+  ) {
     const { url, fetch: given, timeoutMs = CALL_TIMEOUT_MS_DEFAULT } = options;
     if (typeof url !== "string" || !/^(?:https?:\/\/[^/?#@\s]+)?(?:\/[^?#]*)?$/i.test(url))
       refuse("url must be an address such as https://baton.example.com, without user or query");
@@ -84,13 +89,14 @@ export class Http {
     this.#fetch = (address, init) => (given ?? fetch)(address, init);
     this.#timeoutMs = checkedTimeoutMs(timeoutMs);
     this.#credentials = credentials;
+    this.reader = clientReader({ largeIntegers: options.largeIntegers });
   }
 
   /** The shape is trusted. */
   #parse(text: string): never {
     try {
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- See above.
-      return JSON.parse(text) as never;
+      return this.reader.parseJson(text) as never;
     } catch (cause) {
       const isPage = text.trimStart().startsWith("<");
       const message = `expected JSON from ${this.#base}, got ${isPage ? `a web page; ${gatewayCause(200)}` : shown(text)}`;

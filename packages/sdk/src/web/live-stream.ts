@@ -67,6 +67,7 @@ export async function* readLive<Chunk>(
       else
         for await (const event of events) {
           if (event.kind !== "end") after = event.position;
+          if (event.kind === "chunk") http.reader.exact("chunk", event.value);
           yield event;
           if (event.kind === "end") return;
         }

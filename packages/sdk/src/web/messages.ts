@@ -44,7 +44,7 @@ export function awaitReply<Reply>(
     const call = { isCompared, body: messageBody(message, POLL_MS), waitMs: POLL_MS, signal };
     for (let isSent = false; ; isSent = true) {
       const answer = await http.call<Asked<Reply>>("POST", path, { ...call, isSent });
-      if (answer.isReplied) return answer.reply;
+      if (answer.isReplied) return http.reader.exact("reply", answer.reply);
     }
   });
 }
@@ -63,5 +63,5 @@ export async function readState<Value>(
   checkText("name", name);
   const query = queryOf({ ...address, name });
   const { values } = await http.call<{ values: Record<string, Value> }>("GET", path + query);
-  return Object.hasOwn(values, name) ? values[name] : undefined;
+  return Object.hasOwn(values, name) ? http.reader.exact("state", values[name]) : undefined;
 }

@@ -33,6 +33,7 @@ export function streamsAt(http: Http, owner: string): ReadStream {
     );
     for await (const event of events) {
       if (event.kind !== "end") after = event.position;
+      if (event.kind === "chunk") http.reader.exact("chunk", event.value);
       yield event;
       if (event.kind === "end") return;
     }

@@ -19,7 +19,8 @@ import type { LogLevel } from "../jobs/views.ts";
 import { escapeOpaque } from "../values/opaque.ts";
 import type { Attempt } from "./attempt.ts";
 import { ACTIVATION, type Activation } from "./checkpoints.ts";
-import { loadCheckpoint, saveCheckpoint, type CheckpointStore } from "./job-checkpoint.ts";
+import { checkpointJson, loadCheckpoint, type CheckpointStore } from "./job-checkpoint.ts";
+import { messageOf } from "./job-error.ts";
 import { jobTransactions } from "./job-transaction.ts";
 import type { ChunkSource } from "../streams/chunk-source.ts";
 import type { OpenStream } from "../streams/stream.ts";
@@ -110,10 +111,25 @@ export class AttemptContext implements HandlerContext {
 
   get saveCheckpoint(): HandlerContext["saveCheckpoint"] {
     return (value) => {
-      const saved = saveCheckpoint(this.#sink.checkpoints, this.#attempt, value);
-      this.heartbeat();
+      const saved = this.#save(value);
+      // A save that is not awaited can lose the race with the attempt's end. That rejection must not end the process.
+      saved.catch(() => undefined);
       return saved;
     };
+  }
+
+  async #save(value: unknown): Promise<void> {
+    let json: string;
+    try {
+      json = checkpointJson(this.#attempt, value);
+    } catch (error) {
+      // A handler that does not await the save would never learn that it has no checkpoint.
+      this.log.warn(`the checkpoint was not saved: ${messageOf(error)}`);
+      throw error;
+    }
+    const saved = this.#sink.checkpoints.save(this.#attempt, json);
+    this.heartbeat();
+    await saved;
   }
 
   get loadCheckpoint(): HandlerContext["loadCheckpoint"] {

@@ -8,6 +8,7 @@ import {
   type TimeoutReason,
 } from "../jobs/control-errors.ts";
 import type { ChunkSource } from "../streams/chunk-source.ts";
+import type { LargeIntegers } from "../values/large-integers.ts";
 import type { Transfers } from "../values/transfers.ts";
 
 /** Why an attempt shall end before its handler does. */
@@ -54,6 +55,8 @@ export class Attempt {
   readonly namespace: string;
   /** Whether the handler keeps running when the worker's lease expires. The task's options decide that. */
   readonly outlastsLease: boolean;
+  /** The option of its task. Set before the handler is called. */
+  largeIntegers: LargeIntegers;
   phase: AttemptPhase = "ready";
   /** By the worker's clock. */
   startedAt = 0;

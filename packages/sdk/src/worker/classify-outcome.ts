@@ -1,8 +1,9 @@
 /** Decides what a settlement means for the job. */
-import { writeJson, type WrittenJson } from "../base/json-text.ts";
+import { ownJson } from "../base/json-text.ts";
 import { invalidInput } from "../base/schema.ts";
 import { controlOf } from "../jobs/control-errors.ts";
 import { isFatal, type FatalErrors } from "../jobs/fatal-errors.ts";
+import type { LargeIntegers } from "../values/large-integers.ts";
 import type { Ending, StopReason } from "./attempt.ts";
 import type { Settlement } from "./execute.ts";
 import { messageOf, toWireError, wireError } from "./job-error.ts";
@@ -20,6 +21,7 @@ export interface EndingFacts {
   readonly outputBytesMax?: number | undefined;
   /** As the task, the step or the worker declares them. */
   readonly fatal?: readonly (FatalErrors | undefined)[];
+  readonly largeIntegers?: LargeIntegers;
 }
 
 /**
@@ -45,7 +47,11 @@ export function classifyOutcome(settlement: Settlement, facts: EndingFacts): End
         ),
       };
     case "unreadable_input":
-      return { kind: "failed", error: toWireError(settlement.error, "invalid_input") };
+      return {
+        kind: "failed",
+        error: toWireError(settlement.error, "invalid_input"),
+        ...(isRefusedInput(settlement.error) && { isUnstarted: true }),
+      };
     case "invalid_input": {
       const error = invalidInput(facts.task, settlement);
       return {
@@ -97,21 +103,19 @@ function classifyError(error: unknown, { fatal = [] }: EndingFacts): Ending {
 function encodeResult(value: unknown, facts: EndingFacts): Ending {
   if (value === undefined || typeof value === "function" || typeof value === "symbol")
     return { kind: "succeeded", result: undefined };
-  let written: WrittenJson;
+  let json: string;
   try {
-    written = writeJson("result", value);
+    json = ownJson("result", value, facts.largeIntegers);
   } catch (error) {
     // The next attempt would return the same: there is no use in trying again.
     return { kind: "failed", error: wireError("invalid_result", messageOf(error)) };
   }
-  if (written.loss !== undefined)
-    return { kind: "failed", error: wireError("invalid_result", written.loss) };
-  const result = Buffer.from(written.text);
+  const result = Buffer.from(json);
   if (result.length <= facts.resultBytesMax) return { kind: "succeeded", result };
   const { outputBytesMax } = facts;
   const isWrapped = outputBytesMax !== undefined && value instanceof Object && "value" in value;
   const bytes = isWrapped
-    ? Buffer.byteLength(writeJson("result", value.value ?? null).text)
+    ? Buffer.byteLength(ownJson("result", value.value ?? null, facts.largeIntegers))
     : result.length;
   return {
     kind: "failed",

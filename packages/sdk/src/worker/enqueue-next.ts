@@ -6,6 +6,7 @@ import type { BatonClient } from "../create-client.ts";
 import { JobSpec } from "../gen/baton/v1/job.ts";
 import { holdingSecrets, withoutGivenSecrets } from "../jobs/given-secrets.ts";
 import { isTask } from "../jobs/task.ts";
+import { clientReader } from "../values/large-integers.ts";
 import type { ReportSink } from "./attempt-context.ts";
 import type { Attempt } from "./attempt.ts";
 
@@ -28,10 +29,11 @@ export function enqueueNext(client: () => BatonClient): ReportSink["enqueue"] {
         giveBack = taken.giveBack;
         return taken.key;
       };
+      const reader = clientReader({ largeIntegers: attempt.largeIntegers }, "the task");
       try {
         // A handler can call `ctx.enqueue` from a listener, which runs outside its async context.
         return await holdingSecrets(attempt, () =>
-          client().enqueueChild<never>({ task: next, input, options }, keyOf),
+          client().enqueueChild<never>({ task: next, input, options }, keyOf, reader),
         );
       } catch (error) {
         // The failed call may have created its job. With another number, a repeat of the call would create a second one.

@@ -1,10 +1,13 @@
 /** One attempt from its lease to its settlement, as a list of steps. */
+import { BatonError } from "../base/errors.ts";
 import type { Refusal, Validation } from "../base/schema.ts";
 import type { LeasedJob } from "../gen/baton/v1/worker.ts";
 import type { TaskContext } from "../jobs/context.ts";
 import { toInput } from "../jobs/from-wire.ts";
 import { stepsOf, type Task, type TaskSteps } from "../jobs/task.ts";
+import { integerProblem, readValue } from "../values/large-integers.ts";
 import type { Ending } from "./attempt.ts";
+import { asRefusedInput } from "./refused-input.ts";
 import type { ChunkSource } from "../streams/chunk-source.ts";
 
 /** How the handler ended, or why it was not called. */
@@ -26,7 +29,7 @@ export function execute(
 ): Promise<Settlement> {
   const task = tasks.get(job.task);
   if (task === undefined) return Promise.resolve({ kind: "unknown_task" });
-  const input = readInput(job);
+  const input = readInput(job, task);
   if (input.kind !== "read") return Promise.resolve(input);
   const steps = handler === undefined ? stepsOf(task) : { ...stepsOf(task), handle: handler };
   try {
@@ -65,14 +68,25 @@ export function threw(error: unknown): Settlement {
   return { kind: "threw", error };
 }
 
+/** @param task absent for middleware, which only passes the input on */
 export function readInput(
   job: LeasedJob,
+  task?: Task,
 ):
   | { readonly kind: "read"; readonly value: unknown }
   | { readonly kind: "unreadable_input"; readonly error: unknown } {
+  const largeIntegers = task?.largeIntegers;
+  let problem: string | undefined;
+  const parse = (json: string): unknown => {
+    if (task !== undefined && stepsOf(task).takesAnyInteger !== true)
+      problem = integerProblem("input", json, { largeIntegers, owner: "the task" });
+    return readValue(json, largeIntegers);
+  };
   try {
-    const contentType = job.inputContentType === "" ? undefined : job.inputContentType;
-    return { kind: "read", value: toInput(job.input, contentType) };
+    const value = toInput(job.input, job.inputContentType, parse);
+    if (problem === undefined) return { kind: "read", value };
+    const error = asRefusedInput(new BatonError("invalid_input", problem));
+    return { kind: "unreadable_input", error };
   } catch (error) {
     return { kind: "unreadable_input", error };
   }

@@ -5,11 +5,13 @@ import { trusted } from "../base/trusted.ts";
 import { runOnce } from "../functions/step-transaction.ts";
 import type { LeasedJob } from "../gen/baton/v1/worker.ts";
 import type { HandlerContext } from "../jobs/context.ts";
+import type { LargeIntegers } from "../values/large-integers.ts";
 
 const NAME = /^[^\p{Cc}\p{Cs}]{1,128}$/u;
 
 interface Owner {
   readonly job: Pick<LeasedJob, "jobId" | "runId" | "idempotencyKey">;
+  readonly largeIntegers?: LargeIntegers;
   watchSignal(): AbortSignal;
 }
 
@@ -32,7 +34,12 @@ export function jobTransactions(attempt: Owner): HandlerContext["transaction"] {
     used.add(name);
     // The key begins with what keeps its row from being pruned. The Python SDK makes the same key.
     const key = `${runId ?? jobId}:job:${idempotencyKey}:${name}`;
-    const own = { idempotencyKey: key, signal: attempt.watchSignal(), isOfJob: true };
+    const own = {
+      idempotencyKey: key,
+      signal: attempt.watchSignal(),
+      isOfJob: true,
+      largeIntegers: attempt.largeIntegers,
+    };
     try {
       return trusted(await runOnce(database, own, (tx) => run(trusted(tx))));
     } catch (error) {

@@ -151,14 +151,14 @@ describe("LogBuffer", () => {
   it("leaves out fields that are too large or no JSON, with a note", () => {
     const buffer = new LogBuffer();
     buffer.add(attempt, "info", "large", { text: "x".repeat(20_000) });
-    buffer.add(attempt, "info", "big", { n: 1n });
+    buffer.add(attempt, "info", "big", { n: { toJSON: () => assert.fail("unreadable") } });
 
     const notes = (buffer.take()?.entries ?? []).map((entry) => entry.fields.toString());
 
     assert.match(notes[0] ?? "", /"note":"fields of 20011 bytes were left out/);
     assert.match(
       notes[1] ?? "",
-      /"note":"fields were left out: fields\.n must be JSON, got a BigInt/,
+      /"note":"fields were left out: fields\.n must be JSON, but reading it failed/,
     );
   });
 

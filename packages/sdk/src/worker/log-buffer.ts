@@ -19,6 +19,7 @@ import { withoutTags } from "../base/secret.ts";
 import { inspected } from "../base/shown.ts";
 import type { LogBatch, LogEntry } from "../gen/baton/v1/worker.ts";
 import type { LogLevel } from "../jobs/views.ts";
+import { stringifyValue } from "../values/large-integers.ts";
 import { escapeOpaque } from "../values/opaque.ts";
 import type { Attempt } from "./attempt.ts";
 import { truncateBytes } from "./truncate.ts";
@@ -152,7 +153,7 @@ export function encodeMessage(message: unknown): string {
 export function encodeFields(fields: Readonly<Record<string, unknown>> | undefined): Buffer {
   if (fields === undefined || fields === null) return EMPTY;
   try {
-    const text = JSON.stringify({ ...fields });
+    const text = stringifyValue({ ...fields });
     const bytes = Buffer.from(escapeOpaque(withoutTags(text)));
     if (bytes.length <= LOG_FIELDS_BYTES_MAX) return bytes;
     return encodeNote(

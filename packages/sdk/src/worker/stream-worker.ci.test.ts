@@ -565,7 +565,7 @@ describe("a worker's reports", () => {
       code: "payload_too_large",
       message: /16384 bytes.*17002/,
     });
-    assert.throws(() => ctx.progress(1n), { code: "invalid_argument", message: /BigInt/ });
+    assert.throws(() => ctx.progress(Symbol("x")), { code: "invalid_argument", message: /Symbol/ });
   });
 
   it("wait for room when the server does not read, and lose no outcome", async (t) => {

@@ -142,7 +142,8 @@ export function makeRunMessages(
           throw error;
         }
       });
-      if (answer !== undefined) return parseTrusted<Reply>(answer.reply, "reply", parseJson);
+      if (answer !== undefined)
+        return services.exact("reply", parseTrusted<Reply>(answer.reply, "reply", parseJson));
       throw new BatonError(
         "deadline_exceeded",
         `no reply to ${request.name} within ${wait.timeoutMs} ms; the run may still handle it, so ask again with the id ${request.id}`,
@@ -158,7 +159,7 @@ export function makeRunMessages(
         repeat: "safe",
       });
       const found = values.find((one) => one.name === name);
-      return found && parseTrusted<Value>(found.value, "state", parseJson);
+      return found && services.exact("state", parseTrusted<Value>(found.value, "state", parseJson));
     },
   };
 }

@@ -1,10 +1,13 @@
 /** The validator of a workflow's input. The server has only its JSON Schema, so what that cannot express is reported. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
+import { BatonError } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { isDeepStrictEqual } from "../base/runtime.ts";
 import { invalidInput, jsonSchemaOf, validate } from "../base/schema.ts";
 import { warn } from "../base/template-check.ts";
+import type { Task } from "../jobs/task.ts";
+import { integerProblem, readValue } from "../values/large-integers.ts";
 
 const ONLY_HERE =
   "only client.runs.start(workflow, …) runs the validator, not schedules, parent runs or starts by name. " +
@@ -31,20 +34,24 @@ export function stableSchemaOf(validator: StandardSchemaV1): unknown {
  * The input of a run as JSON text, normalised by the validator, as by `trim()`. Steps may pass it to tasks with the same validator,
  * so a transform is applied only when a second application changes nothing.
  *
- * @param isFunction its worker runs the validator itself, so the input stays as it is
+ * @param functionTask of a durable function. Its worker runs the validator itself, so the input stays as it is
  * @throws BatonError invalid_input
  */
 export async function validatedInput(
   workflow: string,
   validator: StandardSchemaV1,
   input: string,
-  isFunction = false,
+  functionTask?: Pick<Task, "largeIntegers">,
 ): Promise<string> {
-  const first = await validate(validator, JSON.parse(input));
+  // The steps of a graph get all digits. Only its validator sees rounded numbers, as does the server's check of the JSON Schema.
+  const largeIntegers = functionTask === undefined ? "round" : functionTask.largeIntegers;
+  const problem = integerProblem("input", input, { largeIntegers, owner: "the function" });
+  if (problem !== undefined) throw new BatonError("invalid_input", problem, { task: workflow });
+  const first = await validate(validator, readValue(input, largeIntegers));
   if (first.kind === "invalid") throw invalidInput(workflow, first);
-  const normalised = isFunction ? input : withChanges(input, first.value);
+  const normalised = functionTask ? input : withChanges(input, first.value);
   if (normalised === input) return input;
-  const second = await validate(validator, JSON.parse(normalised));
+  const second = await validate(validator, readValue(normalised, largeIntegers));
   if (second.kind === "valid" && withChanges(normalised, second.value) === normalised) {
     return normalised;
   }
@@ -62,6 +69,7 @@ const warned = new WeakSet<StandardSchemaV1>();
 function withChanges(input: string, output: unknown): string {
   const merge = (given: unknown, made: unknown): unknown => {
     if (made === undefined || typeof made === "bigint") return given;
+    if (typeof given === "bigint" && made === Number(given)) return given;
     if (!isObject(given) || !isObject(made)) return made;
     if (Array.isArray(given)) {
       return Array.isArray(made) ? made.map((item, index) => merge(given[index], item)) : made;
@@ -73,7 +81,7 @@ function withChanges(input: string, output: unknown): string {
       ]),
     );
   };
-  const given: unknown = JSON.parse(input);
+  const given = readValue(input);
   const merged = merge(given, output);
   // Unchanged text keeps all digits of its numbers.
   return isDeepStrictEqual(merged, given) ? input : jsonText("input", merged);

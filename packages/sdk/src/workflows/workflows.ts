@@ -116,7 +116,7 @@ export async function startRequest(
   if (schema === undefined) return request;
   return {
     ...request,
-    input: await validatedInput(request.workflow, schema, request.input, code !== undefined),
+    input: await validatedInput(request.workflow, schema, request.input, code?.task),
   };
 }
 
@@ -186,7 +186,8 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
   };
   const result = async <Output>(id: string, options?: WaitOptions): Promise<Output> => {
     const run = await wait<Output>(id, options);
-    if (run.state === "succeeded" && run.output !== undefined) return run.output;
+    if (run.state === "succeeded" && run.output !== undefined)
+      return services.exact("output", run.output);
     throw new RunFailedError(run);
   };
   const handle = <Output>({ runId, isDuplicate }: StartRunResponse): RunHandle<Output> => ({

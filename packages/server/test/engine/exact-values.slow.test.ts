@@ -248,9 +248,10 @@ describe("numbers", () => {
     cleanup.after(() => client.close());
     const tasks = [
       ...builtInTasks({ network: { allowLoopbackAddresses: true } }),
-      task({ name: "text", run: (_input, { inputText }) => inputText }),
+      task({ name: "text", largeIntegers: "round", run: (_input, { inputText }) => inputText }),
       task({
         name: "types",
+        largeIntegers: "round",
         run: (input: object) => Object.values(input).map((one) => typeof one),
       }),
     ];
@@ -292,7 +293,7 @@ describe("numbers", () => {
     assert.ok((await runOutput(await startRun(steps, input))).includes(input));
   });
 
-  it("are doubles for JavaScript handlers", async () => {
+  it("are doubles for a handler that has chosen to round", async () => {
     assert.equal(await resultOf("types", VALUE), '["number","number","number"]');
   });
 

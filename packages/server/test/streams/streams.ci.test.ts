@@ -164,7 +164,7 @@ describe("streams", () => {
     );
     const cases: [unknown, RegExp][] = [
       ["wrong", /stream "out": chunk/],
-      [1n, /bigint/i],
+      [new Set(), /a Set/],
       ["x".repeat(2 ** 20), /at most 1048576 bytes/],
       [JSON.parse("[".repeat(600) + "]".repeat(600)), /Invalid chunk/],
     ];

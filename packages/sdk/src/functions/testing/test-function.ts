@@ -4,7 +4,7 @@ import { inspect, isDeepStrictEqual } from "node:util";
 
 import type { CancelOn } from "../../app-events/declarations.ts";
 import { BatonError } from "../../base/errors.ts";
-import { jsonText } from "../../base/json-text.ts";
+import { jsonText, ownJson } from "../../base/json-text.ts";
 import type { JsonOf } from "../../base/json-type.ts";
 import { checkOptionNames, isOneEditApart, optionNames } from "../../base/option-names.ts";
 import { shown } from "../../base/shown.ts";
@@ -16,6 +16,7 @@ import type { Task } from "../../jobs/task.ts";
 import { LOST_RESULTS, stepsNotRun, unresolvedSteps } from "../../portable/step-effects.ts";
 import { MemoryStreams } from "../../streams/memory-streams.ts";
 import { DURATION_EXAMPLES, readDuration, type Duration } from "../../time/duration.ts";
+import { readValue } from "../../values/large-integers.ts";
 import { classifyOutcome } from "../../worker/classify-outcome.ts";
 import type { Settlement } from "../../worker/execute.ts";
 import { messageOf, toWireError, wireError } from "../../worker/job-error.ts";
@@ -123,7 +124,8 @@ class MemoryRun implements TestRun<never> {
 
   async result(): Promise<never> {
     await this.#commands;
-    if (this.state === "succeeded") return parseTrusted<never>(this.#value, "result");
+    if (this.state === "succeeded")
+      return trusted(readValue(this.#value, this.#code.largeIntegers));
     const waits = this.#server.waits.map(({ name }) => name).join(", ");
     const { code, message } = this.error ?? {
       code: "running",
@@ -276,7 +278,7 @@ class MemoryRun implements TestRun<never> {
       return this.#end(stop?.code === "run_cancelled" ? "cancelled" : "failed", stop);
     if (end.kind !== "returned" && end.kind !== "continued") return;
     try {
-      this.#value = jsonText("result", end.value ?? null);
+      this.#value = ownJson("result", end.value ?? null, this.#code.largeIntegers);
     } catch (error) {
       return server.stop("invalid_result", messageOf(error));
     }
@@ -391,6 +393,7 @@ class MemoryRun implements TestRun<never> {
     const ending = classifyOutcome(settlement, {
       ...{ task: called, knownTasks: [], stopReason: undefined, resultBytesMax: RESULT_BYTES_MAX },
       fatal: [task?.fatal, this.#options.fatal],
+      largeIntegers: (task ?? this.#code).largeIntegers,
     });
     if (ending.kind === "succeeded") return { state: "succeeded", output: ending.result };
     // A mock has one attempt, so one that asks for a later attempt fails as well.

@@ -53,6 +53,7 @@ export class HandlerRunner {
 
   run(attempt: Attempt, batch?: HeldBatch): void {
     const { settings, sink, values } = this.#options;
+    attempt.largeIntegers = settings.tasks.get(attempt.job.task)?.largeIntegers;
     const file = settings.isolatedFiles.get(attempt.job.task);
     const resultBytesMax = values.resultBytesMax(attempt.job, this.inlineResultBytesMax);
     const join = batch?.join.bind(batch, attempt);
@@ -106,6 +107,7 @@ export class HandlerRunner {
       task: attempt.job.task,
       knownTasks: this.#knownTasks,
       stopReason: attempt.stopReason,
+      largeIntegers: attempt.largeIntegers,
       resultBytesMax: values.resultBytesMax(attempt.job, this.inlineResultBytesMax),
       outputBytesMax: isFunction ? this.resultBytesMax : undefined,
       fatal:

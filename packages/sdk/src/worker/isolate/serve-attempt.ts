@@ -9,6 +9,7 @@ import { collectTasks, type Task } from "../../jobs/task.ts";
 import { PLATFORM } from "../../platform/platform.ts";
 import { ChunkSource, type ChunkBatch } from "../../streams/chunk-source.ts";
 import { withOutageWaits } from "../../transport/outage-wait.ts";
+import { readValue } from "../../values/large-integers.ts";
 import { AttemptContext, type ReportSink } from "../attempt-context.ts";
 import { Attempt } from "../attempt.ts";
 import { classifyOutcome } from "../classify-outcome.ts";
@@ -53,6 +54,7 @@ async function run(attempt: Attempt, told: RunMessage): Promise<void> {
     load(told)
       .then((tasks) => {
         fatal = tasks.get(job.task)?.fatal;
+        attempt.largeIntegers = tasks.get(job.task)?.largeIntegers;
         return holdingSecrets(attempt, () =>
           withOutageWaits(attempt, () => execute(tasks, job, context)),
         );
@@ -60,9 +62,9 @@ async function run(attempt: Attempt, told: RunMessage): Promise<void> {
       .then(resolve, reject);
   }).catch((error: unknown): Settlement => ({ kind: "threw", error }));
   const last = attempt.chunks ? await afterChunks(attempt.chunks, settlement) : settlement;
-  const { stopReason } = attempt;
+  const { stopReason, largeIntegers } = attempt;
   const facts = { task: job.task, knownTasks: [], stopReason, resultBytesMax, fatal: [fatal] };
-  send({ kind: "ended", ending: classifyOutcome(last, facts) });
+  send({ kind: "ended", ending: classifyOutcome(last, { ...facts, largeIntegers }) });
 }
 
 interface Loader {
@@ -119,7 +121,7 @@ function sendChunks(batch: ChunkBatch): Promise<void> {
 
 /** As they are logged, so that they can be copied whatever they contain. */
 function plainFields(fields: Fields): Fields {
-  const plain: unknown = JSON.parse(String(encodeFields(fields)) || "null");
+  const plain = readValue(String(encodeFields(fields)) || "null");
   return typeof plain === "object" && plain !== null ? { ...plain } : undefined;
 }
 
