@@ -1,5 +1,6 @@
 /** Numbers that a double would change, for tasks that pass JSON on. `JSON.stringify` writes them as they were read. */
 import type { TaskContext } from "@baton/sdk";
+import { readValue } from "@baton/sdk/internal";
 
 declare global {
   /** Access to source text, in Node since 21. */
@@ -14,6 +15,9 @@ declare global {
 
 /** Finds all numbers that may change, and some that do not. A reviver makes parsing several times slower. */
 const SUSPECT_NUMBER = /(?:^|[:,[])\s*(?:-0|-?\d+[.eE]|-?\d{16})/;
+
+/** The option of a task that passes its input on with {@link exactInput}. Only its validator sees the rounded numbers. */
+export const PASSES_ALL_DIGITS = { largeIntegers: "round" } as const;
 
 function readJson(text: string): unknown {
   if (!SUSPECT_NUMBER.test(text)) return JSON.parse(text);
@@ -43,9 +47,27 @@ export function exactInput(ctx: TaskContext, value: unknown, ...path: readonly s
 
 export type ReadJson = (text: string) => unknown;
 
-/** How a task reads JSON for its result: with all digits for the server, with doubles for a handler that calls it. */
+/** How a task reads JSON for its result: with all digits for the server. A handler that calls it gets a large integer as a `bigint`. */
 export function resultReader(ctx: TaskContext, task: string): ReadJson {
-  return ctx.job.task === task && ctx.inputText !== undefined ? readJson : JSON.parse;
+  return ctx.job.task === task && ctx.inputText !== undefined ? readJson : readValue;
+}
+
+/** An integer that a number cannot hold, and the keys that lead to it. */
+export interface LargeInteger {
+  readonly path: readonly string[];
+  readonly digits: string;
+}
+
+/** The integers of a script's input that the SDK would read as `bigint`. Their paths begin with `input`. */
+export function largeIntegersOf(json: string, choice?: "bigint" | "round"): LargeInteger[] {
+  const found: LargeInteger[] = [];
+  const visit = (value: unknown, path: readonly string[]): void => {
+    if (typeof value === "bigint") found.push({ path, digits: String(value) });
+    else if (typeof value === "object" && value !== null)
+      for (const [name, member] of Object.entries(value)) visit(member, [...path, name]);
+  };
+  if (choice !== "round" && /\d{16}/.test(json)) visit(readValue(json, choice), ["input"]);
+  return found;
 }
 
 /**

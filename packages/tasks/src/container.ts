@@ -1,6 +1,6 @@
 import { task, type TaskContext } from "@baton/sdk";
 
-import { exactInput, resultReader, type ReadJson } from "./all-digits.ts";
+import { exactInput, PASSES_ALL_DIGITS, resultReader, type ReadJson } from "./all-digits.ts";
 import { containerInput, START_TIMEOUT_MS_MAX, TIMEOUT_MS_MAX } from "./container/input.ts";
 import { permissionCheck, type ContainerOptions } from "./container/permissions.ts";
 import { runContainer } from "./container/run-container.ts";
@@ -32,6 +32,7 @@ export function containerTask(options: ContainerOptions) {
   void sweepOrphans(runner, { installation, leaseMs, signal: options.signal });
   return task({
     name: "container",
+    ...PASSES_ALL_DIGITS,
     // The program may have effects, and its exit code does not say whether another attempt can help.
     maxAttempts: 3,
     description: "Runs a container of an image that the worker allows.",

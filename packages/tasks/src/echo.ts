@@ -3,7 +3,7 @@ import { isUtf8 } from "node:buffer";
 import { task } from "@baton/sdk";
 import { z } from "zod";
 
-import { exactInput } from "./all-digits.ts";
+import { exactInput, PASSES_ALL_DIGITS } from "./all-digits.ts";
 
 /**
  * Returns its input: any JSON. Bytes that are no JSON come back as text when they are UTF-8, else as
@@ -13,6 +13,7 @@ export function echoTask() {
   return task({
     name: "echo",
     description: "Returns its input.",
+    ...PASSES_ALL_DIGITS,
     input: z.unknown().meta({ description: "Any JSON." }),
     run: (input, ctx): unknown => {
       if (Buffer.isBuffer(input)) return echoOfBytes(input);

@@ -3,7 +3,7 @@ import { STATUS_CODES } from "node:http";
 import { task, type TaskContext } from "@baton/sdk";
 import { z } from "zod";
 
-import { exactInput, resultReader, type ReadJson } from "./all-digits.ts";
+import { exactInput, PASSES_ALL_DIGITS, resultReader, type ReadJson } from "./all-digits.ts";
 import {
   joined,
   shown,
@@ -163,6 +163,7 @@ type Input = z.output<typeof input>;
 export function httpTask(network: Network) {
   return task({
     name: "http",
+    ...PASSES_ALL_DIGITS,
     description: "Makes an HTTP request and returns the response.",
     input,
     async run(request, ctx) {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { exerciseTask, run } from "../test/exercise-task.ts";
+import { testContext } from "../test/task-context.ts";
 import { scriptTasks } from "./script.ts";
 
 const [script, jq] = scriptTasks();
@@ -87,6 +88,36 @@ describe("script", () => {
       code: "script_failed",
       message: /^TypeError: /,
     });
+  });
+});
+
+describe("a script whose input has a large integer", () => {
+  const outputOf = async (code: string, more: object = {}): Promise<string> => {
+    const input = { small: 1, users: [{ id: JSON.rawJSON("9007199254740993") }] };
+    const given = { code, input, timeoutMs: 60_000, ...more };
+    const context = testContext();
+    const job = { ...context.ctx.job, task: "script" };
+    const ctx = { ...context.ctx, job, inputText: JSON.stringify(given) };
+    return JSON.stringify(await run(script, given, { ...context, ctx }));
+  };
+
+  it("fails if it reads the integer or passes it on", async () => {
+    for (const code of ["String(input.users[0].id)", "input", "input.users[0].id.a.b"])
+      await assert.rejects(outputOf(code), {
+        code: "script_failed",
+        message: /^input.users.0.id is 9007199254740993, .*largeIntegers/,
+      });
+  });
+
+  it("may ignore the integer, or read inputText", async () => {
+    const code = "[input.small, /[0-9]{16}/.exec(inputText)[0]]";
+    assert.equal(await outputOf(code), '[1,"9007199254740993"]');
+  });
+
+  it("computes with the integer as it has chosen", async () => {
+    const [exact, rounded] = [{ largeIntegers: "bigint" }, { largeIntegers: "round" }];
+    assert.equal(await outputOf("[input.users[0].id + 2n]", exact), "[9007199254740995]");
+    assert.equal(await outputOf("input.users[0].id", rounded), "9007199254740992");
   });
 });
 

@@ -3,7 +3,13 @@ import { availableParallelism } from "node:os";
 import { task } from "@baton/sdk";
 import { z } from "zod";
 
-import { exactInput, resultReader, withIntegersOf } from "./all-digits.ts";
+import {
+  exactInput,
+  largeIntegersOf,
+  PASSES_ALL_DIGITS,
+  resultReader,
+  withIntegersOf,
+} from "./all-digits.ts";
 import { fatal } from "./faults.ts";
 import { IsolatedPool, IsolationError, moduleBeside } from "./isolation/isolated-pool.ts";
 import type { ScriptRequest } from "./script/serve-scripts.ts";
@@ -23,6 +29,10 @@ const scriptInput = z.strictObject({
     .max(CODE_CHARACTERS_MAX)
     .describe("JavaScript. The result is what it returns, or the value of its last expression."),
   input: z.json().default(null).describe("What the script sees as input."),
+  largeIntegers: z
+    .enum(["bigint", "round"])
+    .optional()
+    .describe("How the script sees integers beyond 2^53. Without it, reading one fails the job."),
   keepIntegers: z
     .boolean()
     .default(false)
@@ -82,10 +92,17 @@ export function scriptTasks() {
       maxAttempts,
       description: "Runs a script in JavaScript that computes a value from its input.",
       input: scriptInput,
-      run: async ({ code, input, keepIntegers, timeoutMs }, ctx): Promise<unknown> => {
+      ...PASSES_ALL_DIGITS,
+      run: async (
+        { code, input, largeIntegers, keepIntegers, timeoutMs },
+        ctx,
+      ): Promise<unknown> => {
         const text = JSON.stringify(exactInput(ctx, input, "input"));
-        const request = { kind: "script", code, input: text, timeoutMs } as const;
+        const choice = largeIntegers ?? (keepIntegers ? "round" : undefined);
+        const integers = { all: largeIntegersOf(text, choice), areBigInts: choice === "bigint" };
+        const request = { kind: "script", code, input: text, integers, timeoutMs } as const;
         const result = await run(request, timeoutMs, ctx.signal);
+        if (integers.areBigInts) return resultReader(ctx, "script")(result);
         return keepIntegers ? withIntegersOf(text, result) : JSON.parse(result);
       },
     }),
@@ -94,6 +111,7 @@ export function scriptTasks() {
       maxAttempts,
       description: "Applies a jq filter to its input.",
       input: jqInput,
+      ...PASSES_ALL_DIGITS,
       run: async ({ filter, input, timeoutMs, all }, ctx) => {
         const text = JSON.stringify(exactInput(ctx, input, "input"));
         const request = { kind: "jq", filter, input: text } as const;

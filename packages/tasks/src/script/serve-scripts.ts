@@ -3,6 +3,7 @@ import { raw } from "jq-wasm";
 import { newQuickJSWASMModuleFromVariant, type QuickJSWASMModule } from "quickjs-emscripten-core";
 
 import { Refused, serve } from "../isolation/serve.ts";
+import { giveIntegers, type ScriptIntegers } from "./integers.ts";
 import { callLocale, LOCALE_PRELUDE } from "./locales.ts";
 
 export type ScriptRequest =
@@ -10,6 +11,7 @@ export type ScriptRequest =
       readonly kind: "script";
       readonly code: string;
       readonly input: string;
+      readonly integers: ScriptIntegers;
       readonly timeoutMs: number;
     }
   | { readonly kind: "jq"; readonly filter: string; readonly input: string };
@@ -36,6 +38,7 @@ async function runScript(request: Extract<ScriptRequest, { kind: "script" }>): P
   context.setProp(context.global, "inputText", input);
   const begun = context.evalCode("globalThis.input = JSON.parse(inputText);");
   context.unwrapResult(begun).dispose();
+  const integers = giveIntegers(context, request.integers);
   using locale = context.newFunction("callLocale", (call) =>
     context.newString(callLocale(context.getString(call))),
   );
@@ -49,18 +52,17 @@ async function runScript(request: Extract<ScriptRequest, { kind: "script" }>): P
   if (result.error !== undefined) {
     using error = result.error;
     const refusal = refusalOf(context.dump(error), isLate);
-    if (refusal.message !== RETURN_OUTSIDE) throw refusal;
+    if (refusal.message !== RETURN_OUTSIDE) throw integers.refusal() ?? refusal;
     // Nothing has run yet: the code is meant as the body of a function.
     result = context.evalCode(`(function () {${request.code}\n})()`, "script.js");
   }
   if (result.error !== undefined) {
     using error = result.error;
-    throw refusalOf(context.dump(error), isLate);
+    throw integers.refusal() ?? refusalOf(context.dump(error), isLate);
   }
   using value = result.value;
   context.setProp(context.global, "output", value);
-  using text = context.unwrapResult(context.evalCode("JSON.stringify(output) ?? 'null'"));
-  return context.getString(text);
+  return integers.outputJson();
 }
 
 /** @param isLate the sandbox has interrupted the script */

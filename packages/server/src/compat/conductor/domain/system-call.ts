@@ -31,9 +31,13 @@ const FRAMING_HEADER = /^(?:connection|content-length|expect|keep-alive|te|trans
 
 /** Scripts see their input as `$`. The job's result is the script's value. */
 export function scriptJob(code: string, input: object): SystemJob {
-  const hasLargeNumber = /\d{16}/.test(JSON.stringify(input));
   const script = { code: SCRIPT_FRAME, input: { code, data: input }, timeoutMs: SCRIPT_MS_MAX };
-  return { task: "script", input: { ...script, ...(hasLargeNumber && { keepIntegers: true }) } };
+  return { task: "script", input: { ...script, ...keepingIntegers(input) } };
+}
+
+/** Lets a script read the large integers of its input as doubles. Conductor's definitions have no place for the option `largeIntegers`. */
+export function keepingIntegers(input: unknown): { readonly keepIntegers?: true } {
+  return /\d{16}/.test(JSON.stringify(input)) ? { keepIntegers: true } : {};
 }
 
 /** The job that does the work of a task, or the task's end if its input decides it. */

@@ -14,6 +14,7 @@ import {
 import { Domains } from "../domain/json-schemas.ts";
 import { knownDefinition } from "../domain/known-definition.ts";
 import { memberOf } from "../domain/references.ts";
+import { keepingIntegers } from "../domain/system-call.ts";
 import type { PolledWorkers } from "../polled-workers.ts";
 import { startExecution } from "../routes/executions.ts";
 import { hasJournal, terminate } from "../routes/recovery.ts";
@@ -131,7 +132,7 @@ async function isTrue(
   }
   const data = expanded(event);
   const code = `const $ = input; ${condition}`;
-  const input = { code, input: data };
+  const input = { code, input: data, ...keepingIntegers(data) };
   // The worker for scripts starts with the first event of a namespace.
   const known = await operations.taskList();
   if (!known.some(({ name }) => name === "script")) {

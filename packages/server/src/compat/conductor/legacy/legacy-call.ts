@@ -1,6 +1,6 @@
 /** Scripts and `HTTP` tasks as schema 0075 ran them, for the executions that it has started. */
 import { looseText, memberOf } from "../domain/references.ts";
-import type { CalledType, SystemJob } from "../domain/system-call.ts";
+import { keepingIntegers, type CalledType, type SystemJob } from "../domain/system-call.ts";
 import { asObject } from "../domain/system-output.ts";
 
 export function legacyCall(type: CalledType, input: object): SystemJob {
@@ -18,7 +18,10 @@ export function legacyCall(type: CalledType, input: object): SystemJob {
 }
 
 export function legacyScript(code: string, input: object): SystemJob {
-  return { task: "script", input: { code: `const $ = input; ${code}`, input, timeoutMs: 4_000 } };
+  return {
+    task: "script",
+    input: { code: `const $ = input; ${code}`, input, timeoutMs: 4_000, ...keepingIntegers(input) },
+  };
 }
 
 function requestOf(request: unknown): object {
