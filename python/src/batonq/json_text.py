@@ -1,11 +1,14 @@
 """Values as JSON. What JSON would lose is refused."""
 
 import json
+from collections.abc import Iterator
 from typing import Any
 
 from .errors import BatonError
 from .marks import write_marked
 from .secret_text import with_references
+from .typed.binary import with_base64
+from .typed.records import replaced
 
 _MASK = "**********"
 
@@ -59,6 +62,18 @@ def _has_secret(value: object) -> bool:
 
 
 def _convert(value: object) -> Any:
+    value = list(value) if isinstance(value, Iterator) else value
+    try:
+        converted = _jsonable(value)
+    except ValueError:
+        # If a model cannot write its bytes as text, Pydantic's error names no field. This one does.
+        readable = replaced(value, lambda one: b"?" if type(one) is bytes else one)
+        with_base64(readable, _jsonable(readable), can_mark=False)
+        raise
+    return with_base64(value, converted, can_mark=False)
+
+
+def _jsonable(value: object) -> Any:
     from pydantic_core import to_jsonable_python
 
     converted = to_jsonable_python(value, by_alias=True, round_trip=True, bytes_mode="base64")

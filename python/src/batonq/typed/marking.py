@@ -1,6 +1,6 @@
 """Adds to the JSON of a value what its annotation cannot tell a reader."""
 
-from base64 import urlsafe_b64encode
+from base64 import b64encode
 from collections import deque
 from collections.abc import Callable, Mapping
 from contextlib import suppress
@@ -8,6 +8,7 @@ from inspect import isabstract
 from typing import Any, Literal, Protocol, get_origin
 
 from ..marks import MARK
+from .binary import NeedsMark
 from .difference import Leeway
 from .patches import SEPARATOR
 from .records import fields_of, is_model, is_record, key_of, name_of, reads_unknown_members
@@ -21,7 +22,7 @@ Level = Literal["public", "omit", "omit none", "set", "patch", "mark", "types"]
 merge.
 
 The others put no mark into a closed model, which would notice it: they omit its unset fields, only
-those that are None, or none of them.
+those that are None, or none of them. Bytes that their class would misread get a mark at all levels.
 """
 
 _NATIVE = (type(None), bool, int, float, str)
@@ -107,10 +108,9 @@ class Marking:
         if is_ambiguous:
             self._ambiguous.add(id(value))
         is_marked = (is_ambiguous and type(value) is not list) or is_binary(value)
-        if is_marked and self._level == "types":
+        if isinstance(plain, NeedsMark) or (is_marked and self._level == "types"):
             types.append([path, name_of(type(value))])
-            # A model would write UTF-8.
-            return urlsafe_b64encode(value).decode() if type(value) is bytes else plain
+            return b64encode(value).decode() if type(value) is bytes else plain
         return plain
 
     def _visit_mapping(

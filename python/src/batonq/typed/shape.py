@@ -8,6 +8,7 @@ from ..errors import BatonError, refuse
 from ..json_text import check_unmasked, not_json, tagged_json, to_json
 from ..marks import DATA_START, MARK, MARK_START, read_marked
 from ..secret_text import with_references
+from .binary import with_base64
 from .declared import check_subclasses
 from .difference import Changed, difference
 from .drafts import best_draft, write_json
@@ -130,7 +131,7 @@ class Shape:
             value, mode="json", by_alias=True, round_trip=True, warnings=False
         )
         check_unmasked(value, plain)
-        return plain
+        return with_base64(value, plain, can_mark=True) if "bytes" in self._kinds else plain
 
     def convert(self, value: object) -> Any:
         """Validates a Python value, or JSON in which some members are Python values."""
@@ -181,7 +182,11 @@ class Shape:
     @cached_property
     def is_composed(self) -> bool:
         """Whether its values can need marks."""
-        return any(node["type"] in _COMPOSED for node in self.nodes())
+        return not self._kinds.isdisjoint(_COMPOSED)
+
+    @cached_property
+    def _kinds(self) -> set[str]:
+        return {node["type"] for node in self.nodes()}
 
     @cached_property
     def _has_aliases(self) -> bool:

@@ -78,7 +78,7 @@ def arguments_of(task: Task[..., Any], job: LeasedJob) -> tuple[list[Any], dict[
     """Raises `Ended`."""
     text = job.input
     if job.input_content_type not in JSON_TYPES:
-        text = b'"%b"' % base64.urlsafe_b64encode(text)
+        text = b'"%b"' % base64.b64encode(text)
     try:
         value = task.signature.value_of(text)
         check_order_keys(task, text, value)
