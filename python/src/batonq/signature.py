@@ -99,14 +99,14 @@ class Signature:
         if self._whole is not None:
             if is_absent and self._whole.default is not Parameter.empty:
                 return self._whole.default
-            return self._input.load("input", text or b"null")
+            return self._input.read("input", text or b"null")
         if is_absent or not self._rest:
-            return self._input.load("input", b"{}" if is_absent else text)
+            return self._input.read("input", b"{}" if is_absent else text)
         given = read_marked(text)
         if not isinstance(given, dict):
-            return self._input.load("input", text)
+            return self._input.read("input", text)
         named, rest = (_part(given, self._named, is_in=is_in) for is_in in (True, False))
-        return {**self._input.load("input", named), **self._rest_shape.load("input", rest)}
+        return {**self._input.read("input", named), **self._rest_shape.read("input", rest)}
 
     def unvalidated(self, text: bytes) -> Any:
         """Like `value_of`, as plain JSON."""
@@ -151,7 +151,7 @@ class Signature:
 
     def result_of(self, value: Any) -> Any:
         """Rebuilds a result from its JSON value. Raises `invalid_result`."""
-        return self.result.load("result", to_json("result", value))
+        return self.result.read("result", to_json("result", value))
 
     @cached_property
     def result(self) -> Shape:

@@ -30,9 +30,10 @@ class ResultType(NamedTuple):
         text = self.shape.encode("result", value, "omit")
         return None if value is None else text
 
-    def decode(self, text: bytes | None) -> Any:
-        """Raises `invalid_result`."""
-        return self.shape.load("result", text or b"null")
+    def decode(self, text: bytes | None, kind: str = "step") -> Any:
+        """Raises `invalid_result`. Other kinds, such as a signal, can come from any language."""
+        read = self.shape.load if kind == "step" else self.shape.read
+        return read("result", text or b"null")
 
 
 UNTYPED = ResultType(Shape())

@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Callable, Coroutine, Generator
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar
 
+from ..typed.misreading import Misread
 from .core.history import Recorded
 from .core.replay import Replay
 from .core.step import Spec, Step
@@ -51,9 +52,11 @@ class FutureStep(Step):
         spec, value = self.spec, None
         try:
             if recorded.state == "succeeded":
-                value = spec.result.decode(recorded.last.output)
+                value = spec.result.decode(recorded.last.output, spec.kind)
         except Exception as error:
-            if spec.kind != "signal":
+            # SDKs up to 0.5 accepted a signal that is `Misread`, so a stored run may have acted on
+            # it. To fail the wait in a replay would send that run down another path.
+            if spec.kind != "signal" or isinstance(error, Misread):
                 # The work is done, so the function must not take this for its failure.
                 return f"The recorded result of {self.name} does not fit its type: {error}"
             self.fail(StepFailed(self.name, "invalid_result", str(error)))

@@ -67,6 +67,25 @@ def difference(sent: Any, read: Any, path: str, leeway: Leeway | None = None) ->
     return next(filter(None, _of_members(sent, read, path, leeway)), None)
 
 
+def rounded_integer(sent: Any, read: Any, path: str) -> str | None:
+    """The place of an integer that a `float` annotation has converted to another number."""
+    if type(sent) is int:
+        return path if type(read) is float and is_rounded(sent, read) else None
+    sent, read = (fields_of(one) if is_record(one) else one for one in (sent, read))
+    parts: list[tuple[Any, Any, str]] = []
+    if isinstance(sent, Mapping) and isinstance(read, Mapping):
+        parts = [(sent[key], read[key], f"{path}.{key}") for key in sent if key in read]
+    elif isinstance(sent, _SEQUENCES) and isinstance(read, _SEQUENCES):
+        pairs = enumerate(zip(sent, read, strict=False))
+        parts = [(one, other, f"{path}[{index}]") for index, (one, other) in pairs]
+    return next(filter(None, (rounded_integer(*part) for part in parts)), None)
+
+
+def is_rounded(integer: int, number: float) -> bool:
+    # `float(integer)` can overflow.
+    return number != integer and number == float(Decimal(integer))
+
+
 def _is_same_json(sent: Any, read: Any) -> bool:
     """The usual case, for speed: a scalar, or named arguments that are scalars."""
     if type(sent) is dict and type(read) is dict and list(sent) == list(read):

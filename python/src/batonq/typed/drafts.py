@@ -9,7 +9,7 @@ from ..errors import BatonError
 from ..json_text import tagged_json, to_json
 from ..marks import MARK
 from ..warn_once import warn_once
-from .difference import Leeway, difference
+from .difference import Leeway, difference, rounded_integer
 from .marking import Layout, Level, Marking
 from .records import without_iterators
 
@@ -59,6 +59,8 @@ def best_draft(
     drafts, change = [], None
     for draft in _drafts(layout_of, codec, name, value, level):
         if (change := draft.change()) is None:
+            if place := rounded_integer(value, draft.read, name):
+                raise Lossy(f"{place} is an integer that a float would round; annotate it as int")
             return draft.send(), None
         drafts.append(draft)
     for keeps_types, draft in product((True, False), drafts):

@@ -14,6 +14,7 @@ from .difference import Changed, difference
 from .drafts import best_draft, write_json
 from .forwarded import load_forwarded
 from .marking import Level, Marking, is_binary, wrap
+from .misreading import check_reading, may_misread
 from .patches import with_patches
 from .private_attributes import warn_of_private_attributes
 from .records import replaced, without_iterators
@@ -140,10 +141,20 @@ class Shape:
         return self._adapter.validate_python(value, strict=False)
 
     def read_back(self, name: str, text: bytes) -> Any:
-        return self.load(name, with_references(text))
+        return self.read(name, with_references(text))
+
+    def read(self, name: str, text: bytes) -> Any:
+        """`load` for JSON that any language may have written. It also raises `Misread`."""
+        value = self.load(name, text)
+        if may_misread(self._kinds, text):
+            check_reading(name, value, text, getattr(self._annotation, "__pydantic_config__", {}))
+        return value
 
     def load(self, name: str, text: bytes) -> Any:
-        """Raises `invalid_input` or `invalid_result` if the JSON does not fit."""
+        """For JSON that Python has written, such as the result of a step.
+
+        Raises `invalid_input` or `invalid_result` if the JSON does not fit.
+        """
         if self._adapter is not None and DATA_START in text and MARK_START not in text:
             load = partial(self._load, name)
             return load_forwarded(name, text, load, is_composed=self.is_composed)
