@@ -2,6 +2,8 @@
 
 import json
 from collections.abc import Iterator
+from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from .errors import BatonError
@@ -9,8 +11,11 @@ from .marks import write_marked
 from .secret_text import with_references
 from .typed.binary import with_base64
 from .typed.records import replaced
+from .typed.zones import check_zones
 
 _MASK = "**********"
+_REBUILT = ("input", "result", "payload", "step")
+"""The names of values that a reader can rebuild by an annotation. Others are only read as JSON."""
 
 
 def to_json(name: str, value: object) -> bytes:
@@ -24,14 +29,18 @@ def to_json(name: str, value: object) -> bytes:
 def tagged_json(name: str, value: object) -> bytes:
     """The same for an input, in which each `secret(name)` keeps its tag until its job is sent."""
     try:
-        text = write_marked(value, _written)
+        text = write_marked(value, partial(_written, name))
     except (TypeError, ValueError, RecursionError) as error:
         raise not_json(name, error) from None
     # The escape of a lone surrogate is the same in Python and in JSON.
     return text.encode(errors="backslashreplace")
 
 
-def _written(value: object) -> str:
+def _written(name: str, value: object) -> str:
+    with suppress(TypeError):
+        return _encode_plain(value)
+    if name in _REBUILT:
+        check_zones(name, value)
     try:
         return _encode(value)
     except TypeError:
@@ -81,6 +90,6 @@ def _jsonable(value: object) -> Any:
     return converted
 
 
-_encode = json.JSONEncoder(
-    ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_convert
-).encode
+_encoder = partial(json.JSONEncoder, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
+_encode_plain = _encoder().encode
+_encode = _encoder(default=_convert).encode

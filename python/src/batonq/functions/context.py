@@ -262,7 +262,9 @@ class WorkflowContext:
                 payload,
                 lambda value: self._post(
                     reply,
-                    Spec("reply", self._value(reply, with_classes(value)), arrival=wait.arrival),
+                    Spec(
+                        "reply", self._value("payload", with_classes(value)), arrival=wait.arrival
+                    ),
                 ),
             )
 
@@ -270,7 +272,7 @@ class WorkflowContext:
 
     def publish(self, name: str, value: object) -> Awaitable[None]:
         """Sets a value that clients read; None deletes it. It commits before any later step."""
-        work = Request(b"") if value is None else self._value(name, value)
+        work = Request(b"") if value is None else self._value(f"state {name}", value)
         return self._post(f"publish:{checked_name(name)}", Spec("publish", work, target=name))
 
     def send(

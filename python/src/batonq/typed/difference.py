@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 from ..errors import BatonError
 from ..secret_text import without_tags
 from .records import fields_of, is_model, is_record
+from .zones import has_zone
 
 _SCALARS = (str, int, float, bool, type(None))
 _SEQUENCES = (list, tuple, deque)
@@ -57,7 +58,7 @@ def difference(sent: Any, read: Any, path: str, leeway: Leeway | None = None) ->
             return None
     elif is_record(sent):
         return next(filter(None, _of_fields(sent, read, path, leeway)), None)
-    if _has_zone(sent) and not _has_zone(read):
+    if has_zone(sent) and not has_zone(read):
         if not leeway:
             return f"{path} would lose its time zone"
         leeway.lost_zones.append(path)
@@ -94,12 +95,6 @@ def _is_same_json(sent: Any, read: Any) -> bool:
             for key, one in sent.items()
         )
     return type(sent) is type(read) and type(sent) in _SCALARS and sent == read
-
-
-def _has_zone(value: object) -> bool:
-    """Whether its offset depends on the date, so that adding a day can change it."""
-    zone = value.tzinfo if isinstance(value, datetime) else None
-    return zone is not None and zone.utcoffset(None) is None
 
 
 def _are_collections(sent: object, read: object) -> bool:

@@ -12,6 +12,7 @@ from ..warn_once import warn_once
 from .difference import Leeway, difference, rounded_integer
 from .marking import Layout, Level, Marking
 from .records import without_iterators
+from .zones import LOST_ZONE
 
 
 class Codec(Layout, Protocol):
@@ -42,11 +43,9 @@ class _Draft(NamedTuple):
         return difference(self.wanted, self.read, self.name, self.leeway._replace(**leeway))
 
     def send(self) -> bytes:
-        if place := next(filter(None, self.marking.untyped.values()), None):
-            raise Lossy(f"{place} arrives as plain JSON; annotate its type to keep it")
+        check_typed(self.name, self.marking)
         if zones := self.leeway.lost_zones:
-            advice = "send UTC and the name of its time zone"
-            raise Lossy(f"{zones[0]} arrives with a fixed offset; {advice}")
+            raise Lossy(f"{zones[0]} {LOST_ZONE}")
         for field in self.marking.now_set:
             warn_once(f"{field} is unset, and arrives as set")
         return self.text
@@ -69,6 +68,15 @@ def best_draft(
                 break
             raise Lossy(f"{draft.change()}")
     return None, change
+
+
+def check_typed(name: str, marking: Marking) -> None:
+    """Raises `Lossy` if the walk has found a value that needs an annotation, and has none."""
+    if place := next(filter(None, marking.untyped.values()), None):
+        advice = "annotate its type to keep it"
+        if name == "checkpoint":
+            advice = "save only dicts with str keys, lists, strings, numbers, booleans and None"
+        raise Lossy(f"{place} arrives as plain JSON; {advice}")
 
 
 def write_json(name: str, value: object) -> bytes:

@@ -92,8 +92,9 @@ class Marking:
         """`types` and `path` are those of the record around it."""
         is_untyped = bool(options) and all(one["type"] == "any" for one in options)
         is_ambiguous = len(options) > 1 and not is_untyped and value is not None
-        if is_untyped and self._keeps_scalars and name_of(type(value)) in SCALAR_NAMES:
-            is_untyped, is_ambiguous = False, type(value) not in (*_NATIVE, *_COLLECTIONS, dict)
+        is_kept = self._keeps_scalars and type(value) not in _COLLECTIONS
+        if is_untyped and is_kept and name_of(type(value)) in SCALAR_NAMES:
+            is_untyped, is_ambiguous = False, type(value) not in (*_NATIVE, dict)
         if is_untyped and type(value) not in (*_NATIVE, list, dict):
             self._note_untyped(value, plain, place)
             return plain

@@ -11,7 +11,7 @@ from ..secret_text import with_references
 from .binary import with_base64
 from .declared import check_subclasses
 from .difference import Changed, difference
-from .drafts import best_draft, write_json
+from .drafts import best_draft, check_typed, write_json
 from .forwarded import load_forwarded
 from .marking import Level, Marking, is_binary, wrap
 from .misreading import check_reading, may_misread
@@ -19,6 +19,7 @@ from .patches import with_patches
 from .private_attributes import warn_of_private_attributes
 from .records import replaced, without_iterators
 from .restoring import SCALAR_NAMES, Restoring, unset_fields, without_marks
+from .zones import check_zones
 
 if TYPE_CHECKING:
     from pydantic import ConfigDict, TypeAdapter
@@ -39,7 +40,7 @@ _COMPOSED = ("model", "dataclass", "union", "tagged-union")
 
 
 class Shape:
-    """In its methods, `name` is `input` or `result`. It begins the messages of errors."""
+    """In its methods, `name` is a place, such as `input`. It begins the messages of errors."""
 
     def __init__(self, annotation: Any = Any) -> None:
         self._adapter: TypeAdapter[Any] | None = None
@@ -94,7 +95,10 @@ class Shape:
         try:
             if is_exact and self._adapter is None:
                 marking = Marking(shape_of, "types")
-                return to_json("result", marking.mark("result", value, self.plain(value), self))
+                marked = marking.mark("result", value, self.plain(value), self)
+                check_typed("result", marking)
+                check_zones("result", value)
+                return to_json("result", marked)
             return self.encode(
                 "result", value, "mark" if is_exact else "public", keeps_subclasses=keeps_subclasses
             )

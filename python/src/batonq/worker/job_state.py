@@ -1,7 +1,6 @@
 """What an attempt leaves for the later attempts of its job: a checkpoint, and transactions."""
 
 import asyncio
-import json
 import re
 from collections.abc import Callable, Coroutine
 from concurrent.futures import Future
@@ -11,9 +10,10 @@ from typing import Any, NamedTuple
 from ..client.http.driver import block
 from ..errors import BatonError, refuse, shown
 from ..gen import wire
-from ..json_text import not_json, to_json
+from ..typed.shape import Shape
 from .redactor import Redactor
 
+_PLAIN = Shape()
 _CHECKPOINT_BYTES_MAX = 64 * 1024
 _NAME = re.compile(r"[^\x00-\x1f\x7f-\x9f\ud800-\udfff]{1,128}")
 
@@ -36,19 +36,15 @@ class JobState:
         await asyncio.wrap_future(self._exchange_checkpoint(text, is_blocking=False))
 
     def load_checkpoint(self) -> Any:
-        return json.loads(self._exchange_checkpoint(b"", is_blocking=True).result() or b"null")
+        text = self._exchange_checkpoint(b"", is_blocking=True).result()
+        return _PLAIN.read("checkpoint", text or b"null")
 
     async def aload_checkpoint(self) -> Any:
         text = await asyncio.wrap_future(self._exchange_checkpoint(b"", is_blocking=False))
-        return json.loads(text or b"null")
+        return _PLAIN.read("checkpoint", text or b"null")
 
     def _checkpoint_json(self, value: object) -> bytes:
-        try:
-            # A Decimal or a date would come back as a string.
-            json.dumps(value, allow_nan=False)
-        except (TypeError, ValueError, RecursionError) as error:
-            raise not_json("checkpoint", error) from None
-        text = to_json("checkpoint", value)
+        text = _PLAIN.encode("checkpoint", value)
         if len(text) > _CHECKPOINT_BYTES_MAX:
             limit = f"at most {_CHECKPOINT_BYTES_MAX} bytes of JSON, got {len(text)}"
             details = {"bytes": len(text), "bytesMax": _CHECKPOINT_BYTES_MAX}
