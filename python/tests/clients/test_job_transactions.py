@@ -69,3 +69,18 @@ def test_a_name_is_free_after_a_rollback_and_refused_after_a_commit(database, le
     booking.enqueue().result()
 
     assert ledger() == [2]
+
+
+@eager()
+def test_a_result_that_would_change_is_refused_before_the_commit(database, ledger):
+    def offsets(tx):
+        book(tx, 1)
+        return {0: 500}
+
+    @task
+    def booking() -> None:
+        current_job().transaction("book", lambda: psycopg.connect(database), offsets)
+
+    with pytest.raises(BatonError, match="a key of result"):
+        booking.enqueue().result()
+    assert ledger() == []
