@@ -1,13 +1,21 @@
 """Values as JSON. What JSON would lose is refused."""
 
 import json
+from collections.abc import Iterator
+from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from .errors import BatonError
 from .marks import write_marked
 from .secret_text import with_references
+from .typed.binary import with_base64
+from .typed.records import replaced
+from .typed.zones import check_zones
 
 _MASK = "**********"
+_REBUILT = ("input", "result", "payload", "step")
+"""The names of values that a reader can rebuild by an annotation. Others are only read as JSON."""
 
 
 def to_json(name: str, value: object) -> bytes:
@@ -21,14 +29,18 @@ def to_json(name: str, value: object) -> bytes:
 def tagged_json(name: str, value: object) -> bytes:
     """The same for an input, in which each `secret(name)` keeps its tag until its job is sent."""
     try:
-        text = write_marked(value, _written)
+        text = write_marked(value, partial(_written, name))
     except (TypeError, ValueError, RecursionError) as error:
         raise not_json(name, error) from None
     # The escape of a lone surrogate is the same in Python and in JSON.
     return text.encode(errors="backslashreplace")
 
 
-def _written(value: object) -> str:
+def _written(name: str, value: object) -> str:
+    with suppress(TypeError):
+        return _encode_plain(value)
+    if name in _REBUILT:
+        check_zones(name, value)
     try:
         return _encode(value)
     except TypeError:
@@ -59,6 +71,18 @@ def _has_secret(value: object) -> bool:
 
 
 def _convert(value: object) -> Any:
+    value = list(value) if isinstance(value, Iterator) else value
+    try:
+        converted = _jsonable(value)
+    except ValueError:
+        # If a model cannot write its bytes as text, Pydantic's error names no field. This one does.
+        readable = replaced(value, lambda one: b"?" if type(one) is bytes else one)
+        with_base64(readable, _jsonable(readable), can_mark=False)
+        raise
+    return with_base64(value, converted, can_mark=False)
+
+
+def _jsonable(value: object) -> Any:
     from pydantic_core import to_jsonable_python
 
     converted = to_jsonable_python(value, by_alias=True, round_trip=True, bytes_mode="base64")
@@ -66,6 +90,6 @@ def _convert(value: object) -> Any:
     return converted
 
 
-_encode = json.JSONEncoder(
-    ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_convert
-).encode
+_encoder = partial(json.JSONEncoder, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
+_encode_plain = _encoder().encode
+_encode = _encoder(default=_convert).encode

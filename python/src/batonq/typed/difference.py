@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 from ..errors import BatonError
 from ..secret_text import without_tags
 from .records import fields_of, is_model, is_record
+from .zones import has_zone
 
 _SCALARS = (str, int, float, bool, type(None))
 _SEQUENCES = (list, tuple, deque)
@@ -57,7 +58,7 @@ def difference(sent: Any, read: Any, path: str, leeway: Leeway | None = None) ->
             return None
     elif is_record(sent):
         return next(filter(None, _of_fields(sent, read, path, leeway)), None)
-    if _has_zone(sent) and not _has_zone(read):
+    if has_zone(sent) and not has_zone(read):
         if not leeway:
             return f"{path} would lose its time zone"
         leeway.lost_zones.append(path)
@@ -65,6 +66,25 @@ def difference(sent: Any, read: Any, path: str, leeway: Leeway | None = None) ->
         is_same = (leeway and not leeway.keeps_values) or _are_equal(sent, read)
         return None if is_same else f"{path} would arrive with another value"
     return next(filter(None, _of_members(sent, read, path, leeway)), None)
+
+
+def rounded_integer(sent: Any, read: Any, path: str) -> str | None:
+    """The place of an integer that a `float` annotation has converted to another number."""
+    if type(sent) is int:
+        return path if type(read) is float and is_rounded(sent, read) else None
+    sent, read = (fields_of(one) if is_record(one) else one for one in (sent, read))
+    parts: list[tuple[Any, Any, str]] = []
+    if isinstance(sent, Mapping) and isinstance(read, Mapping):
+        parts = [(sent[key], read[key], f"{path}.{key}") for key in sent if key in read]
+    elif isinstance(sent, _SEQUENCES) and isinstance(read, _SEQUENCES):
+        pairs = enumerate(zip(sent, read, strict=False))
+        parts = [(one, other, f"{path}[{index}]") for index, (one, other) in pairs]
+    return next(filter(None, (rounded_integer(*part) for part in parts)), None)
+
+
+def is_rounded(integer: int, number: float) -> bool:
+    # `float(integer)` can overflow.
+    return number != integer and number == float(Decimal(integer))
 
 
 def _is_same_json(sent: Any, read: Any) -> bool:
@@ -75,12 +95,6 @@ def _is_same_json(sent: Any, read: Any) -> bool:
             for key, one in sent.items()
         )
     return type(sent) is type(read) and type(sent) in _SCALARS and sent == read
-
-
-def _has_zone(value: object) -> bool:
-    """Whether its offset depends on the date, so that adding a day can change it."""
-    zone = value.tzinfo if isinstance(value, datetime) else None
-    return zone is not None and zone.utcoffset(None) is None
 
 
 def _are_collections(sent: object, read: object) -> bool:

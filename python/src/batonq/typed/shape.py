@@ -8,15 +8,18 @@ from ..errors import BatonError, refuse
 from ..json_text import check_unmasked, not_json, tagged_json, to_json
 from ..marks import DATA_START, MARK, MARK_START, read_marked
 from ..secret_text import with_references
+from .binary import with_base64
 from .declared import check_subclasses
 from .difference import Changed, difference
-from .drafts import best_draft, write_json
+from .drafts import best_draft, check_typed, write_json
 from .forwarded import load_forwarded
 from .marking import Level, Marking, is_binary, wrap
+from .misreading import check_reading, may_misread
 from .patches import with_patches
 from .private_attributes import warn_of_private_attributes
 from .records import replaced, without_iterators
 from .restoring import SCALAR_NAMES, Restoring, unset_fields, without_marks
+from .zones import check_zones
 
 if TYPE_CHECKING:
     from pydantic import ConfigDict, TypeAdapter
@@ -37,7 +40,7 @@ _COMPOSED = ("model", "dataclass", "union", "tagged-union")
 
 
 class Shape:
-    """In its methods, `name` is `input` or `result`. It begins the messages of errors."""
+    """In its methods, `name` is a place, such as `input`. It begins the messages of errors."""
 
     def __init__(self, annotation: Any = Any) -> None:
         self._adapter: TypeAdapter[Any] | None = None
@@ -92,7 +95,10 @@ class Shape:
         try:
             if is_exact and self._adapter is None:
                 marking = Marking(shape_of, "types")
-                return to_json("result", marking.mark("result", value, self.plain(value), self))
+                marked = marking.mark("result", value, self.plain(value), self)
+                check_typed("result", marking)
+                check_zones("result", value)
+                return to_json("result", marked)
             return self.encode(
                 "result", value, "mark" if is_exact else "public", keeps_subclasses=keeps_subclasses
             )
@@ -130,7 +136,7 @@ class Shape:
             value, mode="json", by_alias=True, round_trip=True, warnings=False
         )
         check_unmasked(value, plain)
-        return plain
+        return with_base64(value, plain, can_mark=True) if "bytes" in self._kinds else plain
 
     def convert(self, value: object) -> Any:
         """Validates a Python value, or JSON in which some members are Python values."""
@@ -139,10 +145,20 @@ class Shape:
         return self._adapter.validate_python(value, strict=False)
 
     def read_back(self, name: str, text: bytes) -> Any:
-        return self.load(name, with_references(text))
+        return self.read(name, with_references(text))
+
+    def read(self, name: str, text: bytes) -> Any:
+        """`load` for JSON that any language may have written. It also raises `Misread`."""
+        value = self.load(name, text)
+        if may_misread(self._kinds, text):
+            check_reading(name, value, text, getattr(self._annotation, "__pydantic_config__", {}))
+        return value
 
     def load(self, name: str, text: bytes) -> Any:
-        """Raises `invalid_input` or `invalid_result` if the JSON does not fit."""
+        """For JSON that Python has written, such as the result of a step.
+
+        Raises `invalid_input` or `invalid_result` if the JSON does not fit.
+        """
         if self._adapter is not None and DATA_START in text and MARK_START not in text:
             load = partial(self._load, name)
             return load_forwarded(name, text, load, is_composed=self.is_composed)
@@ -181,7 +197,11 @@ class Shape:
     @cached_property
     def is_composed(self) -> bool:
         """Whether its values can need marks."""
-        return any(node["type"] in _COMPOSED for node in self.nodes())
+        return not self._kinds.isdisjoint(_COMPOSED)
+
+    @cached_property
+    def _kinds(self) -> set[str]:
+        return {node["type"] for node in self.nodes()}
 
     @cached_property
     def _has_aliases(self) -> bool:
