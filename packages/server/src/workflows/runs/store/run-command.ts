@@ -42,25 +42,29 @@ export async function runCommandInsert(
       tx,
       runIds.map((id) => ({ id, input })),
     );
-  // A large input is stored as an empty text, which still shows that the command gave an input.
-  const kept = input !== undefined && input.length > INPUT_CHARACTERS_MAX ? "" : input;
   await tx.query(sql`
     insert into baton.run_command (run_id, kind, by, step, reason, input, ended_at)
-    select run_id, ${kind}, ${by ?? null}, ${step ?? null}, ${reason ?? null}, ${kept ?? null}, ${endedAt ?? null}
+    select run_id, ${kind}, ${by ?? null}, ${step ?? null}, ${reason ?? null}, ${storedInput(input)}, ${endedAt ?? null}
       from unnest(${uuidArray(runIds)}::uuid[]) as run_id`);
 }
 
-/** Whether the last repair that a run has accepted has this kind, step and reason. The reason of a retry has its answers. */
+/** A large input is stored as an empty text, which still shows that the command gave an input. */
+function storedInput(input: string | undefined): string | null {
+  return input !== undefined && input.length > INPUT_CHARACTERS_MAX ? "" : (input ?? null);
+}
+
+/** Whether the last repair that a run has accepted has this kind, step, reason and input. The reason of a retry has its answers. */
 export async function runRepairIsLast(
   db: Db,
   runId: string,
-  { kind, step, reason }: NewRunCommand,
+  { kind, step, reason, input }: NewRunCommand,
 ): Promise<boolean> {
   const rows = await db.query(sql`
-    select from (select kind, step, reason from baton.run_command
+    select from (select kind, step, reason, input from baton.run_command
                   where run_id = ${runId} and kind = any(${COUNTED_REPAIRS}::text[])
                   order by number desc limit 1) as last
-     where (kind, step, reason) is not distinct from (${kind}::text, ${step ?? null}::integer, ${reason ?? null}::text)`);
+     where (kind, step, reason, input)
+           is not distinct from (${kind}::text, ${step ?? null}::integer, ${reason ?? null}::text, ${storedInput(input)}::text)`);
   return rows.length > 0;
 }
 
