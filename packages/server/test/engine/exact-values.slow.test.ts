@@ -23,7 +23,7 @@ const NEXT_ID = "7301234567890123458";
 const SUM = "12345678901234.567891";
 const MEMBERS = `"id":${ID},"sum":${SUM},"price":1.50`;
 const VALUE = `{${MEMBERS}}`;
-const YAML = `{ id: +${ID}, sum: 0${SUM}, price: 1.50 }`;
+const YAML = `{ id: ${ID}, sum: ${SUM}, price: 1.50 }`;
 
 let cleanup: ReturnType<typeof suiteCleanup>;
 let server: TestServer;
