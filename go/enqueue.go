@@ -9,8 +9,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 	"baton.invalid/baton.git/go/internal/transport"
 	"baton.invalid/baton.git/go/internal/values"
 )
@@ -19,7 +19,7 @@ import (
 type JobRequest struct {
 	task *taskSettings
 	// spec has the user's JSON or bytes as its input, and is never changed.
-	spec *gen.JobSpec
+	spec *batonpb.JobSpec
 	err  error
 }
 
@@ -62,7 +62,7 @@ func (r JobRequest) check() error {
 }
 
 // sealed returns the message for a server.
-func (r JobRequest) sealed(ctx context.Context, sealing values.Sealing) (*gen.JobSpec, error) {
+func (r JobRequest) sealed(ctx context.Context, sealing values.Sealing) (*batonpb.JobSpec, error) {
 	seal := values.SealBytes
 	if values.IsJSON(r.spec.InputContentType) {
 		seal, sealing.NamesSecrets = values.Seal, true
@@ -95,12 +95,12 @@ func (t *Task[In, Out]) Enqueue(ctx context.Context, client *Client, input In, o
 	}
 	ctx, cancel := transport.Bounded(ctx)
 	defer cancel()
-	response, err := withSealing(ctx, client, "input", func(sealing values.Sealing) (*gen.SubmitResponse, error) {
+	response, err := withSealing(ctx, client, "input", func(sealing values.Sealing) (*batonpb.SubmitResponse, error) {
 		spec, err := request.sealed(ctx, sealing)
 		if err != nil {
 			return nil, err
 		}
-		return withDefinitions(ctx, client, []JobRequest{request}, func() (*gen.SubmitResponse, error) { return client.submit(ctx, spec) })
+		return withDefinitions(ctx, client, []JobRequest{request}, func() (*batonpb.SubmitResponse, error) { return client.submit(ctx, spec) })
 	})
 	if err != nil {
 		return nil, err
@@ -142,8 +142,8 @@ func enqueueMany[Out any](ctx context.Context, client *Client, requests []JobReq
 	}
 	ctx, cancel := transport.Bounded(ctx)
 	defer cancel()
-	responses, err := withSealing(ctx, client, "input", func(sealing values.Sealing) ([]*gen.SubmitResponse, error) {
-		bulk := &gen.SubmitManyRequest{ReportRefused: proto.Bool(true)}
+	responses, err := withSealing(ctx, client, "input", func(sealing values.Sealing) ([]*batonpb.SubmitResponse, error) {
+		bulk := &batonpb.SubmitManyRequest{ReportRefused: proto.Bool(true)}
 		for index, request := range requests {
 			spec, err := request.sealed(ctx, sealing)
 			if errors.Is(err, ErrPayloadTooLarge) || errors.Is(err, fault.OpaqueValue) {
@@ -153,7 +153,7 @@ func enqueueMany[Out any](ctx context.Context, client *Client, requests []JobReq
 			}
 			bulk.Jobs = append(bulk.Jobs, spec)
 		}
-		return withDefinitions(ctx, client, requests, func() ([]*gen.SubmitResponse, error) { return client.submitBulk(ctx, bulk) })
+		return withDefinitions(ctx, client, requests, func() ([]*batonpb.SubmitResponse, error) { return client.submitBulk(ctx, bulk) })
 	})
 	if err != nil {
 		return nil, err
@@ -174,9 +174,9 @@ func checkRequests(requests []JobRequest) error {
 	return nil
 }
 
-func (c *Client) submitBulk(ctx context.Context, bulk *gen.SubmitManyRequest) ([]*gen.SubmitResponse, error) {
-	send := func(ctx context.Context) (*gen.SubmitManyResponse, error) {
-		return gen.NewJobServiceClient(c.channel).SubmitMany(ctx, bulk)
+func (c *Client) submitBulk(ctx context.Context, bulk *batonpb.SubmitManyRequest) ([]*batonpb.SubmitResponse, error) {
+	send := func(ctx context.Context) (*batonpb.SubmitManyResponse, error) {
+		return batonpb.NewJobServiceClient(c.channel).SubmitMany(ctx, bulk)
 	}
 	response, err := submitOnce(ctx, send, c.recoverJobs)
 	if err != nil {
@@ -223,9 +223,8 @@ func withDefinitions[Response any](ctx context.Context, c *Client, requests []Jo
 	return submit()
 }
 
-func (c *Client) putTask(ctx context.Context, definition *gen.TaskDefinition) error {
-	// The method is named here, because generating its service would bring all administrative messages into every program.
-	if err := c.repeating.Invoke(ctx, "/baton.v1.TaskService/Put", definition, &gen.TaskDefinition{}); err != nil {
+func (c *Client) putTask(ctx context.Context, definition *batonpb.TaskDefinition) error {
+	if _, err := batonpb.NewTaskServiceClient(c.repeating).Put(ctx, definition); err != nil {
 		reason := *fault.Of(err)
 		reason.Message = "the server does not know the task " + definition.Name + ", and this client cannot define it: " + reason.Message
 		return &reason

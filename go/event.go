@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/transport"
 	"baton.invalid/baton.git/go/internal/values"
 )
@@ -41,17 +41,17 @@ func (c *Client) Emit(ctx context.Context, event Event) (*EmittedEvent, error) {
 		return nil, err
 	}
 	// The id makes a repeat after a lost response harmless.
-	request := &gen.EmitRequest{Event: event.Name, Id: cmp.Or(event.ID, values.RandomUUID()), TraceParent: event.TraceParent}
+	request := &batonpb.EmitRequest{Event: event.Name, Id: cmp.Or(event.ID, values.RandomUUID()), TraceParent: event.TraceParent}
 	if len(event.Tags) > 0 {
-		request.TagList = &gen.AppEventTags{Tags: event.Tags}
+		request.TagList = &batonpb.AppEventTags{Tags: event.Tags}
 	}
 	ctx, cancel := transport.Bounded(ctx)
 	defer cancel()
-	emitted, err := withSealing(ctx, c, "payload", func(sealing values.Sealing) (*gen.EmittedAppEvent, error) {
+	emitted, err := withSealing(ctx, c, "payload", func(sealing values.Sealing) (*batonpb.EmittedAppEvent, error) {
 		if request.Payload, err = values.Seal(ctx, text, sealing); err != nil {
 			return nil, err
 		}
-		return gen.NewAppEventServiceClient(c.channel.Repeating(transport.Idempotent)).Emit(ctx, request)
+		return batonpb.NewAppEventServiceClient(c.channel.Repeating(transport.Idempotent)).Emit(ctx, request)
 	})
 	if err != nil {
 		return nil, err

@@ -13,8 +13,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 	"baton.invalid/baton.git/go/internal/link"
 )
 
@@ -74,7 +74,7 @@ func (c *followUpCall) keyedJob(r JobRequest) JobRequest {
 }
 
 // keyRun changes the request. The input is the user's JSON, because its sealed form differs between attempts.
-func (c *followUpCall) keyRun(request *gen.StartRunRequest, input []byte) (err error) {
+func (c *followUpCall) keyRun(request *batonpb.StartRunRequest, input []byte) (err error) {
 	if c.followUps == nil || request.IdempotencyKey != "" {
 		return nil
 	}

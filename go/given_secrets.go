@@ -9,8 +9,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 	"baton.invalid/baton.git/go/internal/redact"
 	"baton.invalid/baton.git/go/internal/values"
 )
@@ -22,7 +22,7 @@ type givenSecrets struct {
 	redactor  redact.Redactor
 }
 
-func withGivenSecrets(ctx context.Context, namespace string, secrets *gen.JobSecrets) context.Context {
+func withGivenSecrets(ctx context.Context, namespace string, secrets *batonpb.JobSecrets) context.Context {
 	if len(secrets.GetSecrets()) == 0 {
 		return ctx
 	}

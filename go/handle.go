@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 	"baton.invalid/baton.git/go/internal/transport"
 	"baton.invalid/baton.git/go/internal/values"
 )
@@ -80,7 +80,7 @@ type JobHandle[Out any] struct {
 	client *Client
 }
 
-func newJobHandle[Out any](client *Client, response *gen.SubmitResponse) *JobHandle[Out] {
+func newJobHandle[Out any](client *Client, response *batonpb.SubmitResponse) *JobHandle[Out] {
 	return &JobHandle[Out]{ID: response.JobId, IsDuplicate: response.IsDuplicate, Warning: response.GetWarning(), client: client}
 }
 
@@ -106,11 +106,11 @@ func (h *JobHandle[Out]) Wait(ctx context.Context) error {
 	return err
 }
 
-func (h *JobHandle[Out]) awaitSuccess(ctx context.Context) (*gen.Job, error) {
-	open := func(ctx context.Context, conn *transport.Conn) (grpc.ServerStreamingClient[gen.WatchResponse], error) {
-		return gen.NewJobServiceClient(conn).Watch(ctx, &gen.WatchRequest{JobId: h.ID})
+func (h *JobHandle[Out]) awaitSuccess(ctx context.Context) (*batonpb.Job, error) {
+	open := func(ctx context.Context, conn *transport.Conn) (grpc.ServerStreamingClient[batonpb.WatchResponse], error) {
+		return batonpb.NewJobServiceClient(conn).Watch(ctx, &batonpb.WatchRequest{JobId: h.ID})
 	}
-	latest, err := watchToEnd(ctx, h.client, open, func(r *gen.WatchResponse) bool { return State(r.GetJob().GetState()).IsFinal() })
+	latest, err := watchToEnd(ctx, h.client, open, func(r *batonpb.WatchResponse) bool { return State(r.GetJob().GetState()).IsFinal() })
 	job := latest.GetJob()
 	if err != nil {
 		reason := ""
@@ -133,7 +133,7 @@ func (h *JobHandle[Out]) awaitSuccess(ctx context.Context) (*gen.Job, error) {
 
 // Status returns the job as it is now.
 func (h *JobHandle[Out]) Status(ctx context.Context) (*JobStatus, error) {
-	job, err := gen.NewJobServiceClient(h.client.repeating).Get(ctx, &gen.GetJobRequest{JobId: h.ID})
+	job, err := batonpb.NewJobServiceClient(h.client.repeating).Get(ctx, &batonpb.GetJobRequest{JobId: h.ID})
 	if err != nil {
 		return nil, err
 	}
@@ -159,8 +159,8 @@ func (h *JobHandle[Out]) Cancel(ctx context.Context, reason string) error {
 	if h.ID == "" {
 		return fault.New(ErrInvalidArgument, "cannot cancel a job without an id")
 	}
-	jobs := gen.NewJobServiceClient(h.client.channel.Repeating(transport.Idempotent))
-	_, err := jobs.Cancel(ctx, &gen.CancelRequest{JobId: h.ID, Reason: reason})
+	jobs := batonpb.NewJobServiceClient(h.client.channel.Repeating(transport.Idempotent))
+	_, err := jobs.Cancel(ctx, &batonpb.CancelRequest{JobId: h.ID, Reason: reason})
 	return unlessCancelled(err)
 }
 
@@ -172,7 +172,7 @@ func unlessCancelled(err error) error {
 	return err
 }
 
-func toJobError(wire *gen.JobError) *JobError {
+func toJobError(wire *batonpb.JobError) *JobError {
 	if wire == nil {
 		return nil
 	}

@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 	"baton.invalid/baton.git/go/internal/redact"
 	"baton.invalid/baton.git/go/internal/transport"
 	"baton.invalid/baton.git/go/internal/values"
@@ -31,8 +31,8 @@ func (j *JobInfo) SaveCheckpoint(ctx context.Context, value any) error {
 	}
 	j.Heartbeat()
 	// The server ignores a save that arrives after one with a higher number.
-	request := &gen.SaveJobCheckpointRequest{JobId: job.JobId, Attempt: job.Attempt, Sequence: j.attempt.NextCheckpoint(), Checkpoint: values.Escape(text)}
-	return j.callForCheckpoint(ctx, func(ctx context.Context, workers gen.WorkerServiceClient) error {
+	request := &batonpb.SaveJobCheckpointRequest{JobId: job.JobId, Attempt: job.Attempt, Sequence: j.attempt.NextCheckpoint(), Checkpoint: values.Escape(text)}
+	return j.callForCheckpoint(ctx, func(ctx context.Context, workers batonpb.WorkerServiceClient) error {
 		_, err := workers.SaveJobCheckpoint(ctx, request)
 		return err
 	})
@@ -45,9 +45,9 @@ func (j *JobInfo) LoadCheckpoint(ctx context.Context, target any) (bool, error) 
 		return false, nil
 	}
 	job := j.attempt.Job
-	var response *gen.LoadJobCheckpointResponse
-	err := j.callForCheckpoint(ctx, func(ctx context.Context, workers gen.WorkerServiceClient) (err error) {
-		response, err = workers.LoadJobCheckpoint(ctx, &gen.LoadJobCheckpointRequest{JobId: job.JobId, Attempt: job.Attempt})
+	var response *batonpb.LoadJobCheckpointResponse
+	err := j.callForCheckpoint(ctx, func(ctx context.Context, workers batonpb.WorkerServiceClient) (err error) {
+		response, err = workers.LoadJobCheckpoint(ctx, &batonpb.LoadJobCheckpointRequest{JobId: job.JobId, Attempt: job.Attempt})
 		return err
 	})
 	if err != nil || response.Checkpoint == nil {
@@ -66,11 +66,11 @@ func (j *JobInfo) LoadCheckpoint(ctx context.Context, target any) (bool, error) 
 	return true, nil
 }
 
-func (j *JobInfo) callForCheckpoint(ctx context.Context, call func(context.Context, gen.WorkerServiceClient) error) error {
+func (j *JobInfo) callForCheckpoint(ctx context.Context, call func(context.Context, batonpb.WorkerServiceClient) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(j.attempt.Lifetime(), func() { cancel(ErrStopLeaseLost) })()
-	workers := gen.NewWorkerServiceClient(j.worker.channel.Repeating(transport.Safe))
+	workers := batonpb.NewWorkerServiceClient(j.worker.channel.Repeating(transport.Safe))
 	isFinal := func(err error) bool { return !transport.IsTransient(err) && !errors.Is(err, ErrDeadlineExceeded) }
 	err := whileAttemptLasts(ctx, isFinal, func(ctx context.Context) error { return call(ctx, workers) })
 	if errors.Is(err, Code("stale_lease")) {

@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/link"
 	"baton.invalid/baton.git/go/internal/redact"
 )
@@ -84,12 +84,12 @@ func CancelJob(err error) error {
 	return &controlError{kind: "cancelled", code: "cancelled", message: "the handler has cancelled the job", cause: err}
 }
 
-func (e *execution) outcomeOfError(err error) *gen.Outcome {
+func (e *execution) outcomeOfError(err error) *batonpb.Outcome {
 	control, isControl := errors.AsType[*controlError](err)
 	if !isControl {
 		control = &controlError{kind: "retry", code: "Error"}
 	}
-	outcome := &gen.Outcome{Kind: control.kind}
+	outcome := &batonpb.Outcome{Kind: control.kind}
 	if control.kind != "snoozed" {
 		code, message := control.code, err.Error()
 		if own := codeOfError(err); own != "" && control.kind != "cancelled" {
@@ -120,12 +120,12 @@ func codeOfError(err error) Code {
 }
 
 // failure returns an outcome with an error. The worker's own log gets that error too, so it has no secrets.
-func (e *execution) failure(kind, code, message, stack string) *gen.Outcome {
+func (e *execution) failure(kind, code, message, stack string) *batonpb.Outcome {
 	redactor := redact.New(e.attempt.Job.Secrets)
 	clean := func(text string) string {
 		return redactor.Message(withoutSecretTags(text[:min(len(text), describedBytesMax)]))
 	}
-	return &gen.Outcome{Kind: kind, Error: link.NewJobError(clean(code), clean(message), clean(stack))}
+	return &batonpb.Outcome{Kind: kind, Error: link.NewJobError(clean(code), clean(message), clean(stack))}
 }
 
 var secretTag = regexp.MustCompile(`(\$\{secret\.[^{}#\s]+)#[\da-f]{32}\}`)

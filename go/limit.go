@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 )
 
 // Limit bounds how many jobs of a task run or start, on all workers together. It needs a Count, a Rate or Ordered.
@@ -60,7 +60,7 @@ const (
 // WithLimit adds a limit to a task.
 func WithLimit(limit Limit) TaskOption {
 	return taskOption(func(b *taskBuilder) {
-		wire := &gen.JobLimit{
+		wire := &batonpb.JobLimit{
 			Name:     cmp.Or(limit.Name, "limit"),
 			Key:      limit.Key,
 			Permits:  limit.Permits,
@@ -71,7 +71,7 @@ func WithLimit(limit Limit) TaskOption {
 			wire.Count = proto.Int32(clampedInt32(limit.Count))
 		}
 		if rate := limit.Rate; rate != (Rate{}) {
-			wire.Rate = &gen.JobRate{Count: clampedInt32(rate.Count), PerMs: milliseconds(rate.Per), IsWindowed: rate.Windowed}
+			wire.Rate = &batonpb.JobRate{Count: clampedInt32(rate.Count), PerMs: milliseconds(rate.Per), IsWindowed: rate.Windowed}
 			if rate.Burst != 0 {
 				wire.Rate.Burst = proto.Int32(clampedInt32(rate.Burst))
 			}

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 )
 
 // JobOption is an option of a job. An option that a job does not set comes from its task, and then from the server's defaults.
@@ -33,19 +33,19 @@ type JobOrRunOption interface {
 type RunOption interface{ applyToRun(*runOptions) }
 
 type jobOptions struct {
-	spec *gen.JobSpec
+	spec *batonpb.JobSpec
 	err  error
 }
 
 // runOptions keeps the options that a job can have too in a JobSpec, so that each is written once.
 type runOptions struct {
 	shared  jobOptions
-	request *gen.StartRunRequest
+	request *batonpb.StartRunRequest
 }
 
 // newJobSpec returns a JobSpec with the options, and without a task or an input.
-func newJobSpec(options []JobOption) (*gen.JobSpec, error) {
-	collected := jobOptions{spec: &gen.JobSpec{}}
+func newJobSpec(options []JobOption) (*batonpb.JobSpec, error) {
+	collected := jobOptions{spec: &batonpb.JobSpec{}}
 	for _, option := range options {
 		option.applyToJob(&collected)
 	}
@@ -69,9 +69,9 @@ func (o *jobOptions) key(option, key string) string {
 	return key
 }
 
-func (o *jobOptions) wants() *gen.Wants {
+func (o *jobOptions) wants() *batonpb.Wants {
 	if o.spec.Wants == nil {
-		o.spec.Wants = &gen.Wants{}
+		o.spec.Wants = &batonpb.Wants{}
 	}
 	return o.spec.Wants
 }
@@ -127,7 +127,7 @@ const (
 // WithRetry sets the delays between attempts.
 func WithRetry(policy RetryPolicy) TaskOrJobOption {
 	return option(func(o *jobOptions) {
-		o.spec.Retry = &gen.RetryPolicy{Strategy: string(policy.Strategy)}
+		o.spec.Retry = &batonpb.RetryPolicy{Strategy: string(policy.Strategy)}
 		if policy.Base != 0 {
 			o.spec.Retry.BaseMs = proto.Int64(milliseconds(policy.Base))
 		}
@@ -260,7 +260,7 @@ type Debounce struct {
 // WithDebounce debounces a job or run. It cannot be combined with [WithDelay], [WithRunAt] or [WithUniqueKey].
 func WithDebounce(debounce Debounce) JobOrRunOption {
 	return option(func(o *jobOptions) {
-		o.spec.Debounce = &gen.Debounce{Key: o.key("WithDebounce", debounce.Key), DelayMs: milliseconds(debounce.Delay)}
+		o.spec.Debounce = &batonpb.Debounce{Key: o.key("WithDebounce", debounce.Key), DelayMs: milliseconds(debounce.Delay)}
 		if debounce.MaxDelay != 0 {
 			o.spec.Debounce.MaxDelayMs = proto.Int64(milliseconds(debounce.MaxDelay))
 		}

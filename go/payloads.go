@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 	"baton.invalid/baton.git/go/internal/values"
 )
 
@@ -33,7 +33,7 @@ func encodePayload(field string, value any) ([]byte, error) {
 }
 
 func (c *Client) valueStore() values.Store {
-	return values.Store{Client: gen.NewValueServiceClient(c.repeating)}
+	return values.Store{Client: batonpb.NewValueServiceClient(c.repeating)}
 }
 
 // withSealing calls send with the limits that are known, which at first allow no stored values. So ordinary payloads cost no extra call.
@@ -44,7 +44,7 @@ func withSealing[Response any](ctx context.Context, c *Client, field string, sen
 	if !hasCode(err, ErrPayloadTooLarge) {
 		return response, err
 	}
-	told, limitsErr := sealing.Store.Client.GetLimits(ctx, &gen.GetValueLimitsRequest{})
+	told, limitsErr := sealing.Store.Client.GetLimits(ctx, &batonpb.GetValueLimitsRequest{})
 	if limitsErr != nil {
 		return response, limitsErr
 	}
@@ -81,7 +81,7 @@ func readResult[Out any](ctx context.Context, c *Client, subject string, payload
 // requireVisiblePayloads tells a result of null from one that the server hides. Both look the same, and the zero value of a hidden result
 // would pass for the real one.
 func (c *Client) requireVisiblePayloads(ctx context.Context, subject string) error {
-	identity, err := gen.NewAccessServiceClient(c.repeating).WhoAmI(ctx, &gen.WhoAmIRequest{})
+	identity, err := batonpb.NewAccessServiceClient(c.repeating).WhoAmI(ctx, &batonpb.WhoAmIRequest{})
 	if err != nil || slices.Contains(identity.Permissions, "payloads:read") {
 		return err
 	}

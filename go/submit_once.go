@@ -10,8 +10,8 @@ import (
 	"fmt"
 	"time"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 	"baton.invalid/baton.git/go/internal/transport"
 	"baton.invalid/baton.git/go/internal/values"
 )
@@ -34,7 +34,7 @@ func newSubmitTry() submitTry {
 }
 
 // recoverFunc returns the response in the receipt of a request, or nil if that request has not committed and never will.
-type recoverFunc[Response any] func(context.Context, *gen.RecoverRequest) (*Response, error)
+type recoverFunc[Response any] func(context.Context, *batonpb.RecoverRequest) (*Response, error)
 
 // submitOnce sends a call until it has committed once, or has surely failed. Only if the context ends, or Recover fails, does the error
 // have MayHaveHappened.
@@ -70,7 +70,7 @@ func mayHaveCommitted(err error) bool {
 // settle finds out what has become of a failed try. It returns its response, or nil if it has had no effect, or an error if that stays
 // unknown.
 func settle[Response any](ctx context.Context, try submitTry, failure error, recover recoverFunc[Response]) (*Response, error) {
-	response, err := recover(ctx, &gen.RecoverRequest{RequestId: try.requestID})
+	response, err := recover(ctx, &batonpb.RecoverRequest{RequestId: try.requestID})
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return nil, fault.InDoubt(transport.WithReason(transport.ContextError(ctx), failure))
@@ -82,8 +82,8 @@ func settle[Response any](ctx context.Context, try submitTry, failure error, rec
 }
 
 // recoverJob reads the response for one job from the receipt of a call.
-func (c *Client) recoverJob(index int) recoverFunc[gen.SubmitResponse] {
-	return func(ctx context.Context, request *gen.RecoverRequest) (*gen.SubmitResponse, error) {
+func (c *Client) recoverJob(index int) recoverFunc[batonpb.SubmitResponse] {
+	return func(ctx context.Context, request *batonpb.RecoverRequest) (*batonpb.SubmitResponse, error) {
 		receipt, err := c.recoverJobs(ctx, request)
 		if receipt == nil {
 			return nil, err
@@ -95,16 +95,16 @@ func (c *Client) recoverJob(index int) recoverFunc[gen.SubmitResponse] {
 	}
 }
 
-func (c *Client) recoverJobs(ctx context.Context, request *gen.RecoverRequest) (*gen.SubmitManyResponse, error) {
-	receipt, err := gen.NewJobServiceClient(c.repeating).Recover(ctx, request)
+func (c *Client) recoverJobs(ctx context.Context, request *batonpb.RecoverRequest) (*batonpb.SubmitManyResponse, error) {
+	receipt, err := batonpb.NewJobServiceClient(c.repeating).Recover(ctx, request)
 	if len(receipt.GetJobs()) == 0 {
 		return nil, err
 	}
 	return receipt, nil
 }
 
-func (c *Client) recoverRun(ctx context.Context, request *gen.RecoverRequest) (*gen.StartRunResponse, error) {
-	receipt, err := gen.NewRunServiceClient(c.repeating).Recover(ctx, request)
+func (c *Client) recoverRun(ctx context.Context, request *batonpb.RecoverRequest) (*batonpb.StartRunResponse, error) {
+	receipt, err := batonpb.NewRunServiceClient(c.repeating).Recover(ctx, request)
 	if len(receipt.GetRuns()) == 0 {
 		return nil, err
 	}

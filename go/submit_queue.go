@@ -14,8 +14,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 	"baton.invalid/baton.git/go/internal/transport"
 )
 
@@ -41,32 +41,32 @@ type submitQueue struct {
 }
 
 type queuedSubmit struct {
-	spec *gen.JobSpec
+	spec *batonpb.JobSpec
 	// done is closed once the fields below it are set. Without a response or an error, the server has declined the group.
 	done     chan struct{}
 	try      submitTry
 	index    int
 	isAlone  bool
-	response *gen.SubmitResponse
+	response *batonpb.SubmitResponse
 	err      error
 }
 
 // submit sends one job whose input is sealed.
-func (c *Client) submit(ctx context.Context, spec *gen.JobSpec) (*gen.SubmitResponse, error) {
+func (c *Client) submit(ctx context.Context, spec *batonpb.JobSpec) (*batonpb.SubmitResponse, error) {
 	// With a token function, each call can have another caller. A debounced job needs a lookup of its own, for which a server would decline the group.
 	if !c.endpoint.HasTokenFunction() && spec.Debounce == nil && proto.Size(spec) <= groupedJobBytesMax {
 		if response, err := c.submitInGroup(ctx, spec); response != nil || err != nil {
 			return response, err
 		}
 	}
-	send := func(ctx context.Context) (*gen.SubmitResponse, error) {
-		return gen.NewJobServiceClient(c.channel).Submit(ctx, spec)
+	send := func(ctx context.Context) (*batonpb.SubmitResponse, error) {
+		return batonpb.NewJobServiceClient(c.channel).Submit(ctx, spec)
 	}
 	return submitOnce(ctx, send, c.recoverJob(0))
 }
 
 // submitInGroup returns neither a response nor an error if the job has surely not been accepted, and should be sent alone.
-func (c *Client) submitInGroup(ctx context.Context, spec *gen.JobSpec) (*gen.SubmitResponse, error) {
+func (c *Client) submitInGroup(ctx context.Context, spec *batonpb.JobSpec) (*batonpb.SubmitResponse, error) {
 	queued := &queuedSubmit{spec: spec, done: make(chan struct{})}
 	if ctx.Err() != nil || !c.submits.add(queued) {
 		return nil, nil
@@ -143,7 +143,7 @@ func (q *submitQueue) sendGroup(onSend func()) {
 	ctx, cancel := context.WithTimeout(context.Background(), transport.CallTimeout)
 	defer cancel()
 	var group []*queuedSubmit
-	var responses []*gen.SubmitResponse
+	var responses []*batonpb.SubmitResponse
 	var try submitTry
 	isConnected := false
 	err := q.channel.Use(ctx, func(conn *transport.Conn) (err error) {
@@ -152,7 +152,7 @@ func (q *submitQueue) sendGroup(onSend func()) {
 		}
 		onSend()
 		try = newSubmitTry()
-		responses, err = sendJobs(transport.WithRequestID(ctx, try.requestID), gen.NewJobServiceClient(conn), group)
+		responses, err = sendJobs(transport.WithRequestID(ctx, try.requestID), batonpb.NewJobServiceClient(conn), group)
 		return err
 	})
 	if !isConnected {
@@ -198,15 +198,15 @@ func (q *submitQueue) takeGroup() []*queuedSubmit {
 }
 
 // sendJobs returns a response for each job, or none.
-func sendJobs(ctx context.Context, jobs gen.JobServiceClient, group []*queuedSubmit) ([]*gen.SubmitResponse, error) {
+func sendJobs(ctx context.Context, jobs batonpb.JobServiceClient, group []*queuedSubmit) ([]*batonpb.SubmitResponse, error) {
 	if len(group) == 1 {
 		response, err := jobs.Submit(ctx, group[0].spec)
 		if err != nil {
 			return nil, err
 		}
-		return []*gen.SubmitResponse{response}, nil
+		return []*batonpb.SubmitResponse{response}, nil
 	}
-	request := &gen.SubmitManyRequest{Jobs: make([]*gen.JobSpec, len(group))}
+	request := &batonpb.SubmitManyRequest{Jobs: make([]*batonpb.JobSpec, len(group))}
 	for index, queued := range group {
 		request.Jobs[index] = queued.spec
 	}

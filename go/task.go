@@ -5,8 +5,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 	"baton.invalid/baton.git/go/internal/values"
 )
 
@@ -20,7 +20,7 @@ type Task[In, Out any] struct {
 
 // taskSettings is the part of a task that does not depend on its types. It never changes after NewTask.
 type taskSettings struct {
-	definition *gen.TaskDefinition
+	definition *batonpb.TaskDefinition
 	// isReference is true for the result of TaskNamed, whose definition has only a name and must never reach a server.
 	isReference bool
 	// err is the first mistake in the options. NewTask initialises variables, so the first use of the task reports it.
@@ -33,8 +33,8 @@ type taskSettings struct {
 // sends the definition. An invalid name or option is reported then.
 func NewTask[In, Out any](name string, options ...TaskOption) *Task[In, Out] {
 	builder := taskBuilder{
-		taskSettings: taskSettings{definition: &gen.TaskDefinition{Name: name}},
-		shared:       jobOptions{spec: &gen.JobSpec{MaxAttempts: proto.Int32(taskMaxAttemptsDefault)}},
+		taskSettings: taskSettings{definition: &batonpb.TaskDefinition{Name: name}},
+		shared:       jobOptions{spec: &batonpb.JobSpec{MaxAttempts: proto.Int32(taskMaxAttemptsDefault)}},
 	}
 	for _, option := range options {
 		option.applyToTask(&builder)
@@ -45,7 +45,7 @@ func NewTask[In, Out any](name string, options ...TaskOption) *Task[In, Out] {
 // TaskNamed refers to a task that is defined elsewhere, such as in a TypeScript or Python worker. Unlike with [NewTask], a client never
 // defines the task, so a misspelt name fails with [ErrTaskNotFound].
 func TaskNamed[In, Out any](name string) *Task[In, Out] {
-	return &Task[In, Out]{taskSettings{definition: &gen.TaskDefinition{Name: name}, isReference: true}}
+	return &Task[In, Out]{taskSettings{definition: &batonpb.TaskDefinition{Name: name}, isReference: true}}
 }
 
 // Name returns the name of the task.

@@ -13,19 +13,19 @@ import (
 	"google.golang.org/grpc/status"
 
 	baton "baton.invalid/baton.git/go"
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 )
 
 // crowdedServer stands for a server whose database reads a job in 20 ms, and times out if too many reads wait for it.
 type crowdedServer struct {
-	gen.UnimplementedJobServiceServer
+	batonpb.UnimplementedJobServiceServer
 	readCount, timeoutCount, watchCount atomic.Int32
 	// The jobs end when this many are watched.
 	jobCount int32
 	ended    chan struct{}
 }
 
-func (s *crowdedServer) Watch(_ *gen.WatchRequest, stream grpc.ServerStreamingServer[gen.WatchResponse]) error {
+func (s *crowdedServer) Watch(_ *batonpb.WatchRequest, stream grpc.ServerStreamingServer[batonpb.WatchResponse]) error {
 	isCrowded := s.readCount.Add(1) > 200
 	time.Sleep(20 * time.Millisecond)
 	s.readCount.Add(-1)
@@ -33,7 +33,7 @@ func (s *crowdedServer) Watch(_ *gen.WatchRequest, stream grpc.ServerStreamingSe
 		s.timeoutCount.Add(1)
 		return status.Error(codes.Unavailable, "The database timed out.")
 	}
-	if err := stream.Send(&gen.WatchResponse{Job: &gen.Job{State: "queued"}}); err != nil {
+	if err := stream.Send(&batonpb.WatchResponse{Job: &batonpb.Job{State: "queued"}}); err != nil {
 		return err
 	}
 	if s.watchCount.Add(1) == s.jobCount {
@@ -41,7 +41,7 @@ func (s *crowdedServer) Watch(_ *gen.WatchRequest, stream grpc.ServerStreamingSe
 	}
 	select {
 	case <-s.ended:
-		return stream.Send(&gen.WatchResponse{Job: &gen.Job{State: "succeeded"}})
+		return stream.Send(&batonpb.WatchResponse{Job: &batonpb.Job{State: "succeeded"}})
 	case <-stream.Context().Done():
 		return context.Cause(stream.Context())
 	}
@@ -53,7 +53,7 @@ func TestManyWaitsDoNotFloodTheServer(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	noError(t, err)
 	server := grpc.NewServer()
-	gen.RegisterJobServiceServer(server, crowded)
+	batonpb.RegisterJobServiceServer(server, crowded)
 	go server.Serve(listener)
 	t.Cleanup(server.Stop)
 	ctx, client := testContext(t), newClientWith(t, baton.Config{Address: listener.Addr().String()})

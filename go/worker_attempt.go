@@ -12,7 +12,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/link"
 	"baton.invalid/baton.git/go/internal/values"
 )
@@ -37,7 +37,7 @@ var errSwallowed = errors.New("a middleware has returned nil, although the handl
 
 func (w *Worker) runAttempt(attempt *link.Attempt) {
 	e := execution{worker: w, attempt: attempt}
-	var outcome *gen.Outcome
+	var outcome *batonpb.Outcome
 	// Only a deferred call runs after runtime.Goexit, which t.Fatal calls, for example.
 	defer func() {
 		if outcome == nil {
@@ -48,7 +48,7 @@ func (w *Worker) runAttempt(attempt *link.Attempt) {
 	outcome = e.run()
 }
 
-func (e *execution) run() *gen.Outcome {
+func (e *execution) run() *batonpb.Outcome {
 	job := e.attempt.Job
 	handler, isKnown := e.worker.handlers[job.Task]
 	if !isKnown {
@@ -71,7 +71,7 @@ func (e *execution) run() *gen.Outcome {
 		return e.outcomeOfError(err)
 	}
 	if !counts {
-		return &gen.Outcome{}
+		return &batonpb.Outcome{}
 	}
 
 	e.stage = stageResult
@@ -83,7 +83,7 @@ func (e *execution) run() *gen.Outcome {
 		// The next attempt would repeat the work, and return the same.
 		return e.failure("failed", string(ErrInvalidResult), "the result cannot be encoded: "+err.Error(), "")
 	}
-	return &gen.Outcome{Kind: "succeeded", Result: text}
+	return &batonpb.Outcome{Kind: "succeeded", Result: text}
 }
 
 func (e *execution) callHandler(call handlerCall) (any, error) {
@@ -109,7 +109,7 @@ func (e *execution) callHandler(call handlerCall) (any, error) {
 }
 
 // crashed gets the value of a panic, or nil after runtime.Goexit. The stack of either is still there.
-func (e *execution) crashed(value any) *gen.Outcome {
+func (e *execution) crashed(value any) *batonpb.Outcome {
 	message, stack := "the goroutine has ended without a result, as by runtime.Goexit", string(debug.Stack())
 	if value != nil {
 		message = "panic: " + describePanic(value)
@@ -136,14 +136,14 @@ func describePanic(value any) (text string) {
 }
 
 // refusedInput says that no handler has seen the job, so a server may give it to a worker of another version.
-func (e *execution) refusedInput(message, stack string) *gen.Outcome {
+func (e *execution) refusedInput(message, stack string) *batonpb.Outcome {
 	outcome := e.failure("failed", string(ErrInvalidInput), fmt.Sprintf("the input of task %q is invalid: %s", e.attempt.Job.Task, message), stack)
 	outcome.IsUnstarted = proto.Bool(true)
 	return outcome
 }
 
 // finish stores the attempt's chunks and its result, and then reports the outcome.
-func (e *execution) finish(outcome *gen.Outcome) {
+func (e *execution) finish(outcome *batonpb.Outcome) {
 	if e.attempt.Returned() {
 		if refusal := e.attempt.CloseChunks(); refusal != nil && outcome.Kind == "succeeded" {
 			outcome, e.isHandlerError = e.failure("retry", string(refusal.Code), refusal.Message, ""), true

@@ -9,8 +9,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 	"baton.invalid/baton.git/go/internal/values"
 )
 
@@ -25,10 +25,10 @@ type Declaration struct{ addTo func(*declarations) error }
 
 // declarations are those of one worker.
 type declarations struct {
-	tasks         []*gen.TaskDefinition
+	tasks         []*batonpb.TaskDefinition
 	handlers      map[string]handler
-	schedules     []*gen.ScheduleSpec
-	subscriptions []*gen.AppSubscriptionSpec
+	schedules     []*batonpb.ScheduleSpec
+	subscriptions []*batonpb.AppSubscriptionSpec
 }
 
 // handler is the code of one task, without its types.
@@ -139,7 +139,7 @@ func Subscribe[In, Out any](task *Task[In, Out], subscription Subscription) Decl
 		if task == nil {
 			return fault.New(ErrInvalidArgument, "Subscribe needs a task, got nil")
 		}
-		spec := &gen.AppSubscriptionSpec{Event: subscription.Event, Task: proto.String(task.Name())}
+		spec := &batonpb.AppSubscriptionSpec{Event: subscription.Event, Task: proto.String(task.Name())}
 		if subscription.Filter != "" {
 			spec.Filter = &subscription.Filter
 		}

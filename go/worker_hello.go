@@ -10,8 +10,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 	"baton.invalid/baton.git/go/internal/transport"
 	"baton.invalid/baton.git/go/internal/values"
 )
@@ -26,7 +26,7 @@ const (
 )
 
 // newHello leaves the bounds of the options to the server, which refuses the first Hello with a message that names the field.
-func newHello(options WorkerOptions, declared *declarations) (*gen.Hello, error) {
+func newHello(options WorkerOptions, declared *declarations) (*batonpb.Hello, error) {
 	source := cmp.Or(options.Source, unnamedSource)
 	switch {
 	case options.Prune && source == unnamedSource:
@@ -39,7 +39,7 @@ func newHello(options WorkerOptions, declared *declarations) (*gen.Hello, error)
 	// Without a host name, the dashboard only lacks a column.
 	host, _ := os.Hostname()
 	host = host[:min(len(host), hostBytesMax)]
-	hello := &gen.Hello{
+	hello := &batonpb.Hello{
 		WorkerId: values.RandomUUID(),
 		Name:     cmp.Or(options.Name, fmt.Sprintf("%s-%d", host, os.Getpid())),
 		Tasks:    declared.tasks,
@@ -51,7 +51,7 @@ func newHello(options WorkerOptions, declared *declarations) (*gen.Hello, error)
 		Pid:      int32(os.Getpid()),
 		Sdk:      transport.SDK,
 		LeaseMs:  milliseconds(options.Lease),
-		Manifest: &gen.Manifest{
+		Manifest: &batonpb.Manifest{
 			Source:            source,
 			Version:           options.Version,
 			CodeVersion:       cmp.Or(options.CodeVersion, os.Getenv("BATON_CODE_VERSION")),
@@ -64,7 +64,7 @@ func newHello(options WorkerOptions, declared *declarations) (*gen.Hello, error)
 	}
 	if options.Prefetch == 0 {
 		// The list of lost attempts stays empty, because the worker lists all that it holds in Hello.held.
-		hello.AutomaticPrefetch = &gen.AutomaticPrefetch{}
+		hello.AutomaticPrefetch = &batonpb.AutomaticPrefetch{}
 	}
 	if options.Prune {
 		hello.Manifest.Prunes = []string{"task", "subscription", "schedule"}

@@ -6,8 +6,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 )
 
 // ScheduleRule says when a schedule starts a job. It needs either Cron or Every. See docs/schedules.md.
@@ -68,18 +68,18 @@ func Schedule[In, Out any](task *Task[In, Out], rule ScheduleRule, input In, opt
 	}}
 }
 
-func (r ScheduleRule) toWire(name string, job *gen.JobSpec) *gen.ScheduleSpec {
-	spec := &gen.ScheduleSpec{
+func (r ScheduleRule) toWire(name string, job *batonpb.JobSpec) *batonpb.ScheduleSpec {
+	spec := &batonpb.ScheduleSpec{
 		Name:        name,
 		Description: r.Description,
-		Rule:        &gen.ScheduleRule{TimeZone: r.TimeZone},
-		Policy:      &gen.SchedulePolicy{Overlap: r.Overlap, CatchUp: r.CatchUp},
+		Rule:        &batonpb.ScheduleRule{TimeZone: r.TimeZone},
+		Policy:      &batonpb.SchedulePolicy{Overlap: r.Overlap, CatchUp: r.CatchUp},
 		Job:         job,
 	}
 	if r.Cron != "" {
 		spec.Rule.Cron = []string{r.Cron}
 	} else {
-		spec.Rule.Every = &gen.ScheduleInterval{IntervalMs: milliseconds(r.Every)}
+		spec.Rule.Every = &batonpb.ScheduleInterval{IntervalMs: milliseconds(r.Every)}
 	}
 	if r.Spread != 0 {
 		spec.Rule.SpreadMs = proto.Int64(milliseconds(r.Spread))

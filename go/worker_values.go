@@ -10,8 +10,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 	"baton.invalid/baton.git/go/internal/redact"
 	"baton.invalid/baton.git/go/internal/transport"
 	"baton.invalid/baton.git/go/internal/values"
@@ -21,11 +21,11 @@ import (
 const outageRetry = time.Second
 
 func (w *Worker) valueStore(jobID string) values.Store {
-	return values.Store{Client: gen.NewValueServiceClient(w.channel.Repeating(transport.Safe)), JobID: jobID}
+	return values.Store{Client: batonpb.NewValueServiceClient(w.channel.Repeating(transport.Safe)), JobID: jobID}
 }
 
 // openInput returns the user's input, or else the outcome of an attempt that cannot read it.
-func (e *execution) openInput() (input []byte, unreadable *gen.Outcome) {
+func (e *execution) openInput() (input []byte, unreadable *batonpb.Outcome) {
 	job, ctx := e.attempt.Job, e.attempt.Context()
 	if !values.HasMarker(job.Input) {
 		return job.Input, nil
@@ -88,7 +88,7 @@ func decodeDeadInput[In any](text []byte, contentType string) (input In, err err
 }
 
 // sealResult turns the user's JSON in an outcome into a payload, and uploads what is too large for a message.
-func (e *execution) sealResult(outcome *gen.Outcome) *gen.Outcome {
+func (e *execution) sealResult(outcome *batonpb.Outcome) *batonpb.Outcome {
 	job, welcome, text := e.attempt.Job, e.attempt.Welcome(), outcome.Result
 	limits := values.Limits{
 		PayloadBytesMax: int(welcome.PayloadBytesMax),

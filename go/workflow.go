@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 	"baton.invalid/baton.git/go/internal/transport"
 	"baton.invalid/baton.git/go/internal/values"
 )
@@ -44,7 +44,7 @@ func WithCorrelationID(id string) RunOption {
 // WithRunLimit lets at most count runs with this key run at the same time.
 func WithRunLimit(key string, count int, whenFull WhenFull) RunOption {
 	return runOption(func(o *runOptions) {
-		o.request.Limit = &gen.RunLimit{Key: o.shared.key("WithRunLimit", key), Count: clampedInt32(count)}
+		o.request.Limit = &batonpb.RunLimit{Key: o.shared.key("WithRunLimit", key), Count: clampedInt32(count)}
 		o.request.WhenFull = string(whenFull)
 	})
 }
@@ -56,8 +56,8 @@ func WithStartAfterOnConflict() RunOption {
 }
 
 // request returns the request without its input, and the user's JSON of that input.
-func (w *Workflow[In, Out]) request(input In, options []RunOption) (*gen.StartRunRequest, []byte, error) {
-	collected := runOptions{jobOptions{spec: &gen.JobSpec{}}, &gen.StartRunRequest{Workflow: w.name}}
+func (w *Workflow[In, Out]) request(input In, options []RunOption) (*batonpb.StartRunRequest, []byte, error) {
+	collected := runOptions{jobOptions{spec: &batonpb.JobSpec{}}, &batonpb.StartRunRequest{Workflow: w.name}}
 	for _, option := range options {
 		option.applyToRun(&collected)
 	}
@@ -92,14 +92,14 @@ func (w *Workflow[In, Out]) Start(ctx context.Context, client *Client, input In,
 	}
 	ctx, cancel := transport.Bounded(ctx)
 	defer cancel()
-	response, err := withSealing(ctx, client, "input", func(sealing values.Sealing) (*gen.StartRunResponse, error) {
+	response, err := withSealing(ctx, client, "input", func(sealing values.Sealing) (*batonpb.StartRunResponse, error) {
 		sealed, err := values.Seal(ctx, text, sealing)
 		if err != nil {
 			return nil, err
 		}
 		request.Input = string(sealed)
-		send := func(ctx context.Context) (*gen.StartRunResponse, error) {
-			return gen.NewRunServiceClient(client.channel).Start(ctx, request)
+		send := func(ctx context.Context) (*batonpb.StartRunResponse, error) {
+			return batonpb.NewRunServiceClient(client.channel).Start(ctx, request)
 		}
 		return submitOnce(ctx, send, client.recoverRun)
 	})
@@ -141,11 +141,11 @@ func (h *RunHandle[Out]) Wait(ctx context.Context) error {
 	return err
 }
 
-func (h *RunHandle[Out]) awaitSuccess(ctx context.Context) (*gen.Run, error) {
-	open := func(ctx context.Context, conn *transport.Conn) (grpc.ServerStreamingClient[gen.Run], error) {
-		return gen.NewRunServiceClient(conn).Watch(ctx, &gen.WatchRunRequest{RunId: h.ID, IsEndOnly: proto.Bool(true), StepLimit: proto.Int32(0)})
+func (h *RunHandle[Out]) awaitSuccess(ctx context.Context) (*batonpb.Run, error) {
+	open := func(ctx context.Context, conn *transport.Conn) (grpc.ServerStreamingClient[batonpb.Run], error) {
+		return batonpb.NewRunServiceClient(conn).Watch(ctx, &batonpb.WatchRunRequest{RunId: h.ID, IsEndOnly: proto.Bool(true), StepLimit: proto.Int32(0)})
 	}
-	run, err := watchToEnd(ctx, h.client, open, func(run *gen.Run) bool { return State(run.State).IsFinal() })
+	run, err := watchToEnd(ctx, h.client, open, func(run *batonpb.Run) bool { return State(run.State).IsFinal() })
 	if err != nil {
 		return nil, explainWait(err, "run "+h.ID, "")
 	}
@@ -177,7 +177,7 @@ type RunStatus struct {
 
 // Status returns the run as it is now.
 func (h *RunHandle[Out]) Status(ctx context.Context) (*RunStatus, error) {
-	run, err := gen.NewRunServiceClient(h.client.repeating).Get(ctx, &gen.GetRunRequest{RunId: h.ID, StepLimit: proto.Int32(0)})
+	run, err := batonpb.NewRunServiceClient(h.client.repeating).Get(ctx, &batonpb.GetRunRequest{RunId: h.ID, StepLimit: proto.Int32(0)})
 	if err != nil {
 		return nil, err
 	}
@@ -190,8 +190,8 @@ func (h *RunHandle[Out]) Status(ctx context.Context) (*RunStatus, error) {
 // Cancel stops the steps of the run, which then runs its compensations. Cancelling twice is no error, but for a run that has ended in
 // another way, Cancel fails with [ErrRunFinished].
 func (h *RunHandle[Out]) Cancel(ctx context.Context, reason string) error {
-	runs := gen.NewRunServiceClient(h.client.channel.Repeating(transport.Idempotent))
-	_, err := runs.Cancel(ctx, &gen.CancelRunRequest{RunId: h.ID, Reason: reason})
+	runs := batonpb.NewRunServiceClient(h.client.channel.Repeating(transport.Idempotent))
+	_, err := runs.Cancel(ctx, &batonpb.CancelRunRequest{RunId: h.ID, Reason: reason})
 	return unlessCancelled(err)
 }
 
@@ -213,7 +213,7 @@ func (h *RunHandle[Out]) Signal(ctx context.Context, signal Signal) error {
 	}
 	ctx, cancel := transport.Bounded(ctx)
 	defer cancel()
-	_, err = withSealing(ctx, h.client, "payload", func(sealing values.Sealing) (*gen.StartRunResponse, error) {
+	_, err = withSealing(ctx, h.client, "payload", func(sealing values.Sealing) (*batonpb.StartRunResponse, error) {
 		if strings.HasPrefix(signal.Name, "approval:") {
 			// The server must be able to read a decision.
 			sealing.ValueBytesMax = 0
@@ -222,10 +222,10 @@ func (h *RunHandle[Out]) Signal(ctx context.Context, signal Signal) error {
 		if err != nil {
 			return nil, err
 		}
-		request := &gen.SignalRunRequest{RunId: h.ID, Name: signal.Name, Payload: string(sealed), SignalId: signal.ID}
+		request := &batonpb.SignalRunRequest{RunId: h.ID, Name: signal.Name, Payload: string(sealed), SignalId: signal.ID}
 		// The receipt of a signal has the form of that of a start.
-		send := func(ctx context.Context) (*gen.StartRunResponse, error) {
-			_, err := gen.NewRunServiceClient(h.client.channel).Signal(ctx, request)
+		send := func(ctx context.Context) (*batonpb.StartRunResponse, error) {
+			_, err := batonpb.NewRunServiceClient(h.client.channel).Signal(ctx, request)
 			return nil, err
 		}
 		return submitOnce(ctx, send, h.client.recoverRun)

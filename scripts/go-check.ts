@@ -12,7 +12,7 @@ import { checkGoBlocks } from "./docs/go-blocks.ts";
 import { mustRun, runTool, type ToolResult } from "./gates/run-tool.ts";
 
 const root = dirname(import.meta.dirname);
-const GENERATED = "internal/gen";
+const GENERATED = "batonpb";
 const IN_MODULE = { directory: GO_MODULE };
 
 const lack = lacksGo();

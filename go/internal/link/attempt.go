@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 )
 
 type attemptPhase int
@@ -23,7 +23,7 @@ const (
 // once the attempt has ended.
 type Attempt struct {
 	// Job must not be changed.
-	Job *gen.LeasedJob
+	Job *batonpb.LeasedJob
 	// KeySuffix is a string that ends the keys of follow-up jobs, once the handler has loaded the checkpoint of an earlier attempt.
 	KeySuffix atomic.Value
 
@@ -96,7 +96,7 @@ func (a *Attempt) Returned() bool {
 
 // Finish reports the outcome, and follows Returned. isHandlerError says that the outcome stands
 // for an error of the handler: after a stop, any such error means that the handler has stopped.
-func (a *Attempt) Finish(outcome *gen.Outcome, isHandlerError bool) {
+func (a *Attempt) Finish(outcome *batonpb.Outcome, isHandlerError bool) {
 	l := a.link
 	l.mutex.Lock()
 	defer l.mutex.Unlock()

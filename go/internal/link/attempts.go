@@ -9,14 +9,14 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 )
 
 // postponement is the delay of a job whose earlier handler still runs in this process.
 const postponement = 2 * time.Second
 
 // accept takes jobs in. It ignores an attempt that is held already, or older than the held one.
-func (l *Link) accept(jobs []*gen.LeasedJob, now instant) {
+func (l *Link) accept(jobs []*batonpb.LeasedJob, now instant) {
 	for _, job := range jobs {
 		if known := l.held[job.JobId]; known != nil {
 			if known.Job.Attempt >= job.Attempt {
@@ -32,7 +32,7 @@ func (l *Link) accept(jobs []*gen.LeasedJob, now instant) {
 		l.waitingSlots += attempt.slots()
 		switch {
 		case l.hasDisownedHandler(job.JobId, now):
-			l.report(attempt, &gen.Outcome{Kind: "snoozed", DelayMs: proto.Int64(postponement.Milliseconds())})
+			l.report(attempt, &batonpb.Outcome{Kind: "snoozed", DelayMs: proto.Int64(postponement.Milliseconds())})
 		case l.phase != linkRunning || !hasRoom:
 			l.returnJob(attempt)
 		}
@@ -63,7 +63,7 @@ func (l *Link) startWaiting() {
 }
 
 // report ends a waiting or running attempt with an outcome.
-func (l *Link) report(attempt *Attempt, outcome *gen.Outcome) {
+func (l *Link) report(attempt *Attempt, outcome *batonpb.Outcome) {
 	outcome.JobId, outcome.Attempt = attempt.Job.JobId, attempt.Job.Attempt
 	if attempt.phase == attemptRunning {
 		outcome.DurationMs = (l.now() - attempt.startedAt).Round(time.Millisecond).Milliseconds()
@@ -80,7 +80,7 @@ func (l *Link) report(attempt *Attempt, outcome *gen.Outcome) {
 
 // returnJob puts an unstarted job back into its queue, which counts neither as a failure nor as a loss.
 func (l *Link) returnJob(attempt *Attempt) {
-	l.report(attempt, &gen.Outcome{Kind: "snoozed", DelayMs: proto.Int64(0), IsUnstarted: proto.Bool(true)})
+	l.report(attempt, &batonpb.Outcome{Kind: "snoozed", DelayMs: proto.Int64(0), IsUnstarted: proto.Bool(true)})
 }
 
 func (l *Link) returnWaiting() {
@@ -113,8 +113,8 @@ func (l *Link) release(attempt *Attempt) {
 	}
 }
 
-func (l *Link) acknowledge(ack *gen.OutcomesAck) {
-	l.outcomes.acknowledge(ack, func(outcome *gen.Outcome) {
+func (l *Link) acknowledge(ack *batonpb.OutcomesAck) {
+	l.outcomes.acknowledge(ack, func(outcome *batonpb.Outcome) {
 		if attempt := l.find(outcome.JobId, outcome.Attempt); attempt != nil && attempt.phase == attemptReported {
 			attempt.phase = attemptOver
 			delete(l.held, outcome.JobId)
@@ -127,11 +127,11 @@ func (l *Link) acknowledge(ack *gen.OutcomesAck) {
 }
 
 // claims lists for a Hello all that the worker holds, in the order in which the waiting jobs will start.
-func (l *Link) claims(now instant) []*gen.HeldAttempt {
+func (l *Link) claims(now instant) []*batonpb.HeldAttempt {
 	byArrival := func(a, b *Attempt) int { return cmp.Compare(a.arrival, b.arrival) }
-	claims := make([]*gen.HeldAttempt, 0, len(l.held))
+	claims := make([]*batonpb.HeldAttempt, 0, len(l.held))
 	for _, attempt := range slices.SortedFunc(maps.Values(l.held), byArrival) {
-		claim := &gen.HeldAttempt{JobId: attempt.Job.JobId, Attempt: attempt.Job.Attempt}
+		claim := &batonpb.HeldAttempt{JobId: attempt.Job.JobId, Attempt: attempt.Job.Attempt}
 		if attempt.phase == attemptRunning {
 			// The timeout starts anew after a transfer.
 			claim.RunningMs = proto.Int64(max(0, now-max(attempt.startedAt, attempt.transferEndedAt)).Milliseconds())

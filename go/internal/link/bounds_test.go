@@ -11,7 +11,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 )
 
 // finishJobs delivers and finishes jobs one by one, and returns how many have started.
@@ -30,14 +30,14 @@ func TestNoJobStartsWhileTooManyOutcomesAreUnacknowledged(t *testing.T) {
 	for want, result := range map[int][]byte{outcomesHeldMax: nil, 64: make([]byte, 1<<20)} {
 		play(t, func(s *stage, _ *Config) { s.holdsAcks = true }, func(s *stage) {
 			s.equal("started jobs", s.finishJobs(2*want, result), want)
-			s.equal("messages", len(sent(s, (*gen.WorkerMessage).GetOutcomes)), outcomeMessagesMax)
+			s.equal("messages", len(sent(s, (*batonpb.WorkerMessage).GetOutcomes)), outcomeMessagesMax)
 
 			s.change(func() { s.holdsAcks = false })
-			s.send(&gen.ServerMessage{Message: &gen.ServerMessage_OutcomesAck{OutcomesAck: &gen.OutcomesAck{Sequence: 48, EarlierCount: new(int32(47))}}})
+			s.send(&batonpb.ServerMessage{Message: &batonpb.ServerMessage_OutcomesAck{OutcomesAck: &batonpb.OutcomesAck{Sequence: 48, EarlierCount: new(int32(47))}}})
 
 			s.equal("started after the acknowledgement", s.started[strconv.Itoa(want)] != nil, true)
 			count := 0
-			for _, message := range sent(s, (*gen.WorkerMessage).GetOutcomes) {
+			for _, message := range sent(s, (*batonpb.WorkerMessage).GetOutcomes) {
 				count += len(message.Outcomes)
 				s.equal("within bounds", len(message.Outcomes) <= messageItemsMax && proto.Size(message) <= testMessageBytesMax, true)
 			}
@@ -54,7 +54,7 @@ func TestEachBrokenStreamHalvesTheUnacknowledgedBytes(t *testing.T) {
 		for range 4 {
 			s.change(func() { s.received = nil })
 			s.cut()
-			counts = append(counts, len(sent(s, (*gen.WorkerMessage).GetOutcomes)[0].Outcomes))
+			counts = append(counts, len(sent(s, (*batonpb.WorkerMessage).GetOutcomes)[0].Outcomes))
 		}
 
 		s.equal("outcomes on each stream", counts, []int{8, 4, 2, 1})
@@ -77,13 +77,13 @@ func TestNoisyHandlerCostsAnotherNeitherLinesNorItsOutcome(t *testing.T) {
 		flood()
 		quiet.Log(time.Now(), "info", "signal", nil)
 		s.succeed(quiet, nil)
-		for len(sent(s, (*gen.WorkerMessage).GetOutcomes)) == 0 {
+		for len(sent(s, (*batonpb.WorkerMessage).GetOutcomes)) == 0 {
 			reading <- struct{}{}
 			noisy.Log(time.Now(), "info", "noise", nil)
 		}
 
 		var lines []string
-		for _, batch := range sent(s, (*gen.WorkerMessage).GetLogs) {
+		for _, batch := range sent(s, (*batonpb.WorkerMessage).GetLogs) {
 			for _, entry := range batch.Entries {
 				lines = append(lines, entry.Message)
 			}
@@ -107,9 +107,9 @@ func TestOnlyTheLatestProgressIsSentAndPrecedesTheOutcome(t *testing.T) {
 		attempt.Progress(nil)
 		s.succeed(attempt, nil)
 
-		reports := sent(s, (*gen.WorkerMessage).GetProgress)
+		reports := sent(s, (*batonpb.WorkerMessage).GetProgress)
 		s.equal("about ten messages", len(reports) >= 8 && len(reports) <= 12, true)
-		s.equal("has the last value", s.countReports(func(report *gen.ProgressReport) bool { return string(report.Value) == "999" }), 1)
+		s.equal("has the last value", s.countReports(func(report *batonpb.ProgressReport) bool { return string(report.Value) == "999" }), 1)
 		s.equal("outcome is last", s.received[len(s.received)-1].GetOutcomes() != nil, true)
 	})
 }
@@ -127,9 +127,9 @@ func TestWriterWaitsForASlowServerAndGivesUpWithItsAttempt(t *testing.T) {
 			}
 		}()
 
-		s.equal("appends", len(sent(s, (*gen.WorkerMessage).GetStreamAppends)), 1)
+		s.equal("appends", len(sent(s, (*batonpb.WorkerMessage).GetStreamAppends)), 1)
 		s.equal("accepted chunks are bounded", count <= 4, true)
-		s.stop(&gen.StopAttempt{JobId: "a", Reason: "stale_lease"})
+		s.stop(&batonpb.StopAttempt{JobId: "a", Reason: "stale_lease"})
 
 		s.equal("error", <-ended, error(errStaleWriter))
 	})
@@ -137,7 +137,7 @@ func TestWriterWaitsForASlowServerAndGivesUpWithItsAttempt(t *testing.T) {
 
 func TestJobWithSeveralSlotsIsNotOvertaken(t *testing.T) {
 	play(t, func(_ *stage, config *Config) { config.Hello.Prefetch = 3 }, func(s *stage) {
-		first := s.deliver(job("first"), &gen.LeasedJob{JobId: "large", Attempt: 1, Slots: 2}, job("last"))
+		first := s.deliver(job("first"), &batonpb.LeasedJob{JobId: "large", Attempt: 1, Slots: 2}, job("last"))
 		s.equal("started", len(s.started), 1)
 
 		s.succeed(first, nil)

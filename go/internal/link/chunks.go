@@ -3,8 +3,8 @@ package link
 import (
 	"context"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 )
 
 const (
@@ -26,7 +26,7 @@ type chunk struct {
 // A chunkWriter sends what one attempt writes to its streams, one append at a time. After a
 // refusal it accepts nothing more, so a stream never has a gap.
 type chunkWriter struct {
-	job     *gen.LeasedJob
+	job     *batonpb.LeasedJob
 	number  int64
 	waiting []chunk
 	bytes   int
@@ -34,7 +34,7 @@ type chunkWriter struct {
 	mustVoid bool
 	sequence int32
 	// pending has no acknowledgement yet, and is sent again on the next stream.
-	pending  *gen.StreamAppend
+	pending  *batonpb.StreamAppend
 	isClosed bool
 	failure  *fault.Error
 	// changed is closed and replaced at each acknowledgement or failure.
@@ -146,11 +146,11 @@ func (l *Link) awaitWriter(ctx context.Context, writer *chunkWriter, isReady fun
 }
 
 // take returns the next message, or nil if no append waits.
-func (q *appendQueue) take() *gen.StreamAppends {
+func (q *appendQueue) take() *batonpb.StreamAppends {
 	if len(q.unsent) == 0 {
 		return nil
 	}
-	message, bytes := &gen.StreamAppends{}, 0
+	message, bytes := &batonpb.StreamAppends{}, 0
 	for writer := range q.unsent {
 		delete(q.unsent, writer)
 		if writer.pending == nil {
@@ -167,10 +167,10 @@ func (q *appendQueue) take() *gen.StreamAppends {
 	return message
 }
 
-func (w *chunkWriter) nextAppend() *gen.StreamAppend {
+func (w *chunkWriter) nextAppend() *batonpb.StreamAppend {
 	w.sequence++
 	w.mustVoid = false
-	next := &gen.StreamAppend{JobId: w.job.JobId, Attempt: w.job.Attempt, Writer: w.number, Sequence: w.sequence}
+	next := &batonpb.StreamAppend{JobId: w.job.JobId, Attempt: w.job.Attempt, Writer: w.number, Sequence: w.sequence}
 	bytes := 0
 	for len(w.waiting) > 0 {
 		first := w.waiting[0]
@@ -185,7 +185,7 @@ func (w *chunkWriter) nextAppend() *gen.StreamAppend {
 	return next
 }
 
-func (q *appendQueue) acknowledge(ack *gen.StreamAck) {
+func (q *appendQueue) acknowledge(ack *batonpb.StreamAck) {
 	switch writer := q.writers[ack.Writer]; {
 	case writer == nil:
 	case ack.IsStale:

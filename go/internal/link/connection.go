@@ -3,7 +3,7 @@ package link
 import (
 	"context"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/transport"
 )
 
@@ -14,17 +14,17 @@ type Dial func(ctx context.Context, avoid transport.Peer) (Connection, error)
 type Connection interface {
 	Peer() transport.Peer
 	Connect(ctx context.Context) (Stream, error)
-	RenewLease(ctx context.Context, request *gen.RenewLeaseRequest) (*gen.RenewLeaseResponse, error)
+	RenewLease(ctx context.Context, request *batonpb.RenewLeaseRequest) (*batonpb.RenewLeaseResponse, error)
 	Close()
 }
 
 // A Stream is one call of WorkerService.Connect. The errors of Recv keep their gRPC status.
 type Stream interface {
-	Send(*gen.WorkerMessage) error
+	Send(*batonpb.WorkerMessage) error
 	CloseSend() error
 	// AwaitHeaders reports whether the server has sent its response headers before the stream ended.
 	AwaitHeaders() bool
-	Recv() (*gen.ServerMessage, error)
+	Recv() (*batonpb.ServerMessage, error)
 }
 
 // DialOf returns the Dial for real servers.
@@ -45,16 +45,16 @@ func (c grpcConnection) Peer() transport.Peer { return c.conn.Peer }
 func (c grpcConnection) Close() { c.conn.Close() }
 
 func (c grpcConnection) Connect(ctx context.Context) (Stream, error) {
-	stream, err := gen.NewWorkerServiceClient(c.conn).Connect(ctx)
+	stream, err := batonpb.NewWorkerServiceClient(c.conn).Connect(ctx)
 	return grpcStream{stream}, err
 }
 
-func (c grpcConnection) RenewLease(ctx context.Context, request *gen.RenewLeaseRequest) (*gen.RenewLeaseResponse, error) {
-	return gen.NewWorkerServiceClient(c.conn).RenewLease(ctx, request)
+func (c grpcConnection) RenewLease(ctx context.Context, request *batonpb.RenewLeaseRequest) (*batonpb.RenewLeaseResponse, error) {
+	return batonpb.NewWorkerServiceClient(c.conn).RenewLease(ctx, request)
 }
 
 type grpcStream struct {
-	gen.WorkerService_ConnectClient
+	batonpb.WorkerService_ConnectClient
 }
 
 func (s grpcStream) AwaitHeaders() bool {

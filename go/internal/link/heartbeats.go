@@ -5,7 +5,7 @@ import (
 	"maps"
 	"time"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 )
 
 // silentHeartbeatsMax may be unanswered when the next one is due. Then the worker reconnects.
@@ -47,8 +47,8 @@ func (l *Link) tickHeartbeats(now instant) instant {
 func (l *Link) sendHeartbeat() (sequence int64) {
 	s := l.session
 	s.beats.sequence++
-	heartbeat := &gen.Heartbeat{Sequence: s.beats.sequence}
-	s.urgent = append(s.urgent, &gen.WorkerMessage{Message: &gen.WorkerMessage_Heartbeat{Heartbeat: heartbeat}})
+	heartbeat := &batonpb.Heartbeat{Sequence: s.beats.sequence}
+	s.urgent = append(s.urgent, &batonpb.WorkerMessage{Message: &batonpb.WorkerMessage_Heartbeat{Heartbeat: heartbeat}})
 	l.wakeWriter()
 	return s.beats.sequence
 }
@@ -60,11 +60,11 @@ func (l *Link) sendDrain() {
 		return
 	}
 	s := l.session
-	s.urgent = append(s.urgent, &gen.WorkerMessage{Message: &gen.WorkerMessage_Drain{Drain: &gen.Drain{}}})
+	s.urgent = append(s.urgent, &batonpb.WorkerMessage{Message: &batonpb.WorkerMessage_Drain{Drain: &batonpb.Drain{}}})
 	s.drainSequence, s.drainedAt = l.sendHeartbeat(), l.now()+drainTimeout
 }
 
-func (l *Link) receiveHeartbeatAck(ack *gen.HeartbeatAck, now instant) {
+func (l *Link) receiveHeartbeatAck(ack *batonpb.HeartbeatAck, now instant) {
 	s := l.session
 	if ack.Sequence == s.drainSequence {
 		s.drainedAt = now

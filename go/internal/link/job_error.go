@@ -4,7 +4,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 )
 
 // The server's bounds. They count characters, so the same number of bytes always fits.
@@ -15,8 +15,8 @@ const (
 )
 
 // NewJobError returns the error of an outcome, within the bounds of the protocol.
-func NewJobError(code, message, stack string) *gen.JobError {
-	return &gen.JobError{
+func NewJobError(code, message, stack string) *batonpb.JobError {
+	return &batonpb.JobError{
 		Code:    wireText(code, errorCodeBytesMax),
 		Message: wireText(message, errorMessageBytesMax),
 		Stack:   wireText(stack, errorStackBytesMax),

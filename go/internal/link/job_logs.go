@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 )
 
 const (
@@ -30,7 +30,7 @@ type logQueue struct {
 }
 
 type logLine struct {
-	entry *gen.LogEntry
+	entry *batonpb.LogEntry
 	share *logShare
 	bytes int
 	isGap bool
@@ -42,7 +42,7 @@ type logShare struct{ lines, bytes, droppedCount int }
 // Log adds a line to the job's log. The fields are a JSON object, or empty. Log never blocks: it
 // drops the line if the server is slower than the handler, or if the attempt is over.
 func (a *Attempt) Log(at time.Time, level, message string, fields []byte) {
-	entry := &gen.LogEntry{
+	entry := &batonpb.LogEntry{
 		JobId: a.Job.JobId, Attempt: a.Job.Attempt, At: timestamppb.New(at),
 		Level: level, Message: wireText(message, logMessageBytesMax), Fields: fields,
 	}
@@ -54,7 +54,7 @@ func (a *Attempt) Log(at time.Time, level, message string, fields []byte) {
 	}
 }
 
-func (q *logQueue) add(entry *gen.LogEntry, share *logShare) {
+func (q *logQueue) add(entry *batonpb.LogEntry, share *logShare) {
 	if share.droppedCount > 0 {
 		share.droppedCount++
 		return
@@ -73,11 +73,11 @@ func (q *logQueue) add(entry *gen.LogEntry, share *logShare) {
 }
 
 // take returns the next message, or nil if no line waits.
-func (q *logQueue) take() *gen.LogBatch {
+func (q *logQueue) take() *batonpb.LogBatch {
 	if len(q.waiting) == 0 {
 		return nil
 	}
-	batch, bytes := &gen.LogBatch{}, 0
+	batch, bytes := &batonpb.LogBatch{}, 0
 	for len(q.waiting) > 0 && len(batch.Entries) < messageItemsMax && bytes < reportBatchBytes {
 		line := q.waiting[0]
 		q.waiting[0], q.waiting = logLine{}, q.waiting[1:]

@@ -8,23 +8,23 @@ import (
 	"testing"
 	"time"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 )
 
 func TestIdleWorkerRestsAndConfirmsItsLeaseBeforeAJobStarts(t *testing.T) {
 	play(t, func(s *stage, _ *Config) { s.welcome.IdleHeartbeatIntervalMs = 16_000 }, func(s *stage) {
 		s.pass(37 * time.Second)
-		s.equal("heartbeats", len(sent(s, (*gen.WorkerMessage).GetHeartbeat)), 2)
+		s.equal("heartbeats", len(sent(s, (*batonpb.WorkerMessage).GetHeartbeat)), 2)
 		s.change(func() { s.isSilent = true })
 
 		// Three of the lease's eight seconds are left.
 		s.equal("started", s.deliver(job("a")) != nil, false)
 
-		s.equal("heartbeats", len(sent(s, (*gen.WorkerMessage).GetHeartbeat)), 3)
-		s.send(&gen.ServerMessage{Message: &gen.ServerMessage_HeartbeatAck{HeartbeatAck: &gen.HeartbeatAck{Sequence: 3, LeaseMs: 8_000}}})
+		s.equal("heartbeats", len(sent(s, (*batonpb.WorkerMessage).GetHeartbeat)), 3)
+		s.send(&batonpb.ServerMessage{Message: &batonpb.ServerMessage_HeartbeatAck{HeartbeatAck: &batonpb.HeartbeatAck{Sequence: 3, LeaseMs: 8_000}}})
 		s.equal("started", s.started["a"] != nil, true)
 		s.pass(2 * time.Second)
-		s.equal("heartbeats", len(sent(s, (*gen.WorkerMessage).GetHeartbeat)), 4)
+		s.equal("heartbeats", len(sent(s, (*batonpb.WorkerMessage).GetHeartbeat)), 4)
 	})
 }
 
@@ -32,8 +32,8 @@ func TestJobThatTimesOutWithoutALeaseIsReturned(t *testing.T) {
 	play(t, func(s *stage, _ *Config) { s.welcome.LeaseMs, s.grantedLease = 0, 0 }, func(s *stage) {
 		s.deliver(job("a"), job("b"))
 
-		s.stop(&gen.StopAttempt{JobId: "a", Reason: "timed_out"})
-		s.stop(&gen.StopAttempt{JobId: "b", Reason: "deadline_exceeded"})
+		s.stop(&batonpb.StopAttempt{JobId: "a", Reason: "timed_out"})
+		s.stop(&batonpb.StopAttempt{JobId: "b", Reason: "deadline_exceeded"})
 
 		s.wantOutcomes("a snoozed", "b timed_out deadline_exceeded")
 	})
@@ -41,7 +41,7 @@ func TestJobThatTimesOutWithoutALeaseIsReturned(t *testing.T) {
 
 func TestHandlerThatEndsRightAfterASuspensionSeesTheExpiry(t *testing.T) {
 	play(t, nil, func(s *stage) {
-		aborting, outlasting := s.deliver(&gen.LeasedJob{JobId: "a", Attempt: 1, Task: "aborting"}), s.deliver(job("b"))
+		aborting, outlasting := s.deliver(&batonpb.LeasedJob{JobId: "a", Attempt: 1, Task: "aborting"}), s.deliver(job("b"))
 
 		s.change(func() { s.suspended = testLease })
 		s.succeed(aborting, nil)
@@ -81,20 +81,20 @@ func TestHandlersOutlastAnyOutageOfTheDatabase(t *testing.T) {
 	})
 }
 
-func withRenewals(renew func(context.Context) *gen.RenewLeaseResponse) func(*stage, *Config) {
+func withRenewals(renew func(context.Context) *batonpb.RenewLeaseResponse) func(*stage, *Config) {
 	return func(s *stage, _ *Config) { s.renew, s.grantedLease = renew, 0 }
 }
 
 func TestRenewalsFindTheServerThatAnswersAndKeepItsConnection(t *testing.T) {
 	var callCount atomic.Int32
-	play(t, withRenewals(func(ctx context.Context) *gen.RenewLeaseResponse {
+	play(t, withRenewals(func(ctx context.Context) *batonpb.RenewLeaseResponse {
 		if callCount.Add(1) <= 5 {
 			<-ctx.Done()
 			return nil
 		}
-		return &gen.RenewLeaseResponse{LeaseMs: 8_000, HasOtherServers: true}
+		return &batonpb.RenewLeaseResponse{LeaseMs: 8_000, HasOtherServers: true}
 	}), func(s *stage) {
-		attempt := s.deliver(&gen.LeasedJob{JobId: "a", Attempt: 1, Task: "aborting"})
+		attempt := s.deliver(&batonpb.LeasedJob{JobId: "a", Attempt: 1, Task: "aborting"})
 
 		s.pass(time.Minute)
 
@@ -108,9 +108,9 @@ func TestRenewalsFindTheServerThatAnswersAndKeepItsConnection(t *testing.T) {
 
 func TestRenewalsDoNotFloodTheOnlyServerDuringAnOutage(t *testing.T) {
 	var callCount atomic.Int32
-	play(t, withRenewals(func(context.Context) *gen.RenewLeaseResponse {
+	play(t, withRenewals(func(context.Context) *batonpb.RenewLeaseResponse {
 		callCount.Add(1)
-		return &gen.RenewLeaseResponse{}
+		return &batonpb.RenewLeaseResponse{}
 	}), func(s *stage) {
 		s.deliver(job("a"))
 		s.pass(time.Minute)
@@ -145,7 +145,7 @@ func TestBlockedLoggerCostsNoLease(t *testing.T) {
 		config.Logger = slog.New(blockedLog{unblocked: unblocked})
 	}, func(s *stage) {
 		defer close(unblocked)
-		attempt := s.deliver(&gen.LeasedJob{JobId: "a", Attempt: 1, Task: "aborting"})
+		attempt := s.deliver(&batonpb.LeasedJob{JobId: "a", Attempt: 1, Task: "aborting"})
 		for range 2 * workerLogLinesMax {
 			attempt.Warn("a line")
 		}

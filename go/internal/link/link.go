@@ -20,7 +20,7 @@ import (
 	"sync"
 	"time"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/transport"
 )
 
@@ -30,7 +30,7 @@ const tickInterval = 50 * time.Millisecond
 // Config is what a link needs from its worker.
 type Config struct {
 	// Hello has all but the fields connection and held. The link owns it from now on.
-	Hello  *gen.Hello
+	Hello  *batonpb.Hello
 	Dial   Dial
 	Logger *slog.Logger
 	// Run is called in a new goroutine for each attempt. It must call Returned and then Finish.
@@ -64,9 +64,9 @@ type Link struct {
 	phase     linkPhase
 	isTicking bool
 	shutdown  shutdown
-	hello     *gen.Hello
+	hello     *batonpb.Hello
 	// welcome is the latest one, or nil.
-	welcome *gen.Welcome
+	welcome *batonpb.Welcome
 	isReady bool
 	// session is nil between two connections.
 	session *session
@@ -107,7 +107,7 @@ func New(config Config) *Link {
 		running:  map[*Attempt]struct{}{},
 		disowned: map[string]disownedHandler{},
 		outcomes: newOutcomeQueue(),
-		progress: progressQueue{waiting: map[*Attempt]*gen.ProgressReport{}},
+		progress: progressQueue{waiting: map[*Attempt]*batonpb.ProgressReport{}},
 		appends:  appendQueue{writers: map[int64]*chunkWriter{}, unsent: map[*chunkWriter]struct{}{}},
 	}
 }
@@ -181,7 +181,7 @@ func (l *Link) wakeTicker() {
 func (l *Link) Ready() <-chan struct{} { return l.ready }
 
 // Welcome returns the latest Welcome, which has the server's limits. Do not change it.
-func (a *Attempt) Welcome() *gen.Welcome {
+func (a *Attempt) Welcome() *batonpb.Welcome {
 	a.link.mutex.Lock()
 	defer a.link.mutex.Unlock()
 	return a.link.welcome

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 )
 
 const (
@@ -33,7 +33,7 @@ type fence struct {
 }
 
 type queuedOutcome struct {
-	*gen.Outcome
+	*batonpb.Outcome
 	bytes int
 	// logMark counts the log lines that were written before it. These are sent first, because the
 	// server drops a line that follows the outcome of its attempt.
@@ -52,7 +52,7 @@ type outcomeQueue struct {
 	sentBytes, acknowledgedBytes int
 	windowBytes                  int
 	// cut was the first and only outcome of cutCount streams that broke.
-	cut      *gen.Outcome
+	cut      *batonpb.Outcome
 	cutCount int
 }
 
@@ -75,7 +75,7 @@ func (q *outcomeQueue) hasResults() bool {
 	return slices.ContainsFunc(q.all(), func(one queuedOutcome) bool { return one.Kind != "lost" })
 }
 
-func (q *outcomeQueue) add(outcome *gen.Outcome, logMark uint64) {
+func (q *outcomeQueue) add(outcome *batonpb.Outcome, logMark uint64) {
 	queued := queuedOutcome{outcome, bytesOf(outcome), logMark}
 	q.waiting = append(q.waiting, queued)
 	q.count++
@@ -83,7 +83,7 @@ func (q *outcomeQueue) add(outcome *gen.Outcome, logMark uint64) {
 }
 
 // take returns the next message, or nil if none may be sent now.
-func (q *outcomeQueue) take(logsTaken uint64, messageBytesMax int) *gen.Outcomes {
+func (q *outcomeQueue) take(logsTaken uint64, messageBytesMax int) *batonpb.Outcomes {
 	if len(q.sent) >= outcomeMessagesMax {
 		return nil
 	}
@@ -105,7 +105,7 @@ func (q *outcomeQueue) take(logsTaken uint64, messageBytesMax int) *gen.Outcomes
 	q.waiting = slices.Delete(q.waiting, 0, count)
 	q.sent[q.sequence] = batch
 	q.sentBytes += bytes
-	message := &gen.Outcomes{Sequence: q.sequence, Outcomes: make([]*gen.Outcome, count)}
+	message := &batonpb.Outcomes{Sequence: q.sequence, Outcomes: make([]*batonpb.Outcome, count)}
 	for index, one := range batch {
 		message.Outcomes[index] = one.Outcome
 	}
@@ -113,7 +113,7 @@ func (q *outcomeQueue) take(logsTaken uint64, messageBytesMax int) *gen.Outcomes
 }
 
 // acknowledge forgets the acknowledged messages, and calls done for each of their outcomes.
-func (q *outcomeQueue) acknowledge(ack *gen.OutcomesAck, done func(*gen.Outcome)) {
+func (q *outcomeQueue) acknowledge(ack *batonpb.OutcomesAck, done func(*batonpb.Outcome)) {
 	earlierCount := int64(min(ack.GetEarlierCount(), outcomeMessagesMax))
 	for sequence := ack.Sequence - earlierCount; sequence <= ack.Sequence; sequence++ {
 		for _, one := range q.sent[sequence] {
@@ -151,7 +151,7 @@ func (q *outcomeQueue) restart() {
 }
 
 // discard drops the waiting outcomes of attempts that a Welcome has called stale.
-func (q *outcomeQueue) discard(stale []*gen.AttemptRef) {
+func (q *outcomeQueue) discard(stale []*batonpb.AttemptRef) {
 	isStale := make(map[fence]bool, len(stale))
 	for _, one := range stale {
 		isStale[fence{one.JobId, one.Attempt}] = true
@@ -169,7 +169,7 @@ func (q *outcomeQueue) discard(stale []*gen.AttemptRef) {
 // failUndeliverable replaces an outcome that no stream carries by a failure, and returns that.
 // A retry would repeat the work. Call it after discard: only a Welcome shows that no server has
 // stored the outcome.
-func (q *outcomeQueue) failUndeliverable() *gen.Outcome {
+func (q *outcomeQueue) failUndeliverable() *batonpb.Outcome {
 	if !q.isResending() || q.cutCount < cutsMax {
 		return nil
 	}
@@ -177,7 +177,7 @@ func (q *outcomeQueue) failUndeliverable() *gen.Outcome {
 	message := fmt.Sprintf("the handler has ended, but its result of %d bytes did not reach a server on %d connections; "+
 		"raise the size limit of the proxy in between (nginx: client_max_body_size 0), or return less",
 		len(first.Result), cutsMax)
-	first.Outcome = &gen.Outcome{
+	first.Outcome = &batonpb.Outcome{
 		JobId: first.JobId, Attempt: first.Attempt, DurationMs: first.DurationMs,
 		Kind: "failed", Error: NewJobError("result_undeliverable", message, ""),
 	}
@@ -195,7 +195,7 @@ func (q *outcomeQueue) all() []queuedOutcome {
 	return append(all, q.waiting...)
 }
 
-func bytesOf(outcome *gen.Outcome) int {
+func bytesOf(outcome *batonpb.Outcome) int {
 	failure := outcome.Error
 	return itemOverheadBytes + len(outcome.Result) +
 		len(failure.GetCode()) + len(failure.GetMessage()) + len(failure.GetStack())

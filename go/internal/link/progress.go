@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 )
 
 const (
@@ -16,7 +16,7 @@ const (
 
 // A progressQueue has the latest unsent report of each attempt.
 type progressQueue struct {
-	waiting map[*Attempt]*gen.ProgressReport
+	waiting map[*Attempt]*batonpb.ProgressReport
 	dueAt   instant
 }
 
@@ -64,11 +64,11 @@ func (a *Attempt) reportTransfer(isUnderWay bool) {
 }
 
 // pendingReport returns the report that will be sent next for the attempt.
-func (a *Attempt) pendingReport() *gen.ProgressReport {
+func (a *Attempt) pendingReport() *batonpb.ProgressReport {
 	waiting := a.link.progress.waiting
 	report := waiting[a]
 	if report == nil {
-		report = &gen.ProgressReport{JobId: a.Job.JobId, Attempt: a.Job.Attempt}
+		report = &batonpb.ProgressReport{JobId: a.Job.JobId, Attempt: a.Job.Attempt}
 		waiting[a] = report
 		a.link.wakeWriter()
 	}
@@ -76,16 +76,16 @@ func (a *Attempt) pendingReport() *gen.ProgressReport {
 }
 
 // take returns all waiting reports, if they are due.
-func (q *progressQueue) take(now instant) []*gen.ProgressReports {
+func (q *progressQueue) take(now instant) []*batonpb.ProgressReports {
 	if len(q.waiting) == 0 || now < q.dueAt {
 		return nil
 	}
 	q.dueAt = now + progressInterval
-	var messages []*gen.ProgressReports
+	var messages []*batonpb.ProgressReports
 	bytes := reportBatchBytes
 	for _, report := range q.waiting {
 		if bytes >= reportBatchBytes {
-			messages, bytes = append(messages, &gen.ProgressReports{}), 0
+			messages, bytes = append(messages, &batonpb.ProgressReports{}), 0
 		}
 		last := messages[len(messages)-1]
 		last.Reports = append(last.Reports, report)

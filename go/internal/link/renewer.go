@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/transport"
 )
 
@@ -52,13 +52,13 @@ func (l *Link) tickRenewer(ctx context.Context, now instant) {
 	}
 	connection, avoid := r.kept, cmp.Or(r.failedPeer, l.streamPeer)
 	r.kept = nil
-	request := &gen.RenewLeaseRequest{WorkerId: l.hello.WorkerId, LeaseMs: l.hello.LeaseMs}
+	request := &batonpb.RenewLeaseRequest{WorkerId: l.hello.WorkerId, LeaseMs: l.hello.LeaseMs}
 	// A later answer would grant a lease that is already over.
 	call, cancel := context.WithTimeout(ctx, l.lease.length)
 	r.calls[call] = cancel
 	l.network.Go(func() {
 		defer cancel()
-		var response *gen.RenewLeaseResponse
+		var response *batonpb.RenewLeaseResponse
 		var err error
 		if connection == nil {
 			connection, err = l.config.Dial(call, avoid)
@@ -74,7 +74,7 @@ func (l *Link) tickRenewer(ctx context.Context, now instant) {
 }
 
 // receiveRenewal gets no response if the call has failed, and no connection if it could not be made.
-func (l *Link) receiveRenewal(call context.Context, connection Connection, sentAt instant, response *gen.RenewLeaseResponse) {
+func (l *Link) receiveRenewal(call context.Context, connection Connection, sentAt instant, response *batonpb.RenewLeaseResponse) {
 	r, now := &l.renewer, l.now()
 	if r.calls[call] == nil {
 		l.closeConnection(connection)

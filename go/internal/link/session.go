@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 )
 
 const (
@@ -34,7 +34,7 @@ type session struct {
 	endsAt   instant
 	endCause error
 	// urgent messages go before all others.
-	urgent []*gen.WorkerMessage
+	urgent []*batonpb.WorkerMessage
 	beats  heartbeats
 	// drainedAt is when no job is on its way any more, after a Drain.
 	drainedAt     instant
@@ -101,38 +101,38 @@ func (l *Link) read(s *session, stream Stream) error {
 	}
 }
 
-func (l *Link) receive(s *session, message *gen.ServerMessage) {
+func (l *Link) receive(s *session, message *batonpb.ServerMessage) {
 	now := l.checkLease()
 	if s.isWelcomed == (message.GetWelcome() != nil) {
 		s.end(errors.New("the server's first message, and no other, must be a Welcome"))
 		return
 	}
 	switch message := message.Message.(type) {
-	case *gen.ServerMessage_Welcome:
+	case *batonpb.ServerMessage_Welcome:
 		l.receiveWelcome(s, message.Welcome)
-	case *gen.ServerMessage_Jobs:
+	case *batonpb.ServerMessage_Jobs:
 		l.stopResting(now)
 		l.accept(message.Jobs.Jobs, now)
-	case *gen.ServerMessage_OutcomesAck:
+	case *batonpb.ServerMessage_OutcomesAck:
 		l.acknowledge(message.OutcomesAck)
 		if len(l.outcomes.waiting) > 0 {
 			l.wakeWriter()
 		}
-	case *gen.ServerMessage_Stop:
+	case *batonpb.ServerMessage_Stop:
 		for _, order := range message.Stop.Attempts {
 			l.stopAttempt(order, now)
 		}
-	case *gen.ServerMessage_HeartbeatAck:
+	case *batonpb.ServerMessage_HeartbeatAck:
 		l.receiveHeartbeatAck(message.HeartbeatAck, now)
-	case *gen.ServerMessage_StreamAcks:
+	case *batonpb.ServerMessage_StreamAcks:
 		for _, ack := range message.StreamAcks.Acks {
 			l.appends.acknowledge(ack)
 		}
 		l.wakeWriter()
-	case *gen.ServerMessage_Drain:
+	case *batonpb.ServerMessage_Drain:
 		l.log.warn("an operator has asked the worker to drain")
 		l.drain()
-	case *gen.ServerMessage_Goodbye:
+	case *batonpb.ServerMessage_Goodbye:
 		s.end(fmt.Errorf("the server said goodbye: %s", message.Goodbye.Reason))
 	}
 	l.startWaiting()
@@ -145,7 +145,7 @@ func (l *Link) receive(s *session, message *gen.ServerMessage) {
 // write sends messages until the stream ends. It takes the mutex.
 func (l *Link) write(s *session, stream Stream) {
 	l.mutex.Lock()
-	messages, isLast := []*gen.WorkerMessage{l.nextHello(s)}, false
+	messages, isLast := []*batonpb.WorkerMessage{l.nextHello(s)}, false
 	l.mutex.Unlock()
 	for {
 		for _, message := range messages {
@@ -182,18 +182,18 @@ func (l *Link) wakeWriter() {
 	}
 }
 
-func (l *Link) nextHello(s *session) *gen.WorkerMessage {
+func (l *Link) nextHello(s *session) *batonpb.WorkerMessage {
 	s.helloAt = l.now()
 	l.hello.Connection++
 	hello := proto.CloneOf(l.hello)
 	hello.Held = l.claims(s.helloAt)
-	return &gen.WorkerMessage{Message: &gen.WorkerMessage_Hello{Hello: hello}}
+	return &batonpb.WorkerMessage{Message: &batonpb.WorkerMessage_Hello{Hello: hello}}
 }
 
 // takeMessages appends one round of messages. Each kind gets its turn, so that a flood of one kind
 // delays neither heartbeats nor outcomes. What was written during the previous round goes out
 // together, so batches form without a timer.
-func (l *Link) takeMessages(s *session, messages []*gen.WorkerMessage) []*gen.WorkerMessage {
+func (l *Link) takeMessages(s *session, messages []*batonpb.WorkerMessage) []*batonpb.WorkerMessage {
 	if !l.isOpen() {
 		return messages
 	}
@@ -201,20 +201,20 @@ func (l *Link) takeMessages(s *session, messages []*gen.WorkerMessage) []*gen.Wo
 	logsTaken := l.logs.added
 	if !l.outcomes.isResending() {
 		if logs := l.logs.take(); logs != nil {
-			messages = append(messages, &gen.WorkerMessage{Message: &gen.WorkerMessage_Logs{Logs: logs}})
+			messages = append(messages, &batonpb.WorkerMessage{Message: &batonpb.WorkerMessage_Logs{Logs: logs}})
 		}
 		logsTaken = l.logs.taken
 	}
 	if len(l.progress.waiting) > 0 {
 		for _, reports := range l.progress.take(l.now()) {
-			messages = append(messages, &gen.WorkerMessage{Message: &gen.WorkerMessage_Progress{Progress: reports}})
+			messages = append(messages, &batonpb.WorkerMessage{Message: &batonpb.WorkerMessage_Progress{Progress: reports}})
 		}
 	}
 	if outcomes := l.outcomes.take(logsTaken, int(l.welcome.MessageBytesMax)); outcomes != nil {
-		messages = append(messages, &gen.WorkerMessage{Message: &gen.WorkerMessage_Outcomes{Outcomes: outcomes}})
+		messages = append(messages, &batonpb.WorkerMessage{Message: &batonpb.WorkerMessage_Outcomes{Outcomes: outcomes}})
 	}
 	if len(l.appends.unsent) > 0 {
-		messages = append(messages, &gen.WorkerMessage{Message: &gen.WorkerMessage_StreamAppends{StreamAppends: l.appends.take()}})
+		messages = append(messages, &batonpb.WorkerMessage{Message: &batonpb.WorkerMessage_StreamAppends{StreamAppends: l.appends.take()}})
 	}
 	return messages
 }

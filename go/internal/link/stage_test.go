@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/transport"
 )
 
@@ -33,16 +33,16 @@ type stage struct {
 
 	mutex sync.Mutex
 	// welcome answers each Hello, unless it is nil.
-	welcome *gen.Welcome
+	welcome *batonpb.Welcome
 	// isDown refuses new connections, isSilent answers no heartbeat, and holdsAcks acknowledges no outcome.
 	isDown, isSilent, holdsAcks bool
 	grantedLease                time.Duration
 	// reading is nil, or each message of the worker waits for a value from it.
 	reading              chan struct{}
-	renew                func(context.Context) *gen.RenewLeaseResponse
+	renew                func(context.Context) *batonpb.RenewLeaseResponse
 	suspended            time.Duration
 	stream               *scriptedStream
-	received             []*gen.WorkerMessage
+	received             []*batonpb.WorkerMessage
 	started              map[string]*Attempt
 	openCount, dialCount int
 }
@@ -50,10 +50,10 @@ type stage struct {
 func play(t *testing.T, prepare func(*stage, *Config), test func(*stage)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &stage{T: t, ended: make(chan struct{}), grantedLease: testLease, started: map[string]*Attempt{}}
-		s.welcome = &gen.Welcome{LeaseMs: 8_000, HeartbeatIntervalMs: 2_000, MessageBytesMax: testMessageBytesMax}
-		s.renew = func(context.Context) *gen.RenewLeaseResponse { return nil }
+		s.welcome = &batonpb.Welcome{LeaseMs: 8_000, HeartbeatIntervalMs: 2_000, MessageBytesMax: testMessageBytesMax}
+		s.renew = func(context.Context) *batonpb.RenewLeaseResponse { return nil }
 		config := Config{
-			Hello:               &gen.Hello{Slots: 2, LeaseMs: 8_000},
+			Hello:               &batonpb.Hello{Slots: 2, LeaseMs: 8_000},
 			Dial:                s.dial,
 			Logger:              slog.New(slog.DiscardHandler),
 			Run:                 func(a *Attempt) { s.change(func() { s.started[a.Job.JobId] = a }) },
@@ -116,26 +116,26 @@ func (s *stage) hasEnded() bool {
 	}
 }
 
-func (s *stage) send(message *gen.ServerMessage) {
+func (s *stage) send(message *batonpb.ServerMessage) {
 	s.stream.toWorker <- message
 	synctest.Wait()
 }
 
 // deliver returns the started attempt of the first job, or nil.
-func (s *stage) deliver(jobs ...*gen.LeasedJob) *Attempt {
+func (s *stage) deliver(jobs ...*batonpb.LeasedJob) *Attempt {
 	delete(s.started, jobs[0].JobId)
-	s.send(&gen.ServerMessage{Message: &gen.ServerMessage_Jobs{Jobs: &gen.LeasedJobs{Jobs: jobs}}})
+	s.send(&batonpb.ServerMessage{Message: &batonpb.ServerMessage_Jobs{Jobs: &batonpb.LeasedJobs{Jobs: jobs}}})
 	return s.started[jobs[0].JobId]
 }
 
-func (s *stage) stop(order *gen.StopAttempt) {
+func (s *stage) stop(order *batonpb.StopAttempt) {
 	order.Attempt = 1
-	s.send(&gen.ServerMessage{Message: &gen.ServerMessage_Stop{Stop: &gen.StopAttempts{Attempts: []*gen.StopAttempt{order}}}})
+	s.send(&batonpb.ServerMessage{Message: &batonpb.ServerMessage_Stop{Stop: &batonpb.StopAttempts{Attempts: []*batonpb.StopAttempt{order}}}})
 }
 
 func (s *stage) succeed(attempt *Attempt, result []byte) {
 	attempt.Returned()
-	attempt.Finish(&gen.Outcome{Kind: "succeeded", Result: result}, false)
+	attempt.Finish(&batonpb.Outcome{Kind: "succeeded", Result: result}, false)
 	synctest.Wait()
 }
 
@@ -145,10 +145,10 @@ func (s *stage) cut() {
 	s.pass(reconnectMax)
 }
 
-func job(id string) *gen.LeasedJob { return &gen.LeasedJob{JobId: id, Attempt: 1} }
+func job(id string) *batonpb.LeasedJob { return &batonpb.LeasedJob{JobId: id, Attempt: 1} }
 
 // sent returns the messages of one kind that the worker has sent so far.
-func sent[Message any](s *stage, get func(*gen.WorkerMessage) *Message) (messages []*Message) {
+func sent[Message any](s *stage, get func(*batonpb.WorkerMessage) *Message) (messages []*Message) {
 	synctest.Wait()
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
@@ -164,7 +164,7 @@ func sent[Message any](s *stage, get func(*gen.WorkerMessage) *Message) (message
 func (s *stage) wantOutcomes(want ...string) {
 	s.Helper()
 	var got []string
-	for _, message := range sent(s, (*gen.WorkerMessage).GetOutcomes) {
+	for _, message := range sent(s, (*batonpb.WorkerMessage).GetOutcomes) {
 		for _, outcome := range message.Outcomes {
 			text := outcome.JobId + " " + outcome.Kind
 			if outcome.Error != nil {
@@ -176,8 +176,8 @@ func (s *stage) wantOutcomes(want ...string) {
 	s.equal("outcomes", got, want)
 }
 
-func (s *stage) countReports(matches func(*gen.ProgressReport) bool) (count int) {
-	for _, message := range sent(s, (*gen.WorkerMessage).GetProgress) {
+func (s *stage) countReports(matches func(*batonpb.ProgressReport) bool) (count int) {
+	for _, message := range sent(s, (*batonpb.WorkerMessage).GetProgress) {
 		if slices.ContainsFunc(message.Reports, matches) {
 			count++
 		}
@@ -202,12 +202,12 @@ func (c scriptedConnection) Peer() transport.Peer { return transport.Peer{} }
 func (c scriptedConnection) Close() { c.change(func() { c.openCount-- }) }
 
 func (c scriptedConnection) Connect(ctx context.Context) (Stream, error) {
-	stream := &scriptedStream{c.stage, ctx, make(chan *gen.ServerMessage, 1_000)}
+	stream := &scriptedStream{c.stage, ctx, make(chan *batonpb.ServerMessage, 1_000)}
 	c.change(func() { c.stream = stream })
 	return stream, nil
 }
 
-func (c scriptedConnection) RenewLease(ctx context.Context, _ *gen.RenewLeaseRequest) (*gen.RenewLeaseResponse, error) {
+func (c scriptedConnection) RenewLease(ctx context.Context, _ *batonpb.RenewLeaseRequest) (*batonpb.RenewLeaseResponse, error) {
 	if response := c.renew(ctx); response != nil {
 		return response, nil
 	}
@@ -217,7 +217,7 @@ func (c scriptedConnection) RenewLease(ctx context.Context, _ *gen.RenewLeaseReq
 type scriptedStream struct {
 	stage    *stage
 	ctx      context.Context
-	toWorker chan *gen.ServerMessage
+	toWorker chan *batonpb.ServerMessage
 }
 
 func (c *scriptedStream) AwaitHeaders() bool { return false }
@@ -227,7 +227,7 @@ func (c *scriptedStream) CloseSend() error {
 	return nil
 }
 
-func (c *scriptedStream) Recv() (*gen.ServerMessage, error) {
+func (c *scriptedStream) Recv() (*batonpb.ServerMessage, error) {
 	select {
 	case message, isOpen := <-c.toWorker:
 		if !isOpen {
@@ -239,7 +239,7 @@ func (c *scriptedStream) Recv() (*gen.ServerMessage, error) {
 	}
 }
 
-func (c *scriptedStream) Send(message *gen.WorkerMessage) error {
+func (c *scriptedStream) Send(message *batonpb.WorkerMessage) error {
 	s := c.stage
 	var reading chan struct{}
 	if s.change(func() { reading = s.reading }); reading != nil {
@@ -254,13 +254,13 @@ func (c *scriptedStream) Send(message *gen.WorkerMessage) error {
 	s.received = append(s.received, message)
 	switch {
 	case message.GetHello() != nil && s.welcome != nil:
-		c.toWorker <- &gen.ServerMessage{Message: &gen.ServerMessage_Welcome{Welcome: s.welcome}}
+		c.toWorker <- &batonpb.ServerMessage{Message: &batonpb.ServerMessage_Welcome{Welcome: s.welcome}}
 	case message.GetHeartbeat() != nil && !s.isSilent:
-		ack := &gen.HeartbeatAck{Sequence: message.GetHeartbeat().Sequence, LeaseMs: s.grantedLease.Milliseconds()}
-		c.toWorker <- &gen.ServerMessage{Message: &gen.ServerMessage_HeartbeatAck{HeartbeatAck: ack}}
+		ack := &batonpb.HeartbeatAck{Sequence: message.GetHeartbeat().Sequence, LeaseMs: s.grantedLease.Milliseconds()}
+		c.toWorker <- &batonpb.ServerMessage{Message: &batonpb.ServerMessage_HeartbeatAck{HeartbeatAck: ack}}
 	case message.GetOutcomes() != nil && !s.holdsAcks:
-		ack := &gen.OutcomesAck{Sequence: message.GetOutcomes().Sequence}
-		c.toWorker <- &gen.ServerMessage{Message: &gen.ServerMessage_OutcomesAck{OutcomesAck: ack}}
+		ack := &batonpb.OutcomesAck{Sequence: message.GetOutcomes().Sequence}
+		c.toWorker <- &batonpb.ServerMessage{Message: &batonpb.ServerMessage_OutcomesAck{OutcomesAck: ack}}
 	}
 	return nil
 }

@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 )
 
 const (
@@ -54,12 +54,12 @@ func (s *Stop) outcomeKind() string {
 	}
 }
 
-func (s *Stop) outcome(message string) *gen.Outcome {
-	return &gen.Outcome{Kind: s.outcomeKind(), Error: NewJobError(s.Reason, message, "")}
+func (s *Stop) outcome(message string) *batonpb.Outcome {
+	return &batonpb.Outcome{Kind: s.outcomeKind(), Error: NewJobError(s.Reason, message, "")}
 }
 
 // stopAttempt carries out a server's order.
-func (l *Link) stopAttempt(order *gen.StopAttempt, now instant) {
+func (l *Link) stopAttempt(order *batonpb.StopAttempt, now instant) {
 	attempt := l.find(order.JobId, order.Attempt)
 	if attempt == nil || attempt.phase == attemptReported {
 		return
@@ -112,7 +112,7 @@ func (l *Link) endGracePeriods(now instant) {
 }
 
 // giveUp ends a running attempt in its handler's place.
-func (l *Link) giveUp(attempt *Attempt, outcome *gen.Outcome) {
+func (l *Link) giveUp(attempt *Attempt, outcome *batonpb.Outcome) {
 	l.abandon(attempt)
 	l.report(attempt, outcome)
 }

@@ -5,20 +5,20 @@ import (
 	"testing"
 	"time"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 )
 
 func TestOverdueHandlerKeepsItsPermitsForAnHour(t *testing.T) {
 	play(t, nil, func(s *stage) {
 		s.deliver(job("a"))
-		order := &gen.StopAttempt{JobId: "a", Reason: "timed_out", GraceMs: 1_000, HoldsPermits: new(true)}
+		order := &batonpb.StopAttempt{JobId: "a", Reason: "timed_out", GraceMs: 1_000, HoldsPermits: new(true)}
 
 		s.stop(order)
 		s.pass(2 * time.Second)
-		s.equal("overdue reports", s.countReports((*gen.ProgressReport).GetIsOverdue), 1)
+		s.equal("overdue reports", s.countReports((*batonpb.ProgressReport).GetIsOverdue), 1)
 		s.cut()
 		s.stop(order)
-		s.equal("overdue reports", s.countReports((*gen.ProgressReport).GetIsOverdue), 2)
+		s.equal("overdue reports", s.countReports((*batonpb.ProgressReport).GetIsOverdue), 2)
 
 		s.pass(overdueTimeMax - time.Minute)
 		s.wantOutcomes()
@@ -29,10 +29,10 @@ func TestOverdueHandlerKeepsItsPermitsForAnHour(t *testing.T) {
 
 func TestStaleJobThatRunsAtMostOnceIsReportedAsLost(t *testing.T) {
 	play(t, nil, func(s *stage) {
-		s.deliver(&gen.LeasedJob{JobId: "a", Attempt: 1, IsAtMostOnce: new(true)}, job("b"))
+		s.deliver(&batonpb.LeasedJob{JobId: "a", Attempt: 1, IsAtMostOnce: new(true)}, job("b"))
 
-		s.stop(&gen.StopAttempt{JobId: "a", Reason: "stale_lease"})
-		s.stop(&gen.StopAttempt{JobId: "b", Reason: "stale_lease"})
+		s.stop(&batonpb.StopAttempt{JobId: "a", Reason: "stale_lease"})
+		s.stop(&batonpb.StopAttempt{JobId: "b", Reason: "stale_lease"})
 
 		s.wantOutcomes("a lost lease_lost")
 	})
@@ -41,10 +41,10 @@ func TestStaleJobThatRunsAtMostOnceIsReportedAsLost(t *testing.T) {
 func TestHandlerThatHasLostItsAttemptHoldsItsJobBackUntilItEndsOrForAnHour(t *testing.T) {
 	play(t, nil, func(s *stage) {
 		first := s.deliver(job("a"), job("b"))
-		s.stop(&gen.StopAttempt{JobId: "a", Reason: "stale_lease"})
-		s.stop(&gen.StopAttempt{JobId: "b", Reason: "stale_lease"})
+		s.stop(&batonpb.StopAttempt{JobId: "a", Reason: "stale_lease"})
+		s.stop(&batonpb.StopAttempt{JobId: "b", Reason: "stale_lease"})
 		starts := func(id string, attempt int32) bool {
-			return s.deliver(&gen.LeasedJob{JobId: id, Attempt: attempt}) != nil
+			return s.deliver(&batonpb.LeasedJob{JobId: id, Attempt: attempt}) != nil
 		}
 		s.equal("stats", s.link.Stats(), Stats{IsConnected: true, AbandonedCount: 2})
 
@@ -62,8 +62,8 @@ func TestHandlerThatHasLostItsAttemptHoldsItsJobBackUntilItEndsOrForAnHour(t *te
 func TestUploadOfAResultOutlastsTheGracePeriod(t *testing.T) {
 	play(t, nil, func(s *stage) {
 		attempt := s.deliver(job("a"))
-		s.stop(&gen.StopAttempt{JobId: "a", Reason: "cancelled", GraceMs: 1_000})
-		isTransferring := (*gen.ProgressReport).GetIsTransferring
+		s.stop(&batonpb.StopAttempt{JobId: "a", Reason: "cancelled", GraceMs: 1_000})
+		isTransferring := (*batonpb.ProgressReport).GetIsTransferring
 
 		attempt.Returned()
 		attempt.Transfer(func() {
@@ -112,12 +112,12 @@ func TestDrainWithoutAServerEndsAndNamesTheLostResults(t *testing.T) {
 }
 
 func TestDrainBeforeTheWelcomeReturnsTheJobsThatFollowIt(t *testing.T) {
-	var welcome *gen.Welcome
+	var welcome *batonpb.Welcome
 	play(t, func(s *stage, _ *Config) { welcome, s.welcome, s.isSilent = s.welcome, nil, true }, func(s *stage) {
 		s.link.Drain()
 		s.pass(time.Second)
 
-		s.send(&gen.ServerMessage{Message: &gen.ServerMessage_Welcome{Welcome: welcome}})
+		s.send(&batonpb.ServerMessage{Message: &batonpb.ServerMessage_Welcome{Welcome: welcome}})
 		s.deliver(job("a"))
 
 		s.wantOutcomes("a snoozed")
@@ -142,8 +142,8 @@ func TestShutdownIsForcedAfterItsTimeout(t *testing.T) {
 
 func TestWorkerWithARefusedSubscriptionReturnsItsJobsAndStops(t *testing.T) {
 	play(t, func(s *stage, _ *Config) {
-		refusal := &gen.DeclarationRefusal{Kind: "subscription", Code: "invalid_argument", Message: "bad filter"}
-		s.welcome.Registration, s.isSilent = &gen.Registration{Refusals: []*gen.DeclarationRefusal{refusal}}, true
+		refusal := &batonpb.DeclarationRefusal{Kind: "subscription", Code: "invalid_argument", Message: "bad filter"}
+		s.welcome.Registration, s.isSilent = &batonpb.Registration{Refusals: []*batonpb.DeclarationRefusal{refusal}}, true
 	}, func(s *stage) {
 		s.deliver(job("a"))
 		<-s.ended
@@ -155,12 +155,12 @@ func TestWorkerWithARefusedSubscriptionReturnsItsJobsAndStops(t *testing.T) {
 
 func TestDeclarationsAreSentAgainAfterAnOutage(t *testing.T) {
 	play(t, func(s *stage, _ *Config) {
-		s.welcome.Registration = &gen.Registration{Refusals: []*gen.DeclarationRefusal{{Kind: "subscription", Code: "unavailable"}}}
+		s.welcome.Registration = &batonpb.Registration{Refusals: []*batonpb.DeclarationRefusal{{Kind: "subscription", Code: "unavailable"}}}
 	}, func(s *stage) {
-		s.change(func() { s.welcome = &gen.Welcome{LeaseMs: 8_000, MessageBytesMax: testMessageBytesMax} })
+		s.change(func() { s.welcome = &batonpb.Welcome{LeaseMs: 8_000, MessageBytesMax: testMessageBytesMax} })
 
 		<-s.link.Ready()
 
-		s.equal("hellos", len(sent(s, (*gen.WorkerMessage).GetHello)), 2)
+		s.equal("hellos", len(sent(s, (*batonpb.WorkerMessage).GetHello)), 2)
 	})
 }

@@ -5,14 +5,14 @@ import (
 	"log/slog"
 	"time"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 )
 
 // registrationRetry is the pause before the worker connects again to repeat its declarations.
 const registrationRetry = time.Second
 
-func (l *Link) receiveWelcome(s *session, welcome *gen.Welcome) {
+func (l *Link) receiveWelcome(s *session, welcome *batonpb.Welcome) {
 	l.welcome, l.outage = welcome, nil
 	s.isWelcomed, s.endsAt = true, never
 	l.log.add(slog.LevelInfo, "connected", "server", welcome.Server)
@@ -49,7 +49,7 @@ func (l *Link) receiveWelcome(s *session, welcome *gen.Welcome) {
 }
 
 // register acts on what the server says of the worker's declarations.
-func (l *Link) register(s *session, welcome *gen.Welcome) {
+func (l *Link) register(s *session, welcome *batonpb.Welcome) {
 	for _, warning := range welcome.Registration.GetWarnings() {
 		l.log.warn(warning)
 	}

@@ -16,7 +16,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/values"
 )
 
@@ -54,7 +54,7 @@ type match struct {
 type Redactor struct{ plain, encoded []pattern }
 
 // New returns the Redactor for a job's secrets, which may be nil.
-func New(secrets *gen.JobSecrets) Redactor {
+func New(secrets *batonpb.JobSecrets) Redactor {
 	var r Redactor
 	for _, secret := range secrets.GetSecrets() {
 		if secret.Value == "" {

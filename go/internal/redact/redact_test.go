@@ -6,12 +6,12 @@ import (
 	"net/url"
 	"testing"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 )
 
 const key = `sk "live"/é<4821+77>`
 
-var redactor = New(&gen.JobSecrets{Secrets: []*gen.JobSecret{{Name: "key", Value: key}, {Name: "pin", Value: "4821"}, {Name: "empty"}}})
+var redactor = New(&batonpb.JobSecrets{Secrets: []*batonpb.JobSecret{{Name: "key", Value: key}, {Name: "pin", Value: "4821"}, {Name: "empty"}}})
 
 func TestMessageHasNoSpellingOfASecret(t *testing.T) {
 	for text, want := range map[string]string{

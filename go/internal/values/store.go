@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"slices"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 )
 
 // A stored value moves in parts, so that no server holds a whole one.
@@ -18,7 +18,7 @@ const partBytes = 1 << 20
 // Store uploads and downloads stored values.
 type Store struct {
 	// Client decides whether calls are repeated. All of them are safe to repeat.
-	Client gen.ValueServiceClient
+	Client batonpb.ValueServiceClient
 	// JobID is required from a worker: the job whose result refers to the uploaded values.
 	JobID string
 }
@@ -27,7 +27,7 @@ type Store struct {
 func (s Store) upload(ctx context.Context, content []byte) ([]byte, error) {
 	id, index, hashes := RandomUUID(), int32(0), sha256.New()
 	for part := range slices.Chunk(content, partBytes) {
-		request := &gen.PutValuePartRequest{Id: id, Index: index, Data: part}
+		request := &batonpb.PutValuePartRequest{Id: id, Index: index, Data: part}
 		if s.JobID != "" {
 			request.JobId = &s.JobID
 		}
@@ -43,7 +43,7 @@ func (s Store) upload(ctx context.Context, content []byte) ([]byte, error) {
 func (s Store) download(ctx context.Context, id string, size int, hash string) ([]byte, error) {
 	content, hashes := make([]byte, 0, size), sha256.New()
 	for index := 0; index*partBytes < size && len(content) < size; index++ {
-		part, err := s.Client.GetPart(ctx, &gen.GetValuePartRequest{Id: id, Index: int32(index)})
+		part, err := s.Client.GetPart(ctx, &batonpb.GetValuePartRequest{Id: id, Index: int32(index)})
 		if err != nil {
 			return nil, err
 		}

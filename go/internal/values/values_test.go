@@ -15,23 +15,23 @@ import (
 
 	"google.golang.org/grpc"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 )
 
 // memoryParts replaces the server here so that a test can damage a part. The tests of the package baton use real servers.
 type memoryParts struct {
-	gen.ValueServiceClient
+	batonpb.ValueServiceClient
 	parts map[string][]byte
 }
 
-func (m memoryParts) PutPart(_ context.Context, request *gen.PutValuePartRequest, _ ...grpc.CallOption) (*gen.PutValuePartResponse, error) {
+func (m memoryParts) PutPart(_ context.Context, request *batonpb.PutValuePartRequest, _ ...grpc.CallOption) (*batonpb.PutValuePartResponse, error) {
 	m.parts[fmt.Sprint(request.Id, request.Index)] = bytes.Clone(request.Data)
 	return nil, nil
 }
 
-func (m memoryParts) GetPart(_ context.Context, request *gen.GetValuePartRequest, _ ...grpc.CallOption) (*gen.ValuePart, error) {
-	return &gen.ValuePart{Data: m.parts[fmt.Sprint(request.Id, request.Index)]}, nil
+func (m memoryParts) GetPart(_ context.Context, request *batonpb.GetValuePartRequest, _ ...grpc.CallOption) (*batonpb.ValuePart, error) {
+	return &batonpb.ValuePart{Data: m.parts[fmt.Sprint(request.Id, request.Index)]}, nil
 }
 
 func newSealing() (Sealing, map[string][]byte) {

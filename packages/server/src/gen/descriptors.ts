@@ -61,7 +61,7 @@ export const DESCRIPTORS: Readonly<Record<string, string>> = {
     "MS5QdXRSb2xlUmVxdWVzdBoOLmJhdG9uLnYxLlJvbGUSRwoKRGVsZXRlUm9sZRIbLmJhdG9uLnYxLkRlbGV0ZVJvbGVSZXF1ZXN0" +
     "GhwuYmF0b24udjEuRGVsZXRlUm9sZVJlc3BvbnNlEkQKCUxpc3RBdWRpdBIaLmJhdG9uLnYxLkxpc3RBdWRpdFJlcXVlc3QaGy5i" +
     "YXRvbi52MS5MaXN0QXVkaXRSZXNwb25zZRJKCgtWZXJpZnlBdWRpdBIcLmJhdG9uLnYxLlZlcmlmeUF1ZGl0UmVxdWVzdBodLmJh" +
-    "dG9uLnYxLlZlcmlmeUF1ZGl0UmVzcG9uc2ViBnByb3RvMw==",
+    "dG9uLnYxLlZlcmlmeUF1ZGl0UmVzcG9uc2VCJFoiYmF0b24uaW52YWxpZC9iYXRvbi5naXQvZ28vYmF0b25wYmIGcHJvdG8z",
   "baton/v1/job.proto":
     "ChJiYXRvbi92MS9qb2IucHJvdG8SCGJhdG9uLnYxGh9nb29nbGUvcHJvdG9idWYvdGltZXN0YW1wLnByb3RvIsIKCgdKb2JTcGVj" +
     "EhIKBHRhc2sYASABKAlSBHRhc2sSFAoFaW5wdXQYAiABKAxSBWlucHV0EiwKEmlucHV0X2NvbnRlbnRfdHlwZRgDIAEoCVIQaW5w" +
@@ -220,7 +220,7 @@ export const DESCRIPTORS: Readonly<Record<string, string>> = {
     "MS5SZWRyaXZlUmVxdWVzdBoZLmJhdG9uLnYxLlJlZHJpdmVSZXNwb25zZRJFCg5SZWRyaXZlQ2hlY2tlZBIYLmJhdG9uLnYxLlJl" +
     "ZHJpdmVSZXF1ZXN0GhkuYmF0b24udjEuUmVkcml2ZVJlc3BvbnNlEjoKBVdhdGNoEhYuYmF0b24udjEuV2F0Y2hSZXF1ZXN0Ghcu" +
     "YmF0b24udjEuV2F0Y2hSZXNwb25zZTABEkEKCExpc3RMb2dzEhkuYmF0b24udjEuTGlzdExvZ3NSZXF1ZXN0GhouYmF0b24udjEu" +
-    "TGlzdExvZ3NSZXNwb25zZWIGcHJvdG8z",
+    "TGlzdExvZ3NSZXNwb25zZUIkWiJiYXRvbi5pbnZhbGlkL2JhdG9uLmdpdC9nby9iYXRvbnBiYgZwcm90bzM=",
   "baton/v1/hold.proto":
     "ChNiYXRvbi92MS9ob2xkLnByb3RvEghiYXRvbi52MRoSYmF0b24vdjEvam9iLnByb3RvGh9nb29nbGUvcHJvdG9idWYvdGltZXN0" +
     "YW1wLnByb3RvIn4KEkRpc21pc3NSaXNrUmVxdWVzdBISCgRraW5kGAEgASgJUgRraW5kEhcKBG5hbWUYAiABKAlIAFIEbmFtZYgB" +
@@ -277,7 +277,7 @@ export const DESCRIPTORS: Readonly<Record<string, string>> = {
     "b24udjEuUmVzdW1lUmVxdWVzdBoYLmJhdG9uLnYxLlJlc3VtZVJlc3BvbnNlEjoKB0V4cGxhaW4SGC5iYXRvbi52MS5FeHBsYWlu" +
     "UmVxdWVzdBoVLmJhdG9uLnYxLkV4cGxhbmF0aW9uEkQKCUxpc3RSaXNrcxIaLmJhdG9uLnYxLkxpc3RSaXNrc1JlcXVlc3QaGy5i" +
     "YXRvbi52MS5MaXN0Umlza3NSZXNwb25zZRJKCgtEaXNtaXNzUmlzaxIcLmJhdG9uLnYxLkRpc21pc3NSaXNrUmVxdWVzdBodLmJh" +
-    "dG9uLnYxLkRpc21pc3NSaXNrUmVzcG9uc2ViBnByb3RvMw==",
+    "dG9uLnYxLkRpc21pc3NSaXNrUmVzcG9uc2VCJFoiYmF0b24uaW52YWxpZC9iYXRvbi5naXQvZ28vYmF0b25wYmIGcHJvdG8z",
   "baton/v1/app_event.proto":
     "ChhiYXRvbi92MS9hcHBfZXZlbnQucHJvdG8SCGJhdG9uLnYxGh9nb29nbGUvcHJvdG9idWYvdGltZXN0YW1wLnByb3RvIqkCCgtF" +
     "bWl0UmVxdWVzdBIUCgVldmVudBgBIAEoCVIFZXZlbnQSGAoHcGF5bG9hZBgCIAEoDFIHcGF5bG9hZBIOCgJpZBgDIAEoCVICaWQS" +
@@ -335,8 +335,8 @@ export const DESCRIPTORS: Readonly<Record<string, string>> = {
     "djEuQXBwbHlBcHBTdWJzY3JpcHRpb25zUmVzcG9uc2USZQoSRGVsZXRlU3Vic2NyaXB0aW9uEiYuYmF0b24udjEuRGVsZXRlQXBw" +
     "U3Vic2NyaXB0aW9uUmVxdWVzdBonLmJhdG9uLnYxLkRlbGV0ZUFwcFN1YnNjcmlwdGlvblJlc3BvbnNlEk0KDFJlcGxheU1pc3Nl" +
     "ZBIdLmJhdG9uLnYxLk1pc3NlZEV2ZW50c1JlcXVlc3QaHi5iYXRvbi52MS5NaXNzZWRFdmVudHNSZXNwb25zZRJOCg1EaXNtaXNz" +
-    "TWlzc2VkEh0uYmF0b24udjEuTWlzc2VkRXZlbnRzUmVxdWVzdBoeLmJhdG9uLnYxLk1pc3NlZEV2ZW50c1Jlc3BvbnNlYgZwcm90" +
-    "bzM=",
+    "TWlzc2VkEh0uYmF0b24udjEuTWlzc2VkRXZlbnRzUmVxdWVzdBoeLmJhdG9uLnYxLk1pc3NlZEV2ZW50c1Jlc3BvbnNlQiRaImJh" +
+    "dG9uLmludmFsaWQvYmF0b24uZ2l0L2dvL2JhdG9ucGJiBnByb3RvMw==",
   "baton/v1/function.proto":
     "ChdiYXRvbi92MS9mdW5jdGlvbi5wcm90bxIIYmF0b24udjEaEmJhdG9uL3YxL2pvYi5wcm90byKJCAoKU3RlcFJlY29yZBIWCgZu" +
     "dW1iZXIYASABKAVSBm51bWJlchITCgVhdF9tcxgCIAEoA1IEYXRNcxISCgRuYW1lGAMgASgJUgRuYW1lEhIKBGtpbmQYBCABKAlS" +
@@ -373,7 +373,8 @@ export const DESCRIPTORS: Readonly<Record<string, string>> = {
     "ZWNrcG9pbnRBY2tSBGFja3MihgIKDUNoZWNrcG9pbnRBY2sSFQoGam9iX2lkGAEgASgJUgVqb2JJZBIYCgdhdHRlbXB0GAIgASgF" +
     "UgdhdHRlbXB0EhkKCGlzX3N0YWxlGAMgASgIUgdpc1N0YWxlEhoKCHJldmlzaW9uGAQgASgFUghyZXZpc2lvbhIuCgdyZWNvcmRz" +
     "GAUgAygLMhQuYmF0b24udjEuU3RlcFJlY29yZFIHcmVjb3JkcxIZCghoYXNfbW9yZRgGIAEoCFIHaGFzTW9yZRIXCgdpc19oZWxk" +
-    "GAcgASgIUgZpc0hlbGQSKQoEcGxhbhgIIAMoCzIVLmJhdG9uLnYxLlBsYW5uZWRVbmRvUgRwbGFuYgZwcm90bzM=",
+    "GAcgASgIUgZpc0hlbGQSKQoEcGxhbhgIIAMoCzIVLmJhdG9uLnYxLlBsYW5uZWRVbmRvUgRwbGFuQiRaImJhdG9uLmludmFsaWQv" +
+    "YmF0b24uZ2l0L2dvL2JhdG9ucGJiBnByb3RvMw==",
   "baton/v1/limit.proto":
     "ChRiYXRvbi92MS9saW1pdC5wcm90bxIIYmF0b24udjEaH2dvb2dsZS9wcm90b2J1Zi90aW1lc3RhbXAucHJvdG8iJwoOU2tpcEpv" +
     "YlJlcXVlc3QSFQoGam9iX2lkGAEgASgJUgVqb2JJZCI0Cg9Ta2lwSm9iUmVzcG9uc2USIQoMd2FzX2Jsb2NraW5nGAEgASgIUgt3" +
@@ -398,7 +399,7 @@ export const DESCRIPTORS: Readonly<Record<string, string>> = {
     "dFN0ZXBzEh8uYmF0b24udjEuTGlzdFN0ZXBMaW1pdHNSZXF1ZXN0GiAuYmF0b24udjEuTGlzdFN0ZXBMaW1pdHNSZXNwb25zZRIt" +
     "CgNQdXQSEi5iYXRvbi52MS5Kb2JMaW1pdBoSLmJhdG9uLnYxLkpvYkxpbWl0EkUKBkRlbGV0ZRIcLmJhdG9uLnYxLkRlbGV0ZUxp" +
     "bWl0UmVxdWVzdBodLmJhdG9uLnYxLkRlbGV0ZUxpbWl0UmVzcG9uc2USOwoEU2tpcBIYLmJhdG9uLnYxLlNraXBKb2JSZXF1ZXN0" +
-    "GhkuYmF0b24udjEuU2tpcEpvYlJlc3BvbnNlYgZwcm90bzM=",
+    "GhkuYmF0b24udjEuU2tpcEpvYlJlc3BvbnNlQiRaImJhdG9uLmludmFsaWQvYmF0b24uZ2l0L2dvL2JhdG9ucGJiBnByb3RvMw==",
   "baton/v1/schedule.proto":
     "ChdiYXRvbi92MS9zY2hlZHVsZS5wcm90bxIIYmF0b24udjEaEmJhdG9uL3YxL2pvYi5wcm90bxofZ29vZ2xlL3Byb3RvYnVmL3Rp" +
     "bWVzdGFtcC5wcm90byLfAwoMU2NoZWR1bGVSdWxlEhIKBGNyb24YASADKAlSBGNyb24SGAoHZGlhbGVjdBgCIAEoCVIHZGlhbGVj" +
@@ -490,8 +491,8 @@ export const DESCRIPTORS: Readonly<Record<string, string>> = {
     "ZXNwb25zZRJECglMaXN0VGlja3MSGi5iYXRvbi52MS5MaXN0VGlja3NSZXF1ZXN0GhsuYmF0b24udjEuTGlzdFRpY2tzUmVzcG9u" +
     "c2Uy1gEKD0NhbGVuZGFyU2VydmljZRJHCgRMaXN0Eh4uYmF0b24udjEuTGlzdENhbGVuZGFyc1JlcXVlc3QaHy5iYXRvbi52MS5M" +
     "aXN0Q2FsZW5kYXJzUmVzcG9uc2USLQoDUHV0EhIuYmF0b24udjEuQ2FsZW5kYXIaEi5iYXRvbi52MS5DYWxlbmRhchJLCgZEZWxl" +
-    "dGUSHy5iYXRvbi52MS5EZWxldGVDYWxlbmRhclJlcXVlc3QaIC5iYXRvbi52MS5EZWxldGVDYWxlbmRhclJlc3BvbnNlYgZwcm90" +
-    "bzM=",
+    "dGUSHy5iYXRvbi52MS5EZWxldGVDYWxlbmRhclJlcXVlc3QaIC5iYXRvbi52MS5EZWxldGVDYWxlbmRhclJlc3BvbnNlQiRaImJh" +
+    "dG9uLmludmFsaWQvYmF0b24uZ2l0L2dvL2JhdG9ucGJiBnByb3RvMw==",
   "baton/v1/stream.proto":
     "ChViYXRvbi92MS9zdHJlYW0ucHJvdG8SCGJhdG9uLnYxGhJiYXRvbi92MS9qb2IucHJvdG8ikwEKEVJlYWRTdHJlYW1SZXF1ZXN0" +
     "EhUKBnJ1bl9pZBgBIAEoCVIFcnVuSWQSFQoGam9iX2lkGAIgASgJUgVqb2JJZBISCgRuYW1lGAMgASgJUgRuYW1lEhQKBWFmdGVy" +
@@ -510,7 +511,8 @@ export const DESCRIPTORS: Readonly<Record<string, string>> = {
     "djEuU3RyZWFtQWNrUgRhY2tzImwKCVN0cmVhbUFjaxIWCgZ3cml0ZXIYASABKANSBndyaXRlchIZCghpc19zdGFsZRgCIAEoCFIH" +
     "aXNTdGFsZRIsCgdyZWZ1c2FsGAMgASgLMhIuYmF0b24udjEuSm9iRXJyb3JSB3JlZnVzYWwymQEKDVN0cmVhbVNlcnZpY2USQwoE" +
     "UmVhZBIbLmJhdG9uLnYxLlJlYWRTdHJlYW1SZXF1ZXN0GhwuYmF0b24udjEuUmVhZFN0cmVhbVJlc3BvbnNlMAESQwoETGlzdBIc" +
-    "LmJhdG9uLnYxLkxpc3RTdHJlYW1zUmVxdWVzdBodLmJhdG9uLnYxLkxpc3RTdHJlYW1zUmVzcG9uc2ViBnByb3RvMw==",
+    "LmJhdG9uLnYxLkxpc3RTdHJlYW1zUmVxdWVzdBodLmJhdG9uLnYxLkxpc3RTdHJlYW1zUmVzcG9uc2VCJFoiYmF0b24uaW52YWxp" +
+    "ZC9iYXRvbi5naXQvZ28vYmF0b25wYmIGcHJvdG8z",
   "baton/v1/worker.proto":
     "ChViYXRvbi92MS93b3JrZXIucHJvdG8SCGJhdG9uLnYxGhhiYXRvbi92MS9hcHBfZXZlbnQucHJvdG8aF2JhdG9uL3YxL2Z1bmN0" +
     "aW9uLnByb3RvGhJiYXRvbi92MS9qb2IucHJvdG8aFGJhdG9uL3YxL2xpbWl0LnByb3RvGhdiYXRvbi92MS9zY2hlZHVsZS5wcm90" +
@@ -653,7 +655,8 @@ export const DESCRIPTORS: Readonly<Record<string, string>> = {
     "LnYxLlJlbmV3TGVhc2VSZXNwb25zZRJcChFMb2FkSm9iQ2hlY2twb2ludBIiLmJhdG9uLnYxLkxvYWRKb2JDaGVja3BvaW50UmVx" +
     "dWVzdBojLmJhdG9uLnYxLkxvYWRKb2JDaGVja3BvaW50UmVzcG9uc2USXAoRU2F2ZUpvYkNoZWNrcG9pbnQSIi5iYXRvbi52MS5T" +
     "YXZlSm9iQ2hlY2twb2ludFJlcXVlc3QaIy5iYXRvbi52MS5TYXZlSm9iQ2hlY2twb2ludFJlc3BvbnNlEkMKBExpc3QSHC5iYXRv" +
-    "bi52MS5MaXN0V29ya2Vyc1JlcXVlc3QaHS5iYXRvbi52MS5MaXN0V29ya2Vyc1Jlc3BvbnNlYgZwcm90bzM=",
+    "bi52MS5MaXN0V29ya2Vyc1JlcXVlc3QaHS5iYXRvbi52MS5MaXN0V29ya2Vyc1Jlc3BvbnNlQiRaImJhdG9uLmludmFsaWQvYmF0" +
+    "b24uZ2l0L2dvL2JhdG9ucGJiBnByb3RvMw==",
   "baton/v1/admin.proto":
     "ChRiYXRvbi92MS9hZG1pbi5wcm90bxIIYmF0b24udjEaE2JhdG9uL3YxL2hvbGQucHJvdG8aFWJhdG9uL3YxL3dvcmtlci5wcm90" +
     "bxofZ29vZ2xlL3Byb3RvYnVmL3RpbWVzdGFtcC5wcm90byITChFMaXN0UXVldWVzUmVxdWVzdCI9ChJMaXN0UXVldWVzUmVzcG9u" +
@@ -725,7 +728,8 @@ export const DESCRIPTORS: Readonly<Record<string, string>> = {
     "IC5iYXRvbi52MS5MaXN0VW5kZWxpdmVyZWRSZXF1ZXN0GiEuYmF0b24udjEuTGlzdFVuZGVsaXZlcmVkUmVzcG9uc2USXAoRUmVz" +
     "ZW5kVW5kZWxpdmVyZWQSIi5iYXRvbi52MS5SZXNlbmRVbmRlbGl2ZXJlZFJlcXVlc3QaIy5iYXRvbi52MS5SZXNlbmRVbmRlbGl2" +
     "ZXJlZFJlc3BvbnNlEkQKCUxpc3RIb21lcxIaLmJhdG9uLnYxLkxpc3RIb21lc1JlcXVlc3QaGy5iYXRvbi52MS5MaXN0SG9tZXNS" +
-    "ZXNwb25zZRIsCgpBc3NpZ25Ib21lEg4uYmF0b24udjEuSG9tZRoOLmJhdG9uLnYxLkhvbWViBnByb3RvMw==",
+    "ZXNwb25zZRIsCgpBc3NpZ25Ib21lEg4uYmF0b24udjEuSG9tZRoOLmJhdG9uLnYxLkhvbWVCJFoiYmF0b24uaW52YWxpZC9iYXRv" +
+    "bi5naXQvZ28vYmF0b25wYmIGcHJvdG8z",
   "baton/v1/bulk_change.proto":
     "ChpiYXRvbi92MS9idWxrX2NoYW5nZS5wcm90bxIIYmF0b24udjEaEmJhdG9uL3YxL2pvYi5wcm90bxofZ29vZ2xlL3Byb3RvYnVm" +
     "L3RpbWVzdGFtcC5wcm90byKeAQoWQmVnaW5CdWxrQ2hhbmdlUmVxdWVzdBISCgRraW5kGAEgASgJUgRraW5kEisKBmZpbHRlchgC" +
@@ -745,7 +749,8 @@ export const DESCRIPTORS: Readonly<Record<string, string>> = {
     "EiAuYmF0b24udjEuQmVnaW5CdWxrQ2hhbmdlUmVxdWVzdBoULmJhdG9uLnYxLkJ1bGtDaGFuZ2USSwoETGlzdBIgLmJhdG9uLnYx" +
     "Lkxpc3RCdWxrQ2hhbmdlc1JlcXVlc3QaIS5iYXRvbi52MS5MaXN0QnVsa0NoYW5nZXNSZXNwb25zZRI7CgNHZXQSHi5iYXRvbi52" +
     "MS5HZXRCdWxrQ2hhbmdlUmVxdWVzdBoULmJhdG9uLnYxLkJ1bGtDaGFuZ2USPQoEU3RvcBIfLmJhdG9uLnYxLlN0b3BCdWxrQ2hh" +
-    "bmdlUmVxdWVzdBoULmJhdG9uLnYxLkJ1bGtDaGFuZ2ViBnByb3RvMw==",
+    "bmdlUmVxdWVzdBoULmJhdG9uLnYxLkJ1bGtDaGFuZ2VCJFoiYmF0b24uaW52YWxpZC9iYXRvbi5naXQvZ28vYmF0b25wYmIGcHJv" +
+    "dG8z",
   "baton/v1/call.proto":
     "ChNiYXRvbi92MS9jYWxsLnByb3RvEghiYXRvbi52MSI8CglDYWxsQmF0Y2gSLwoFY2FsbHMYASADKAsyGS5iYXRvbi52MS5NdWx0" +
     "aXBsZXhlZENhbGxSBWNhbGxzIu0BCg9NdWx0aXBsZXhlZENhbGwSDgoCaWQYASABKAVSAmlkEiIKCnJlcXVlc3RfaWQYAiABKAlI" +
@@ -755,7 +760,8 @@ export const DESCRIPTORS: Readonly<Record<string, string>> = {
     "MS5DYWxsUmVzdWx0UgdyZXN1bHRzEhcKB2lzX2xhc3QYAiABKAhSBmlzTGFzdCKSAQoKQ2FsbFJlc3VsdBIOCgJpZBgBIAEoBVIC" +
     "aWQSHwoIcmVzcG9uc2UYAiABKAxIAFIIcmVzcG9uc2WIAQESFgoGc3RhdHVzGAMgASgFUgZzdGF0dXMSGAoHbWVzc2FnZRgEIAEo" +
     "CVIHbWVzc2FnZRIUCgVlcnJvchgFIAEoCVIFZXJyb3JCCwoJX3Jlc3BvbnNlMkoKC0NhbGxTZXJ2aWNlEjsKCU11bHRpcGxleBIT" +
-    "LmJhdG9uLnYxLkNhbGxCYXRjaBoVLmJhdG9uLnYxLkNhbGxSZXN1bHRzKAEwAWIGcHJvdG8z",
+    "LmJhdG9uLnYxLkNhbGxCYXRjaBoVLmJhdG9uLnYxLkNhbGxSZXN1bHRzKAEwAUIkWiJiYXRvbi5pbnZhbGlkL2JhdG9uLmdpdC9n" +
+    "by9iYXRvbnBiYgZwcm90bzM=",
   "baton/v1/channel.proto":
     "ChZiYXRvbi92MS9jaGFubmVsLnByb3RvEghiYXRvbi52MRofZ29vZ2xlL3Byb3RvYnVmL3RpbWVzdGFtcC5wcm90byIVChNMaXN0" +
     "Q2hhbm5lbHNSZXF1ZXN0ImEKCENoYW5uZWxzEhoKCGNoYW5uZWxzGAEgAygJUghjaGFubmVscxIUCgVydWxlcxgCIAMoCVIFcnVs" +
@@ -770,8 +776,8 @@ export const DESCRIPTORS: Readonly<Record<string, string>> = {
     "dF9jdXJzb3IYAiABKAlSCm5leHRDdXJzb3IyiwIKDkNoYW5uZWxTZXJ2aWNlEjkKBExpc3QSHS5iYXRvbi52MS5MaXN0Q2hhbm5l" +
     "bHNSZXF1ZXN0GhIuYmF0b24udjEuQ2hhbm5lbHMSLwoFQXBwbHkSEi5iYXRvbi52MS5DaGFubmVscxoSLmJhdG9uLnYxLkNoYW5u" +
     "ZWxzEjgKBFRlc3QSHC5iYXRvbi52MS5UZXN0Q2hhbm5lbFJlcXVlc3QaEi5iYXRvbi52MS5EZWxpdmVyeRJTCg5MaXN0RGVsaXZl" +
-    "cmllcxIfLmJhdG9uLnYxLkxpc3REZWxpdmVyaWVzUmVxdWVzdBogLmJhdG9uLnYxLkxpc3REZWxpdmVyaWVzUmVzcG9uc2ViBnBy" +
-    "b3RvMw==",
+    "cmllcxIfLmJhdG9uLnYxLkxpc3REZWxpdmVyaWVzUmVxdWVzdBogLmJhdG9uLnYxLkxpc3REZWxpdmVyaWVzUmVzcG9uc2VCJFoi" +
+    "YmF0b24uaW52YWxpZC9iYXRvbi5naXQvZ28vYmF0b25wYmIGcHJvdG8z",
   "baton/v1/deployment.proto":
     "ChliYXRvbi92MS9kZXBsb3ltZW50LnByb3RvEghiYXRvbi52MRoVYmF0b24vdjEvd29ya2VyLnByb3RvGh9nb29nbGUvcHJvdG9i" +
     "dWYvdGltZXN0YW1wLnByb3RvIhgKFkxpc3REZXBsb3ltZW50c1JlcXVlc3Qi8AIKDkRlcGxveW1lbnRMaXN0EjgKCW1hbmlmZXN0" +
@@ -818,7 +824,7 @@ export const DESCRIPTORS: Readonly<Record<string, string>> = {
     "BVJlc2V0Eh4uYmF0b24udjEuUmVzZXRPdmVycmlkZVJlcXVlc3QaHy5iYXRvbi52MS5SZXNldE92ZXJyaWRlUmVzcG9uc2USVQoK" +
     "U2V0Q3VycmVudBIiLmJhdG9uLnYxLlNldEN1cnJlbnRWZXJzaW9uUmVxdWVzdBojLmJhdG9uLnYxLlNldEN1cnJlbnRWZXJzaW9u" +
     "UmVzcG9uc2USWwoMVW5zZXRDdXJyZW50EiQuYmF0b24udjEuVW5zZXRDdXJyZW50VmVyc2lvblJlcXVlc3QaJS5iYXRvbi52MS5V" +
-    "bnNldEN1cnJlbnRWZXJzaW9uUmVzcG9uc2ViBnByb3RvMw==",
+    "bnNldEN1cnJlbnRWZXJzaW9uUmVzcG9uc2VCJFoiYmF0b24uaW52YWxpZC9iYXRvbi5naXQvZ28vYmF0b25wYmIGcHJvdG8z",
   "baton/v1/secret.proto":
     "ChViYXRvbi92MS9zZWNyZXQucHJvdG8SCGJhdG9uLnYxGh9nb29nbGUvcHJvdG9idWYvdGltZXN0YW1wLnByb3RvIhQKEkxpc3RT" +
     "ZWNyZXRzUmVxdWVzdCJBChNMaXN0U2VjcmV0c1Jlc3BvbnNlEioKB3NlY3JldHMYASADKAsyEC5iYXRvbi52MS5TZWNyZXRSB3Nl" +
@@ -832,7 +838,7 @@ export const DESCRIPTORS: Readonly<Record<string, string>> = {
     "dWVzdBodLmJhdG9uLnYxLkxpc3RTZWNyZXRzUmVzcG9uc2USMwoDUHV0EhouYmF0b24udjEuUHV0U2VjcmV0UmVxdWVzdBoQLmJh" +
     "dG9uLnYxLlNlY3JldBJHCgZEZWxldGUSHS5iYXRvbi52MS5EZWxldGVTZWNyZXRSZXF1ZXN0Gh4uYmF0b24udjEuRGVsZXRlU2Vj" +
     "cmV0UmVzcG9uc2USRAoJUm90YXRlS2V5EhouYmF0b24udjEuUm90YXRlS2V5UmVxdWVzdBobLmJhdG9uLnYxLlJvdGF0ZUtleVJl" +
-    "c3BvbnNlYgZwcm90bzM=",
+    "c3BvbnNlQiRaImJhdG9uLmludmFsaWQvYmF0b24uZ2l0L2dvL2JhdG9ucGJiBnByb3RvMw==",
   "baton/v1/value.proto":
     "ChRiYXRvbi92MS92YWx1ZS5wcm90bxIIYmF0b24udjEiFwoVR2V0VmFsdWVMaW1pdHNSZXF1ZXN0IoQBCgtWYWx1ZUxpbWl0cxIq" +
     "ChFwYXlsb2FkX2J5dGVzX21heBgBIAEoBVIPcGF5bG9hZEJ5dGVzTWF4EiYKD3ZhbHVlX2J5dGVzX21heBgCIAEoBVINdmFsdWVC" +
@@ -845,8 +851,8 @@ export const DESCRIPTORS: Readonly<Record<string, string>> = {
     "aW5wdXQyowIKDFZhbHVlU2VydmljZRJDCglHZXRMaW1pdHMSHy5iYXRvbi52MS5HZXRWYWx1ZUxpbWl0c1JlcXVlc3QaFS5iYXRv" +
     "bi52MS5WYWx1ZUxpbWl0cxJICgdQdXRQYXJ0Eh0uYmF0b24udjEuUHV0VmFsdWVQYXJ0UmVxdWVzdBoeLmJhdG9uLnYxLlB1dFZh" +
     "bHVlUGFydFJlc3BvbnNlEj0KB0dldFBhcnQSHS5iYXRvbi52MS5HZXRWYWx1ZVBhcnRSZXF1ZXN0GhMuYmF0b24udjEuVmFsdWVQ" +
-    "YXJ0EkUKDUdldENoaWxkSW5wdXQSHi5iYXRvbi52MS5HZXRDaGlsZElucHV0UmVxdWVzdBoULmJhdG9uLnYxLkNoaWxkSW5wdXRi" +
-    "BnByb3RvMw==",
+    "YXJ0EkUKDUdldENoaWxkSW5wdXQSHi5iYXRvbi52MS5HZXRDaGlsZElucHV0UmVxdWVzdBoULmJhdG9uLnYxLkNoaWxkSW5wdXRC" +
+    "JFoiYmF0b24uaW52YWxpZC9iYXRvbi5naXQvZ28vYmF0b25wYmIGcHJvdG8z",
   "baton/v1/webhook.proto":
     "ChZiYXRvbi92MS93ZWJob29rLnByb3RvEghiYXRvbi52MRofZ29vZ2xlL3Byb3RvYnVmL3RpbWVzdGFtcC5wcm90byKdBQoHV2Vi" +
     "aG9vaxISCgRuYW1lGAEgASgJUgRuYW1lEhYKBnNjaGVtZRgCIAEoCVIGc2NoZW1lEhgKB3NlY3JldHMYAyADKAlSB3NlY3JldHMS" +
@@ -873,7 +879,8 @@ export const DESCRIPTORS: Readonly<Record<string, string>> = {
     "ZXQSGy5iYXRvbi52MS5HZXRXZWJob29rUmVxdWVzdBoRLmJhdG9uLnYxLldlYmhvb2sSKwoDUHV0EhEuYmF0b24udjEuV2ViaG9v" +
     "axoRLmJhdG9uLnYxLldlYmhvb2sSSQoGRGVsZXRlEh4uYmF0b24udjEuRGVsZXRlV2ViaG9va1JlcXVlc3QaHy5iYXRvbi52MS5E" +
     "ZWxldGVXZWJob29rUmVzcG9uc2USYQoOTGlzdERlbGl2ZXJpZXMSJi5iYXRvbi52MS5MaXN0V2ViaG9va0RlbGl2ZXJpZXNSZXF1" +
-    "ZXN0GicuYmF0b24udjEuTGlzdFdlYmhvb2tEZWxpdmVyaWVzUmVzcG9uc2ViBnByb3RvMw==",
+    "ZXN0GicuYmF0b24udjEuTGlzdFdlYmhvb2tEZWxpdmVyaWVzUmVzcG9uc2VCJFoiYmF0b24uaW52YWxpZC9iYXRvbi5naXQvZ28v" +
+    "YmF0b25wYmIGcHJvdG8z",
   "baton/v1/workflow.proto":
     "ChdiYXRvbi92MS93b3JrZmxvdy5wcm90bxIIYmF0b24udjEaF2JhdG9uL3YxL2Z1bmN0aW9uLnByb3RvGhJiYXRvbi92MS9qb2Iu" +
     "cHJvdG8aH2dvb2dsZS9wcm90b2J1Zi90aW1lc3RhbXAucHJvdG8ikwEKCFdvcmtmbG93EhIKBG5hbWUYASABKAlSBG5hbWUSGAoH" +
@@ -1145,7 +1152,8 @@ export const DESCRIPTORS: Readonly<Record<string, string>> = {
     "bmdlcxJCCg1DaGFuZ2VEZWNpZGVkEhsuYmF0b24udjEuQ2hhbmdlUnVuc1JlcXVlc3QaFC5iYXRvbi52MS5SdW5DaGFuZ2VzEjsK" +
     "CE1vdmVNYW55EhkuYmF0b24udjEuTW92ZVJ1bnNSZXF1ZXN0GhQuYmF0b24udjEuUnVuQ2hhbmdlcxJLCg5MaXN0VW5yZXNvbHZl" +
     "ZBIfLmJhdG9uLnYxLkxpc3RVbnJlc29sdmVkUmVxdWVzdBoYLmJhdG9uLnYxLlVucmVzb2x2ZWRQYWdlEkIKC0Rpc21pc3NNYW55" +
-    "Eh0uYmF0b24udjEuRGlzbWlzc1N0ZXBzUmVxdWVzdBoULmJhdG9uLnYxLkRpc21pc3NhbHNiBnByb3RvMw==",
+    "Eh0uYmF0b24udjEuRGlzbWlzc1N0ZXBzUmVxdWVzdBoULmJhdG9uLnYxLkRpc21pc3NhbHNCJFoiYmF0b24uaW52YWxpZC9iYXRv" +
+    "bi5naXQvZ28vYmF0b25wYmIGcHJvdG8z",
   "conductor/master.proto":
     "ChZjb25kdWN0b3IvbWFzdGVyLnByb3RvEgVwcm90bxofZ29vZ2xlL3Byb3RvYnVmL3RpbWVzdGFtcC5wcm90byJHChJKb2luQ2x1" +
     "c3RlclJlcXVlc3QSFwoHbm9kZV9pZBgBIAEoCVIGbm9kZUlkEhgKB2FkZHJlc3MYAiABKAlSB2FkZHJlc3MiYQoTSm9pbkNsdXN0" +

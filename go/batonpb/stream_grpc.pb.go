@@ -6,7 +6,7 @@
 
 // Streams: the chunks that handlers and steps write while they run. See docs/streams.md and docs/protocol.md.
 
-package gen
+package batonpb
 
 import (
 	context "context"

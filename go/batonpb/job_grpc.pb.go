@@ -6,7 +6,7 @@
 
 // Jobs: submit, look at, change, cancel, redrive, delete, watch.
 
-package gen
+package batonpb
 
 import (
 	context "context"

@@ -6,7 +6,7 @@
 
 // Who may call: identities, API keys and roles.
 
-package gen
+package batonpb
 
 import (
 	context "context"

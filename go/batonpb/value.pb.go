@@ -6,7 +6,7 @@
 
 // Large values, which payloads refer to. See docs/protocol.md.
 
-package gen
+package batonpb
 
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
@@ -476,9 +476,7 @@ const file_baton_v1_value_proto_rawDesc = "" +
 	"\tGetLimits\x12\x1f.baton.v1.GetValueLimitsRequest\x1a\x15.baton.v1.ValueLimits\x12H\n" +
 	"\aPutPart\x12\x1d.baton.v1.PutValuePartRequest\x1a\x1e.baton.v1.PutValuePartResponse\x12=\n" +
 	"\aGetPart\x12\x1d.baton.v1.GetValuePartRequest\x1a\x13.baton.v1.ValuePart\x12E\n" +
-	"\rGetChildInput\x12\x1e.baton.v1.GetChildInputRequest\x1a\x14.baton.v1.ChildInputB\x84\x01\n" +
-	"\fcom.baton.v1B\n" +
-	"ValueProtoP\x01Z'baton.invalid/baton.git/go/internal/gen\xa2\x02\x03BXX\xaa\x02\bBaton.V1\xca\x02\bBaton\\V1\xe2\x02\x14Baton\\V1\\GPBMetadata\xea\x02\tBaton::V1b\x06proto3"
+	"\rGetChildInput\x12\x1e.baton.v1.GetChildInputRequest\x1a\x14.baton.v1.ChildInputB$Z\"baton.invalid/baton.git/go/batonpbb\x06proto3"
 
 var (
 	file_baton_v1_value_proto_rawDescOnce sync.Once

@@ -6,7 +6,7 @@
 
 // App events: one event starts, cancels and signals all that subscribe to it.
 
-package gen
+package batonpb
 
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
@@ -1635,8 +1635,7 @@ const file_baton_v1_app_event_proto_rawDesc = "" +
 	"\x12ApplySubscriptions\x12&.baton.v1.ApplyAppSubscriptionsRequest\x1a'.baton.v1.ApplyAppSubscriptionsResponse\x12e\n" +
 	"\x12DeleteSubscription\x12&.baton.v1.DeleteAppSubscriptionRequest\x1a'.baton.v1.DeleteAppSubscriptionResponse\x12M\n" +
 	"\fReplayMissed\x12\x1d.baton.v1.MissedEventsRequest\x1a\x1e.baton.v1.MissedEventsResponse\x12N\n" +
-	"\rDismissMissed\x12\x1d.baton.v1.MissedEventsRequest\x1a\x1e.baton.v1.MissedEventsResponseB\x87\x01\n" +
-	"\fcom.baton.v1B\rAppEventProtoP\x01Z'baton.invalid/baton.git/go/internal/gen\xa2\x02\x03BXX\xaa\x02\bBaton.V1\xca\x02\bBaton\\V1\xe2\x02\x14Baton\\V1\\GPBMetadata\xea\x02\tBaton::V1b\x06proto3"
+	"\rDismissMissed\x12\x1d.baton.v1.MissedEventsRequest\x1a\x1e.baton.v1.MissedEventsResponseB$Z\"baton.invalid/baton.git/go/batonpbb\x06proto3"
 
 var (
 	file_baton_v1_app_event_proto_rawDescOnce sync.Once

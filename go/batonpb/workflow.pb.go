@@ -6,7 +6,7 @@
 
 // Workflows and their runs. Definitions, inputs and outputs are JSON texts.
 
-package gen
+package batonpb
 
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
@@ -7892,8 +7892,7 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\rChangeDecided\x12\x1b.baton.v1.ChangeRunsRequest\x1a\x14.baton.v1.RunChanges\x12;\n" +
 	"\bMoveMany\x12\x19.baton.v1.MoveRunsRequest\x1a\x14.baton.v1.RunChanges\x12K\n" +
 	"\x0eListUnresolved\x12\x1f.baton.v1.ListUnresolvedRequest\x1a\x18.baton.v1.UnresolvedPage\x12B\n" +
-	"\vDismissMany\x12\x1d.baton.v1.DismissStepsRequest\x1a\x14.baton.v1.DismissalsB\x87\x01\n" +
-	"\fcom.baton.v1B\rWorkflowProtoP\x01Z'baton.invalid/baton.git/go/internal/gen\xa2\x02\x03BXX\xaa\x02\bBaton.V1\xca\x02\bBaton\\V1\xe2\x02\x14Baton\\V1\\GPBMetadata\xea\x02\tBaton::V1b\x06proto3"
+	"\vDismissMany\x12\x1d.baton.v1.DismissStepsRequest\x1a\x14.baton.v1.DismissalsB$Z\"baton.invalid/baton.git/go/batonpbb\x06proto3"
 
 var (
 	file_baton_v1_workflow_proto_rawDescOnce sync.Once

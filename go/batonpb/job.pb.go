@@ -6,7 +6,7 @@
 
 // Jobs: submit, look at, change, cancel, redrive, delete, watch.
 
-package gen
+package batonpb
 
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
@@ -4552,8 +4552,7 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"\aRedrive\x12\x18.baton.v1.RedriveRequest\x1a\x19.baton.v1.RedriveResponse\x12E\n" +
 	"\x0eRedriveChecked\x12\x18.baton.v1.RedriveRequest\x1a\x19.baton.v1.RedriveResponse\x12:\n" +
 	"\x05Watch\x12\x16.baton.v1.WatchRequest\x1a\x17.baton.v1.WatchResponse0\x01\x12A\n" +
-	"\bListLogs\x12\x19.baton.v1.ListLogsRequest\x1a\x1a.baton.v1.ListLogsResponseB\x82\x01\n" +
-	"\fcom.baton.v1B\bJobProtoP\x01Z'baton.invalid/baton.git/go/internal/gen\xa2\x02\x03BXX\xaa\x02\bBaton.V1\xca\x02\bBaton\\V1\xe2\x02\x14Baton\\V1\\GPBMetadata\xea\x02\tBaton::V1b\x06proto3"
+	"\bListLogs\x12\x19.baton.v1.ListLogsRequest\x1a\x1a.baton.v1.ListLogsResponseB$Z\"baton.invalid/baton.git/go/batonpbb\x06proto3"
 
 var (
 	file_baton_v1_job_proto_rawDescOnce sync.Once

@@ -6,7 +6,7 @@
 
 // Limits of jobs: how many with one key run at the same time.
 
-package gen
+package batonpb
 
 import (
 	context "context"

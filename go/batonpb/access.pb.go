@@ -6,7 +6,7 @@
 
 // Who may call: identities, API keys and roles.
 
-package gen
+package batonpb
 
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
@@ -1806,8 +1806,7 @@ const file_baton_v1_access_proto_rawDesc = "" +
 	"\n" +
 	"DeleteRole\x12\x1b.baton.v1.DeleteRoleRequest\x1a\x1c.baton.v1.DeleteRoleResponse\x12D\n" +
 	"\tListAudit\x12\x1a.baton.v1.ListAuditRequest\x1a\x1b.baton.v1.ListAuditResponse\x12J\n" +
-	"\vVerifyAudit\x12\x1c.baton.v1.VerifyAuditRequest\x1a\x1d.baton.v1.VerifyAuditResponseB\x85\x01\n" +
-	"\fcom.baton.v1B\vAccessProtoP\x01Z'baton.invalid/baton.git/go/internal/gen\xa2\x02\x03BXX\xaa\x02\bBaton.V1\xca\x02\bBaton\\V1\xe2\x02\x14Baton\\V1\\GPBMetadata\xea\x02\tBaton::V1b\x06proto3"
+	"\vVerifyAudit\x12\x1c.baton.v1.VerifyAuditRequest\x1a\x1d.baton.v1.VerifyAuditResponseB$Z\"baton.invalid/baton.git/go/batonpbb\x06proto3"
 
 var (
 	file_baton_v1_access_proto_rawDescOnce sync.Once

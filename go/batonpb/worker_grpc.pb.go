@@ -6,7 +6,7 @@
 
 // Workers: the stream over which jobs go down and outcomes come up.
 
-package gen
+package batonpb
 
 import (
 	context "context"

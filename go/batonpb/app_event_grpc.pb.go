@@ -6,7 +6,7 @@
 
 // App events: one event starts, cancels and signals all that subscribe to it.
 
-package gen
+package batonpb
 
 import (
 	context "context"

@@ -6,7 +6,7 @@
 
 // Schedules, their ticks, and calendars.
 
-package gen
+package batonpb
 
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
@@ -2711,8 +2711,7 @@ const file_baton_v1_schedule_proto_rawDesc = "" +
 	"\x0fCalendarService\x12G\n" +
 	"\x04List\x12\x1e.baton.v1.ListCalendarsRequest\x1a\x1f.baton.v1.ListCalendarsResponse\x12-\n" +
 	"\x03Put\x12\x12.baton.v1.Calendar\x1a\x12.baton.v1.Calendar\x12K\n" +
-	"\x06Delete\x12\x1f.baton.v1.DeleteCalendarRequest\x1a .baton.v1.DeleteCalendarResponseB\x87\x01\n" +
-	"\fcom.baton.v1B\rScheduleProtoP\x01Z'baton.invalid/baton.git/go/internal/gen\xa2\x02\x03BXX\xaa\x02\bBaton.V1\xca\x02\bBaton\\V1\xe2\x02\x14Baton\\V1\\GPBMetadata\xea\x02\tBaton::V1b\x06proto3"
+	"\x06Delete\x12\x1f.baton.v1.DeleteCalendarRequest\x1a .baton.v1.DeleteCalendarResponseB$Z\"baton.invalid/baton.git/go/batonpbb\x06proto3"
 
 var (
 	file_baton_v1_schedule_proto_rawDescOnce sync.Once

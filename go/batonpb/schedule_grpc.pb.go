@@ -6,7 +6,7 @@
 
 // Schedules, their ticks, and calendars.
 
-package gen
+package batonpb
 
 import (
 	context "context"

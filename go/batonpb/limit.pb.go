@@ -6,7 +6,7 @@
 
 // Limits of jobs: how many with one key run at the same time.
 
-package gen
+package batonpb
 
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
@@ -827,9 +827,7 @@ const file_baton_v1_limit_proto_rawDesc = "" +
 	"\tListSteps\x12\x1f.baton.v1.ListStepLimitsRequest\x1a .baton.v1.ListStepLimitsResponse\x12-\n" +
 	"\x03Put\x12\x12.baton.v1.JobLimit\x1a\x12.baton.v1.JobLimit\x12E\n" +
 	"\x06Delete\x12\x1c.baton.v1.DeleteLimitRequest\x1a\x1d.baton.v1.DeleteLimitResponse\x12;\n" +
-	"\x04Skip\x12\x18.baton.v1.SkipJobRequest\x1a\x19.baton.v1.SkipJobResponseB\x84\x01\n" +
-	"\fcom.baton.v1B\n" +
-	"LimitProtoP\x01Z'baton.invalid/baton.git/go/internal/gen\xa2\x02\x03BXX\xaa\x02\bBaton.V1\xca\x02\bBaton\\V1\xe2\x02\x14Baton\\V1\\GPBMetadata\xea\x02\tBaton::V1b\x06proto3"
+	"\x04Skip\x12\x18.baton.v1.SkipJobRequest\x1a\x19.baton.v1.SkipJobResponseB$Z\"baton.invalid/baton.git/go/batonpbb\x06proto3"
 
 var (
 	file_baton_v1_limit_proto_rawDescOnce sync.Once

@@ -6,7 +6,7 @@
 
 // Many small calls on one stream, without the overhead of a gRPC call for each.
 
-package gen
+package batonpb
 
 import (
 	context "context"

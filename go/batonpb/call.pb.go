@@ -6,7 +6,7 @@
 
 // Many small calls on one stream, without the overhead of a gRPC call for each.
 
-package gen
+package batonpb
 
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
@@ -386,8 +386,7 @@ const file_baton_v1_call_proto_rawDesc = "" +
 	"\x05error\x18\x05 \x01(\tR\x05errorB\v\n" +
 	"\t_response2J\n" +
 	"\vCallService\x12;\n" +
-	"\tMultiplex\x12\x13.baton.v1.CallBatch\x1a\x15.baton.v1.CallResults(\x010\x01B\x83\x01\n" +
-	"\fcom.baton.v1B\tCallProtoP\x01Z'baton.invalid/baton.git/go/internal/gen\xa2\x02\x03BXX\xaa\x02\bBaton.V1\xca\x02\bBaton\\V1\xe2\x02\x14Baton\\V1\\GPBMetadata\xea\x02\tBaton::V1b\x06proto3"
+	"\tMultiplex\x12\x13.baton.v1.CallBatch\x1a\x15.baton.v1.CallResults(\x010\x01B$Z\"baton.invalid/baton.git/go/batonpbb\x06proto3"
 
 var (
 	file_baton_v1_call_proto_rawDescOnce sync.Once

@@ -6,7 +6,7 @@
 
 // Durable functions: their histories, and the checkpoints that append to them. See docs/protocol.md.
 
-package gen
+package batonpb
 
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
@@ -1107,8 +1107,7 @@ const file_baton_v1_function_proto_rawDesc = "" +
 	"\arecords\x18\x05 \x03(\v2\x14.baton.v1.StepRecordR\arecords\x12\x19\n" +
 	"\bhas_more\x18\x06 \x01(\bR\ahasMore\x12\x17\n" +
 	"\ais_held\x18\a \x01(\bR\x06isHeld\x12)\n" +
-	"\x04plan\x18\b \x03(\v2\x15.baton.v1.PlannedUndoR\x04planB\x87\x01\n" +
-	"\fcom.baton.v1B\rFunctionProtoP\x01Z'baton.invalid/baton.git/go/internal/gen\xa2\x02\x03BXX\xaa\x02\bBaton.V1\xca\x02\bBaton\\V1\xe2\x02\x14Baton\\V1\\GPBMetadata\xea\x02\tBaton::V1b\x06proto3"
+	"\x04plan\x18\b \x03(\v2\x15.baton.v1.PlannedUndoR\x04planB$Z\"baton.invalid/baton.git/go/batonpbb\x06proto3"
 
 var (
 	file_baton_v1_function_proto_rawDescOnce sync.Once

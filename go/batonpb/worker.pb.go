@@ -6,7 +6,7 @@
 
 // Workers: the stream over which jobs go down and outcomes come up.
 
-package gen
+package batonpb
 
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
@@ -4045,8 +4045,7 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"RenewLease\x12\x1b.baton.v1.RenewLeaseRequest\x1a\x1c.baton.v1.RenewLeaseResponse\x12\\\n" +
 	"\x11LoadJobCheckpoint\x12\".baton.v1.LoadJobCheckpointRequest\x1a#.baton.v1.LoadJobCheckpointResponse\x12\\\n" +
 	"\x11SaveJobCheckpoint\x12\".baton.v1.SaveJobCheckpointRequest\x1a#.baton.v1.SaveJobCheckpointResponse\x12C\n" +
-	"\x04List\x12\x1c.baton.v1.ListWorkersRequest\x1a\x1d.baton.v1.ListWorkersResponseB\x85\x01\n" +
-	"\fcom.baton.v1B\vWorkerProtoP\x01Z'baton.invalid/baton.git/go/internal/gen\xa2\x02\x03BXX\xaa\x02\bBaton.V1\xca\x02\bBaton\\V1\xe2\x02\x14Baton\\V1\\GPBMetadata\xea\x02\tBaton::V1b\x06proto3"
+	"\x04List\x12\x1c.baton.v1.ListWorkersRequest\x1a\x1d.baton.v1.ListWorkersResponseB$Z\"baton.invalid/baton.git/go/batonpbb\x06proto3"
 
 var (
 	file_baton_v1_worker_proto_rawDescOnce sync.Once

@@ -6,7 +6,7 @@
 
 // Workflows and their runs. Definitions, inputs and outputs are JSON texts.
 
-package gen
+package batonpb
 
 import (
 	context "context"

@@ -6,7 +6,7 @@
 
 // Streams: the chunks that handlers and steps write while they run. See docs/streams.md and docs/protocol.md.
 
-package gen
+package batonpb
 
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
@@ -707,8 +707,7 @@ const file_baton_v1_stream_proto_rawDesc = "" +
 	"\arefusal\x18\x03 \x01(\v2\x12.baton.v1.JobErrorR\arefusal2\x99\x01\n" +
 	"\rStreamService\x12C\n" +
 	"\x04Read\x12\x1b.baton.v1.ReadStreamRequest\x1a\x1c.baton.v1.ReadStreamResponse0\x01\x12C\n" +
-	"\x04List\x12\x1c.baton.v1.ListStreamsRequest\x1a\x1d.baton.v1.ListStreamsResponseB\x85\x01\n" +
-	"\fcom.baton.v1B\vStreamProtoP\x01Z'baton.invalid/baton.git/go/internal/gen\xa2\x02\x03BXX\xaa\x02\bBaton.V1\xca\x02\bBaton\\V1\xe2\x02\x14Baton\\V1\\GPBMetadata\xea\x02\tBaton::V1b\x06proto3"
+	"\x04List\x12\x1c.baton.v1.ListStreamsRequest\x1a\x1d.baton.v1.ListStreamsResponseB$Z\"baton.invalid/baton.git/go/batonpbb\x06proto3"
 
 var (
 	file_baton_v1_stream_proto_rawDescOnce sync.Once

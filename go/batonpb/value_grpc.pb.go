@@ -6,7 +6,7 @@
 
 // Large values, which payloads refer to. See docs/protocol.md.
 
-package gen
+package batonpb
 
 import (
 	context "context"
