@@ -19,6 +19,8 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+          # The release also needs the tag go/v…, which a shallow checkout lacks.
+          fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
           node-version: 24
@@ -46,6 +48,8 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+          # The release also needs the tag go/v…, which a shallow checkout lacks.
+          fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
           # Trusted publishing needs npm 11.5.1 or newer.

@@ -19,6 +19,8 @@ export function publishProblem({ versions, changes, tags }: PublishFacts): strin
     return `npm and pip do not agree on the version ${version}. Use a form such as 1.2.0 or 1.2.0-rc.1.`;
   }
   if (changes !== "") return `Commit or remove these changes first:\n${changes}`;
-  if (tags.includes(`v${version}`)) return undefined;
-  return `The current commit has no tag v${version}. Tag it, or check out the commit that has it.`;
+  // Go finds the version of a module in a subfolder only by a tag that begins with that folder.
+  const missing = [`v${version}`, `go/v${version}`].find((tag) => !tags.includes(tag));
+  if (missing === undefined) return undefined;
+  return `The current commit has no tag ${missing}. Tag it, or check out the commit that has it.`;
 }

@@ -73,7 +73,13 @@ describe("npm run release", { skip: lacksRegistries() || lacksImageTools() }, ()
     cleanup.after(() => rmSync(cwd, { recursive: true }));
     const clone = { cwd, env: registries.env, timeout: RELEASE_MS_MAX };
     const author = ["-c", "user.name=test", "-c", "user.email=test@example.com"];
-    for (const line of ["init", "add .", "commit -q --no-gpg-sign -m test", `tag v${version}`])
+    for (const line of [
+      "init",
+      "add .",
+      "commit -q --no-gpg-sign -m test",
+      `tag v${version}`,
+      `tag go/v${version}`,
+    ])
       await run(clone, "git", ...author, ...line.split(" "));
     return clone;
   }
