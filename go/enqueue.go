@@ -47,9 +47,9 @@ func encodeJobInput(input any, contentType string) ([]byte, error) {
 		// A caller that has given up may refill its buffer while the job is still being sent.
 		return bytes.Clone(data), values.RefuseSecrets("input", data)
 	}
-	text, err := values.Marshal(input)
+	text, err := values.Marshal("input", input)
 	if err != nil {
-		return nil, fault.New(ErrInvalidArgument, "cannot encode the input as JSON: %w", err)
+		return nil, fault.New(ErrInvalidArgument, "cannot encode %w", err)
 	}
 	return values.WithReferences(text)
 }

@@ -57,7 +57,7 @@ func (j *JobInfo) LoadCheckpoint(ctx context.Context, target any) (bool, error) 
 	if err != nil {
 		return false, err
 	}
-	if err := values.Unmarshal(text, target); err != nil {
+	if err := values.Unmarshal("checkpoint", text, target); err != nil {
 		return false, fault.New(ErrInvalidArgument, "the checkpoint does not fit the type %T: %w", target, err)
 	}
 	if response.KeySuffix != nil {

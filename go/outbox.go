@@ -126,9 +126,11 @@ func (c *Client) EmitTx(ctx context.Context, tx Tx, event Event) error {
 	options := map[string]any{
 		"correlationId":  event.Name,
 		"idempotencyKey": nullIfEmpty(event.ID),
-		"tags":           event.Tags,
 		"traceParent":    nullIfEmpty(event.TraceParent),
 		"debounce":       map[string]any{"key": "order", "delayMs": 1},
+	}
+	if len(event.Tags) > 0 {
+		options["tags"] = event.Tags
 	}
 	_, err = c.writeEntries(ctx, tx, outboxEntry{Kind: "run", Name: eventEntryName, Input: string(values.Respell(text)), Options: options})
 	return err
@@ -216,7 +218,7 @@ func (c *Client) writeEntries(ctx context.Context, tx Tx, entries ...outboxEntry
 	for index := range entries {
 		entries[index].Namespace = c.endpoint.Namespace
 	}
-	argument, err := values.Marshal(entries)
+	argument, err := values.Marshal("entries", entries)
 	if err != nil {
 		return nil, fault.New(ErrInvalidArgument, "cannot write the outbox entry: %w", err)
 	}

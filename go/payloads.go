@@ -25,9 +25,9 @@ func Secret(name string) string {
 
 // encodePayload returns the JSON of a value in which the server fills in no secrets.
 func encodePayload(field string, value any) ([]byte, error) {
-	text, err := values.Marshal(value)
+	text, err := values.Marshal(field, value)
 	if err != nil {
-		return nil, fault.New(ErrInvalidArgument, "cannot encode the %s as JSON: %w", field, err)
+		return nil, fault.New(ErrInvalidArgument, "cannot encode %w", err)
 	}
 	return text, values.RefuseSecrets(field, text)
 }
@@ -72,7 +72,7 @@ func readResult[Out any](ctx context.Context, c *Client, subject string, payload
 	if err != nil {
 		return none, err
 	}
-	if err := values.Unmarshal(text, &result); err != nil {
+	if err := values.Unmarshal("result", text, &result); err != nil {
 		return none, fault.New(ErrInvalidResult, "%s has succeeded, but its result does not fit the type %T: %w", subject, result, err)
 	}
 	return result, nil

@@ -2,6 +2,7 @@ package baton_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -123,4 +124,36 @@ func TestAClientLearnsTheLimitsOfItsServer(t *testing.T) {
 	noError(t, err)
 	_, err = task.Enqueue(ctx, newClientWith(t, tlsConfig(t, "TLS_ADDRESS")), strings.Repeat("x", 200_000))
 	wantError(t, err, baton.ErrPayloadTooLarge, "at most 100000 bytes")
+}
+
+func TestNilCollectionsArriveEmptyAndLossyValuesAreRefusedEverywhere(t *testing.T) {
+	s, client := newWorkerSite(t), newClientWith(t, baton.Config{})
+	lossy := struct{ Amount struct{ cents int } }{}
+	task := baton.NewTask[map[string]any, []any]("report")
+	s.start(baton.WorkerOptions{}, baton.Handle(task, func(_ context.Context, job *baton.Job[map[string]any]) ([]any, error) {
+		return []any{job.Input, []string(nil)}, nil
+	}))
+	wantJSON(t, resultOf(s, submit(s, task, nil)), `[{}, []]`)
+
+	job := &baton.Job[int]{}
+	_, enqueueErr := echoTask.Enqueue(s.ctx, client, lossy)
+	_, startErr := collectWorkflow.Start(s.ctx, client, lossy)
+	_, emitErr := client.Emit(s.ctx, baton.Event{Name: "paid", Payload: lossy})
+	_, scheduleErr := baton.NewWorker(client, baton.WorkerOptions{}, baton.Schedule(echoTask, baton.ScheduleRule{Cron: "* * * * *"}, any(lossy)))
+	_, handleErr := baton.NewWorker(client, baton.WorkerOptions{}, baton.Handle(baton.NewTask[struct{ cents int }, struct{ cents int }]("lossy"), echoInput))
+	signalErr := collectWorkflow.Run(client, "none").Signal(s.ctx, baton.Signal{Name: "item", Payload: lossy})
+	for _, err := range []error{enqueueErr, startErr, emitErr, scheduleErr, handleErr, signalErr,
+		job.Progress(lossy), job.SaveCheckpoint(s.ctx, lossy), job.WriteChunk(s.ctx, "out", lossy)} {
+		wantError(t, err, baton.ErrInvalidArgument, "unexported field cents")
+	}
+}
+
+func TestAResultWithoutARequiredFieldIsRefused(t *testing.T) {
+	ctx, client := testContext(t), newClientWith(t, baton.Config{})
+	job, err := baton.TaskNamed[any, checkedOrder]("echo").Enqueue(ctx, client, map[string]int{"cnets": 800})
+	noError(t, err)
+
+	_, err = job.Result(ctx)
+
+	wantError(t, err, baton.ErrInvalidResult, "result.Cents is missing")
 }

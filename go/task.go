@@ -91,7 +91,7 @@ func WithDescription(description string) TaskOption {
 // input violates the schema, from callers in any language.
 func WithInputSchema(schema any) TaskOption {
 	return taskOption(func(b *taskBuilder) {
-		text, err := values.Marshal(schema)
+		text, err := values.Marshal("schema", schema)
 		if err != nil {
 			b.err = fault.New(ErrInvalidArgument, "the input schema of task %q is not JSON: %w", b.definition.Name, err)
 		}

@@ -75,7 +75,7 @@ func (e *execution) run() *batonpb.Outcome {
 	}
 
 	e.stage = stageResult
-	text, err := values.Marshal(result)
+	text, err := values.Marshal("result", result)
 	if err == nil {
 		err = values.RefuseSecrets("result", text)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -66,9 +67,13 @@ func Handle[In, Out any](task *Task[In, Out], run func(ctx context.Context, job 
 		if strings.HasPrefix(task.Name(), failureHookPrefix) {
 			return fault.New(ErrInvalidArgument, "the task %q has the name of a failure hook; declare it with HandleFailure", task.Name())
 		}
+		// Otherwise each job would fail, and for its result only after the handler has had its effect.
+		if err := cmp.Or(values.CheckReadable("input", reflect.TypeFor[In]()), values.CheckWritable("result", reflect.TypeFor[Out]())); err != nil {
+			return fault.New(ErrInvalidArgument, "cannot handle the task %q: %w", task.Name(), err)
+		}
 		return declared.addTask(task.settings, options, func(info JobInfo, input []byte) (handlerCall, error) {
 			job := &Job[In]{JobInfo: info}
-			err := decodeInput(input, info.ContentType, &job.Input)
+			err := decodeInput(input, info.ContentType, &job.Input, job.warnOfAbsence)
 			return handlerCall{&job.JobInfo, func(ctx context.Context) (any, error) { return run(ctx, job) }}, err
 		})
 	}}
@@ -153,7 +158,7 @@ func Subscribe[In, Out any](task *Task[In, Out], subscription Subscription) Decl
 
 // encodeTemplate encodes the input of a schedule or a subscription, which is never stored by reference.
 func encodeTemplate(owner string, input any) ([]byte, error) {
-	text, err := values.Marshal(input)
+	text, err := values.Marshal("input", input)
 	if err != nil {
 		return nil, fault.New(ErrInvalidArgument, "the input of the %s is not JSON: %w", owner, err)
 	}

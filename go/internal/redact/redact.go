@@ -210,6 +210,6 @@ func encodings(plain pattern) []pattern {
 
 // inJSON returns a text as it stands between the quotes of a JSON string.
 func inJSON(text string) string {
-	literal, _ := values.Marshal(strings.ToValidUTF8(text, "\ufffd"))
+	literal, _ := values.Marshal("secret", strings.ToValidUTF8(text, "\ufffd"))
 	return string(literal[1 : len(literal)-1])
 }

@@ -41,10 +41,10 @@ func newSealing() (Sealing, map[string][]byte) {
 
 func TestNumbersInAnyKeepTheirDigits(t *testing.T) {
 	var value any
-	if err := Unmarshal([]byte(`{"id":9007199254740993}`), &value); err != nil {
+	if err := Unmarshal("input", []byte(`{"id":9007199254740993}`), &value); err != nil {
 		t.Fatal(err)
 	}
-	if text, _ := Marshal(value); string(text) != `{"id":9007199254740993}` {
+	if text, _ := Marshal("input", value); string(text) != `{"id":9007199254740993}` {
 		t.Fatalf("got %s", text)
 	}
 }
@@ -53,7 +53,7 @@ func TestMarshalFindsMethodsWithAPointerReceiver(t *testing.T) {
 	type payment struct{ Cents big.Int }
 	cents := *big.NewInt(800)
 	for want, value := range map[string]any{`800`: cents, `{"Cents":800}`: payment{cents}, `[800]`: [1]big.Int{cents}, `null`: nil} {
-		if text, err := Marshal(value); string(text) != want {
+		if text, err := Marshal("input", value); string(text) != want {
 			t.Errorf("got %s and %v, want %s", text, err, want)
 		}
 	}
@@ -62,11 +62,11 @@ func TestMarshalFindsMethodsWithAPointerReceiver(t *testing.T) {
 func TestAValueThatWouldBecomeAnEmptyObjectIsRefused(t *testing.T) {
 	cents := *big.NewInt(800)
 	for _, value := range []any{map[string]big.Int{"cents": cents}, map[string]any{"cents": cents}, []any{struct{ Cents big.Int }{cents}}} {
-		if text, err := Marshal(value); !errors.Is(err, errEmptied) {
+		if text, err := Marshal("input", value); !strings.Contains(fmt.Sprint(err), "use a pointer") {
 			t.Errorf("got %s and %v for %T", text, err, value)
 		}
 	}
-	if text, err := Marshal(map[string]any{"cents": &cents, "all": []big.Int{cents}, "none": struct{}{}}); string(text) != `{"all":[800],"cents":800,"none":{}}` {
+	if text, err := Marshal("input", map[string]any{"cents": &cents, "all": []big.Int{cents}, "none": struct{}{}}); string(text) != `{"all":[800],"cents":800,"none":{}}` {
 		t.Errorf("got %s and %v", text, err)
 	}
 }
@@ -75,7 +75,7 @@ func TestValuesThatJSONWouldChangeAreRefused(t *testing.T) {
 	type named struct{ Name *string }
 	broken := "caf\xe9"
 	for _, value := range []any{math.NaN(), broken, []named{{&broken}}, map[string]int{broken: 1}, json.RawMessage(`"` + broken + `"`), make(chan int)} {
-		if text, err := Marshal(value); err == nil {
+		if text, err := Marshal("input", value); err == nil {
 			t.Errorf("%#v became %s", value, text)
 		}
 	}
@@ -84,19 +84,19 @@ func TestValuesThatJSONWouldChangeAreRefused(t *testing.T) {
 		Raw     json.RawMessage
 		Data    []byte
 		Skipped string `json:"-"`
-		private string
+		private string `json:"-"`
 	}{"\ufffd", json.RawMessage(`"\ufffd"`), []byte(broken), broken, broken}
-	if _, err := Marshal(harmless); err != nil {
+	if _, err := Marshal("input", harmless); err != nil {
 		t.Error(err)
 	}
 }
 
 func TestHalfASurrogatePairIsRefused(t *testing.T) {
 	for text, isValid := range map[string]bool{`"\ud83d"`: false, `"\ude00\ud83d"`: false, `"\ud83d\u0041"`: false, `"\ud83d\ude00"`: true, `"\\ud83d"`: true} {
-		if err := Unmarshal([]byte(text), new(string)); (err == nil) != isValid {
+		if err := Unmarshal("input", []byte(text), new(string)); (err == nil) != isValid {
 			t.Errorf("%s: got %v", text, err)
 		}
-		if err := Unmarshal([]byte(text), new(json.RawMessage)); err != nil {
+		if err := Unmarshal("input", []byte(text), new(json.RawMessage)); err != nil {
 			t.Errorf("%s as raw JSON: %v", text, err)
 		}
 	}

@@ -1,0 +1,81 @@
+package values
+
+// A type of which encoding/json would drop content is refused whatever its value is. Otherwise a field of the type error would pass all
+// tests, and fail on the first day on which it is not nil.
+
+import (
+	"fmt"
+	"reflect"
+	"sync"
+)
+
+// use is what is done with a type.
+type use struct {
+	kind      reflect.Type
+	isReading bool
+	// isAddressable is false inside a map or an interface.
+	isAddressable bool
+}
+
+var losses sync.Map
+
+// CheckWritable fails if [Marshal] refuses all values of a type. The field names the value in the error.
+func CheckWritable(field string, kind reflect.Type) error {
+	return named(field, lossOf(use{kind: kind, isAddressable: true}))
+}
+
+// CheckReadable fails if [Unmarshal] refuses all targets of a type.
+func CheckReadable(field string, kind reflect.Type) error {
+	return named(field, lossOf(use{kind: kind, isReading: true}))
+}
+
+func named(field string, loss error) error {
+	if loss == nil {
+		return nil
+	}
+	return fmt.Errorf("%s%w", field, loss)
+}
+
+// lossOf returns an error whose text continues a path, such as ".amount: JSON would drop …".
+func lossOf(u use) error {
+	known, isKnown := losses.Load(u)
+	if !isKnown {
+		known = u.findLoss(map[use]bool{})
+		losses.Store(u, known)
+	}
+	loss, _ := known.(error)
+	return loss
+}
+
+func (u use) findLoss(seen map[use]bool) error {
+	if seen[u] {
+		return nil
+	}
+	seen[u] = true
+	within := func(kind reflect.Type, isAddressable bool) error {
+		return use{kind, u.isReading, isAddressable}.findLoss(seen)
+	}
+	s := shapeOf(u.kind)
+	switch {
+	case u.kind.Kind() == reflect.Pointer:
+		return within(u.kind.Elem(), true)
+	case u.isReading && (s.readsJSON || s.readsText):
+		return named(": ", s.readingMethodLoss)
+	case !u.isReading && (s.writesItself || u.isAddressable && s.pointerWritesItself):
+		return named(": ", s.writingMethodLoss)
+	case s.loss != nil && !u.isReading && s.pointerWritesItself:
+		return fmt.Errorf(": JSON would drop the content of a %v in a map or an any, because only its pointer has MarshalJSON or MarshalText; use a pointer", u.kind)
+	case s.loss != nil:
+		return named(": ", s.loss)
+	}
+	switch u.kind.Kind() {
+	case reflect.Slice, reflect.Array, reflect.Map:
+		return named("[]", within(u.kind.Elem(), u.kind.Kind() == reflect.Slice || u.kind.Kind() == reflect.Array && u.isAddressable))
+	}
+	for _, member := range s.members {
+		if loss := within(member.Type, u.isAddressable); loss != nil {
+			return named("."+member.name, loss)
+		}
+	}
+	return nil
+}
