@@ -51,11 +51,14 @@ func (o *checkedOrder) Validate() error {
 	return nil
 }
 
+// anyInput lets a bad input reach the worker, as that of a run's step does.
+var anyInput = baton.WithInputSchema(struct{}{})
+
 func TestInvalidInputNeverReachesTheHandler(t *testing.T) {
 	s := newWorkerSite(t)
 	s.start(baton.WorkerOptions{},
-		baton.Handle(baton.NewTask[checkedOrder, checkedOrder]("value"), echoInput),
-		baton.Handle(baton.NewTask[*checkedOrder, *checkedOrder]("pointer"), echoInput))
+		baton.Handle(baton.NewTask[checkedOrder, checkedOrder]("value", anyInput), echoInput),
+		baton.Handle(baton.NewTask[*checkedOrder, *checkedOrder]("pointer", anyInput), echoInput))
 
 	for _, name := range []string{"value", "pointer"} {
 		task := baton.TaskNamed[any, any](name)

@@ -2,6 +2,7 @@ package baton
 
 import (
 	"cmp"
+	"reflect"
 
 	"google.golang.org/protobuf/proto"
 
@@ -31,6 +32,9 @@ type taskSettings struct {
 //
 // A worker sends the definition to the server when it connects. If a client enqueues the task before any worker has done so, the client
 // sends the definition. An invalid name or option is reported then.
+//
+// The definition has a JSON Schema of In, by which the server refuses a job that lacks a field or has a value of the wrong kind. A field is
+// optional if it is a pointer or an interface, or has the tag option omitempty or omitzero.
 func NewTask[In, Out any](name string, options ...TaskOption) *Task[In, Out] {
 	builder := taskBuilder{
 		taskSettings: taskSettings{definition: &batonpb.TaskDefinition{Name: name}},
@@ -38,6 +42,12 @@ func NewTask[In, Out any](name string, options ...TaskOption) *Task[In, Out] {
 	}
 	for _, option := range options {
 		option.applyToTask(&builder)
+	}
+	if builder.definition.InputSchema == nil && builder.err == nil {
+		var err error
+		if builder.definition.InputSchema, err = values.Schema(reflect.TypeFor[In]()); err != nil {
+			builder.err = fault.New(ErrInvalidArgument, "cannot derive the input schema of task %q; pass WithInputSchema: %w", name, err)
+		}
 	}
 	return &Task[In, Out]{builder.finish()}
 }
@@ -87,8 +97,8 @@ func WithDescription(description string) TaskOption {
 	return taskOption(func(b *taskBuilder) { b.definition.Description = description })
 }
 
-// WithInputSchema gives a task a JSON Schema, as a value that encodes to one, such as a json.RawMessage. The server then refuses jobs whose
-// input violates the schema, from callers in any language.
+// WithInputSchema replaces the JSON Schema that [NewTask] derives from the input's type. It takes a value that encodes to a schema, such as
+// a json.RawMessage. With the schema {}, the server accepts any input.
 func WithInputSchema(schema any) TaskOption {
 	return taskOption(func(b *taskBuilder) {
 		text, err := values.Marshal("schema", schema)

@@ -113,7 +113,8 @@ func HandleFailure[In, Out any](task *Task[In, Out], run func(ctx context.Contex
 			return fault.New(ErrInvalidArgument, "HandleFailure needs a task and a function, got nil")
 		}
 		described := append([]TaskOption{WithDescription("The failure hook of " + task.Name() + ".")}, options...)
-		hook := NewTask[In, any](failureHookPrefix+task.Name(), described...)
+		// The hook has no schema, because it also gets the inputs that the task has refused.
+		hook := NewTask[any, any](failureHookPrefix+task.Name(), described...)
 		return declared.addTask(hook.settings, nil, func(info JobInfo, input []byte) (handlerCall, error) {
 			dead := info.attempt.Job.Failure
 			if dead == nil {

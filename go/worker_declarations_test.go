@@ -56,7 +56,7 @@ func TestRefusedScheduleOrSubscriptionStopsTheWorker(t *testing.T) {
 
 func TestFailureHookGetsTheDeadJobEvenWithAnInvalidInput(t *testing.T) {
 	s := newWorkerSite(t)
-	task := baton.NewTask[int64, any]("charge")
+	task := baton.NewTask[int64, any]("charge", anyInput)
 	failures := make(chan baton.Failure[int64])
 	s.start(baton.WorkerOptions{},
 		baton.HandleFailure(task, func(_ context.Context, job *baton.Job[baton.Failure[int64]]) error {

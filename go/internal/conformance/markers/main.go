@@ -22,7 +22,11 @@ type report struct {
 }
 
 // sending asks for a value to be sent by a route to a handler in the language To.
-type sending struct{ Route, To, Hex string }
+type sending struct {
+	Route string `json:"route"`
+	To    string `json:"to"`
+	Hex   string `json:"hex"`
+}
 
 type sender struct {
 	client      *baton.Client

@@ -25,18 +25,18 @@ var failures = map[string]error{
 }
 
 type script struct {
-	Log    string
-	Chunks []any
-	Wait   string
-	Error  string
-	Result any
-	Size   int
+	Log    string `json:"log,omitzero"`
+	Chunks []any  `json:"chunks,omitzero"`
+	Wait   string `json:"wait,omitzero"`
+	Error  string `json:"error,omitzero"`
+	Result any    `json:"result,omitzero"`
+	Size   int    `json:"size,omitzero"`
 }
 
 type payment struct {
-	Order    string
-	Failures int
-	Note     string
+	Order    string `json:"order"`
+	Failures int    `json:"failures,omitzero"`
+	Note     string `json:"note,omitzero"`
 }
 
 // directory has the files that release handlers, and the books of the bank.

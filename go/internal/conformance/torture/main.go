@@ -15,10 +15,11 @@ import (
 )
 
 type loadInput struct {
-	Number                        int
-	DurationMs                    int
-	IsFailingOnce, IsFailingOften bool
-	Place                         string
+	Number         int    `json:"number,omitzero"`
+	DurationMs     int    `json:"durationMs,omitzero"`
+	IsFailingOnce  bool   `json:"isFailingOnce,omitzero"`
+	IsFailingOften bool   `json:"isFailingOften,omitzero"`
+	Place          string `json:"place,omitzero"`
 }
 
 // journal has a line for each start and end of a handler.
