@@ -11,6 +11,7 @@ import (
 
 	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
+	"baton.invalid/baton.git/go/internal/testjob"
 	"baton.invalid/baton.git/go/internal/transport"
 	"baton.invalid/baton.git/go/internal/values"
 )
@@ -93,6 +94,9 @@ func (t *Task[In, Out]) Enqueue(ctx context.Context, client *Client, input In, o
 	if request.err != nil {
 		return nil, request.err
 	}
+	if recorder := testjob.Of(ctx); recorder != nil {
+		return t.Job(client, recordSubmit(recorder, request.outboxEntry())), nil
+	}
 	ctx, cancel := transport.Bounded(ctx)
 	defer cancel()
 	response, err := withSealing(ctx, client, "input", func(sealing values.Sealing) (*batonpb.SubmitResponse, error) {
@@ -140,6 +144,13 @@ func enqueueMany[Out any](ctx context.Context, client *Client, requests []JobReq
 	if err := checkRequests(requests); err != nil || len(requests) == 0 {
 		return nil, err
 	}
+	handles := make([]*JobHandle[Out], len(requests))
+	if recorder := testjob.Of(ctx); recorder != nil {
+		for index, request := range requests {
+			handles[index] = &JobHandle[Out]{ID: recordSubmit(recorder, request.outboxEntry()), client: client}
+		}
+		return handles, nil
+	}
 	ctx, cancel := transport.Bounded(ctx)
 	defer cancel()
 	responses, err := withSealing(ctx, client, "input", func(sealing values.Sealing) ([]*batonpb.SubmitResponse, error) {
@@ -158,7 +169,6 @@ func enqueueMany[Out any](ctx context.Context, client *Client, requests []JobReq
 	if err != nil {
 		return nil, err
 	}
-	handles := make([]*JobHandle[Out], len(responses))
 	for index, response := range responses {
 		handles[index] = newJobHandle[Out](client, response)
 	}

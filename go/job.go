@@ -8,6 +8,7 @@ import (
 
 	"baton.invalid/baton.git/go/internal/fault"
 	"baton.invalid/baton.git/go/internal/link"
+	"baton.invalid/baton.git/go/internal/testjob"
 	"baton.invalid/baton.git/go/internal/values"
 )
 
@@ -18,8 +19,8 @@ const (
 
 // Job is what a handler gets: the input, and through [JobInfo] the facts and methods of the attempt.
 //
-// To test a handler without a server, call it with a literal such as &baton.Job[Order]{Input: order}. The methods of such a job check their
-// arguments and store nothing, and its logger is [slog.Default].
+// To test a handler without a server, get a job from the package batontest. A literal such as &baton.Job[Order]{Input: order} will do for a
+// handler that saves no checkpoint. Such a job drops its progress and chunks, and its logger is [slog.Default].
 type Job[In any] struct {
 	JobInfo
 	// Input has the values of the secrets that the caller has named.
@@ -53,6 +54,8 @@ type JobInfo struct {
 	// Both are nil in a job that a test has made.
 	worker  *Worker
 	attempt *link.Attempt
+	// recorder is set only in a job from the package batontest.
+	recorder *testjob.Recorder
 }
 
 func newJobInfo(worker *Worker, attempt *link.Attempt) JobInfo {
@@ -72,6 +75,8 @@ func (j *JobInfo) Progress(value any) error {
 	text, err := encodeBounded("progress", value, progressBytesMax)
 	if err == nil && j.attempt != nil {
 		j.attempt.Progress(values.Escape(text))
+	} else if err == nil && j.recorder != nil {
+		j.recorder.Record(func(calls *testjob.Calls) { calls.Progress = append(calls.Progress, string(text)) })
 	}
 	return err
 }
@@ -95,6 +100,9 @@ func (j *JobInfo) WriteChunk(ctx context.Context, stream string, value any) erro
 	text, err := encodeBounded("chunk", value, chunkBytesMax)
 	if !streamName.MatchString(stream) {
 		err = fault.New(ErrInvalidArgument, "the name of a stream must be 1 to 128 letters, digits or _ - . : / and begin with a letter or digit, got %q", stream)
+	}
+	if err == nil && j.recorder != nil {
+		j.recorder.Record(func(calls *testjob.Calls) { calls.Chunks[stream] = append(calls.Chunks[stream], string(text)) })
 	}
 	if j.attempt == nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
 	"baton.invalid/baton.git/go/internal/redact"
+	"baton.invalid/baton.git/go/internal/testjob"
 	"baton.invalid/baton.git/go/internal/transport"
 	"baton.invalid/baton.git/go/internal/values"
 )
@@ -21,8 +22,14 @@ const checkpointBytesMax = 64 << 10
 // error matches [ErrStopLeaseLost].
 func (j *JobInfo) SaveCheckpoint(ctx context.Context, value any) error {
 	text, err := encodeBounded("checkpoint", value, checkpointBytesMax)
-	if err != nil || j.attempt == nil {
+	switch {
+	case err != nil:
 		return err
+	case j.recorder != nil:
+		j.recorder.Record(func(calls *testjob.Calls) { calls.Checkpoints = append(calls.Checkpoints, string(text)) })
+		return nil
+	case j.attempt == nil:
+		return fault.New(ErrInvalidArgument, "a literal Job cannot save a checkpoint; make the job with batontest.NewJob")
 	}
 	job := j.attempt.Job
 	// To redact it would let the next attempt continue from another value than the saved one.
@@ -41,6 +48,10 @@ func (j *JobInfo) SaveCheckpoint(ctx context.Context, value any) error {
 // LoadCheckpoint decodes the job's latest checkpoint into target, which is a pointer. If no attempt has saved one, it returns false and
 // leaves the target as it is. It waits during an outage like [JobInfo.SaveCheckpoint].
 func (j *JobInfo) LoadCheckpoint(ctx context.Context, target any) (bool, error) {
+	if j.recorder != nil && j.recorder.Checkpoint() != nil {
+		err := decodeCheckpoint(j.recorder.Checkpoint(), target)
+		return err == nil, err
+	}
 	if j.attempt == nil {
 		return false, nil
 	}
@@ -57,13 +68,20 @@ func (j *JobInfo) LoadCheckpoint(ctx context.Context, target any) (bool, error) 
 	if err != nil {
 		return false, err
 	}
-	if err := values.Unmarshal("checkpoint", text, target); err != nil {
-		return false, fault.New(ErrInvalidArgument, "the checkpoint does not fit the type %T: %w", target, err)
+	if err := decodeCheckpoint(text, target); err != nil {
+		return false, err
 	}
 	if response.KeySuffix != nil {
 		j.attempt.KeySuffix.Store(*response.KeySuffix)
 	}
 	return true, nil
+}
+
+func decodeCheckpoint(text []byte, target any) error {
+	if err := values.Unmarshal("checkpoint", text, target); err != nil {
+		return fault.New(ErrInvalidArgument, "the checkpoint does not fit the type %T: %w", target, err)
+	}
+	return nil
 }
 
 func (j *JobInfo) callForCheckpoint(ctx context.Context, call func(context.Context, batonpb.WorkerServiceClient) error) error {

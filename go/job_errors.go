@@ -84,11 +84,38 @@ func CancelJob(err error) error {
 	return &controlError{kind: "cancelled", code: "cancelled", message: "the handler has cancelled the job", cause: err}
 }
 
-func (e *execution) outcomeOfError(err error) *batonpb.Outcome {
-	control, isControl := errors.AsType[*controlError](err)
-	if !isControl {
-		control = &controlError{kind: "retry", code: "Error"}
+// IsFatal reports whether err is from [Fatal]. Like the worker, the predicates follow wrapped errors, and go by the outermost decision.
+func IsFatal(err error) bool { return controlOf(err).kind == "failed" }
+
+// IsRetryAfter reports whether err is from [RetryAfter].
+func IsRetryAfter(err error) bool { return controlOf(err).code == "RetryAfter" }
+
+// IsSnooze reports whether err is from [Snooze] or [RateLimited], and so is no failure.
+func IsSnooze(err error) bool { return controlOf(err).kind == "snoozed" }
+
+// IsRateLimited reports whether err is from [RateLimited].
+func IsRateLimited(err error) bool { return controlOf(err).closesLimits }
+
+// IsCancelJob reports whether err is from [CancelJob].
+func IsCancelJob(err error) bool { return controlOf(err).kind == "cancelled" }
+
+// DelayOf returns the delay of an error from [RetryAfter], [Snooze] or [RateLimited], and 0 for any other.
+func DelayOf(err error) time.Duration {
+	if delay := controlOf(err).delay; delay != nil {
+		return *delay
 	}
+	return 0
+}
+
+func controlOf(err error) *controlError {
+	if control, isControl := errors.AsType[*controlError](err); isControl {
+		return control
+	}
+	return &controlError{kind: "retry", code: "Error"}
+}
+
+func (e *execution) outcomeOfError(err error) *batonpb.Outcome {
+	control := controlOf(err)
 	outcome := &batonpb.Outcome{Kind: control.kind}
 	if control.kind != "snoozed" {
 		code, message := control.code, err.Error()

@@ -155,3 +155,20 @@ func TestMiddlewareWrapsHandlersAndCannotInventASuccess(t *testing.T) {
 	wantJSON(t, failureOf(s, submit(s, task, true)).Message, `"boom"`)
 	wantJSON(t, strings.Contains(failureOf(s, submit(s, task, false, baton.WithPriority(1))).Message, "a middleware has returned nil"), "true")
 }
+
+func TestPredicatesTellWhatAnErrorDoesToItsJob(t *testing.T) {
+	for err, want := range map[error]string{
+		nil:                                    "[false false false false false] 0s",
+		errors.New("boom"):                     "[false false false false false] 0s",
+		baton.Fatal(baton.Snooze(time.Second)): "[true false false false false] 0s",
+		baton.RetryAfter(time.Second, nil):     "[false true false false false] 1s",
+		fmt.Errorf("wrapped: %w", baton.Snooze(time.Minute)): "[false false true false false] 1m0s",
+		baton.RateLimited(time.Second):                       "[false false true true false] 1s",
+		baton.CancelJob(nil):                                 "[false false false false true] 0s",
+	} {
+		answers := []bool{baton.IsFatal(err), baton.IsRetryAfter(err), baton.IsSnooze(err), baton.IsRateLimited(err), baton.IsCancelJob(err)}
+		if got := fmt.Sprint(answers, " ", baton.DelayOf(err)); got != want {
+			t.Errorf("%v: want %s, got %s", err, want, got)
+		}
+	}
+}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"baton.invalid/baton.git/go/internal/link"
 	"baton.invalid/baton.git/go/internal/values"
 )
 
@@ -18,15 +17,19 @@ const logFieldsBytesMax = 16 << 10
 //
 // The logger takes all levels and never blocks. If a handler logs faster than the server reads, lines are dropped and the log says how many.
 func (j *JobInfo) Logger() *slog.Logger {
-	if j.attempt == nil {
+	switch {
+	case j.attempt != nil:
+		return slog.New(jobLogHandler{write: j.attempt.Log})
+	case j.recorder != nil:
+		return slog.New(jobLogHandler{write: j.recorder.Log})
+	default:
 		return slog.Default()
 	}
-	return slog.New(jobLogHandler{attempt: j.attempt})
 }
 
 // jobLogHandler lets slog's own JSON handler encode the attributes, so that groups and LogValuer work as they do everywhere.
 type jobLogHandler struct {
-	attempt *link.Attempt
+	write func(at time.Time, level, message string, fields []byte)
 	// derivations are the calls of WithAttrs and WithGroup that have led to this handler.
 	derivations []func(slog.Handler) slog.Handler
 }
@@ -42,7 +45,7 @@ func (h jobLogHandler) WithGroup(name string) slog.Handler {
 }
 
 func (h jobLogHandler) derive(derivation func(slog.Handler) slog.Handler) slog.Handler {
-	return jobLogHandler{h.attempt, append(slices.Clip(h.derivations), derivation)}
+	return jobLogHandler{h.write, append(slices.Clip(h.derivations), derivation)}
 }
 
 func (h jobLogHandler) Handle(ctx context.Context, record slog.Record) error {
@@ -53,7 +56,7 @@ func (h jobLogHandler) Handle(ctx context.Context, record slog.Record) error {
 	if record.Time.IsZero() {
 		record.Time = time.Now()
 	}
-	h.attempt.Log(record.Time, levelName(record.Level), withoutSecretTags(record.Message), fields)
+	h.write(record.Time, levelName(record.Level), withoutSecretTags(record.Message), fields)
 	return nil
 }
 

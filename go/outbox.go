@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
 	"baton.invalid/baton.git/go/internal/values"
 )
@@ -90,9 +91,7 @@ func (w *Workflow[In, Out]) StartTx(ctx context.Context, client *Client, tx Tx, 
 	if err != nil {
 		return nil, err
 	}
-	entryOptions := outboxOptions(request.ProtoReflect())
-	delete(entryOptions, "workflow")
-	ids, err := client.writeEntries(ctx, tx, outboxEntry{Kind: "run", Name: w.name, Input: string(values.Respell(text)), Options: entryOptions})
+	ids, err := client.writeEntries(ctx, tx, runEntry(request, text))
 	if err != nil {
 		return nil, err
 	}
@@ -166,6 +165,12 @@ func (r JobRequest) outboxEntry() outboxEntry {
 		entry.Input = `"` + base64.StdEncoding.EncodeToString(r.spec.Input) + `"`
 	}
 	return entry
+}
+
+func runEntry(request *batonpb.StartRunRequest, input []byte) outboxEntry {
+	options := outboxOptions(request.ProtoReflect())
+	delete(options, "workflow")
+	return outboxEntry{Kind: "run", Name: request.Workflow, Input: string(values.Respell(input)), Options: options}
 }
 
 // outboxOptions returns the fields that are set, under their names in REST. So a new option needs no code here. The package protojson would

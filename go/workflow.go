@@ -11,6 +11,7 @@ import (
 
 	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
+	"baton.invalid/baton.git/go/internal/testjob"
 	"baton.invalid/baton.git/go/internal/transport"
 	"baton.invalid/baton.git/go/internal/values"
 )
@@ -84,6 +85,9 @@ func (w *Workflow[In, Out]) Start(ctx context.Context, client *Client, input In,
 	request, text, err := w.request(input, options)
 	if err != nil {
 		return nil, err
+	}
+	if recorder := testjob.Of(ctx); recorder != nil {
+		return w.Run(client, recordSubmit(recorder, runEntry(request, text))), nil
 	}
 	followUps := newFollowUpCall(ctx)
 	defer followUps.end(&err)

@@ -48,7 +48,11 @@ const collect = durable({
 
 it("passes go test -race", { skip: lacksGo(), timeout: 15 * 60_000 }, async (t) => {
   const stage = aStage(t);
-  const variables = { ...(await aPlainServer(stage)), ...(await aTlsServer(stage)) };
+  const variables = {
+    ...(await aPlainServer(stage)),
+    ...(await aTlsServer(stage)),
+    COMMAND: `"${process.execPath}" --conditions=source "${GO_MODULE}/../packages/server/src/cli/baton.ts"`,
+  };
   const assignments = Object.entries(variables).map(
     ([name, value]) => `BATON_TEST_${name}=${value}`,
   );

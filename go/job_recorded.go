@@ -1,0 +1,20 @@
+package baton
+
+// The part of a job from the package batontest that needs this package's internals.
+
+import (
+	"baton.invalid/baton.git/go/internal/testjob"
+	"baton.invalid/baton.git/go/internal/values"
+)
+
+func init() {
+	testjob.Attach = func(info any, recorder *testjob.Recorder) { info.(*JobInfo).recorder = recorder }
+}
+
+// recordSubmit returns an id for the job or run, which exists nowhere.
+func recordSubmit(recorder *testjob.Recorder, entry outboxEntry) string {
+	recorder.Record(func(calls *testjob.Calls) {
+		calls.Submits = append(calls.Submits, testjob.Submit{Kind: entry.Kind, Name: entry.Name, Input: entry.Input, Options: entry.Options})
+	})
+	return values.RandomUUID()
+}
