@@ -1,12 +1,14 @@
 package baton
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"sync/atomic"
 
 	"google.golang.org/grpc"
 
+	"baton.invalid/baton.git/go/internal/telemetry"
 	"baton.invalid/baton.git/go/internal/transport"
 	"baton.invalid/baton.git/go/internal/values"
 )
@@ -43,6 +45,8 @@ type Config struct {
 	// GatewayHeaders returns the headers for a gateway with its own login. It is called for each call or connection, and must be safe for
 	// concurrent use. The default is BATON_GATEWAY_HEADERS.
 	GatewayHeaders func(context.Context) (map[string]string, error)
+	// Telemetry records the spans and metrics of this client and its workers. The default is none.
+	Telemetry Telemetry
 }
 
 // Client submits jobs, starts runs and emits events. It is safe for concurrent use, and a process needs only one.
@@ -58,16 +62,22 @@ type Client struct {
 	watchOpenings chan struct{}
 	// valueLimits are those that the server has named last, or its defaults.
 	valueLimits atomic.Pointer[values.Limits]
+	telemetry   Telemetry
 }
 
 // NewClient checks the configuration and returns a client. The client connects at its first call.
 func NewClient(config Config) (*Client, error) {
-	endpoint, err := transport.Resolve(transport.Options(config))
+	endpoint, err := transport.Resolve(transport.Options{
+		Address: config.Address, Namespace: config.Namespace, APIKey: config.APIKey, Token: config.Token,
+		TLS: config.TLS, CAFile: config.CAFile, CertFile: config.CertFile, KeyFile: config.KeyFile,
+		Proxy: config.Proxy, GatewayHeaders: config.GatewayHeaders,
+	})
 	if err != nil {
 		return nil, err
 	}
 	channel := endpoint.NewChannel()
 	client := &Client{endpoint: endpoint, channel: channel, repeating: channel.Repeating(transport.Safe), submits: submitQueue{channel: channel}}
+	client.telemetry = cmp.Or[Telemetry](config.Telemetry, telemetry.None{})
 	client.watchOpenings = make(chan struct{}, watchOpeningsMax)
 	client.valueLimits.Store(&values.Limits{PayloadBytesMax: values.PayloadBytesMaxDefault})
 	return client, nil

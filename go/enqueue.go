@@ -97,14 +97,16 @@ func (t *Task[In, Out]) Enqueue(ctx context.Context, client *Client, input In, o
 	if recorder := testjob.Of(ctx); recorder != nil {
 		return t.Job(client, recordSubmit(recorder, request.outboxEntry())), nil
 	}
+	requests := []JobRequest{request}
+	defer client.startSubmit(ctx, requests)(&err)
 	ctx, cancel := transport.Bounded(ctx)
 	defer cancel()
 	response, err := withSealing(ctx, client, "input", func(sealing values.Sealing) (*batonpb.SubmitResponse, error) {
-		spec, err := request.sealed(ctx, sealing)
+		spec, err := requests[0].sealed(ctx, sealing)
 		if err != nil {
 			return nil, err
 		}
-		return withDefinitions(ctx, client, []JobRequest{request}, func() (*batonpb.SubmitResponse, error) { return client.submit(ctx, spec) })
+		return withDefinitions(ctx, client, requests, func() (*batonpb.SubmitResponse, error) { return client.submit(ctx, spec) })
 	})
 	if err != nil {
 		return nil, err
@@ -151,6 +153,7 @@ func enqueueMany[Out any](ctx context.Context, client *Client, requests []JobReq
 		}
 		return handles, nil
 	}
+	defer client.startSubmit(ctx, requests)(&err)
 	ctx, cancel := transport.Bounded(ctx)
 	defer cancel()
 	responses, err := withSealing(ctx, client, "input", func(sealing values.Sealing) ([]*batonpb.SubmitResponse, error) {

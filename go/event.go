@@ -41,7 +41,7 @@ func (c *Client) Emit(ctx context.Context, event Event) (*EmittedEvent, error) {
 		return nil, err
 	}
 	// The id makes a repeat after a lost response harmless.
-	request := &batonpb.EmitRequest{Event: event.Name, Id: cmp.Or(event.ID, values.RandomUUID()), TraceParent: event.TraceParent}
+	request := &batonpb.EmitRequest{Event: event.Name, Id: cmp.Or(event.ID, values.RandomUUID()), TraceParent: cmp.Or(event.TraceParent, c.telemetry.TraceParent(ctx))}
 	if len(event.Tags) > 0 {
 		request.TagList = &batonpb.AppEventTags{Tags: event.Tags}
 	}

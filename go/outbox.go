@@ -3,6 +3,7 @@ package baton
 // The format of the entries is in "Outbox" in docs/protocol.md.
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/base64"
@@ -51,12 +52,14 @@ func SQLTx(tx *sql.Tx) Tx {
 //
 // If the outbox is in Baton's database, the handle's ID is that of the job, and you can wait for its result after the commit. With an outbox
 // in another database the job gets another id, so the handle's methods fail with [ErrJobNotFound]. The handle never has IsDuplicate.
-func (t *Task[In, Out]) EnqueueTx(ctx context.Context, client *Client, tx Tx, input In, options ...JobOption) (*JobHandle[Out], error) {
+func (t *Task[In, Out]) EnqueueTx(ctx context.Context, client *Client, tx Tx, input In, options ...JobOption) (_ *JobHandle[Out], err error) {
 	request := t.Request(input, options...).withoutGivenSecrets(ctx, client)
 	if request.err != nil {
 		return nil, request.err
 	}
-	ids, err := client.writeEntries(ctx, tx, request.outboxEntry())
+	requests := []JobRequest{request}
+	defer client.startSubmit(ctx, requests)(&err)
+	ids, err := client.writeEntries(ctx, tx, requests[0].outboxEntry())
 	if err != nil {
 		return nil, err
 	}
@@ -64,11 +67,12 @@ func (t *Task[In, Out]) EnqueueTx(ctx context.Context, client *Client, tx Tx, in
 }
 
 // EnqueueManyTx is [Task.EnqueueTx] for jobs of any tasks, in one statement. The server accepts or refuses each job by itself.
-func (c *Client) EnqueueManyTx(ctx context.Context, tx Tx, requests []JobRequest) ([]*JobHandle[json.RawMessage], error) {
+func (c *Client) EnqueueManyTx(ctx context.Context, tx Tx, requests []JobRequest) (_ []*JobHandle[json.RawMessage], err error) {
 	requests = allWithoutGivenSecrets(ctx, c, requests)
 	if err := checkRequests(requests); err != nil || len(requests) == 0 {
 		return nil, err
 	}
+	defer c.startSubmit(ctx, requests)(&err)
 	entries := make([]outboxEntry, len(requests))
 	for index, request := range requests {
 		entries[index] = request.outboxEntry()
@@ -82,7 +86,7 @@ func (c *Client) EnqueueManyTx(ctx context.Context, tx Tx, requests []JobRequest
 }
 
 // StartTx starts a run if and only if the transaction commits. Its handle is like that of [Task.EnqueueTx].
-func (w *Workflow[In, Out]) StartTx(ctx context.Context, client *Client, tx Tx, input In, options ...RunOption) (*RunHandle[Out], error) {
+func (w *Workflow[In, Out]) StartTx(ctx context.Context, client *Client, tx Tx, input In, options ...RunOption) (_ *RunHandle[Out], err error) {
 	// A workflow name that comes from a user could otherwise emit any event.
 	if w.name == eventEntryName {
 		return nil, fault.New(ErrInvalidArgument, "%q is not the name of a workflow; use EmitTx", w.name)
@@ -91,6 +95,7 @@ func (w *Workflow[In, Out]) StartTx(ctx context.Context, client *Client, tx Tx, 
 	if err != nil {
 		return nil, err
 	}
+	defer client.startRun(ctx, request)(&err)
 	ids, err := client.writeEntries(ctx, tx, runEntry(request, text))
 	if err != nil {
 		return nil, err
@@ -125,7 +130,7 @@ func (c *Client) EmitTx(ctx context.Context, tx Tx, event Event) error {
 	options := map[string]any{
 		"correlationId":  event.Name,
 		"idempotencyKey": nullIfEmpty(event.ID),
-		"traceParent":    nullIfEmpty(event.TraceParent),
+		"traceParent":    nullIfEmpty(cmp.Or(event.TraceParent, c.telemetry.TraceParent(ctx))),
 		"debounce":       map[string]any{"key": "order", "delayMs": 1},
 	}
 	if len(event.Tags) > 0 {

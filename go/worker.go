@@ -3,14 +3,17 @@ package baton
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"os"
 	"os/signal"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"baton.invalid/baton.git/go/internal/fault"
 	"baton.invalid/baton.git/go/internal/link"
+	"baton.invalid/baton.git/go/internal/telemetry"
 	"baton.invalid/baton.git/go/internal/transport"
 )
 
@@ -55,7 +58,7 @@ type WorkerOptions struct {
 // NoPrefetch is the value of [WorkerOptions.Prefetch] with which a job is leased only when a slot is free.
 const NoPrefetch = -1
 
-// Middleware runs around a handler, for tracing, metrics or error reports. It calls next, which returns the handler's error, and can
+// Middleware runs around a handler, for example for error reports. It calls next, which returns the handler's error, and can
 // change that error. It cannot turn an error into a success.
 type Middleware func(ctx context.Context, job *JobInfo, next func(context.Context) error) error
 
@@ -65,6 +68,8 @@ type Worker struct {
 	handlers   map[string]handler
 	middleware []Middleware
 	namespace  string
+	slots      int
+	telemetry  Telemetry
 	// channel is for stored values and checkpoints. It is the worker's own, so that closing the client cannot lose a result.
 	channel *transport.Channel
 	hasRun  atomic.Bool
@@ -91,6 +96,8 @@ func NewWorker(client *Client, options WorkerOptions, declarations ...Declaratio
 		handlers:   declared.handlers,
 		middleware: append([]Middleware(nil), options.Middleware...),
 		namespace:  client.endpoint.Namespace,
+		slots:      int(hello.Slots),
+		telemetry:  client.telemetry,
 		channel:    client.endpoint.NewChannel(),
 	}
 	worker.link = link.New(link.Config{
@@ -117,6 +124,11 @@ func (w *Worker) Run(ctx context.Context) error {
 		return fault.New(ErrInvalidArgument, "a worker runs only once; make another one with NewWorker")
 	}
 	defer w.channel.Close()
+	read := func() (int, bool) {
+		stats := w.Stats()
+		return stats.RunningCount, stats.IsConnected
+	}
+	defer w.telemetry.StartWorker(telemetry.Worker{Tasks: slices.Collect(maps.Keys(w.handlers)), Slots: w.slots, Read: read})()
 	return w.link.Run(ctx)
 }
 

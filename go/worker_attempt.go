@@ -37,18 +37,19 @@ var errSwallowed = errors.New("a middleware has returned nil, although the handl
 
 func (w *Worker) runAttempt(attempt *link.Attempt) {
 	e := execution{worker: w, attempt: attempt}
+	ctx, endSpan := w.telemetry.StartAttempt(attempt.Context(), attempt.Job)
 	var outcome *batonpb.Outcome
 	// Only a deferred call runs after runtime.Goexit, which t.Fatal calls, for example.
 	defer func() {
 		if outcome == nil {
 			outcome = e.crashed(recover())
 		}
-		e.finish(outcome)
+		endSpan(e.finish(outcome))
 	}()
-	outcome = e.run()
+	outcome = e.run(ctx)
 }
 
-func (e *execution) run() *batonpb.Outcome {
+func (e *execution) run(ctx context.Context) *batonpb.Outcome {
 	job := e.attempt.Job
 	handler, isKnown := e.worker.handlers[job.Task]
 	if !isKnown {
@@ -64,7 +65,7 @@ func (e *execution) run() *batonpb.Outcome {
 	}
 
 	e.stage = stageHandler
-	result, err := e.callHandler(call)
+	result, err := e.callHandler(ctx, call)
 	counts := e.attempt.Returned()
 	if err != nil {
 		e.isHandlerError = true
@@ -86,8 +87,8 @@ func (e *execution) run() *batonpb.Outcome {
 	return &batonpb.Outcome{Kind: "succeeded", Result: text}
 }
 
-func (e *execution) callHandler(call handlerCall) (any, error) {
-	handlerCtx := withGivenSecrets(e.attempt.Context(), e.worker.namespace, e.attempt.Job.Secrets)
+func (e *execution) callHandler(ctx context.Context, call handlerCall) (any, error) {
+	handlerCtx := withGivenSecrets(ctx, e.worker.namespace, e.attempt.Job.Secrets)
 	handlerCtx = withFollowUps(handlerCtx, e.attempt)
 	if len(e.worker.middleware) == 0 {
 		return call.run(handlerCtx)
@@ -143,7 +144,7 @@ func (e *execution) refusedInput(message, stack string) *batonpb.Outcome {
 }
 
 // finish stores the attempt's chunks and its result, and then reports the outcome.
-func (e *execution) finish(outcome *batonpb.Outcome) {
+func (e *execution) finish(outcome *batonpb.Outcome) (reported *batonpb.Outcome) {
 	if e.attempt.Returned() {
 		if refusal := e.attempt.CloseChunks(); refusal != nil && outcome.Kind == "succeeded" {
 			outcome, e.isHandlerError = e.failure("retry", string(refusal.Code), refusal.Message, ""), true
@@ -152,5 +153,5 @@ func (e *execution) finish(outcome *batonpb.Outcome) {
 			outcome = e.sealResult(outcome)
 		}
 	}
-	e.attempt.Finish(outcome, e.isHandlerError)
+	return e.attempt.Finish(outcome, e.isHandlerError)
 }

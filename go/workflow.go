@@ -94,6 +94,7 @@ func (w *Workflow[In, Out]) Start(ctx context.Context, client *Client, input In,
 	if err := followUps.keyRun(request, text); err != nil {
 		return nil, err
 	}
+	defer client.startRun(ctx, request)(&err)
 	ctx, cancel := transport.Bounded(ctx)
 	defer cancel()
 	response, err := withSealing(ctx, client, "input", func(sealing values.Sealing) (*batonpb.StartRunResponse, error) {

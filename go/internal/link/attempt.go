@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 
@@ -96,13 +97,15 @@ func (a *Attempt) Returned() bool {
 
 // Finish reports the outcome, and follows Returned. isHandlerError says that the outcome stands
 // for an error of the handler: after a stop, any such error means that the handler has stopped.
-func (a *Attempt) Finish(outcome *batonpb.Outcome, isHandlerError bool) {
+// Finish returns how the attempt has ended.
+func (a *Attempt) Finish(outcome *batonpb.Outcome, isHandlerError bool) *batonpb.Outcome {
 	l := a.link
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	switch {
 	case a.phase != attemptRunning:
-		return
+		stop := cmp.Or(a.stop, &Stop{ReasonLeaseLost, "the attempt has ended before its handler"})
+		return stop.outcome(stop.Message)
 	case a.voided != nil:
 		outcome = a.voided.outcome(a.voided.Message)
 	case isHandlerError && a.stopBeforeReturn != nil:
@@ -114,6 +117,7 @@ func (a *Attempt) Finish(outcome *batonpb.Outcome, isHandlerError bool) {
 	}
 	l.report(a, outcome)
 	l.startWaiting()
+	return outcome
 }
 
 // slots is how many slots the job takes.
