@@ -4,5 +4,7 @@
 // transaction, starts and signals runs of a [Workflow], and emits events. A [Worker] runs the jobs. Durable functions are written in
 // TypeScript or Python, and can call tasks that are written in Go.
 //
+// The package batontest tests handlers, batonotel records spans and metrics, and batonpb has the generated code of the gRPC API.
+//
 // The guide is docs/go.md in Baton's repository, and /docs/go on every server.
 package baton

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"regexp"
+	"sync"
 	"time"
 
 	"baton.invalid/baton.git/go/internal/fault"
@@ -20,7 +21,7 @@ const (
 // Job is what a handler gets: the input, and through [JobInfo] the facts and methods of the attempt.
 //
 // To test a handler without a server, get a job from the package batontest. A literal such as &baton.Job[Order]{Input: order} will do for a
-// handler that saves no checkpoint. Such a job drops its progress and chunks, and its logger is [slog.Default].
+// handler without checkpoints and transactions. Such a job drops its progress and chunks, and its logger is [slog.Default].
 type Job[In any] struct {
 	JobInfo
 	// Input has the values of the secrets that the caller has named.
@@ -56,6 +57,8 @@ type JobInfo struct {
 	attempt *link.Attempt
 	// recorder is set only in a job from the package batontest.
 	recorder *testjob.Recorder
+	// transactionNames has the transactions that run or have committed in this attempt. It is nil in a literal job.
+	transactionNames *sync.Map
 }
 
 func newJobInfo(worker *Worker, attempt *link.Attempt) JobInfo {
@@ -65,7 +68,7 @@ func newJobInfo(worker *Worker, attempt *link.Attempt) JobInfo {
 		FailureCount: int(job.FailureCount), MaxAttempts: int(job.MaxAttempts),
 		Namespace: worker.namespace, Task: job.Task, Queue: job.Queue, Priority: int(job.Priority), Tags: job.Tags,
 		CreatedAt: job.CreatedAt.AsTime(), RunID: job.GetRunId(), TraceParent: job.TraceParent, ContentType: job.InputContentType,
-		worker: worker, attempt: attempt,
+		worker: worker, attempt: attempt, transactionNames: new(sync.Map),
 	}
 }
 

@@ -3,12 +3,17 @@ package baton
 // The part of a job from the package batontest that needs this package's internals.
 
 import (
+	"sync"
+
 	"baton.invalid/baton.git/go/internal/testjob"
 	"baton.invalid/baton.git/go/internal/values"
 )
 
 func init() {
-	testjob.Attach = func(info any, recorder *testjob.Recorder) { info.(*JobInfo).recorder = recorder }
+	testjob.Attach = func(info any, recorder *testjob.Recorder) {
+		job := info.(*JobInfo)
+		job.recorder, job.transactionNames = recorder, new(sync.Map)
+	}
 }
 
 // recordSubmit returns an id for the job or run, which exists nowhere.

@@ -5,7 +5,6 @@ package baton
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -20,33 +19,6 @@ import (
 	"baton.invalid/baton.git/go/internal/fault"
 	"baton.invalid/baton.git/go/internal/values"
 )
-
-// Tx is an open transaction in your PostgreSQL database. Make one with [PgxTx] or [SQLTx].
-//
-// A method whose name ends in Tx calls no server. It writes an entry to the outbox in that database, and the entry takes effect if and only
-// if the transaction commits. The command "baton outbox install" creates the outbox; see docs/outbox.md.
-type Tx struct {
-	queryText func(ctx context.Context, statement string, argument string) (string, error)
-}
-
-// PgxTx wraps a pgx.Tx. The parameter needs a method Commit so that a pool, which would commit each entry at once, does not compile.
-func PgxTx[Row interface{ Scan(...any) error }](tx interface {
-	QueryRow(context.Context, string, ...any) Row
-	Commit(context.Context) error
-}) Tx {
-	return Tx{func(ctx context.Context, statement, argument string) (text string, err error) {
-		err = tx.QueryRow(ctx, statement, argument).Scan(&text)
-		return text, err
-	}}
-}
-
-// SQLTx wraps a transaction of database/sql, with any driver for PostgreSQL.
-func SQLTx(tx *sql.Tx) Tx {
-	return Tx{func(ctx context.Context, statement, argument string) (text string, err error) {
-		err = tx.QueryRowContext(ctx, statement, argument).Scan(&text)
-		return text, err
-	}}
-}
 
 // EnqueueTx enqueues a job if and only if the transaction commits.
 //

@@ -1,0 +1,54 @@
+package baton
+
+import (
+	"cmp"
+	"context"
+
+	"baton.invalid/baton.git/go/batonpb"
+	"baton.invalid/baton.git/go/internal/fault"
+	"baton.invalid/baton.git/go/internal/transport"
+	"baton.invalid/baton.git/go/internal/values"
+)
+
+// SignalKey sends a signal to the unfinished run that holds the key of [WithUniqueKey], and returns that run after the commit. It never
+// delivers the signal twice. If no unfinished run holds the key, it fails with [ErrRunNotFound]. See docs/messages.md.
+func (w *Workflow[In, Out]) SignalKey(ctx context.Context, client *Client, key string, signal Signal) (*RunHandle[Out], error) {
+	request, text, err := w.message(key, signal)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := transport.Bounded(ctx)
+	defer cancel()
+	response, err := withSealing(ctx, client, "payload", func(sealing values.Sealing) (*batonpb.SendMessageResponse, error) {
+		if request.Payload, err = values.Seal(ctx, text, sealing); err != nil {
+			return nil, err
+		}
+		return batonpb.NewRunServiceClient(client.channel.Repeating(transport.Idempotent)).Send(ctx, request)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return w.Run(client, response.RunId), nil
+}
+
+// SignalKeyTx is [Workflow.SignalKey] if and only if the transaction commits.
+func (w *Workflow[In, Out]) SignalKeyTx(ctx context.Context, client *Client, tx Tx, key string, signal Signal) error {
+	request, text, err := w.message(key, signal)
+	if err != nil {
+		return err
+	}
+	options := map[string]any{"name": request.Name, "id": request.Id, "to": map[string]any{"workflow": w.name, "key": key}}
+	_, err = client.writeEntries(ctx, tx, outboxEntry{Kind: "signal", Name: w.name + " " + key, Input: string(values.Respell(text)), Options: options})
+	return err
+}
+
+// message returns the request without its payload, and the user's JSON of that payload.
+func (w *Workflow[In, Out]) message(key string, signal Signal) (*batonpb.SendMessageRequest, []byte, error) {
+	if key == "" || signal.Name == "" {
+		return nil, nil, fault.New(ErrInvalidArgument, "a signal to a key needs a key and a name, got %q and %q", key, signal.Name)
+	}
+	text, err := encodePayload("payload", signal.Payload)
+	// The id makes a repeat after a lost response harmless.
+	id := cmp.Or(signal.ID, values.RandomUUID())
+	return &batonpb.SendMessageRequest{To: &batonpb.RunAddress{Workflow: w.name, Key: key}, Name: signal.Name, Id: id}, text, err
+}
