@@ -58,7 +58,6 @@ type everything struct {
 	Address      netip.Addr
 	IP           net.IP
 	ID           int64 `json:"id,string" jsonschema:"minimum=1"`
-	Dash         bool  `json:"-,"`
 	Counts       map[int]uint64
 	Children     []everything
 	Any          any

@@ -78,7 +78,7 @@ func hasWritingMethod(kind reflect.Type) bool {
 func isError(kind reflect.Type) bool { return kind.Implements(reflect.TypeFor[error]()) }
 
 func errorLoss(kind reflect.Type) error {
-	return fmt.Errorf("JSON would drop the text of an error of the type %v; use a string", kind)
+	return fmt.Errorf("JSON would drop the text of an error; use a string in place of %v", kind)
 }
 
 // addFields follows the rules of encoding/json, except that two fields with one name are a loss instead of a contest.
