@@ -9,8 +9,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/internal/testjob"
 	"baton.invalid/baton.git/go/internal/transport"
 	"baton.invalid/baton.git/go/internal/values"
 )
@@ -19,7 +20,7 @@ import (
 type JobRequest struct {
 	task *taskSettings
 	// spec has the user's JSON or bytes as its input, and is never changed.
-	spec *gen.JobSpec
+	spec *batonpb.JobSpec
 	err  error
 }
 
@@ -47,9 +48,9 @@ func encodeJobInput(input any, contentType string) ([]byte, error) {
 		// A caller that has given up may refill its buffer while the job is still being sent.
 		return bytes.Clone(data), values.RefuseSecrets("input", data)
 	}
-	text, err := values.Marshal(input)
+	text, err := values.Marshal("input", input)
 	if err != nil {
-		return nil, fault.New(ErrInvalidArgument, "cannot encode the input as JSON: %w", err)
+		return nil, fault.New(ErrInvalidArgument, "cannot encode %w", err)
 	}
 	return values.WithReferences(text)
 }
@@ -62,7 +63,7 @@ func (r JobRequest) check() error {
 }
 
 // sealed returns the message for a server.
-func (r JobRequest) sealed(ctx context.Context, sealing values.Sealing) (*gen.JobSpec, error) {
+func (r JobRequest) sealed(ctx context.Context, sealing values.Sealing) (*batonpb.JobSpec, error) {
 	seal := values.SealBytes
 	if values.IsJSON(r.spec.InputContentType) {
 		seal, sealing.NamesSecrets = values.Seal, true
@@ -93,14 +94,19 @@ func (t *Task[In, Out]) Enqueue(ctx context.Context, client *Client, input In, o
 	if request.err != nil {
 		return nil, request.err
 	}
+	if recorder := testjob.Of(ctx); recorder != nil {
+		return t.Job(client, recordSubmit(recorder, request.outboxEntry())), nil
+	}
+	requests := []JobRequest{request}
+	defer client.startSubmit(ctx, requests)(&err)
 	ctx, cancel := transport.Bounded(ctx)
 	defer cancel()
-	response, err := withSealing(ctx, client, "input", func(sealing values.Sealing) (*gen.SubmitResponse, error) {
-		spec, err := request.sealed(ctx, sealing)
+	response, err := withSealing(ctx, client, "input", func(sealing values.Sealing) (*batonpb.SubmitResponse, error) {
+		spec, err := requests[0].sealed(ctx, sealing)
 		if err != nil {
 			return nil, err
 		}
-		return withDefinitions(ctx, client, []JobRequest{request}, func() (*gen.SubmitResponse, error) { return client.submit(ctx, spec) })
+		return withDefinitions(ctx, client, requests, func() (*batonpb.SubmitResponse, error) { return client.submit(ctx, spec) })
 	})
 	if err != nil {
 		return nil, err
@@ -140,10 +146,18 @@ func enqueueMany[Out any](ctx context.Context, client *Client, requests []JobReq
 	if err := checkRequests(requests); err != nil || len(requests) == 0 {
 		return nil, err
 	}
+	handles := make([]*JobHandle[Out], len(requests))
+	if recorder := testjob.Of(ctx); recorder != nil {
+		for index, request := range requests {
+			handles[index] = &JobHandle[Out]{ID: recordSubmit(recorder, request.outboxEntry()), client: client}
+		}
+		return handles, nil
+	}
+	defer client.startSubmit(ctx, requests)(&err)
 	ctx, cancel := transport.Bounded(ctx)
 	defer cancel()
-	responses, err := withSealing(ctx, client, "input", func(sealing values.Sealing) ([]*gen.SubmitResponse, error) {
-		bulk := &gen.SubmitManyRequest{ReportRefused: proto.Bool(true)}
+	responses, err := withSealing(ctx, client, "input", func(sealing values.Sealing) ([]*batonpb.SubmitResponse, error) {
+		bulk := &batonpb.SubmitManyRequest{ReportRefused: proto.Bool(true)}
 		for index, request := range requests {
 			spec, err := request.sealed(ctx, sealing)
 			if errors.Is(err, ErrPayloadTooLarge) || errors.Is(err, fault.OpaqueValue) {
@@ -153,12 +167,11 @@ func enqueueMany[Out any](ctx context.Context, client *Client, requests []JobReq
 			}
 			bulk.Jobs = append(bulk.Jobs, spec)
 		}
-		return withDefinitions(ctx, client, requests, func() ([]*gen.SubmitResponse, error) { return client.submitBulk(ctx, bulk) })
+		return withDefinitions(ctx, client, requests, func() ([]*batonpb.SubmitResponse, error) { return client.submitBulk(ctx, bulk) })
 	})
 	if err != nil {
 		return nil, err
 	}
-	handles := make([]*JobHandle[Out], len(responses))
 	for index, response := range responses {
 		handles[index] = newJobHandle[Out](client, response)
 	}
@@ -174,9 +187,9 @@ func checkRequests(requests []JobRequest) error {
 	return nil
 }
 
-func (c *Client) submitBulk(ctx context.Context, bulk *gen.SubmitManyRequest) ([]*gen.SubmitResponse, error) {
-	send := func(ctx context.Context) (*gen.SubmitManyResponse, error) {
-		return gen.NewJobServiceClient(c.channel).SubmitMany(ctx, bulk)
+func (c *Client) submitBulk(ctx context.Context, bulk *batonpb.SubmitManyRequest) ([]*batonpb.SubmitResponse, error) {
+	send := func(ctx context.Context) (*batonpb.SubmitManyResponse, error) {
+		return batonpb.NewJobServiceClient(c.channel).SubmitMany(ctx, bulk)
 	}
 	response, err := submitOnce(ctx, send, c.recoverJobs)
 	if err != nil {
@@ -223,9 +236,8 @@ func withDefinitions[Response any](ctx context.Context, c *Client, requests []Jo
 	return submit()
 }
 
-func (c *Client) putTask(ctx context.Context, definition *gen.TaskDefinition) error {
-	// The method is named here, because generating its service would bring all administrative messages into every program.
-	if err := c.repeating.Invoke(ctx, "/baton.v1.TaskService/Put", definition, &gen.TaskDefinition{}); err != nil {
+func (c *Client) putTask(ctx context.Context, definition *batonpb.TaskDefinition) error {
+	if _, err := batonpb.NewTaskServiceClient(c.repeating).Put(ctx, definition); err != nil {
 		reason := *fault.Of(err)
 		reason.Message = "the server does not know the task " + definition.Name + ", and this client cannot define it: " + reason.Message
 		return &reason

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"regexp"
+	"sync"
 	"time"
 
 	"baton.invalid/baton.git/go/internal/fault"
 	"baton.invalid/baton.git/go/internal/link"
+	"baton.invalid/baton.git/go/internal/testjob"
 	"baton.invalid/baton.git/go/internal/values"
 )
 
@@ -18,8 +20,8 @@ const (
 
 // Job is what a handler gets: the input, and through [JobInfo] the facts and methods of the attempt.
 //
-// To test a handler without a server, call it with a literal such as &baton.Job[Order]{Input: order}. The methods of such a job check their
-// arguments and store nothing, and its logger is [slog.Default].
+// To test a handler without a server, get a job from the package batontest. A literal such as &baton.Job[Order]{Input: order} will do for a
+// handler without checkpoints and transactions. Such a job drops its progress and chunks, and its logger is [slog.Default].
 type Job[In any] struct {
 	JobInfo
 	// Input has the values of the secrets that the caller has named.
@@ -53,6 +55,10 @@ type JobInfo struct {
 	// Both are nil in a job that a test has made.
 	worker  *Worker
 	attempt *link.Attempt
+	// recorder is set only in a job from the package batontest.
+	recorder *testjob.Recorder
+	// transactionNames has the transactions that run or have committed in this attempt. It is nil in a literal job.
+	transactionNames *sync.Map
 }
 
 func newJobInfo(worker *Worker, attempt *link.Attempt) JobInfo {
@@ -62,7 +68,7 @@ func newJobInfo(worker *Worker, attempt *link.Attempt) JobInfo {
 		FailureCount: int(job.FailureCount), MaxAttempts: int(job.MaxAttempts),
 		Namespace: worker.namespace, Task: job.Task, Queue: job.Queue, Priority: int(job.Priority), Tags: job.Tags,
 		CreatedAt: job.CreatedAt.AsTime(), RunID: job.GetRunId(), TraceParent: job.TraceParent, ContentType: job.InputContentType,
-		worker: worker, attempt: attempt,
+		worker: worker, attempt: attempt, transactionNames: new(sync.Map),
 	}
 }
 
@@ -72,6 +78,8 @@ func (j *JobInfo) Progress(value any) error {
 	text, err := encodeBounded("progress", value, progressBytesMax)
 	if err == nil && j.attempt != nil {
 		j.attempt.Progress(values.Escape(text))
+	} else if err == nil && j.recorder != nil {
+		j.recorder.Record(func(calls *testjob.Calls) { calls.Progress = append(calls.Progress, string(text)) })
 	}
 	return err
 }
@@ -95,6 +103,9 @@ func (j *JobInfo) WriteChunk(ctx context.Context, stream string, value any) erro
 	text, err := encodeBounded("chunk", value, chunkBytesMax)
 	if !streamName.MatchString(stream) {
 		err = fault.New(ErrInvalidArgument, "the name of a stream must be 1 to 128 letters, digits or _ - . : / and begin with a letter or digit, got %q", stream)
+	}
+	if err == nil && j.recorder != nil {
+		j.recorder.Record(func(calls *testjob.Calls) { calls.Chunks[stream] = append(calls.Chunks[stream], string(text)) })
 	}
 	if j.attempt == nil {
 		return err

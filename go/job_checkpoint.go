@@ -5,9 +5,10 @@ import (
 	"context"
 	"errors"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 	"baton.invalid/baton.git/go/internal/redact"
+	"baton.invalid/baton.git/go/internal/testjob"
 	"baton.invalid/baton.git/go/internal/transport"
 	"baton.invalid/baton.git/go/internal/values"
 )
@@ -21,8 +22,14 @@ const checkpointBytesMax = 64 << 10
 // error matches [ErrStopLeaseLost].
 func (j *JobInfo) SaveCheckpoint(ctx context.Context, value any) error {
 	text, err := encodeBounded("checkpoint", value, checkpointBytesMax)
-	if err != nil || j.attempt == nil {
+	switch {
+	case err != nil:
 		return err
+	case j.recorder != nil:
+		j.recorder.Record(func(calls *testjob.Calls) { calls.Checkpoints = append(calls.Checkpoints, string(text)) })
+		return nil
+	case j.attempt == nil:
+		return fault.New(ErrInvalidArgument, "a literal Job cannot save a checkpoint; make the job with batontest.NewJob")
 	}
 	job := j.attempt.Job
 	// To redact it would let the next attempt continue from another value than the saved one.
@@ -31,8 +38,8 @@ func (j *JobInfo) SaveCheckpoint(ctx context.Context, value any) error {
 	}
 	j.Heartbeat()
 	// The server ignores a save that arrives after one with a higher number.
-	request := &gen.SaveJobCheckpointRequest{JobId: job.JobId, Attempt: job.Attempt, Sequence: j.attempt.NextCheckpoint(), Checkpoint: values.Escape(text)}
-	return j.callForCheckpoint(ctx, func(ctx context.Context, workers gen.WorkerServiceClient) error {
+	request := &batonpb.SaveJobCheckpointRequest{JobId: job.JobId, Attempt: job.Attempt, Sequence: j.attempt.NextCheckpoint(), Checkpoint: values.Escape(text)}
+	return j.callForCheckpoint(ctx, func(ctx context.Context, workers batonpb.WorkerServiceClient) error {
 		_, err := workers.SaveJobCheckpoint(ctx, request)
 		return err
 	})
@@ -41,13 +48,17 @@ func (j *JobInfo) SaveCheckpoint(ctx context.Context, value any) error {
 // LoadCheckpoint decodes the job's latest checkpoint into target, which is a pointer. If no attempt has saved one, it returns false and
 // leaves the target as it is. It waits during an outage like [JobInfo.SaveCheckpoint].
 func (j *JobInfo) LoadCheckpoint(ctx context.Context, target any) (bool, error) {
+	if j.recorder != nil && j.recorder.Checkpoint() != nil {
+		err := decodeCheckpoint(j.recorder.Checkpoint(), target)
+		return err == nil, err
+	}
 	if j.attempt == nil {
 		return false, nil
 	}
 	job := j.attempt.Job
-	var response *gen.LoadJobCheckpointResponse
-	err := j.callForCheckpoint(ctx, func(ctx context.Context, workers gen.WorkerServiceClient) (err error) {
-		response, err = workers.LoadJobCheckpoint(ctx, &gen.LoadJobCheckpointRequest{JobId: job.JobId, Attempt: job.Attempt})
+	var response *batonpb.LoadJobCheckpointResponse
+	err := j.callForCheckpoint(ctx, func(ctx context.Context, workers batonpb.WorkerServiceClient) (err error) {
+		response, err = workers.LoadJobCheckpoint(ctx, &batonpb.LoadJobCheckpointRequest{JobId: job.JobId, Attempt: job.Attempt})
 		return err
 	})
 	if err != nil || response.Checkpoint == nil {
@@ -57,8 +68,8 @@ func (j *JobInfo) LoadCheckpoint(ctx context.Context, target any) (bool, error) 
 	if err != nil {
 		return false, err
 	}
-	if err := values.Unmarshal(text, target); err != nil {
-		return false, fault.New(ErrInvalidArgument, "the checkpoint does not fit the type %T: %w", target, err)
+	if err := decodeCheckpoint(text, target); err != nil {
+		return false, err
 	}
 	if response.KeySuffix != nil {
 		j.attempt.KeySuffix.Store(*response.KeySuffix)
@@ -66,11 +77,18 @@ func (j *JobInfo) LoadCheckpoint(ctx context.Context, target any) (bool, error) 
 	return true, nil
 }
 
-func (j *JobInfo) callForCheckpoint(ctx context.Context, call func(context.Context, gen.WorkerServiceClient) error) error {
+func decodeCheckpoint(text []byte, target any) error {
+	if err := values.Unmarshal("checkpoint", text, target); err != nil {
+		return fault.New(ErrInvalidArgument, "the checkpoint does not fit the type %T: %w", target, err)
+	}
+	return nil
+}
+
+func (j *JobInfo) callForCheckpoint(ctx context.Context, call func(context.Context, batonpb.WorkerServiceClient) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(j.attempt.Lifetime(), func() { cancel(ErrStopLeaseLost) })()
-	workers := gen.NewWorkerServiceClient(j.worker.channel.Repeating(transport.Safe))
+	workers := batonpb.NewWorkerServiceClient(j.worker.channel.Repeating(transport.Safe))
 	isFinal := func(err error) bool { return !transport.IsTransient(err) && !errors.Is(err, ErrDeadlineExceeded) }
 	err := whileAttemptLasts(ctx, isFinal, func(ctx context.Context) error { return call(ctx, workers) })
 	if errors.Is(err, Code("stale_lease")) {

@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/link"
 	"baton.invalid/baton.git/go/internal/redact"
 )
@@ -84,12 +84,39 @@ func CancelJob(err error) error {
 	return &controlError{kind: "cancelled", code: "cancelled", message: "the handler has cancelled the job", cause: err}
 }
 
-func (e *execution) outcomeOfError(err error) *gen.Outcome {
-	control, isControl := errors.AsType[*controlError](err)
-	if !isControl {
-		control = &controlError{kind: "retry", code: "Error"}
+// IsFatal reports whether err is from [Fatal]. Like the worker, the predicates follow wrapped errors, and go by the outermost decision.
+func IsFatal(err error) bool { return controlOf(err).kind == "failed" }
+
+// IsRetryAfter reports whether err is from [RetryAfter].
+func IsRetryAfter(err error) bool { return controlOf(err).code == "RetryAfter" }
+
+// IsSnooze reports whether err is from [Snooze] or [RateLimited], and so is no failure.
+func IsSnooze(err error) bool { return controlOf(err).kind == "snoozed" }
+
+// IsRateLimited reports whether err is from [RateLimited].
+func IsRateLimited(err error) bool { return controlOf(err).closesLimits }
+
+// IsCancelJob reports whether err is from [CancelJob].
+func IsCancelJob(err error) bool { return controlOf(err).kind == "cancelled" }
+
+// DelayOf returns the delay of an error from [RetryAfter], [Snooze] or [RateLimited], and 0 for any other.
+func DelayOf(err error) time.Duration {
+	if delay := controlOf(err).delay; delay != nil {
+		return *delay
 	}
-	outcome := &gen.Outcome{Kind: control.kind}
+	return 0
+}
+
+func controlOf(err error) *controlError {
+	if control, isControl := errors.AsType[*controlError](err); isControl {
+		return control
+	}
+	return &controlError{kind: "retry", code: "Error"}
+}
+
+func (e *execution) outcomeOfError(err error) *batonpb.Outcome {
+	control := controlOf(err)
+	outcome := &batonpb.Outcome{Kind: control.kind}
 	if control.kind != "snoozed" {
 		code, message := control.code, err.Error()
 		if own := codeOfError(err); own != "" && control.kind != "cancelled" {
@@ -120,12 +147,12 @@ func codeOfError(err error) Code {
 }
 
 // failure returns an outcome with an error. The worker's own log gets that error too, so it has no secrets.
-func (e *execution) failure(kind, code, message, stack string) *gen.Outcome {
+func (e *execution) failure(kind, code, message, stack string) *batonpb.Outcome {
 	redactor := redact.New(e.attempt.Job.Secrets)
 	clean := func(text string) string {
 		return redactor.Message(withoutSecretTags(text[:min(len(text), describedBytesMax)]))
 	}
-	return &gen.Outcome{Kind: kind, Error: link.NewJobError(clean(code), clean(message), clean(stack))}
+	return &batonpb.Outcome{Kind: kind, Error: link.NewJobError(clean(code), clean(message), clean(stack))}
 }
 
 var secretTag = regexp.MustCompile(`(\$\{secret\.[^{}#\s]+)#[\da-f]{32}\}`)

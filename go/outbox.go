@@ -3,8 +3,8 @@ package baton
 // The format of the entries is in "Outbox" in docs/protocol.md.
 
 import (
+	"cmp"
 	"context"
-	"database/sql"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -15,47 +15,23 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
 	"baton.invalid/baton.git/go/internal/values"
 )
-
-// Tx is an open transaction in your PostgreSQL database. Make one with [PgxTx] or [SQLTx].
-//
-// A method whose name ends in Tx calls no server. It writes an entry to the outbox in that database, and the entry takes effect if and only
-// if the transaction commits. The command "baton outbox install" creates the outbox; see docs/outbox.md.
-type Tx struct {
-	queryText func(ctx context.Context, statement string, argument string) (string, error)
-}
-
-// PgxTx wraps a pgx.Tx. The parameter needs a method Commit so that a pool, which would commit each entry at once, does not compile.
-func PgxTx[Row interface{ Scan(...any) error }](tx interface {
-	QueryRow(context.Context, string, ...any) Row
-	Commit(context.Context) error
-}) Tx {
-	return Tx{func(ctx context.Context, statement, argument string) (text string, err error) {
-		err = tx.QueryRow(ctx, statement, argument).Scan(&text)
-		return text, err
-	}}
-}
-
-// SQLTx wraps a transaction of database/sql, with any driver for PostgreSQL.
-func SQLTx(tx *sql.Tx) Tx {
-	return Tx{func(ctx context.Context, statement, argument string) (text string, err error) {
-		err = tx.QueryRowContext(ctx, statement, argument).Scan(&text)
-		return text, err
-	}}
-}
 
 // EnqueueTx enqueues a job if and only if the transaction commits.
 //
 // If the outbox is in Baton's database, the handle's ID is that of the job, and you can wait for its result after the commit. With an outbox
 // in another database the job gets another id, so the handle's methods fail with [ErrJobNotFound]. The handle never has IsDuplicate.
-func (t *Task[In, Out]) EnqueueTx(ctx context.Context, client *Client, tx Tx, input In, options ...JobOption) (*JobHandle[Out], error) {
+func (t *Task[In, Out]) EnqueueTx(ctx context.Context, client *Client, tx Tx, input In, options ...JobOption) (_ *JobHandle[Out], err error) {
 	request := t.Request(input, options...).withoutGivenSecrets(ctx, client)
 	if request.err != nil {
 		return nil, request.err
 	}
-	ids, err := client.writeEntries(ctx, tx, request.outboxEntry())
+	requests := []JobRequest{request}
+	defer client.startSubmit(ctx, requests)(&err)
+	ids, err := client.writeEntries(ctx, tx, requests[0].outboxEntry())
 	if err != nil {
 		return nil, err
 	}
@@ -63,11 +39,12 @@ func (t *Task[In, Out]) EnqueueTx(ctx context.Context, client *Client, tx Tx, in
 }
 
 // EnqueueManyTx is [Task.EnqueueTx] for jobs of any tasks, in one statement. The server accepts or refuses each job by itself.
-func (c *Client) EnqueueManyTx(ctx context.Context, tx Tx, requests []JobRequest) ([]*JobHandle[json.RawMessage], error) {
+func (c *Client) EnqueueManyTx(ctx context.Context, tx Tx, requests []JobRequest) (_ []*JobHandle[json.RawMessage], err error) {
 	requests = allWithoutGivenSecrets(ctx, c, requests)
 	if err := checkRequests(requests); err != nil || len(requests) == 0 {
 		return nil, err
 	}
+	defer c.startSubmit(ctx, requests)(&err)
 	entries := make([]outboxEntry, len(requests))
 	for index, request := range requests {
 		entries[index] = request.outboxEntry()
@@ -81,7 +58,7 @@ func (c *Client) EnqueueManyTx(ctx context.Context, tx Tx, requests []JobRequest
 }
 
 // StartTx starts a run if and only if the transaction commits. Its handle is like that of [Task.EnqueueTx].
-func (w *Workflow[In, Out]) StartTx(ctx context.Context, client *Client, tx Tx, input In, options ...RunOption) (*RunHandle[Out], error) {
+func (w *Workflow[In, Out]) StartTx(ctx context.Context, client *Client, tx Tx, input In, options ...RunOption) (_ *RunHandle[Out], err error) {
 	// A workflow name that comes from a user could otherwise emit any event.
 	if w.name == eventEntryName {
 		return nil, fault.New(ErrInvalidArgument, "%q is not the name of a workflow; use EmitTx", w.name)
@@ -90,9 +67,8 @@ func (w *Workflow[In, Out]) StartTx(ctx context.Context, client *Client, tx Tx, 
 	if err != nil {
 		return nil, err
 	}
-	entryOptions := outboxOptions(request.ProtoReflect())
-	delete(entryOptions, "workflow")
-	ids, err := client.writeEntries(ctx, tx, outboxEntry{Kind: "run", Name: w.name, Input: string(values.Respell(text)), Options: entryOptions})
+	defer client.startRun(ctx, request)(&err)
+	ids, err := client.writeEntries(ctx, tx, runEntry(request, text))
 	if err != nil {
 		return nil, err
 	}
@@ -126,9 +102,11 @@ func (c *Client) EmitTx(ctx context.Context, tx Tx, event Event) error {
 	options := map[string]any{
 		"correlationId":  event.Name,
 		"idempotencyKey": nullIfEmpty(event.ID),
-		"tags":           event.Tags,
-		"traceParent":    nullIfEmpty(event.TraceParent),
+		"traceParent":    nullIfEmpty(cmp.Or(event.TraceParent, c.telemetry.TraceParent(ctx))),
 		"debounce":       map[string]any{"key": "order", "delayMs": 1},
+	}
+	if len(event.Tags) > 0 {
+		options["tags"] = event.Tags
 	}
 	_, err = c.writeEntries(ctx, tx, outboxEntry{Kind: "run", Name: eventEntryName, Input: string(values.Respell(text)), Options: options})
 	return err
@@ -164,6 +142,12 @@ func (r JobRequest) outboxEntry() outboxEntry {
 		entry.Input = `"` + base64.StdEncoding.EncodeToString(r.spec.Input) + `"`
 	}
 	return entry
+}
+
+func runEntry(request *batonpb.StartRunRequest, input []byte) outboxEntry {
+	options := outboxOptions(request.ProtoReflect())
+	delete(options, "workflow")
+	return outboxEntry{Kind: "run", Name: request.Workflow, Input: string(values.Respell(input)), Options: options}
 }
 
 // outboxOptions returns the fields that are set, under their names in REST. So a new option needs no code here. The package protojson would
@@ -216,7 +200,7 @@ func (c *Client) writeEntries(ctx context.Context, tx Tx, entries ...outboxEntry
 	for index := range entries {
 		entries[index].Namespace = c.endpoint.Namespace
 	}
-	argument, err := values.Marshal(entries)
+	argument, err := values.Marshal("entries", entries)
 	if err != nil {
 		return nil, fault.New(ErrInvalidArgument, "cannot write the outbox entry: %w", err)
 	}

@@ -2,11 +2,12 @@ package baton
 
 import (
 	"cmp"
+	"reflect"
 
 	"google.golang.org/protobuf/proto"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 	"baton.invalid/baton.git/go/internal/values"
 )
 
@@ -20,7 +21,7 @@ type Task[In, Out any] struct {
 
 // taskSettings is the part of a task that does not depend on its types. It never changes after NewTask.
 type taskSettings struct {
-	definition *gen.TaskDefinition
+	definition *batonpb.TaskDefinition
 	// isReference is true for the result of TaskNamed, whose definition has only a name and must never reach a server.
 	isReference bool
 	// err is the first mistake in the options. NewTask initialises variables, so the first use of the task reports it.
@@ -31,13 +32,22 @@ type taskSettings struct {
 //
 // A worker sends the definition to the server when it connects. If a client enqueues the task before any worker has done so, the client
 // sends the definition. An invalid name or option is reported then.
+//
+// The definition has a JSON Schema of In, by which the server refuses a job that lacks a field or has a value of the wrong kind. A field is
+// optional if it is a pointer or an interface, or has the tag option omitempty or omitzero.
 func NewTask[In, Out any](name string, options ...TaskOption) *Task[In, Out] {
 	builder := taskBuilder{
-		taskSettings: taskSettings{definition: &gen.TaskDefinition{Name: name}},
-		shared:       jobOptions{spec: &gen.JobSpec{MaxAttempts: proto.Int32(taskMaxAttemptsDefault)}},
+		taskSettings: taskSettings{definition: &batonpb.TaskDefinition{Name: name}},
+		shared:       jobOptions{spec: &batonpb.JobSpec{MaxAttempts: proto.Int32(taskMaxAttemptsDefault)}},
 	}
 	for _, option := range options {
 		option.applyToTask(&builder)
+	}
+	if builder.definition.InputSchema == nil && builder.err == nil {
+		var err error
+		if builder.definition.InputSchema, err = values.Schema(reflect.TypeFor[In]()); err != nil {
+			builder.err = fault.New(ErrInvalidArgument, "cannot derive the input schema of task %q; pass WithInputSchema: %w", name, err)
+		}
 	}
 	return &Task[In, Out]{builder.finish()}
 }
@@ -45,7 +55,7 @@ func NewTask[In, Out any](name string, options ...TaskOption) *Task[In, Out] {
 // TaskNamed refers to a task that is defined elsewhere, such as in a TypeScript or Python worker. Unlike with [NewTask], a client never
 // defines the task, so a misspelt name fails with [ErrTaskNotFound].
 func TaskNamed[In, Out any](name string) *Task[In, Out] {
-	return &Task[In, Out]{taskSettings{definition: &gen.TaskDefinition{Name: name}, isReference: true}}
+	return &Task[In, Out]{taskSettings{definition: &batonpb.TaskDefinition{Name: name}, isReference: true}}
 }
 
 // Name returns the name of the task.
@@ -87,11 +97,11 @@ func WithDescription(description string) TaskOption {
 	return taskOption(func(b *taskBuilder) { b.definition.Description = description })
 }
 
-// WithInputSchema gives a task a JSON Schema, as a value that encodes to one, such as a json.RawMessage. The server then refuses jobs whose
-// input violates the schema, from callers in any language.
+// WithInputSchema replaces the JSON Schema that [NewTask] derives from the input's type. It takes a value that encodes to a schema, such as
+// a json.RawMessage. With the schema {}, the server accepts any input.
 func WithInputSchema(schema any) TaskOption {
 	return taskOption(func(b *taskBuilder) {
-		text, err := values.Marshal(schema)
+		text, err := values.Marshal("schema", schema)
 		if err != nil {
 			b.err = fault.New(ErrInvalidArgument, "the input schema of task %q is not JSON: %w", b.definition.Name, err)
 		}

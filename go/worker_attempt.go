@@ -12,7 +12,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/link"
 	"baton.invalid/baton.git/go/internal/values"
 )
@@ -37,18 +37,19 @@ var errSwallowed = errors.New("a middleware has returned nil, although the handl
 
 func (w *Worker) runAttempt(attempt *link.Attempt) {
 	e := execution{worker: w, attempt: attempt}
-	var outcome *gen.Outcome
+	ctx, endSpan := w.telemetry.StartAttempt(attempt.Context(), attempt.Job)
+	var outcome *batonpb.Outcome
 	// Only a deferred call runs after runtime.Goexit, which t.Fatal calls, for example.
 	defer func() {
 		if outcome == nil {
 			outcome = e.crashed(recover())
 		}
-		e.finish(outcome)
+		endSpan(e.finish(outcome))
 	}()
-	outcome = e.run()
+	outcome = e.run(ctx)
 }
 
-func (e *execution) run() *gen.Outcome {
+func (e *execution) run(ctx context.Context) *batonpb.Outcome {
 	job := e.attempt.Job
 	handler, isKnown := e.worker.handlers[job.Task]
 	if !isKnown {
@@ -64,18 +65,18 @@ func (e *execution) run() *gen.Outcome {
 	}
 
 	e.stage = stageHandler
-	result, err := e.callHandler(call)
+	result, err := e.callHandler(ctx, call)
 	counts := e.attempt.Returned()
 	if err != nil {
 		e.isHandlerError = true
 		return e.outcomeOfError(err)
 	}
 	if !counts {
-		return &gen.Outcome{}
+		return &batonpb.Outcome{}
 	}
 
 	e.stage = stageResult
-	text, err := values.Marshal(result)
+	text, err := values.Marshal("result", result)
 	if err == nil {
 		err = values.RefuseSecrets("result", text)
 	}
@@ -83,11 +84,11 @@ func (e *execution) run() *gen.Outcome {
 		// The next attempt would repeat the work, and return the same.
 		return e.failure("failed", string(ErrInvalidResult), "the result cannot be encoded: "+err.Error(), "")
 	}
-	return &gen.Outcome{Kind: "succeeded", Result: text}
+	return &batonpb.Outcome{Kind: "succeeded", Result: text}
 }
 
-func (e *execution) callHandler(call handlerCall) (any, error) {
-	handlerCtx := withGivenSecrets(e.attempt.Context(), e.worker.namespace, e.attempt.Job.Secrets)
+func (e *execution) callHandler(ctx context.Context, call handlerCall) (any, error) {
+	handlerCtx := withGivenSecrets(ctx, e.worker.namespace, e.attempt.Job.Secrets)
 	handlerCtx = withFollowUps(handlerCtx, e.attempt)
 	if len(e.worker.middleware) == 0 {
 		return call.run(handlerCtx)
@@ -109,7 +110,7 @@ func (e *execution) callHandler(call handlerCall) (any, error) {
 }
 
 // crashed gets the value of a panic, or nil after runtime.Goexit. The stack of either is still there.
-func (e *execution) crashed(value any) *gen.Outcome {
+func (e *execution) crashed(value any) *batonpb.Outcome {
 	message, stack := "the goroutine has ended without a result, as by runtime.Goexit", string(debug.Stack())
 	if value != nil {
 		message = "panic: " + describePanic(value)
@@ -136,14 +137,14 @@ func describePanic(value any) (text string) {
 }
 
 // refusedInput says that no handler has seen the job, so a server may give it to a worker of another version.
-func (e *execution) refusedInput(message, stack string) *gen.Outcome {
+func (e *execution) refusedInput(message, stack string) *batonpb.Outcome {
 	outcome := e.failure("failed", string(ErrInvalidInput), fmt.Sprintf("the input of task %q is invalid: %s", e.attempt.Job.Task, message), stack)
 	outcome.IsUnstarted = proto.Bool(true)
 	return outcome
 }
 
 // finish stores the attempt's chunks and its result, and then reports the outcome.
-func (e *execution) finish(outcome *gen.Outcome) {
+func (e *execution) finish(outcome *batonpb.Outcome) (reported *batonpb.Outcome) {
 	if e.attempt.Returned() {
 		if refusal := e.attempt.CloseChunks(); refusal != nil && outcome.Kind == "succeeded" {
 			outcome, e.isHandlerError = e.failure("retry", string(refusal.Code), refusal.Message, ""), true
@@ -152,5 +153,5 @@ func (e *execution) finish(outcome *gen.Outcome) {
 			outcome = e.sealResult(outcome)
 		}
 	}
-	e.attempt.Finish(outcome, e.isHandlerError)
+	return e.attempt.Finish(outcome, e.isHandlerError)
 }

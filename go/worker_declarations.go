@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"reflect"
 	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 	"baton.invalid/baton.git/go/internal/values"
 )
 
@@ -25,10 +26,10 @@ type Declaration struct{ addTo func(*declarations) error }
 
 // declarations are those of one worker.
 type declarations struct {
-	tasks         []*gen.TaskDefinition
+	tasks         []*batonpb.TaskDefinition
 	handlers      map[string]handler
-	schedules     []*gen.ScheduleSpec
-	subscriptions []*gen.AppSubscriptionSpec
+	schedules     []*batonpb.ScheduleSpec
+	subscriptions []*batonpb.AppSubscriptionSpec
 }
 
 // handler is the code of one task, without its types.
@@ -66,9 +67,13 @@ func Handle[In, Out any](task *Task[In, Out], run func(ctx context.Context, job 
 		if strings.HasPrefix(task.Name(), failureHookPrefix) {
 			return fault.New(ErrInvalidArgument, "the task %q has the name of a failure hook; declare it with HandleFailure", task.Name())
 		}
+		// Otherwise each job would fail, and for its result only after the handler has had its effect.
+		if err := cmp.Or(values.CheckReadable("input", reflect.TypeFor[In]()), values.CheckWritable("result", reflect.TypeFor[Out]())); err != nil {
+			return fault.New(ErrInvalidArgument, "cannot handle the task %q: %w", task.Name(), err)
+		}
 		return declared.addTask(task.settings, options, func(info JobInfo, input []byte) (handlerCall, error) {
 			job := &Job[In]{JobInfo: info}
-			err := decodeInput(input, info.ContentType, &job.Input)
+			err := decodeInput(input, info.ContentType, &job.Input, job.warnOfAbsence)
 			return handlerCall{&job.JobInfo, func(ctx context.Context) (any, error) { return run(ctx, job) }}, err
 		})
 	}}
@@ -108,7 +113,8 @@ func HandleFailure[In, Out any](task *Task[In, Out], run func(ctx context.Contex
 			return fault.New(ErrInvalidArgument, "HandleFailure needs a task and a function, got nil")
 		}
 		described := append([]TaskOption{WithDescription("The failure hook of " + task.Name() + ".")}, options...)
-		hook := NewTask[In, any](failureHookPrefix+task.Name(), described...)
+		// The hook has no schema, because it also gets the inputs that the task has refused.
+		hook := NewTask[any, any](failureHookPrefix+task.Name(), described...)
 		return declared.addTask(hook.settings, nil, func(info JobInfo, input []byte) (handlerCall, error) {
 			dead := info.attempt.Job.Failure
 			if dead == nil {
@@ -139,7 +145,7 @@ func Subscribe[In, Out any](task *Task[In, Out], subscription Subscription) Decl
 		if task == nil {
 			return fault.New(ErrInvalidArgument, "Subscribe needs a task, got nil")
 		}
-		spec := &gen.AppSubscriptionSpec{Event: subscription.Event, Task: proto.String(task.Name())}
+		spec := &batonpb.AppSubscriptionSpec{Event: subscription.Event, Task: proto.String(task.Name())}
 		if subscription.Filter != "" {
 			spec.Filter = &subscription.Filter
 		}
@@ -153,7 +159,7 @@ func Subscribe[In, Out any](task *Task[In, Out], subscription Subscription) Decl
 
 // encodeTemplate encodes the input of a schedule or a subscription, which is never stored by reference.
 func encodeTemplate(owner string, input any) ([]byte, error) {
-	text, err := values.Marshal(input)
+	text, err := values.Marshal("input", input)
 	if err != nil {
 		return nil, fault.New(ErrInvalidArgument, "the input of the %s is not JSON: %w", owner, err)
 	}

@@ -10,8 +10,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
-	"baton.invalid/baton.git/go/internal/gen"
 	"baton.invalid/baton.git/go/internal/redact"
 	"baton.invalid/baton.git/go/internal/transport"
 	"baton.invalid/baton.git/go/internal/values"
@@ -21,11 +21,11 @@ import (
 const outageRetry = time.Second
 
 func (w *Worker) valueStore(jobID string) values.Store {
-	return values.Store{Client: gen.NewValueServiceClient(w.channel.Repeating(transport.Safe)), JobID: jobID}
+	return values.Store{Client: batonpb.NewValueServiceClient(w.channel.Repeating(transport.Safe)), JobID: jobID}
 }
 
 // openInput returns the user's input, or else the outcome of an attempt that cannot read it.
-func (e *execution) openInput() (input []byte, unreadable *gen.Outcome) {
+func (e *execution) openInput() (input []byte, unreadable *batonpb.Outcome) {
 	job, ctx := e.attempt.Job, e.attempt.Context()
 	if !values.HasMarker(job.Input) {
 		return job.Input, nil
@@ -53,9 +53,13 @@ func (e *execution) openInput() (input []byte, unreadable *gen.Outcome) {
 	return nil, unreadable
 }
 
-func decodeInput[In any](text []byte, contentType string, input *In) error {
+// decodeInput passes a missing or null value to onAbsence instead of failing. A worker cannot tell such an input from that of a job which
+// was stored before the type had the field, and that job must still run.
+func decodeInput[In any](text []byte, contentType string, input *In, onAbsence func(error)) error {
 	if values.IsJSON(contentType) {
-		if err := values.Unmarshal(text, input); err != nil {
+		if err := values.Unmarshal("input", text, input); errors.Is(err, values.ErrAbsent) {
+			onAbsence(err)
+		} else if err != nil {
 			return err
 		}
 	} else if data, isBytes := any(input).(*[]byte); isBytes {
@@ -73,6 +77,13 @@ func decodeInput[In any](text []byte, contentType string, input *In) error {
 	return nil
 }
 
+func (j *JobInfo) warnOfAbsence(err error) {
+	const message = "the handler gets a zero value that is not in the input"
+	problem := redact.New(j.attempt.Job.Secrets).Message(err.Error())
+	j.Logger().Warn(message, "problem", problem)
+	j.attempt.Warn(message, "problem", problem)
+}
+
 // decodeDeadInput survives a panic in UnmarshalJSON or Validate. That panic may be why the job has died, and must not end its hook too.
 func decodeDeadInput[In any](text []byte, contentType string) (input In, err error) {
 	defer func() {
@@ -81,14 +92,14 @@ func decodeDeadInput[In any](text []byte, contentType string) (input In, err err
 		}
 	}()
 	var decoded In
-	if err := decodeInput(text, contentType, &decoded); err != nil {
+	if err := decodeInput(text, contentType, &decoded, func(error) {}); err != nil {
 		return input, err
 	}
 	return decoded, nil
 }
 
 // sealResult turns the user's JSON in an outcome into a payload, and uploads what is too large for a message.
-func (e *execution) sealResult(outcome *gen.Outcome) *gen.Outcome {
+func (e *execution) sealResult(outcome *batonpb.Outcome) *batonpb.Outcome {
 	job, welcome, text := e.attempt.Job, e.attempt.Welcome(), outcome.Result
 	limits := values.Limits{
 		PayloadBytesMax: int(welcome.PayloadBytesMax),

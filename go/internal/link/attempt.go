@@ -1,10 +1,11 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 
-	"baton.invalid/baton.git/go/internal/gen"
+	"baton.invalid/baton.git/go/batonpb"
 )
 
 type attemptPhase int
@@ -23,7 +24,7 @@ const (
 // once the attempt has ended.
 type Attempt struct {
 	// Job must not be changed.
-	Job *gen.LeasedJob
+	Job *batonpb.LeasedJob
 	// KeySuffix is a string that ends the keys of follow-up jobs, once the handler has loaded the checkpoint of an earlier attempt.
 	KeySuffix atomic.Value
 
@@ -96,13 +97,15 @@ func (a *Attempt) Returned() bool {
 
 // Finish reports the outcome, and follows Returned. isHandlerError says that the outcome stands
 // for an error of the handler: after a stop, any such error means that the handler has stopped.
-func (a *Attempt) Finish(outcome *gen.Outcome, isHandlerError bool) {
+// Finish returns how the attempt has ended.
+func (a *Attempt) Finish(outcome *batonpb.Outcome, isHandlerError bool) *batonpb.Outcome {
 	l := a.link
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	switch {
 	case a.phase != attemptRunning:
-		return
+		stop := cmp.Or(a.stop, &Stop{ReasonLeaseLost, "the attempt has ended before its handler"})
+		return stop.outcome(stop.Message)
 	case a.voided != nil:
 		outcome = a.voided.outcome(a.voided.Message)
 	case isHandlerError && a.stopBeforeReturn != nil:
@@ -114,6 +117,7 @@ func (a *Attempt) Finish(outcome *gen.Outcome, isHandlerError bool) {
 	}
 	l.report(a, outcome)
 	l.startWaiting()
+	return outcome
 }
 
 // slots is how many slots the job takes.
