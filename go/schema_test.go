@@ -82,19 +82,16 @@ func TestADerivedSchemaAcceptsAllThatItsTypeWrites(t *testing.T) {
 		noError(t, submit(s, baton.TaskNamed[any, any]("everything"), input).Wait(s.ctx))
 	}
 
-	wantJSON(t, strings.Contains(s.wholeLog(), "zero value"), "false")
 	_, err = baton.TaskNamed[any, any]("everything").Enqueue(s.ctx, s.client, refundInput{})
 	wantError(t, err, baton.ErrInvalidInput, "named")
 }
 
-func TestAJobFromBeforeTheSchemaRunsWithAWarning(t *testing.T) {
+func TestAJobFromBeforeTheSchemaDoesNotRunWithAZero(t *testing.T) {
 	s := newWorkerSite(t)
 	job := submit(s, baton.NewTask[any, refundInput]("refund"), any(map[string]any{"Order": "a", "tags": nil}))
 
 	s.start(baton.WorkerOptions{}, baton.Handle(baton.NewTask[refundInput, refundInput]("refund"), echoInput))
 
-	wantJSON(t, resultOf(s, job).Order, `"a"`)
-	for _, log := range []string{s.wholeLog(), fmt.Sprint(s.get("/jobs/" + job.ID + "/logs"))} {
-		wantJSON(t, strings.Contains(log, "input.cents is missing"), "true")
-	}
+	_, err := job.Result(s.ctx)
+	wantJSON(t, strings.Contains(fmt.Sprint(err), "input.cents is missing"), "true")
 }

@@ -73,7 +73,7 @@ func Handle[In, Out any](task *Task[In, Out], run func(ctx context.Context, job 
 		}
 		return declared.addTask(task.settings, options, func(info JobInfo, input []byte) (handlerCall, error) {
 			job := &Job[In]{JobInfo: info}
-			err := decodeInput(input, info.ContentType, &job.Input, job.warnOfAbsence)
+			err := decodeInput(input, info.ContentType, &job.Input)
 			return handlerCall{&job.JobInfo, func(ctx context.Context) (any, error) { return run(ctx, job) }}, err
 		})
 	}}

@@ -53,13 +53,9 @@ func (e *execution) openInput() (input []byte, unreadable *batonpb.Outcome) {
 	return nil, unreadable
 }
 
-// decodeInput passes a missing or null value to onAbsence instead of failing. A worker cannot tell such an input from that of a job which
-// was stored before the type had the field, and that job must still run.
-func decodeInput[In any](text []byte, contentType string, input *In, onAbsence func(error)) error {
+func decodeInput[In any](text []byte, contentType string, input *In) error {
 	if values.IsJSON(contentType) {
-		if err := values.Unmarshal("input", text, input); errors.Is(err, values.ErrAbsent) {
-			onAbsence(err)
-		} else if err != nil {
+		if err := values.Unmarshal("input", text, input); err != nil {
 			return err
 		}
 	} else if data, isBytes := any(input).(*[]byte); isBytes {
@@ -77,13 +73,6 @@ func decodeInput[In any](text []byte, contentType string, input *In, onAbsence f
 	return nil
 }
 
-func (j *JobInfo) warnOfAbsence(err error) {
-	const message = "the handler gets a zero value that is not in the input"
-	problem := redact.New(j.attempt.Job.Secrets).Message(err.Error())
-	j.Logger().Warn(message, "problem", problem)
-	j.attempt.Warn(message, "problem", problem)
-}
-
 // decodeDeadInput survives a panic in UnmarshalJSON or Validate. That panic may be why the job has died, and must not end its hook too.
 func decodeDeadInput[In any](text []byte, contentType string) (input In, err error) {
 	defer func() {
@@ -92,7 +81,7 @@ func decodeDeadInput[In any](text []byte, contentType string) (input In, err err
 		}
 	}()
 	var decoded In
-	if err := decodeInput(text, contentType, &decoded, func(error) {}); err != nil {
+	if err := decodeInput(text, contentType, &decoded); err != nil {
 		return input, err
 	}
 	return decoded, nil

@@ -3,7 +3,6 @@ package values
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -12,9 +11,7 @@ import (
 	"unicode/utf8"
 )
 
-// ErrAbsent matches the error for a value that is missing or null, although its Go type has no way to say so. [Unmarshal] returns it only
-// if nothing else is wrong, and has then decoded the rest.
-var ErrAbsent = errors.New("if it is optional, use a pointer or the tag option omitzero")
+const ifOptional = "if it is optional, use a pointer or the tag option omitzero"
 
 // Unmarshal is the SDK's only reader of values. It differs from json.Unmarshal in these ways:
 //
@@ -50,7 +47,7 @@ func Unmarshal(field string, text []byte, target any) error {
 		}
 		return fmt.Errorf("%s: %w", field, err)
 	}
-	return r.absence
+	return nil
 }
 
 func decode(text []byte, target any) error {
@@ -63,16 +60,14 @@ func decode(text []byte, target any) error {
 type reader struct {
 	cursor
 	decodesLeaves bool
-	// absence is the first error with ErrAbsent.
-	absence error
 }
 
 func (r *reader) review(kind reflect.Type) error {
 	next := r.peek()
 	if next == 'n' {
 		r.take()
-		if r.absence == nil && !holdsNull(kind) {
-			r.absence = r.errorf(" is null, which a %v cannot hold; %w", kind, ErrAbsent)
+		if !holdsNull(kind) {
+			return r.errorf(" is null, which a %v cannot hold; %s", kind, ifOptional)
 		}
 		return nil
 	}
@@ -158,8 +153,8 @@ func (r *reader) reviewStruct(s *shape) error {
 		}
 	}
 	for index, member := range s.members {
-		if r.absence == nil && given[index] == nil && !member.isOptional {
-			r.absence = r.errorf(".%s is missing; %w", member.name, ErrAbsent)
+		if given[index] == nil && !member.isOptional {
+			return r.errorf(".%s is missing; %s", member.name, ifOptional)
 		}
 	}
 	return nil
