@@ -1,8 +1,6 @@
 /** Users' data is never control data: JSON with Baton's markers arrives unchanged by every route, in all languages. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
 import { createHmac, randomUUID } from "node:crypto";
-import { once } from "node:events";
 import { it } from "node:test";
 
 import { durable, OUTBOX_SQL, task } from "@baton/sdk";
@@ -16,6 +14,7 @@ import { aSite } from "../../packages/server/test/values/a-site.ts";
 import { buildGoProgram, lacksGo } from "../go-environment.ts";
 import { lacksPython, pythonEnvironment } from "../python-environment.ts";
 import { markedObjects } from "./marked-json.ts";
+import { startOtherWorker } from "./other-worker.ts";
 
 const skip = lacksPython();
 const python = skip === false ? pythonEnvironment() : "";
@@ -76,21 +75,9 @@ async function someRoutes(cleanup: ReturnType<typeof testCleanup>, codec: string
   const options = { ...(codec !== undefined && { codec }) };
   const client = connect(options);
   await work({ ...options, tasks: [echo], workflows: FUNCTIONS });
-  const startWorker = async (program: string, ...words: string[]) => {
-    const worker = spawn(program, [...words, databaseUrl(site.connection)], {
-      cwd: import.meta.dirname,
-      env: {
-        BATON_ADDRESS: address,
-        BATON_URL: url,
-        BATON_CODEC_KEYS: codec,
-      },
-      stdio: ["pipe", "pipe", "inherit"],
-    });
-    const exited = once(worker, "exit");
-    cleanup.after(() => worker.stdin.end() && exited);
-    await Promise.race([once(worker.stdout, "data"), exited]);
-    assert.equal(worker.exitCode, null);
-  };
+  const env = { BATON_ADDRESS: address, BATON_URL: url, BATON_CODEC_KEYS: codec };
+  const startWorker = (program: string, ...words: string[]) =>
+    startOtherWorker(cleanup, [program, ...words, databaseUrl(site.connection)], env);
   const hasGo = goSkipOf(codec) === false;
   await Promise.all([startWorker(python, "markers_worker.py"), hasGo && startWorker(go)]);
   await client.secrets.set("key", KEY, { tasks: [] });

@@ -127,7 +127,9 @@ class Marking:
         for own, key in list(pairs if is_named or len(value) == len(plain) else ()):
             if key in plain:
                 inner = self._inner(options, lambda node: _member(node, key))  # noqa: B023
-                where = f"{place}.{key}" if is_named else f"{place}[]"
+                # The keys of a dictionary without types serve as fields, so a refusal names them.
+                is_field = is_named or all(one["type"] == "any" for one in inner)
+                where = f"{place}.{key}" if is_field else f"{place}[]"
                 plain[key] = self._visit(value[own], plain[key], inner, types, (*path, key), where)
 
     def _visit_record(
