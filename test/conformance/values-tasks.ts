@@ -31,7 +31,7 @@ function boxOf({ integer, float, decimal, data, text, time, count, note }: Spell
   return {
     ...{ decimal, items, counts: Object.fromEntries(items.map((one) => [`k${one}`, one])) },
     integer: Number.isSafeInteger(Number(integer)) ? Number(integer) : BigInt(integer),
-    float: Buffer.from(float, "hex").readDoubleBE(),
+    float: Buffer.from(float, "hex").readDoubleBE() as number | bigint,
     data: Buffer.from(data, "hex").toString("base64"),
     text: Buffer.from(text, "hex").toString(),
     time: new Date(Number(time)).toISOString(),

@@ -38,7 +38,7 @@ export function fingerprintOf(given: string): string {
 }
 
 /** Each upload or encryption of one value gives another text, but the same fingerprint. */
-export function comparable(given: string): string {
+function comparable(given: string): string {
   // The fingerprints that releases before 0.4 have stored are of data without that tilde.
   const payload = given.includes(NOTE_NAME)
     ? withoutHints(given.replaceAll(/(?<=[{,]"\$batonq)~(?=~*":)/g, ""))
