@@ -4,11 +4,12 @@ import json
 import re
 from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
+from decimal import Decimal
 from typing import Annotated, Any
 from zoneinfo import ZoneInfo
 
 import pytest
-from pydantic import BaseModel, BeforeValidator
+from pydantic import Base64UrlBytes, BaseModel, BeforeValidator, SecretBytes
 
 from batonq import BatonError, current_job, durable, task
 from batonq.functions.results import result_type
@@ -44,7 +45,7 @@ class File:
     data: bytes
 
 
-@pytest.mark.parametrize("kind", [Upload, Binary, Text, Hex, File])
+@pytest.mark.parametrize("kind", [Upload, Binary, File])
 @pytest.mark.parametrize(("data", "base64"), [(b"PAID", "UEFJRA=="), (JPEG, JPEG_BASE64)])
 def test_bytes_in_a_class_are_standard_base64_and_come_back(kind, data, base64):
     value, shape = kind(data=data), shape_of(kind)
@@ -53,6 +54,37 @@ def test_bytes_in_a_class_are_standard_base64_and_come_back(kind, data, base64):
 
     assert input["value"]["data"] == json.loads(result)["data"] == base64
     assert read(kind, input) == shape.read("result", result) == value
+
+
+class Token(BaseModel):
+    data: Base64UrlBytes
+
+
+class Hidden(BaseModel):
+    data: SecretBytes
+
+
+@pytest.mark.parametrize(
+    ("value", "text"),
+    [(Text(data=b"PAID"), "PAID"), (Hex(data=b"\xff"), "ff"), (Token(data=b"_9j_"), "_9j_")],
+)
+def test_bytes_keep_a_form_that_their_class_has_chosen(value, text):
+    result = shape_of(type(value)).encode_result(value, is_exact=False)
+
+    assert json.loads(result) == {"data": text}
+
+
+def test_secret_bytes_do_not_take_base64_for_text():
+    with pytest.raises(BatonError, match=r"data: cannot tell"):
+        shape_of(Hidden).read("input", b'{"data":"UEFJRA=="}')
+
+
+def test_a_decimal_refuses_a_number_that_it_would_round():
+    shape = shape_of(dict[str, Decimal])
+
+    assert shape.read("input", b'{"a":0.30000000000000004}')["a"] == Decimal("0.30000000000000004")
+    with pytest.raises(BatonError, match=r"input.a: .* as a string"):
+        shape.read("input", b'{"a":12345678901234567.89}')
 
 
 def test_bytes_as_a_parameter_are_standard_base64():

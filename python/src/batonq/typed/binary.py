@@ -12,22 +12,25 @@ BASE64_CONFIG = 'ser_json_bytes="base64" and val_json_bytes="base64"'
 
 
 class NeedsMark(str):
-    """Base64 that its class would read as text or hex, unless a mark says that it is bytes."""
+    """Base64 that its class would read as text, unless a mark says that it is bytes."""
 
 
 def with_base64(value: object, plain: Any, *, can_mark: bool) -> Any:
-    """Changes `plain`, which Pydantic has made of the value. A user's serializer keeps its form.
+    """Changes `plain`, which Pydantic has made of the value. A form that the user chose stays.
 
     Unless `can_mark`, it raises `ValueError` for bytes that their own class would misread.
     """
     box = [plain]
-    for leaf in leaves(value, box, type(value).__name__, {}):
-        if type(leaf.value) not in (bytes, bytearray) or not isinstance(leaf.json, str):
+    for leaf in leaves(value, box, type(value).__name__, {"ser_json_bytes": "base64"}):
+        is_bytes = type(leaf.value) in (bytes, bytearray) and isinstance(leaf.json, str)
+        if not is_bytes or not leaf.value or _has_own_form(leaf):
             continue
         standard = b64encode(leaf.value).decode()
         if leaf.json == urlsafe_b64encode(leaf.value).decode():
-            leaf.holder[leaf.key] = standard
-        elif _is_text_or_hex(leaf):
+            # In a class with another config, only a serializer writes Base64.
+            if leaf.config.get("ser_json_bytes") == "base64":
+                leaf.holder[leaf.key] = standard
+        elif leaf.json.encode(errors="surrogatepass") == leaf.value:
             if not can_mark:
                 raise ValueError(
                     f"the bytes of {leaf.path} would not be written as Base64; "
@@ -37,7 +40,7 @@ def with_base64(value: object, plain: Any, *, can_mark: bool) -> Any:
     return box[0]
 
 
-def _is_text_or_hex(leaf: Leaf) -> bool:
-    if leaf.config.get("ser_json_bytes") == "hex":
-        return bool(leaf.json == leaf.value.hex())
-    return bool(leaf.json.encode(errors="surrogatepass") == leaf.value)
+def _has_own_form(leaf: Leaf) -> bool:
+    """A class that asks for text or hex would misread Base64 that has lost its mark in a template."""
+    forms = {leaf.config.get("ser_json_bytes"), leaf.config.get("val_json_bytes")}
+    return not forms.isdisjoint(("utf8", "hex"))

@@ -19,6 +19,7 @@ from .leaves import Leaf, leaves
 _BASE64 = re.compile(r"[A-Za-z0-9+/]+={0,2}")
 # 2**53, above which a float cannot keep every integer, has 16 digits.
 _LARGE_INTEGER = re.compile(rb"(?<![\d.])\d{16}")
+_LONG_NUMBER = re.compile(rb"-?\d[\d.]{16,}(?:[eE][-+]?\d+)?")
 _NANOSECONDS = re.compile(rb":\d\d\.\d{6}0*[1-9]")
 
 
@@ -32,14 +33,16 @@ def may_misread(kinds: Set[str], text: bytes) -> bool:
         "bytes" in kinds
         or "timedelta" in kinds
         or ("float" in kinds and _LARGE_INTEGER.search(text))
+        or ("decimal" in kinds and _LONG_NUMBER.search(text))
         or ("datetime" in kinds and _NANOSECONDS.search(text))
     )
 
 
 def check_reading(name: str, value: object, text: bytes, config: Mapping[str, Any]) -> None:
     """Raises `Misread` unless the value is what the sender of this JSON must have meant."""
+    rounded = _rounded_numbers(text)
     for leaf in leaves(value, [read_marked(text)], name, config):
-        if problem := _problem_of(leaf):
+        if problem := _problem_of(leaf, rounded):
             raise Misread(f"invalid_{name}", f"{leaf.path}: {problem}")
         # A refusal would hit nearly every `time.Now()` of Go.
         if isinstance(leaf.value, datetime) and _NANOSECONDS.search(ascii(leaf.json).encode()):
@@ -49,8 +52,19 @@ def check_reading(name: str, value: object, text: bytes, config: Mapping[str, An
             )
 
 
-def _problem_of(leaf: Leaf) -> str | None:
+def _rounded_numbers(text: bytes) -> set[float]:
+    """What Pydantic makes of the fractions that have too many digits for a float."""
+    words = [word.decode() for word in _LONG_NUMBER.findall(text) if word.count(b".") == 1]
+    return {float(word) for word in words if Decimal(repr(float(word))) != Decimal(word)}
+
+
+def _problem_of(leaf: Leaf, rounded: Set[float]) -> str | None:
     given = leaf.json
+    if isinstance(leaf.value, Decimal) and type(given) is float and given in rounded:
+        return "this number has too many digits to be read exactly; send it as a string"
+    if hasattr(leaf.value, "get_secret_value"):
+        secret = leaf.value.get_secret_value()
+        leaf = leaf._replace(value=secret, among=(secret,))
     if type(leaf.value) is bytes and type(given) is str and _is_base64_read_as_text(leaf):
         return (
             "cannot tell whether this string is Base64 or text; give its class the config "
