@@ -245,8 +245,9 @@ async function changedInput(
   const stored = program.isFunction === true ? await repairedRunRead(tx, childId) : undefined;
   const { firstGeneration = 1, firstInput } = stored?.state.function ?? {};
   const hasContinued = stored !== undefined && stored.generation > firstGeneration;
-  if (fingerprintOf(input) === (hasContinued ? firstInput : fingerprintOf(child.input)))
-    return undefined;
+  const before = hasContinued ? firstInput : fingerprintOf(child.input);
+  // A child that has continued as new before schema 0300 has not kept its first input. A failure would leave no way to finish it.
+  if (before === undefined || before === fingerprintOf(input)) return undefined;
   // `continueAsNew` has replaced the child's input. With its parent's input, it would repeat the effects of its earlier generations, and
   // without it, it would finish the work for the old input.
   return hasContinued

@@ -116,8 +116,9 @@ export const FUNCTION_DECIDER: Decider = {
     // The run ends, and may leave effects that are neither kept nor undone. Only the history shows them.
     if (run.closing !== undefined)
       listUnresolved(run, stored ?? (await recordListForDecider(tx, row.id)));
-    if (run.anew?.input !== undefined && row.parent_id !== null)
-      run.own.firstInput ??= fingerprintOf(await runInput(tx, row));
+    const isFirst = row.generation === (run.own.firstGeneration ?? 1);
+    if (run.anew?.input !== undefined && row.parent_id !== null && isFirst)
+      run.own.firstInput = fingerprintOf(await runInput(tx, row));
     await writeAtOnce(tx, row, run);
     // `continueAsNew` has replaced the input, from which the keys of `cancelOn` and `signalOn` are computed. Without new subscriptions,
     // events for the old input would cancel or signal the run, and those for the new one would miss it.
