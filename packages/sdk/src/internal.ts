@@ -61,7 +61,7 @@ export {
   parsedBytesOf,
 } from "./base/memory/parsed-bytes.ts";
 export { JsonScanner } from "./values/json-scanner.ts";
-export { readValue } from "./values/large-integers.ts";
+export { readValue, stringifyValue } from "./values/large-integers.ts";
 export {
   copyOf,
   escapeFields,

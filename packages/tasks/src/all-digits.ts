@@ -1,6 +1,6 @@
 /** Numbers that a double would change, for tasks that pass JSON on. `JSON.stringify` writes them as they were read. */
 import type { TaskContext } from "@baton/sdk";
-import { readValue } from "@baton/sdk/internal";
+import { readValue, stringifyValue } from "@baton/sdk/internal";
 
 declare global {
   /** Access to source text, in Node since 21. */
@@ -42,7 +42,7 @@ export function exactInput(ctx: TaskContext, value: unknown, ...path: readonly s
   if (exact === undefined) return value;
   // Another handler may call the task with its own context and a different input.
   const rounded: unknown = JSON.parse(JSON.stringify(exact));
-  return JSON.stringify(rounded) === JSON.stringify(value) ? exact : value;
+  return JSON.stringify(rounded) === stringifyValue(value) ? exact : value;
 }
 
 export type ReadJson = (text: string) => unknown;

@@ -1,6 +1,7 @@
 import { STATUS_CODES } from "node:http";
 
 import { task, type TaskContext } from "@baton/sdk";
+import { stringifyValue } from "@baton/sdk/internal";
 import { z } from "zod";
 
 import { exactInput, PASSES_ALL_DIGITS, resultReader, type ReadJson } from "./all-digits.ts";
@@ -249,7 +250,7 @@ function requestBody(request: Input, ctx: TaskContext): Buffer | undefined {
   if (bodyBase64 !== undefined) return Buffer.from(bodyBase64, "base64");
   if (body === undefined) return undefined;
   return Buffer.from(
-    typeof body === "string" ? body : JSON.stringify(exactInput(ctx, body, "body")),
+    typeof body === "string" ? body : stringifyValue(exactInput(ctx, body, "body")),
   );
 }
 

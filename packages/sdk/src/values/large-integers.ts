@@ -21,6 +21,9 @@ const MANY_DIGITS = /\d{16}/;
 const LONG_INTEGER = /(?:^|[:,[])\s*(-?\d{16,})(?![\d.eE])/g;
 const INTEGER = /^-?\d{16,}$/;
 
+/** The search for a `bigint` in a large result takes longer than its parsing, and most processes never read one. */
+let hasReadBigInt = false;
+
 /** @throws BatonError invalid_argument */
 export function checkLargeIntegers(given: unknown): void {
   if (given === undefined || given === "bigint" || given === "round") return;
@@ -31,6 +34,7 @@ export function checkLargeIntegers(given: unknown): void {
 /** @throws SyntaxError, BatonError malformed_json */
 export function readValue(json: string, largeIntegers?: LargeIntegers): unknown {
   if (!mayHaveBigInt(json, largeIntegers)) return JSON.parse(json);
+  hasReadBigInt = true;
   const [bytes, mark] = [bytesOf(json), newMark()];
   let [marked, done] = ["", 0];
   const scanner = new JsonScanner(Infinity, (word, end) => {
@@ -101,7 +105,7 @@ export function clientReader(
   return {
     parseJson: parseJson ?? ((text) => readValue(text, largeIntegers)),
     exact: (name, value) => {
-      const problem = hasChosen ? undefined : problemIn(name, value, owner);
+      const problem = hasChosen || !hasReadBigInt ? undefined : problemIn(name, value, owner);
       if (problem !== undefined) throw new BatonError("invalid_result", problem);
       return value;
     },

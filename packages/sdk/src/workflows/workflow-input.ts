@@ -4,7 +4,7 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { BatonError } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { isDeepStrictEqual } from "../base/runtime.ts";
-import { invalidInput, jsonSchemaOf, validate } from "../base/schema.ts";
+import { invalidInput, jsonSchemaOf, validate, type Validation } from "../base/schema.ts";
 import { warn } from "../base/template-check.ts";
 import type { Task } from "../jobs/task.ts";
 import { integerProblem, readValue } from "../values/large-integers.ts";
@@ -43,15 +43,21 @@ export async function validatedInput(
   input: string,
   functionTask?: Pick<Task, "largeIntegers">,
 ): Promise<string> {
-  // The steps of a graph get all digits. Only its validator sees rounded numbers, as does the server's check of the JSON Schema.
-  const largeIntegers = functionTask === undefined ? "round" : functionTask.largeIntegers;
-  const problem = integerProblem("input", input, { largeIntegers, owner: "the function" });
+  const { largeIntegers } = functionTask ?? {};
+  const problem =
+    functionTask && integerProblem("input", input, { largeIntegers, owner: "the function" });
   if (problem !== undefined) throw new BatonError("invalid_input", problem, { task: workflow });
-  const first = await validate(validator, readValue(input, largeIntegers));
+  const check = async (json: string): Promise<Validation<unknown>> => {
+    const exact = await validate(validator, readValue(json, largeIntegers));
+    // The steps of a graph get all digits, so a validator that wants a number may check the rounded one, as the JSON Schema does.
+    const mayRound = exact.kind === "invalid" && functionTask === undefined;
+    return mayRound ? validate(validator, readValue(json, "round")) : exact;
+  };
+  const first = await check(input);
   if (first.kind === "invalid") throw invalidInput(workflow, first);
   const normalised = functionTask ? input : withChanges(input, first.value);
   if (normalised === input) return input;
-  const second = await validate(validator, readValue(normalised, largeIntegers));
+  const second = await check(normalised);
   if (second.kind === "valid" && withChanges(normalised, second.value) === normalised) {
     return normalised;
   }
@@ -69,7 +75,8 @@ const warned = new WeakSet<StandardSchemaV1>();
 function withChanges(input: string, output: unknown): string {
   const merge = (given: unknown, made: unknown): unknown => {
     if (made === undefined || typeof made === "bigint") return given;
-    if (typeof given === "bigint" && made === Number(given)) return given;
+    // The validator may have computed its value from the rounded integer.
+    if (typeof given === "bigint" && made !== String(given)) return given;
     if (!isObject(given) || !isObject(made)) return made;
     if (Array.isArray(given)) {
       return Array.isArray(made) ? made.map((item, index) => merge(given[index], item)) : made;
