@@ -199,6 +199,7 @@ export type {
   WorkflowDefinition,
 } from "./workflows/workflow-definition.ts";
 export type {
+  GetRunOptions,
   Run,
   RunLogLine,
   RunActivity,

@@ -244,3 +244,20 @@ def test_a_shared_semaphore_strands_no_run(baton, runs):
     started = [order.start() for _ in range(4)]
 
     assert all("inside the function" in runs.end(run).error.message for run in started)
+
+
+def test_an_earlier_generation_can_be_read(baton, runs):
+    @durable
+    async def billing(ctx, month: int):
+        await ctx.step("charge", str, month)
+        if month == 1:
+            await ctx.continue_as_new(2)
+
+    baton.worker([billing])
+    run = billing.start(1)
+    current = runs.end(run)
+
+    first = run.get(generation=1)
+    assert (current.generation, current.oldest_generation) == (2, 1)
+    assert (first.generation, first.current_generation) == (1, 2)
+    assert (first.steps[1].name, first.steps[1].output) == ("charge", "1")

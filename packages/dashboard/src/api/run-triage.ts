@@ -3,13 +3,14 @@ import { queryOptions } from "@tanstack/react-query";
 
 import type {
   ApprovalList,
+  Run,
   RunCounts,
   RunHistory,
   RunStep,
   StepDetails,
   StepExecutionPage,
 } from "../gen/api.ts";
-import type { RunFilter } from "../run/run-address.ts";
+import { inGeneration, type RunFilter } from "../run/run-address.ts";
 import { call, get, parse } from "./client.ts";
 import { pagesOf, SLOW_POLL_MS } from "./pages.ts";
 import { rawMembers } from "./raw-members.ts";
@@ -34,14 +35,14 @@ export const approvals = (limit: number) =>
   pagesOf<ApprovalList>(["runs", "approvals", limit], "approvals", { limit }, SLOW_POLL_MS);
 
 /** A step with its attempts, and its output as JSON text. It is read again when the step changes. */
-export const stepDetails = (id: string, { name, state, attempt, finishedAt, dueAt }: RunStep) =>
+export const stepDetails = (run: Run, { name, state, attempt, finishedAt, dueAt }: RunStep) =>
   queryOptions({
-    queryKey: ["step", id, name, state, attempt, finishedAt, dueAt],
+    queryKey: ["step", run.id, run.generation, name, state, attempt, finishedAt, dueAt],
     queryFn: async ({ signal }) => {
       const text = await call(
         "GET",
-        `runs/${encodeURIComponent(id)}/steps/${encodeURIComponent(name)}`,
-        { signal },
+        `runs/${encodeURIComponent(run.id)}/steps/${encodeURIComponent(name)}`,
+        { query: inGeneration(run), signal },
       );
       return { ...parse<StepDetails>(text), output: rawMembers(text).get("output") };
     },

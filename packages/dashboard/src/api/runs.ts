@@ -40,8 +40,9 @@ async function readRun(
   id: string,
   signal: AbortSignal,
   stepOffset = -PAGE_STEPS,
+  generation?: string,
 ): Promise<RunDetails> {
-  const query = { stepOffset, stepLimit: PAGE_STEPS };
+  const query = { stepOffset, stepLimit: PAGE_STEPS, generation };
   const text = await call("GET", `runs/${encodeURIComponent(id)}`, { query, signal });
   const raw = rawMembers(text);
   return {
@@ -53,11 +54,12 @@ async function readRun(
   };
 }
 
-/** @param stepOffset absent: its latest steps */
-export const run = (id: string, stepOffset?: number) =>
+/** @param stepOffset absent: its latest steps @param generation absent: the current one */
+export const run = (id: string, stepOffset?: number, generation?: string) =>
   queryOptions({
-    queryKey: ["run", id, stepOffset],
-    queryFn: ({ queryKey, signal }) => measured(queryKey, () => readRun(id, signal, stepOffset)),
+    queryKey: ["run", id, stepOffset, generation],
+    queryFn: ({ queryKey, signal }) =>
+      measured(queryKey, () => readRun(id, signal, stepOffset, generation)),
     // A run with thousands of steps is read less often.
     refetchInterval: (query) =>
       Math.max(query.state.data?.run.state === "running" ? WATCH_MS : OVER_MS, costMs(query)),

@@ -1,4 +1,5 @@
 /** What addresses say about lists of runs and about the view of one run. */
+import type { Run } from "../gen/api.ts";
 
 export const RUN_STATES = ["running", "succeeded", "failed", "cancelled"] as const;
 export const RUN_ACTIVITIES = ["active", "waiting", "paused", "stopping"] as const;
@@ -33,6 +34,15 @@ export interface RunView {
   readonly find?: string;
   /** The number of steps before the page. Default: the latest steps. */
   readonly skip?: string;
+  /** An earlier generation of a function. Default: the current one. */
+  readonly generation?: string;
+}
+
+/** Keeps a link or a request within the generation that is shown. */
+export function inGeneration({ generation, currentGeneration }: Run): {
+  readonly generation?: string;
+} {
+  return currentGeneration === null ? {} : { generation: `${generation}` };
 }
 
 /** Reads the filter from what stands in an address; anything else is left out. */
@@ -44,7 +54,7 @@ export function runViewOf(search: Readonly<Record<string, unknown>>): RunView {
   const view = RUN_VIEWS.find((name) => name === search["view"]);
   return {
     ...(view !== undefined && { view }),
-    ...textsOf(search, ["step", "only", "find", "skip"]),
+    ...textsOf(search, ["step", "only", "find", "skip", "generation"]),
   };
 }
 

@@ -24,7 +24,7 @@ import type { Runs, RunSignal, StartRunOptions } from "../workflows/runs.ts";
 import { WORKFLOW, type Workflow } from "../workflows/typed-workflow.ts";
 import type { WorkflowDefinition } from "../workflows/workflow-definition.ts";
 import { validatedInput } from "../workflows/workflow-input.ts";
-import type { Run, StepRange } from "../workflows/workflow-views.ts";
+import type { GetRunOptions, Run, StepRange } from "../workflows/workflow-views.ts";
 import { unlessCancelled } from "./fetch-jobs.ts";
 import type { Http } from "./http.ts";
 import { awaitReply, encodeMessage, messageBody, readState } from "./messages.ts";
@@ -66,7 +66,7 @@ export function makeFetchRuns(http: Http): FetchRuns {
   const handle = <Output>(id: string, isDuplicate = false): FetchRunHandle<Output> => ({
     id,
     isDuplicate,
-    get: (range) => runs.get<Output>(id, range),
+    get: (options) => runs.get<Output>(id, options),
     watch: (options) => runs.watch<Output>(id, options),
     cancel: (options) => runs.cancel(id, options),
     send: (message, ...misplaced) => runs.send(id, message, ...misplaced),
@@ -94,8 +94,8 @@ export function makeFetchRuns(http: Http): FetchRuns {
       );
       return handle<Output>(runId, isDuplicate);
     },
-    get: async <Output>(id: string, range?: StepRange) =>
-      toRun(await http.call<Run<Output>>("GET", pathOf(id) + queryOf({ ...range }))),
+    get: async <Output>(id: string, options?: GetRunOptions) =>
+      toRun(await http.call<Run<Output>>("GET", pathOf(id) + queryOf({ ...options }))),
     async *watch<Output>(id: string, options: StepRange & Pick<WaitOptions, "signal"> = {}) {
       const { signal, ...range } = options;
       const path = `${pathOf(id)}/events${queryOf(range)}`;

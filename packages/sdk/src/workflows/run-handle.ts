@@ -2,7 +2,7 @@
 import { brand } from "../base/brand.ts";
 import { BatonError } from "../base/errors.ts";
 import type { ResultOptions } from "../jobs/job-handle.ts";
-import type { Run, RunLogLine, StepRange } from "./workflow-views.ts";
+import type { GetRunOptions, Run, RunLogLine, StepRange } from "./workflow-views.ts";
 import type { ReadStream } from "../streams/stream.ts";
 import type { RunMessage, SentMessage } from "./run-address.ts";
 
@@ -26,7 +26,7 @@ export interface RunHandle<Output = unknown> {
    */
   result(options?: WaitOptions): Promise<Output>;
   /** The run with its steps. @throws BatonError run_not_found */
-  get(range?: StepRange): Promise<Run<Output>>;
+  get(options?: GetRunOptions): Promise<Run<Output>>;
   /** The run now and after each change; ends after its end, or quietly when the signal aborts. */
   watch(
     options?: StepRange & { readonly signal?: AbortSignal | undefined },

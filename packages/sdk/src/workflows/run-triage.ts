@@ -6,12 +6,13 @@ import { shown } from "../base/shown.ts";
 import { toView, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/workflow.ts";
 import { refuseEmpty, refuseUnset, requireCondition, type ChangeFilter } from "../jobs/filter.ts";
+import { checkInt32 } from "../transport/check-message.ts";
 import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
 import { toWireRunFilter, type RunFilter } from "./run-filter.ts";
 import { factOf, toWireAnswers, type DismissOptions, type RetryOptions } from "./step-decisions.ts";
 import { toStepDetails } from "./workflow-message.ts";
-import type { StepDetails } from "./workflow-views.ts";
+import type { GetRunOptions, StepDetails } from "./workflow-views.ts";
 
 export interface WaitingApproval extends View<wire.WaitingApproval> {}
 export interface RunHistory extends View<wire.RunHistory> {}
@@ -53,7 +54,11 @@ export interface RunTriage {
   /** Who paused, repaired and approved a run, and which steps failed. @throws BatonError run_not_found */
   history(id: string): Promise<RunHistory>;
   /** One step with its attempts and its whole output. @throws BatonError run_not_found, step_not_found */
-  step<Output = unknown>(id: string, step: string): Promise<StepDetails<Output>>;
+  step<Output = unknown>(
+    id: string,
+    step: string,
+    options?: Pick<GetRunOptions, "generation">,
+  ): Promise<StepDetails<Output>>;
   /** What `retry` would run now, and under which idempotency keys. It changes nothing. Steps with the action `decide` need decisions. @throws the other errors of `retry` */
   planRetry(id: string, options?: RetryOptions): Promise<RetryPlan>;
   /** The same for `rerun`. The input of a step does not change the plan. */
@@ -152,7 +157,11 @@ export function makeRunTriage({
       for await (const page of pages) yield* page.items.map((approval) => toView(approval));
     },
     history: async (runId) => toView(await ask(runs.getHistory, { runId })),
-    step: async (runId, step) => toStepDetails(await ask(runs.getStep, { runId, step }), parseJson),
+    step: async (runId, step, options) => {
+      const generation = options?.generation;
+      checkInt32("generation", generation ?? 1);
+      return toStepDetails(await ask(runs.getStep, { runId, step, generation }), parseJson);
+    },
     planRetry: (runId, options) => plan({ runId, kind: "retry", step: "" }, options),
     planRerun: (runId, step, options) => plan({ runId, kind: "rerun", step }, options),
     planSkip: (runId, step, options) => plan({ runId, kind: "skip", step }, options),

@@ -8,7 +8,7 @@ import type { RunTriage } from "./run-triage.ts";
 import type { RetryOptions } from "./step-decisions.ts";
 import type { Workflow } from "./workflow-builder.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
-import type { Run, RunLogLine, RunSummary, StepRange } from "./workflow-views.ts";
+import type { GetRunOptions, Run, RunLogLine, RunSummary, StepRange } from "./workflow-views.ts";
 import type { RunMessages } from "./run-messages.ts";
 
 export interface StartRunOptions extends RunOptions {
@@ -107,7 +107,7 @@ export interface Runs extends RunTriage, RunMessages {
     options?: StartRunsOptions<Input>,
   ): Promise<readonly RunHandle<Output>[]>;
   /** One run with its steps. A number, as from `ids.map(runs.get)`, is ignored. @throws BatonError run_not_found */
-  get<Output = unknown>(id: string, range?: StepRange | number): Promise<Run<Output>>;
+  get<Output = unknown>(id: string, options?: GetRunOptions | number): Promise<Run<Output>>;
   /** All that match, or the first `limit` of them, newest first. */
   list(
     filter?: RunFilter,

@@ -82,6 +82,8 @@ export function toRun<Output>(run: wire.Run, parse?: ParseJson): Run<Output> {
     uniqueKey: run.uniqueKey,
     unreadCount: run.unreadCount,
     codeVersions: run.codeVersions,
+    oldestGeneration: run.oldestGeneration,
+    currentGeneration: run.currentGeneration,
   };
 }
 

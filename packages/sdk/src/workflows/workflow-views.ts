@@ -43,7 +43,7 @@ export interface RunSummary {
   readonly limitKey: string | undefined;
   /** It waits for a run with the same key to end. */
   readonly isWaiting: boolean;
-  /** Counts from 1: a restart begins the next one. */
+  /** Counts from 1: a restart or `continueAsNew` begins the next one. */
   readonly generation: number;
   /** How many steps are unresolved. */
   readonly unresolvedCount: number;
@@ -75,6 +75,10 @@ export interface Run<Output = unknown> extends RunSummary {
   readonly unreadCount?: number | undefined;
   /** Of a function: the code versions that have added to its history, oldest first. */
   readonly codeVersions: readonly string[];
+  /** Of a function: the oldest of its earlier generations that can be read. */
+  readonly oldestGeneration?: number | undefined;
+  /** Set only if this is an earlier generation: the one that the run is in. */
+  readonly currentGeneration?: number | undefined;
 }
 
 /** A step with a compensation that has begun, and is neither part of a succeeded run nor undone. */
@@ -86,6 +90,12 @@ export interface StepRange {
   readonly stepLimit?: number | undefined;
   /** Steps to skip. A negative number counts from the end. */
   readonly stepOffset?: number | undefined;
+}
+
+/** The generation and the steps that a view of a run has. */
+export interface GetRunOptions extends StepRange {
+  /** An earlier generation of a durable function. @default the current one */
+  readonly generation?: number | undefined;
 }
 
 /** A log line of a job of a run. */

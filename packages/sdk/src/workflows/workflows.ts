@@ -50,7 +50,13 @@ import { extrasOf, isWorkflow, type Workflow } from "./workflow-builder.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
 import { validatedInput } from "./workflow-input.ts";
 import { toRun, toRunLogLine, toRunSummary, toWorkflowView } from "./workflow-message.ts";
-import type { FunctionCheck, Run, StepRange, WorkflowView } from "./workflow-views.ts";
+import type {
+  FunctionCheck,
+  GetRunOptions,
+  Run,
+  StepRange,
+  WorkflowView,
+} from "./workflow-views.ts";
 import { checkRuns } from "./check-runs.ts";
 import type { Runs, StartRunOptions, StartRunsOptions } from "./runs.ts";
 import { readStream } from "../streams/streams.ts";
@@ -194,7 +200,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     id: runId,
     isDuplicate,
     result: (wanted?: WaitOptions) => result<Output>(runId, wanted),
-    get: (range) => all.get<Output>(runId, range),
+    get: (options) => all.get<Output>(runId, options),
     watch: (options) => watch<Output>(runId, options),
     cancel: (...given) => all.cancel(runId, ...given),
     logs: () => all.logs(runId),
@@ -294,9 +300,12 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     handle: (runId) => handle({ runId, isDuplicate: false }),
     start,
     startMany,
-    get: async <Output>(runId: string, given?: StepRange | number) => {
-      const range = checkedRange(typeof given === "number" ? {} : (given ?? {}));
-      return toRun<Output>(await ask(runs.get, { runId, ...range }), parseJson);
+    get: async <Output>(runId: string, given?: GetRunOptions | number) => {
+      const options: GetRunOptions = typeof given === "number" ? {} : (given ?? {});
+      const { generation } = options;
+      checkInt32("generation", generation ?? 1);
+      const request = { runId, generation, ...checkedRange(options) };
+      return toRun<Output>(await ask(runs.get, request), parseJson);
     },
     watch,
     logs: async function* (runId) {

@@ -6,7 +6,12 @@ import { partitionDrop } from "../engine/jobs/store/event.ts";
 import { RATE_MS_MAX, SWEEP_BATCH_MAX } from "../base/limits.ts";
 import { atStart } from "../engine/core.ts";
 import { Hint } from "../engine/background/dispatch/hint-listeners.ts";
-import { historyDays, untilDone, type Prune } from "../engine/background/dispatch/pruner.ts";
+import {
+  dropPartitions,
+  historyDays,
+  untilDone,
+  type Prune,
+} from "../engine/background/dispatch/pruner.ts";
 import { InputCheck } from "../engine/submit/dispatch/input-check.ts";
 import type { Engine } from "../engine/module.ts";
 import { unlessIdle, provide, type Module } from "../engine/server-module.ts";
@@ -212,6 +217,7 @@ export const pruneRuns: Prune = (db, retention) => {
         await partitionDrop(db, table, days);
     },
     run_unresolved: () => unresolvedPrune(db),
+    ...dropPartitions(db, days, "run_generation"),
     run_value: () => untilDone((limit) => orphanPrune(db, "run_value", limit)),
     run_command: () => untilDone((limit) => orphanPrune(db, "run_command", limit)),
     run_subscription: () => untilDone((limit) => orphanPrune(db, "run_subscription", limit)),

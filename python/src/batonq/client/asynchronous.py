@@ -270,9 +270,9 @@ class AsyncRunHandle(Handle, Generic[R]):
         """Returns why the run waits, the risks that it has, and its app events."""
         return await self._run.explain()
 
-    async def get(self) -> Run:
-        """Returns the run as it is now, with its steps."""
-        return await self._run.get()
+    async def get(self, *, generation: int | None = None) -> Run:
+        """Returns the run as it is now, or an earlier generation of a function, with its steps."""
+        return await self._run.get(generation)
 
     async def cancel(self, reason: str | None = None, *, force: bool = False) -> None:
         """Cancels the run. Its compensations still run, unless it is forced."""

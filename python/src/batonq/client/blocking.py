@@ -264,9 +264,9 @@ class RunHandle(Handle, Generic[R]):
         """Returns why the run waits, the risks that it has, and its app events."""
         return block(self._run.explain())
 
-    def get(self) -> Run:
-        """Returns the run as it is now, with its steps."""
-        return block(self._run.get())
+    def get(self, *, generation: int | None = None) -> Run:
+        """Returns the run as it is now, or an earlier generation of a function, with its steps."""
+        return block(self._run.get(generation))
 
     def cancel(self, reason: str | None = None, *, force: bool = False) -> None:
         """Cancels the run. Its compensations still run, unless it is forced."""

@@ -39,9 +39,10 @@ class Message(NamedTuple):
 class RemoteRun(Remote):
     collection = "runs"
 
-    async def get(self) -> Run:
+    async def get(self, generation: int | None = None) -> Run:
         await self.locate()
-        return view_of(Run, await self.api.get(self.path))
+        query = "" if generation is None else "?" + urlencode({"generation": generation})
+        return view_of(Run, await self.api.get(self.path + query))
 
     async def result(self, timeout: Duration | None) -> Any:
         wait = wait_of(timeout, f"run {self.id} has not ended", {"runId": self.id})

@@ -120,6 +120,11 @@ class Run(NamedTuple):
     warnings: list[str]
     pinned_version: str | None = None
     code_versions: list[str] = []  # noqa: RUF012
+    generation: int = 1
+    oldest_generation: int | None = None
+    """The oldest of a function's earlier generations that can be read."""
+    current_generation: int | None = None
+    """Set only if this is an earlier generation: the one that the run is in."""
 
 
 class LogLine(NamedTuple):

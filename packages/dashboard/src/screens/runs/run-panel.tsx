@@ -19,6 +19,7 @@ import { StackTrace } from "../../parts/stack-trace.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import { durationText } from "../../parts/time-text.ts";
 import { ClockTime, Time, Took } from "../../parts/time.tsx";
+import { inGeneration } from "../../run/run-address.ts";
 import { shownState } from "../../run/step-tree.ts";
 import { stepWords } from "../../run/step-words.ts";
 import { AttemptList } from "../jobs/job-attempts.tsx";
@@ -47,7 +48,8 @@ function WholeRun({
 }) {
   // Only functions publish, and only their steps have pages.
   const isFunction = run.steps[0]?.name === FUNCTION_STEP || run.steps.length < run.stepCount;
-  const enabled = useMay()("payloads:read") && isFunction;
+  const isCurrent = run.currentGeneration === null;
+  const enabled = useMay()("payloads:read") && isFunction && isCurrent;
   const isHidden = useLacks("payloads:read");
   const { data: published = "{}" } = useQuery({ ...publishedState(run), enabled });
   if (isHidden) {
@@ -61,13 +63,17 @@ function WholeRun({
   }
   return (
     <aside className={styles.panel} aria-label="The run">
-      {published !== "{}" && <Payload title="Published state" text={published} />}
+      {isCurrent && published !== "{}" && <Payload title="Published state" text={published} />}
       <Payload title="Input" text={input} />
       {run.state === "succeeded" && <Payload title="Output" text={output} />}
       {Object.keys(run.variables).length > 0 && <Payload title="Variables" text={variables} />}
       {run.steps[0]?.name === FUNCTION_STEP && (
         <p>
-          <Link to="/runs/$id" params={{ id: run.id }} search={{ step: FUNCTION_STEP }}>
+          <Link
+            to="/runs/$id"
+            params={{ id: run.id }}
+            search={{ ...inGeneration(run), step: FUNCTION_STEP }}
+          >
             Show the function's own job and log
           </Link>
         </p>
@@ -101,9 +107,10 @@ interface StepDetailsProps {
 
 function StepDetails({ details, step, onClose }: StepDetailsProps) {
   const runId = details.run.id;
+  const isCurrent = details.run.currentGeneration === null;
   const progress = progressOf(details, step.name);
   const { name, state, error, jobId, childId, branches, outputBytes } = step;
-  const query = useQuery({ ...stepDetails(runId, step), placeholderData: keepPreviousData });
+  const query = useQuery({ ...stepDetails(details.run, step), placeholderData: keepPreviousData });
   const { data, error: unread, isPending } = query;
   const stack = error && (error.stack ?? data?.error?.stack);
   const mayReadPayloads = useMay()("payloads:read");
@@ -129,7 +136,7 @@ function StepDetails({ details, step, onClose }: StepDetailsProps) {
         </Note>
       )}
       <div className={styles.actions}>
-        <StepActions run={details.run} step={step} />
+        {isCurrent && <StepActions run={details.run} step={step} />}
         {jobId !== null && (
           <Link to="/jobs/$id" params={{ id: jobId }} className={buttonClass()}>
             Open the job
@@ -143,7 +150,7 @@ function StepDetails({ details, step, onClose }: StepDetailsProps) {
       </div>
       {progress !== undefined && <Payload title="Progress" text={progress} />}
       {branches !== null && branches.failures.length > 0 && <Failures {...branches} />}
-      {step.kind !== "step" && <StepExecutions runId={runId} step={step} />}
+      {isCurrent && step.kind !== "step" && <StepExecutions runId={runId} step={step} />}
       {unread !== null && <Fault error={unread} title="The step could not be read" />}
       {stack && (
         <Part title="Stack">

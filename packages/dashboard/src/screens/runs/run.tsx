@@ -21,7 +21,7 @@ import { StateMark } from "../../parts/state-mark.tsx";
 import { ExactTime, Time, Took } from "../../parts/time.tsx";
 import { failedStepOf } from "../../run/failed-step.ts";
 import { failureText } from "../../run/failure-text.ts";
-import { RUN_VIEWS, type RunView } from "../../run/run-address.ts";
+import { inGeneration, RUN_VIEWS, type RunView } from "../../run/run-address.ts";
 import { FUNCTION_STEP } from "../../../../sdk/src/portable/run-text.ts";
 import { stepTree } from "../../run/step-tree.ts";
 import { StreamChoice } from "../jobs/streams.tsx";
@@ -33,6 +33,7 @@ import { nameOf } from "../workflows/run-list.tsx";
 import { ParentNote } from "./parent-note.tsx";
 import { RunActions } from "./run-actions.tsx";
 import { Decisions } from "./run-decisions.tsx";
+import { EarlierGenerationNote, Generation } from "./run-generations.tsx";
 import { History } from "./run-history.tsx";
 import { RunPanel } from "./run-panel.tsx";
 import { Timeline } from "./run-timeline.tsx";
@@ -51,27 +52,34 @@ const Conversation = lazy(async () => ({
 /** One run: its conversation, three views of its steps, and everything about the selected one. */
 export function RunScreen() {
   const { id } = useParams({ from: "/runs/$id" });
-  const { skip = "" } = useSearch({ from: "/runs/$id" });
+  const { skip = "", generation } = useSearch({ from: "/runs/$id" });
   const offset = /^\d{1,9}$/.test(skip) ? Number(skip) : undefined;
-  const { data, error } = useQuery(runQuery(id, offset));
-  if (isGone(error)) return <UnknownId id={id} what="run" />;
+  const { data, error } = useQuery(runQuery(id, offset, generation));
+  // For an expired generation, the server's message says more.
+  if (isGone(error) && generation === undefined) return <UnknownId id={id} what="run" />;
   if (data === undefined) return <Unread title="Run" error={error} />;
   const { run } = data;
+  const isCurrent = run.currentGeneration === null;
   return (
     <Page
       title={nameOf(run)}
       above={<Link to="/runs">Runs</Link>}
       beside={<StateMark state={activityText(run)} />}
-      actions={<RunActions details={data} />}
+      actions={isCurrent ? <RunActions details={data} /> : undefined}
     >
       <Facts run={run} />
+      <EarlierGenerationNote run={run} />
       <Trouble run={run} />
       {run.warnings.map((text) => (
         <Note key={text} look="warning" title={visibleText(text)} />
       ))}
-      {run.parentId !== null && <ParentNote runId={run.id} />}
+      {isCurrent && run.parentId !== null && <ParentNote runId={run.id} />}
       <Relations kind="runs" id={run.id} />
-      <Work key={run.id} details={data} offset={offset} />
+      {isCurrent ? (
+        <Work key={run.id} details={data} offset={offset} />
+      ) : (
+        <EarlierWork key={`${run.id} ${run.generation}`} details={data} offset={offset} />
+      )}
     </Page>
   );
 }
@@ -126,6 +134,23 @@ function Work({ details, offset }: WorkProps) {
   );
 }
 
+/** An earlier generation has only steps. Decisions, streams and the conversation belong to the run as it is. */
+function EarlierWork({ details, offset }: WorkProps) {
+  const search = useSearch({ from: "/runs/$id" });
+  const view = viewOf(search, false);
+  return (
+    <>
+      <StepPages run={details.run} offset={offset} />
+      <StepViews
+        details={details}
+        search={search}
+        view={view}
+        tabs={<ViewTabs view={view} isChat={false} />}
+      />
+    </>
+  );
+}
+
 type ViewName = (typeof RUN_VIEWS)[number];
 
 /** A link to steps opens them, in a chat too. */
@@ -161,7 +186,7 @@ function Facts({ run }: { readonly run: Run }) {
           {numberText(unreadCount)} unread {unreadCount === 1 ? "message" : "messages"}
         </span>
       )}
-      {run.generation > 1 && <span>restarted {run.generation - 1} ×</span>}
+      <Generation run={run} />
       <span>
         started <ExactTime at={run.startedAt} />
       </span>
@@ -189,7 +214,11 @@ function Facts({ run }: { readonly run: Run }) {
           {visibleText(tag)}
         </Link>
       ))}
-      <CopyAs path={`runs/${run.id}`} command={["runs", "status", run.id]} />
+      <CopyAs
+        path={`runs/${run.id}`}
+        query={inGeneration(run)}
+        command={["runs", "status", run.id]}
+      />
     </p>
   );
 }
@@ -228,7 +257,11 @@ function Trouble({ run }: { readonly run: Run }) {
     <Note look={run.state === "failed" ? "bad" : "plain"} title={failureText(error.message)}>
       {failed !== undefined && (
         <p>
-          <Link to="/runs/$id" params={{ id: run.id }} search={{ step: failed }}>
+          <Link
+            to="/runs/$id"
+            params={{ id: run.id }}
+            search={{ ...inGeneration(run), step: failed }}
+          >
             Show {visibleText(failed)}
           </Link>
         </p>
@@ -330,7 +363,7 @@ function StepViews({ details, search, view, tabs }: StepViewsProps) {
           change(others);
         }}
       />
-      <History run={run} />
+      {run.currentGeneration === null && <History run={run} />}
     </div>
   );
 }

@@ -4,15 +4,17 @@ import { PAGE_STEPS } from "../../api/runs.ts";
 import type { Run } from "../../gen/api.ts";
 import { numberText } from "../../parts/count-text.ts";
 import { Note } from "../../parts/note.tsx";
+import { inGeneration } from "../../run/run-address.ts";
 
 /** Says which steps of a long run the page has. @param offset absent: the latest */
 export function StepPages({
-  run: { id, steps, stepCount },
+  run,
   offset,
 }: {
   readonly run: Run;
   readonly offset: number | undefined;
 }) {
+  const { id, steps, stepCount } = run;
   if (!(steps.length < stepCount)) return null;
   const first = offset ?? stepCount - steps.length;
   const end = first + steps.length;
@@ -20,7 +22,10 @@ export function StepPages({
     <Link
       to="/runs/$id"
       params={{ id }}
-      search={skip + PAGE_STEPS >= stepCount ? {} : { skip: String(Math.max(0, skip)) }}
+      search={{
+        ...inGeneration(run),
+        ...(skip + PAGE_STEPS < stepCount && { skip: String(Math.max(0, skip)) }),
+      }}
     >
       {words}
     </Link>

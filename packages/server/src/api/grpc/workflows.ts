@@ -136,10 +136,10 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
       recover: async ({ requestId }, operations) => ({
         runs: await operations.runStartRecover(requestId),
       }),
-      get: async ({ runId, ...range }, operations) =>
-        runMessage(await operations.runGet(runId, range)),
-      getStep: async ({ runId, step }, operations) => {
-        const { output = "", ...details } = await operations.stepGet(runId, step);
+      get: async ({ runId, generation, ...range }, operations) =>
+        runMessage(await operations.runGet(runId, range, generation)),
+      getStep: async ({ runId, step, generation }, operations) => {
+        const { output = "", ...details } = await operations.stepGet(runId, step, generation);
         return { ...details, output: Buffer.from(output) };
       },
       count: ({ filter = {} }, operations) =>

@@ -54,6 +54,13 @@ const stepRange = {
   ),
 };
 
+const generation = Type.Optional(
+  Type.Integer({
+    minimum: 1,
+    description: "An earlier generation of a function. Default: the current one.",
+  }),
+);
+
 const RunBody = closed({
   workflow: optional(Type.String({ description: "Mutually exclusive with definition." })),
   definition: Type.Optional(
@@ -152,11 +159,11 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
   route("GET /runs/:id", {
     operationId: "getRun",
     summary: "One run with its steps",
-    query: stepRange,
+    query: { ...stepRange, generation },
     isQueryOpen: true,
     response: { 200: textOf(Run), ...refusals(400, 404) },
     handler: async ({ params, query, operations }, reply) => {
-      const text = await runJson(await operations.runGet(params.id, query));
+      const text = await runJson(await operations.runGet(params.id, query, query.generation));
       return reply.type("application/json").send(text);
     },
   });
@@ -199,8 +206,11 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
   route("GET /runs/:id/steps/:step", {
     operationId: "getStep",
     summary: "One step with its attempts and its whole output",
-    response: { 200: viewOf(StepDetails), ...refusals(404) },
-    handler: ({ params, operations }) => operations.stepGet(params.id, params.step),
+    query: { generation },
+    isQueryOpen: true,
+    response: { 200: viewOf(StepDetails), ...refusals(400, 404) },
+    handler: ({ params, query, operations }) =>
+      operations.stepGet(params.id, params.step, query.generation),
   });
 
   route("GET /runs/:id/steps/:step/executions", {

@@ -1,10 +1,11 @@
 /** The commands of `baton runs` for steps, approvals, histories, counts, and changes of many runs. */
 import type { RunChange, RunCounts, RunHistory, WaitingApproval } from "@baton/sdk";
-import { Argument, Command } from "commander";
+import { Argument, Command, Option } from "commander";
 
 import { RUN_ACTIVITIES, RUN_STATES } from "../../workflows/runs/domain/run-schemas.ts";
 import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { answersOf, withDecisionOptions, type DecisionFlags } from "../input/decision-options.ts";
+import { parseInteger } from "../input/option-values.ts";
 import { runFilterOf, withRunFilter, type RunFilterFlags } from "../input/run-filter-options.ts";
 import { countText } from "../../base/count-text.ts";
 import { note, writeLine, writeView } from "../output/output.ts";
@@ -17,13 +18,25 @@ import { agoText } from "../output/time-text.ts";
 import { tableCommand } from "../resource-commands.ts";
 import { CliError, usageError } from "../../base/shell/cli-error.ts";
 
+export interface GenerationFlags extends ClientFlags {
+  readonly generation?: number;
+}
+
+export function generationOption(): Option {
+  return new Option(
+    "--generation <number>",
+    "an earlier generation of a function (default: the current one)",
+  ).argParser(parseInteger(1, 2 ** 31 - 1));
+}
+
 export function stepCommand(): Command {
   return clientCommand("step", "Shows a step with its stack, its attempts and its whole output.")
     .argument("<run>", "id of the run")
     .argument("<step>", "name of the step")
-    .action(async (id: string, name: string, flags: ClientFlags) => {
+    .addOption(generationOption())
+    .action(async (id: string, name: string, flags: GenerationFlags) => {
       await useClient(flags, async (client) => {
-        const step = await client.runs.step(id, name);
+        const step = await client.runs.step(id, name, { generation: flags.generation });
         if (flags.json) return writeView(step);
         const steps = step.state === "running" ? (await client.runs.get(id)).steps : [];
         const open = steps.find((one) => one.name === name);

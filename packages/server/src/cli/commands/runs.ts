@@ -28,6 +28,8 @@ import { watchRun } from "../output/watch-run.ts";
 import { tokenCommand } from "./access/run-token.ts";
 import {
   approvalsCommand,
+  generationOption,
+  type GenerationFlags,
   changeCommand,
   countCommand,
   historyCommand,
@@ -158,9 +160,11 @@ async function definitionIn(file: string): Promise<WorkflowDefinition> {
 function statusCommand(): Command {
   return clientCommand("status", "Shows a run: its steps as a graph with a timeline.")
     .argument("[run]", "id of the run (default: the latest one)")
-    .action((id: string | undefined, flags: ClientFlags) =>
+    .addOption(generationOption())
+    .action((id: string | undefined, flags: GenerationFlags) =>
       useClient(flags, async (client) => {
-        const run = await client.runs.get(id ?? (await latestRunId(client)));
+        const { generation } = flags;
+        const run = await client.runs.get(id ?? (await latestRunId(client)), { generation });
         if (flags.json) return writeJson(run);
         await writeLine(runText(run, flags.namespace));
         await writeRelations(client, "run", run.id);

@@ -20,6 +20,7 @@ const JOB_STATES = [
 const LINES_READ_MAX = 100_000;
 
 const text = z.string().min(1).max(1_000);
+const generation = z.int32().min(1).optional().describe("an earlier generation of a function");
 const limit = z.int().min(1).max(50).default(20);
 const cursor = text.optional().describe("nextCursor of the previous answer");
 const time = text.optional().describe("RFC 3339, or an age such as 15m");
@@ -78,15 +79,16 @@ export const READ_TOOLS: readonly ClientTool[] = [
       runId: text,
       stepLimit: limit,
       stepOffset: z.int32().optional().describe("steps to skip; default: all but the last page"),
+      generation,
     },
-    run: (client, { runId, stepLimit, stepOffset = -stepLimit }) =>
-      client.runs.get(runId, { stepLimit, stepOffset }),
+    run: (client, { runId, stepLimit, stepOffset = -stepLimit, ...options }) =>
+      client.runs.get(runId, { stepLimit, stepOffset, ...options }),
   }),
   clientTool({
     name: "get_step",
     description: "Shows a step of a run with its error, stack, attempts and output.",
-    input: { runId: text, step: text },
-    run: (client, { runId, step }) => client.runs.step(runId, step),
+    input: { runId: text, step: text, generation },
+    run: (client, { runId, step, ...options }) => client.runs.step(runId, step, options),
   }),
   clientTool({
     name: "plan_retry",

@@ -11,6 +11,7 @@ import type {
 import { activityText } from "@baton/sdk/internal";
 
 import { countText } from "../../base/count-text.ts";
+import { hintText } from "./hint-text.ts";
 import { ATTEMPT_COLUMNS } from "./job-text.ts";
 import { logLineText } from "./log-line-text.ts";
 import { unresolvedStepsText } from "./repair-text.ts";
@@ -101,7 +102,7 @@ export function runText(run: Run, namespace: string, now = new Date()): string {
       pause &&
         `by ${pause.by}, ${agoText(pause.at, now)}${pause.reason ? `: ${pause.reason}` : ""}`,
     ],
-    ["generation", run.generation === 1 ? undefined : String(run.generation)],
+    ...generationRows(run, namespace),
     ["parent run", run.parentId],
     ["correlation id", run.correlationId],
     ["tags", run.tags.length === 0 ? undefined : run.tags.join(", ")],
@@ -115,6 +116,28 @@ export function runText(run: Run, namespace: string, now = new Date()): string {
   ]);
   const unresolved = run.unresolvedCount === 0 ? [] : [unresolvedStepsText(run, namespace)];
   return [sheet, ...stackText(run), ...unresolved, runGraphText(run, now)].join("\n\n");
+}
+
+function generationRows(
+  { id, generation, oldestGeneration = generation, currentGeneration }: Run,
+  namespace: string,
+): readonly SheetRow[] {
+  const previous = {
+    name: "runs status",
+    operands: [id],
+    flags: { generation: String(generation - 1) },
+  };
+  const hint = `back to generation ${oldestGeneration}: ${hintText(previous, { namespace })}`;
+  return [
+    currentGeneration === undefined
+      ? ["generation", generation === 1 ? undefined : String(generation)]
+      : [
+          "generation",
+          `${generation} of ${currentGeneration}; the run has gone on since`,
+          "yellow",
+        ],
+    ["earlier", oldestGeneration < generation ? hint : undefined],
+  ];
 }
 
 /** @param open the same step in its run, if it has not ended */

@@ -21,9 +21,14 @@ const SLICE_BYTES = 24 * 1024;
 /** The time between an upload and the commit of its owner, with room for outages. */
 const GRACE_END = sql`(select baton.clock() - interval '1 hour')`;
 
-/** An endless run lets go of the values of its earlier generations, unless it still has their references. */
+/**
+ * An endless run lets go of the values of its expired generations, unless it still has their references. Archiving a generation sets
+ * `since` of its values to that instant, which is also the start of the next generation. So they go when the archived rows do.
+ */
 const RUN_STILL_REFERS = sql`
-  run.generation = 1 or since >= run.created_at or exists (
+  run.generation = 1 or since > run.created_at
+  or since >= (select archived_at from baton.run_generation where run_id = run.id order by generation, number limit 1)
+  or exists (
     select from (select run.input union all select run.state::text
                  union all select output from baton.function_record where run_id = run.id
                  union all select value from baton.run_published where run_id = run.id

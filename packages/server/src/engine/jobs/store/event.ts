@@ -123,6 +123,7 @@ export const PARTITIONED = [
   "audit",
   "run_finished",
   "run_step",
+  "run_generation",
 ] as const;
 export type Partitioned = (typeof PARTITIONED)[number];
 

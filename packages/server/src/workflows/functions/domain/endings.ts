@@ -147,11 +147,11 @@ export function beginAgain(run: FunctionDraft, input: string | undefined, closin
   const { own } = run;
   abandonWaits(run);
   revive(run);
-  // These records belong to the old history, so they are not written. `listUnresolved` still needs them.
+  // These records belong to the old history, so they must not begin the new one. The archive and `listUnresolved` still need them.
   const discarded = run.records.splice(0);
   run.closing = closing && { ...closing, discarded };
   run.timers.length = 0;
-  run.anew = { input };
+  run.anew = { input, discarded };
   // The names of the next generation stand for other effects. `listUnresolved` needs the answers first, and then forgets them.
   if (closing === undefined) forgetAnswers(run.state);
   for (const name of [

@@ -115,9 +115,11 @@ export class FunctionDraft {
   pause: Pause | undefined;
   /**
    * Set if the history is discarded. `input` is the JSON text for `continueAsNew`. A restart has none, and has already counted its
-   * generation.
+   * generation. `discarded` has the records that this decision adds to the old history.
    */
-  anew: { readonly input: string | undefined } | undefined;
+  anew:
+    | { readonly input: string | undefined; readonly discarded: readonly NewRecord[] }
+    | undefined;
 
   /** @param state is changed */
   constructor(program: Program, facts: FunctionFacts, state: RunState) {

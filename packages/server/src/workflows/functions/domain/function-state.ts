@@ -47,7 +47,7 @@ export interface FunctionState {
   decisions?: KeptDecision[] | undefined;
   /** The step about which the run has paused itself. `isHeld`: the code has come to it. Otherwise the code does not come back to it. */
   asked?: { readonly step: string; readonly isHeld: boolean } | undefined;
-  /** The generation with which the latest restart began. A later generation has continued one whose records are deleted. */
+  /** The generation with which the latest restart began. A later generation has continued one whose records are archived. */
   firstGeneration?: number | undefined;
   /** For a child that has continued as new: the fingerprint of the input that its parent gave it. */
   firstInput?: string | undefined;
@@ -58,7 +58,7 @@ export interface FunctionState {
   stop?: Outcome | undefined;
   /** How the run has ended, apart from its unresolved steps. */
   ended?: Outcome | undefined;
-  /** The unresolved steps of earlier generations, whose records are deleted. */
+  /** The unresolved steps of earlier generations, whose records are archived. */
   carried?: UnresolvedStep[] | undefined;
   /** The steps with the reason `not_run` that an operator has dismissed. They have no records that could say so. */
   dismissed?: string[] | undefined;

@@ -65,7 +65,7 @@ export function listUnresolved(run: FunctionDraft, stored: readonly StepRecord[]
   if (end === undefined) returnSignals(run, unread);
   if (state.mailbox !== undefined) accountForMessages(run, steps, closing);
   if (end === undefined) {
-    // The records are about to be deleted, so the list moves to the run's state. No replay can reach these steps to undo them.
+    // The records are about to be archived, so the list moves to the run's state. No replay can reach these steps to undo them.
     const earlier = withoutGone(unresolved, state).map((one) => {
       return { ...one, step: `${one.step} (generation ${run.generation})`, canUndo: false };
     });

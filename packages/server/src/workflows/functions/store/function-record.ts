@@ -305,37 +305,44 @@ async function withoutReplacedResults<Row extends RecordRow>(
   );
 }
 
-/** The records after a revision, with the outputs of at most `outputBytesMax`. */
+/** A table and a condition for the records of a run: its history, or that of an archived generation. */
+function recordsOf(runId: string, generation: number | undefined): Statement {
+  return generation === undefined
+    ? sql`baton.function_record where run_id = ${runId}`
+    : sql`baton.run_generation where run_id = ${runId} and generation = ${generation} and number > 0`;
+}
+
+/** The records after a revision, with the outputs of at most `outputBytesMax`. @param generation an archived one */
 export async function recordList(
   db: Db,
   runId: string,
   revision = 0,
   outputBytesMax = 0,
+  generation?: number,
 ): Promise<readonly StepRecord[]> {
   const rows = await db.query<RecordRow>(
     sql`
     select ${columns}, case when octet_length(output) <= ${outputBytesMax}::integer then output end as output,
            case when octet_length(output) > nullif(${outputBytesMax}::integer, 0) then octet_length(output) end as output_bytes
-      from baton.function_record
-     where run_id = ${runId} and revision > ${revision}
+      from ${recordsOf(runId, generation)} and revision > ${revision}
      order by revision, number`,
-    "function_record_list",
+    generation === undefined ? "function_record_list" : undefined,
   );
   return rows.map(toRecord);
 }
 
-/** The latest records of one step, oldest first. Only the last one that has succeeded has its output. */
+/** The latest records of one step, oldest first. Only the last one that has succeeded has its output. @param generation an archived one */
 export async function recordsOfStep(
   db: Db,
   runId: string,
   name: string,
   limit: number,
+  generation?: number,
 ): Promise<readonly StepRecord[]> {
   const rows = await db.query<RecordRow>(sql`
     select ${columns},
            case when number = max(number) filter (where strpos(head, '"state":"succeeded"') > 0) over () then output end as output
-      from baton.function_record
-     where run_id = ${runId} and strpos(head, ${`"name":${JSON.stringify(name)}`}) > 0
+      from ${recordsOf(runId, generation)} and strpos(head, ${`"name":${JSON.stringify(name)}`}) > 0
      order by number desc
      limit ${limit}`);
   return rows.map(toRecord).toReversed();
@@ -436,13 +443,6 @@ export async function recordedApprovals(db: Db, runId: string): Promise<readonly
      cross join lateral (select head from baton.function_record where run_id = below.id offset 0) as record
      where strpos(head, '"approvers":') > 0`);
   return rows.map(({ head }) => head);
-}
-
-export async function recordDelete(tx: Db, runId: string): Promise<void> {
-  await tx.query(
-    sql`delete from baton.function_record where run_id = ${runId}`,
-    "function_record_delete",
-  );
 }
 
 /** Whether a worker of this function is connected that can run the older form. */

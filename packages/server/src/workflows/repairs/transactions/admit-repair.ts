@@ -90,15 +90,18 @@ export async function admitRepair(
  * Locks a run for a repair or a restart. A run that has ended is moved back among the live runs. The timer of the run's timeout is
  * deleted, so that an old deadline does not end the repaired run at once.
  *
+ * @param beforeReopen can read how the run has ended, which the live row does not keep
  * @throws AppError run_not_found
  */
 export async function lockRevived(
   tx: Transaction,
   run: ChangedRun,
+  beforeReopen?: () => Promise<void>,
 ): Promise<{ readonly row: store.RunRow; readonly wasOver: boolean }> {
   const { namespaceId, runId } = run;
   let wasOver = false;
   const row = await lockRun(tx, run, async () => {
+    await beforeReopen?.();
     wasOver = await store.runReopen(tx, namespaceId, runId);
   });
   await timerDeleteTimeouts(tx, runId);

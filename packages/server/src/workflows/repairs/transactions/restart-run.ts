@@ -16,6 +16,8 @@ import { initialState, writeState } from "../../runs/domain/run-state.ts";
 import { isGone } from "../../repair-rules/domain/survey.ts";
 import { setUnresolved, UNRESOLVED_MAX } from "../../runs/domain/unresolved.ts";
 import { runDescendantsForget } from "../../runs/store/run-tree.ts";
+import { runFull, type RunFullRow } from "../../runs/store/run-read.ts";
+import { generationInsert } from "../../functions/store/run-generation.ts";
 import * as store from "../../runs/store/run.ts";
 import { workflowFind } from "../../definitions/store/workflow.ts";
 import { advanceRuns } from "../../decisions/transactions/advance-runs.ts";
@@ -54,7 +56,7 @@ export function restartRun(run: ChangedRun, restart: Restart): Promise<Effects> 
   const { dependencies, namespaceId, runId } = run;
   const { input: given, isLatest = false, correlationId, by } = restart;
   return refusable(run, async (tx) => {
-    const { row, wasOver, asked, repairCount } = await admitRestart(tx, run, restart);
+    const { row, wasOver, ended, asked, repairCount } = await admitRestart(tx, run, restart);
     if (asked.undecided.length > 0) throw new UndecidedRepair(asked.undecided, repairCount);
     await reclaimUniqueKey(tx, row);
     const before = { ...row, input: await store.runInput(tx, row) };
@@ -69,6 +71,7 @@ export function restartRun(run: ChangedRun, restart: Restart): Promise<Effects> 
     const [checked] = await dependencies.checkInputs(namespaceId, inputs);
     const input = opaqueRefusal(program, row.workflow, given ?? "") ?? checked;
     if (input instanceof AppError) throw input;
+    if (row.state.function !== undefined) await archiveGeneration(tx, row, ended);
     await store.runRestart(tx, runId, { input, correlationId });
     const command = { kind: "restarted", by: by?.name, input } as const;
     await recordRepair(tx, runId, command, { given: restart, repairCount });
@@ -134,14 +137,19 @@ async function admitRestart(
 ): Promise<{
   readonly row: store.RunRow;
   readonly wasOver: boolean;
+  /** The run before it was revived. */
+  readonly ended: RunFullRow | undefined;
   readonly asked: Asked;
   readonly repairCount: number;
 }> {
-  const { dependencies, runId } = run;
+  const { dependencies, namespaceId, runId } = run;
   const { input, isLatest = false, by } = restart;
   const isLive = isLatest && (await store.runLock(tx, [runId])).length > 0;
   if (isLive) throw new AppError("change_refused", `Run ${runId} has not ended.`, { runId });
-  const { row, wasOver } = await lockRevived(tx, run);
+  let ended: RunFullRow | undefined;
+  const { row, wasOver } = await lockRevived(tx, run, async () => {
+    ended = await runFull(tx, namespaceId, runId);
+  });
   const repairCount = await repairCountRead(tx, runId);
   requireRepairCount(restart, repairCount);
   await guardRestart(
@@ -149,7 +157,22 @@ async function admitRestart(
     input !== undefined || isLatest,
   );
   const asked = await askTree(tx, dependencies, runId, { ...restart, kind: "restarted" });
-  return { row, wasOver, asked, repairCount };
+  return { row, wasOver, ended: wasOver ? ended : undefined, asked, repairCount };
+}
+
+/** Archives the generation of a function with the end that it had. One that the restart interrupts counts as cancelled. */
+function archiveGeneration(
+  tx: Db,
+  row: store.RunRow,
+  ended: RunFullRow | undefined,
+): Promise<void> {
+  return generationInsert(tx, row.id, {
+    outcome: ended === undefined || ended.outcome === "running" ? "cancelled" : ended.outcome,
+    error: ended?.error ?? undefined,
+    output: ended?.output ?? undefined,
+    finishedAt: ended?.finished_at ?? undefined,
+    jobId: row.state.function?.jobId,
+  });
 }
 
 type RowWithInput = store.RunRow & { readonly input: string };

@@ -75,7 +75,9 @@ const summary = {
   tags: Type.Array(Type.String()),
   limitKey: optional(Type.String()),
   isWaiting: Type.Boolean({ description: "Whether the run is blocked by its concurrency limit." }),
-  generation: Type.Integer({ description: "Starts at 1 and increases with each restart." }),
+  generation: Type.Integer({
+    description: "Starts at 1 and increases with each restart or continueAsNew.",
+  }),
   unresolvedCount: Type.Integer({ description: "How many steps are unresolved." }),
   pinnedVersion: optional(
     Type.String({
@@ -244,6 +246,16 @@ export const Run = resource(
     }),
     uniqueKey: optional(Type.String({ description: "The key by which messages can address it." })),
     unreadCount: optional(Type.Integer({ description: "Its unread messages, if it has any." })),
+    oldestGeneration: optional(
+      Type.Integer({
+        description: "Of a function: the oldest of its earlier generations that can be read.",
+      }),
+    ),
+    currentGeneration: optional(
+      Type.Integer({
+        description: "Set only if this is an earlier generation: the one that the run is in.",
+      }),
+    ),
   },
   { $id: "Run" },
 );

@@ -22,6 +22,8 @@ import { OF_WORKER, withoutOutput } from "../../../engine/jobs/operations/job-po
 import { codeVersionQueues } from "../../../engine/workers/store/code-version.ts";
 import { SMALL_HISTORY_RECORDS_MAX } from "../dispatch/large-histories.ts";
 import { PolledSteps, type PolledRun } from "../../interpreters/dispatch/polled-steps.ts";
+import { generationOldest } from "../../functions/store/run-generation.ts";
+import { rowOfGeneration } from "./earlier-generation.ts";
 import { keylessWarning } from "../../definitions/domain/event-rules.ts";
 import { readState, startsAtMs } from "../domain/run-state.ts";
 import type {
@@ -165,16 +167,17 @@ export const RUN_READS = {
   }),
 };
 
-/** @throws AppError run_not_found */
+/** @param generation absent: the current one @throws AppError run_not_found */
 export async function runGet(
   context: WorkflowContext,
   runId: string,
   range: StepRange = {},
+  generation?: number,
 ): Promise<RunView> {
   const { stepLimit = Infinity, stepOffset = 0 } = range;
   if (stepLimit < 0)
     refuse({ field: "stepLimit", message: `stepLimit must be at least 0, got ${stepLimit}` });
-  const view = await readRun(context, runId, (run) => viewOfRun(context, run));
+  const view = await readRun(context, runId, (run) => viewOfRun(context, run), generation);
   return { ...view, steps: view.steps.slice(stepOffset).slice(0, stepLimit) };
 }
 
@@ -195,12 +198,18 @@ export interface OpenedRun extends StoredRun {
   readonly decider: Decider;
 }
 
-/** @throws AppError run_not_found */
-export async function openRun(context: WorkflowContext, runId: string): Promise<OpenedRun> {
+/** @param generation absent: the current one @throws AppError run_not_found */
+export async function openRun(
+  context: WorkflowContext,
+  runId: string,
+  generation?: number,
+): Promise<OpenedRun> {
   const { db } = context;
   const row = await requireRun(context, runId);
   const program = await withRetry(db, () => context.runs.programs.get(db, row.program_id));
-  return { row, program, decider: deciderOf(row.state, program) };
+  const run = { row, program, decider: deciderOf(row.state, program) };
+  if (generation === undefined || generation === row.generation) return run;
+  return { ...run, row: await withRetry(db, () => rowOfGeneration(db, run, generation)) };
 }
 
 /**
@@ -213,12 +222,13 @@ export async function readRun<Result>(
   context: WorkflowContext,
   runId: string,
   show: (run: OpenedRun) => Promise<Result>,
+  generation?: number,
 ): Promise<Result> {
-  const run = await openRun(context, runId);
+  const run = await openRun(context, runId, generation);
   // Only durable functions have records, so reads of other runs never wait here.
   if ((run.row.record_count ?? 0) <= SMALL_HISTORY_RECORDS_MAX) return show(run);
   // The run can change during the wait, so it is opened again. Otherwise an old state would be shown with a newer history.
-  return context.largeHistories.inTurn(async () => show(await openRun(context, runId)));
+  return context.largeHistories.inTurn(async () => show(await openRun(context, runId, generation)));
 }
 
 export function stepsOfRun({ db }: WorkflowContext, run: OpenedRun): Promise<readonly StepView[]> {
@@ -245,8 +255,16 @@ async function viewOfRun(context: WorkflowContext, run: OpenedRun): Promise<RunV
     stepsWithVersions === undefined
       ? { steps: await stepsOfRun(context, run), codeVersions: [] }
       : await withRetry(db, () => stepsWithVersions(db, run));
+  const { current_generation: currentGeneration } = row;
+  const hasGenerations = program.isFunction === true && (currentGeneration ?? row.generation) > 1;
+  const hasEventRules =
+    currentGeneration === undefined && (program.eventRules ?? state.taken) !== undefined;
   return {
     ...summary,
+    currentGeneration,
+    oldestGeneration: hasGenerations
+      ? await withRetry(db, () => generationOldest(db, row.id))
+      : undefined,
     pinnedVersion: state.function?.pin?.version,
     codeVersions,
     input: row.input,
@@ -263,7 +281,7 @@ async function viewOfRun(context: WorkflowContext, run: OpenedRun): Promise<RunV
       ...(state.warnings ?? []),
       ...(await pinWarnings(context, summary)),
       // An optimisation: the query is saved if the run has no event rules, neither from its program nor `taken` from newly deployed code.
-      ...((program.eventRules ?? state.taken) ? await keyWarnings(context, summary.id) : []),
+      ...(hasEventRules ? await keyWarnings(context, summary.id) : []),
     ],
     uniqueKey: state.uniqueKey,
     unreadCount: state.mailbox?.count || undefined,

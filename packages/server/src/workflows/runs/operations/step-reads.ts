@@ -20,14 +20,24 @@ export const STEP_READS = {
     permission: "runs:read",
     object: itself,
     payloads: { output: omitted, error: withoutOutput, attempts: { error: withoutOutput } },
-    run: (context: WorkflowContext, runId: string, name: string): Promise<StepDetailsView> =>
-      readRun(context, runId, async (run) => {
-        const steps = await stepsOfRun(context, run);
-        const index = steps.findIndex((one) => one.name === name);
-        const step = steps[requireStep(index, name)] ?? assert.fail("the step was found");
-        const jobId = isPermitted(context.caller, "jobs:read") ? step.jobId : undefined;
-        return withRetry(context.db, () => detailsOf(context, run, { ...step, jobId }, index));
-      }),
+    run: (
+      context: WorkflowContext,
+      runId: string,
+      name: string,
+      generation?: number,
+    ): Promise<StepDetailsView> =>
+      readRun(
+        context,
+        runId,
+        async (run) => {
+          const steps = await stepsOfRun(context, run);
+          const index = steps.findIndex((one) => one.name === name);
+          const step = steps[requireStep(index, name)] ?? assert.fail("the step was found");
+          const jobId = isPermitted(context.caller, "jobs:read") ? step.jobId : undefined;
+          return withRetry(context.db, () => detailsOf(context, run, { ...step, jobId }, index));
+        },
+        generation,
+      ),
   }),
 };
 

@@ -52,6 +52,10 @@ export interface RunFullRow extends RunListRow {
   readonly state: Partial<RunState>;
   readonly input: string;
   readonly output: string | null;
+  /** Set only if the row stands for an earlier generation: see `rowOfGeneration`. */
+  readonly current_generation?: number;
+  /** Set if the records of that generation must be read from the archive. */
+  readonly archived_generation?: number | undefined;
 }
 
 const unresolvedCount = sql`(select step_count from baton.run_unresolved where run_id = id) as unresolved_count`;

@@ -21,6 +21,8 @@ export async function runRemove(db: Db, namespaceId: number, id: string): Promis
       delete from baton.run_entry where run_id in (select id from removed)
     ), records as (
       delete from baton.function_record where run_id in (select id from removed)
+    ), generations as (
+      delete from baton.run_generation where run_id in (select id from removed)
     ), messages as (
       delete from baton.run_message where run_id in (select id from removed)
     ), published as (

@@ -6,6 +6,7 @@ import { fingerprintOf } from "../../../../base/json/fingerprints.ts";
 import { nextStepForget } from "../../../../engine/lease/store/time-fit.ts";
 import { newJobId } from "../../../../base/job-id.ts";
 import type { Transaction } from "../../../../db/transaction.ts";
+import { valuesOwn } from "../../../../engine/jobs/store/value-owner.ts";
 import { mergeEffects } from "../../../../engine/jobs/transactions/effects.ts";
 import {
   CHILD_COMPENSATION_FAILED,
@@ -36,10 +37,14 @@ import { breakOff, copyState, readState } from "../../../runs/domain/run-state.t
 import {
   hasOlderFormWorker,
   isSameDeployment,
-  recordDelete,
+  recordInsert,
   recordListForDecider,
   runIsMismatched,
 } from "../../../functions/store/function-record.ts";
+import {
+  generationInsert,
+  generationTakeRecords,
+} from "../../../functions/store/run-generation.ts";
 import { outgoingInsert } from "../../../mailboxes/store/run-outgoing.ts";
 import { runDescendantsForget, runsEndedWith } from "../../../runs/store/run-tree.ts";
 import { runEndRead, runInput, runRestart, type RunRow } from "../../../runs/store/run.ts";
@@ -234,21 +239,32 @@ async function callWorkflows(
 }
 
 /**
- * The writes that only functions need. They must precede `writeRuns`: a restart deletes the old history and timeouts here, and would
- * otherwise delete the new ones too.
+ * The writes that only functions need. They must precede `writeRuns`: a new generation archives the old history and deletes the old
+ * timeouts here, and would otherwise take the new ones too.
  */
 async function writeAtOnce(
   tx: Transaction,
   row: RunRow,
-  { expired, pause, isResumed, anew, end }: FunctionDraft,
+  { expired, pause, isResumed, anew, end, generation }: FunctionDraft,
 ): Promise<void> {
   const { id } = row;
   if (expired.length > 0 && end === undefined) await timerDeleteWaits(tx, id, expired);
   if (pause !== undefined) await pauseItself(tx, row, pause);
   if (isResumed) await endOwnPause(tx, id);
   if (anew === undefined) return;
+  const { discarded: records } = anew;
+  // Without the records of this decision, the archive would show a call as cancelled that has succeeded during a restart.
+  if (records.length > 0) {
+    await valuesOwn(
+      tx,
+      records.map(({ output }) => ({ id, input: output })),
+    );
+    await recordInsert(tx, [{ runId: id, revision: row.revision + 1, records }], []);
+  }
+  if (anew.input !== undefined)
+    await generationInsert(tx, id, { outcome: "succeeded", jobId: row.state.function?.jobId });
   await Promise.all([
-    recordDelete(tx, id),
+    generationTakeRecords(tx, id, generation),
     timerDeleteTimeouts(tx, id),
     anew.input !== undefined && runRestart(tx, id, anew),
     anew.input !== undefined && runDescendantsForget(tx, id),

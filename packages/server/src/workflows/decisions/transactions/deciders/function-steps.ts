@@ -33,7 +33,7 @@ export const FUNCTION_STEPS: StepReader = {
   stepsWithVersions: readHistory,
 
   async stepDetails(db, row, { name, kind, state }) {
-    const records = await recordsOfStep(db, row.id, name, RECORDS_MAX);
+    const records = await recordsOfStep(db, row.id, name, RECORDS_MAX, row.archived_generation);
     const attempts = attemptsIn(kind === "step" ? records : [], state === "running");
     if (state !== "succeeded") return { attempts };
     const source = name === FUNCTION_NAME ? row : records.findLast((one) => one.state === state);
@@ -107,7 +107,7 @@ export const FUNCTION_STEPS: StepReader = {
 async function readHistory(db: Db, { row, program }: StoredRun): Promise<VersionedSteps> {
   const [whole] = viewSteps(program, readState(row.state, program), NO_HISTORY);
   const [records, jobs, progress] = await Promise.all([
-    recordList(db, row.id, 0, SHOWN_OUTPUT_BYTES_MAX),
+    recordList(db, row.id, 0, SHOWN_OUTPUT_BYTES_MAX, row.archived_generation),
     runStepJobs(db, row.id, RUN_HISTORY_MAX),
     row.has_streams === true ? runStepProgress(db, row) : undefined,
   ]);
