@@ -1823,6 +1823,24 @@ alter table baton.run_finished alter column input set statistics 0;
 alter table baton.run_finished alter column output set statistics 0;
 alter table baton.run_finished alter column error set statistics 0;
 
+create table baton.run_generation (
+  run_id uuid not null,
+  archived_at timestamp with time zone default baton.clock() not null,
+  at timestamp with time zone not null,
+  finished_at timestamp with time zone,
+  generation integer not null,
+  revision integer not null,
+  number integer not null,
+  head text not null,
+  input text,
+  output text
+) partition by range (archived_at);
+alter table baton.run_generation replica identity full;
+CREATE INDEX run_generation_run ON baton.run_generation USING btree (run_id, generation, number);
+alter table baton.run_generation alter column head set statistics 0;
+alter table baton.run_generation alter column input set statistics 0;
+alter table baton.run_generation alter column output set statistics 0;
+
 create table baton.run_key (
   key_hash text not null,
   run_id uuid not null,
@@ -2422,6 +2440,12 @@ alter table baton.run_finished_default alter column state set statistics 0;
 alter table baton.run_finished_default alter column input set statistics 0;
 alter table baton.run_finished_default alter column output set statistics 0;
 alter table baton.run_finished_default alter column error set statistics 0;
+
+create table baton.run_generation_default partition of baton.run_generation DEFAULT;
+alter table baton.run_generation_default replica identity full;
+alter table baton.run_generation_default alter column head set statistics 0;
+alter table baton.run_generation_default alter column input set statistics 0;
+alter table baton.run_generation_default alter column output set statistics 0;
 
 create table baton.run_step_default partition of baton.run_step DEFAULT;
 alter table baton.run_step_default replica identity full;

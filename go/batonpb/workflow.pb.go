@@ -1009,7 +1009,9 @@ type GetRunRequest struct {
 	// The most steps to return. Default: all.
 	StepLimit *int32 `protobuf:"varint,2,opt,name=step_limit,json=stepLimit,proto3,oneof" json:"step_limit,omitempty"`
 	// Steps to skip. A negative number counts from the end.
-	StepOffset    *int32 `protobuf:"varint,3,opt,name=step_offset,json=stepOffset,proto3,oneof" json:"step_offset,omitempty"`
+	StepOffset *int32 `protobuf:"varint,3,opt,name=step_offset,json=stepOffset,proto3,oneof" json:"step_offset,omitempty"`
+	// An earlier generation of a function. Default: the current one.
+	Generation    *int32 `protobuf:"varint,4,opt,name=generation,proto3,oneof" json:"generation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1065,10 +1067,19 @@ func (x *GetRunRequest) GetStepOffset() int32 {
 	return 0
 }
 
+func (x *GetRunRequest) GetGeneration() int32 {
+	if x != nil && x.Generation != nil {
+		return *x.Generation
+	}
+	return 0
+}
+
 type GetStepRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	RunId         string                 `protobuf:"bytes,1,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
-	Step          string                 `protobuf:"bytes,2,opt,name=step,proto3" json:"step,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	RunId string                 `protobuf:"bytes,1,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
+	Step  string                 `protobuf:"bytes,2,opt,name=step,proto3" json:"step,omitempty"`
+	// As in GetRunRequest.
+	Generation    *int32 `protobuf:"varint,3,opt,name=generation,proto3,oneof" json:"generation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1115,6 +1126,13 @@ func (x *GetStepRequest) GetStep() string {
 		return x.Step
 	}
 	return ""
+}
+
+func (x *GetStepRequest) GetGeneration() int32 {
+	if x != nil && x.Generation != nil {
+		return *x.Generation
+	}
+	return 0
 }
 
 type StepDetails struct {
@@ -1689,7 +1707,7 @@ type Run struct {
 	LimitKey string `protobuf:"bytes,16,opt,name=limit_key,json=limitKey,proto3" json:"limit_key,omitempty"`
 	// It waits for a run with the same key to end.
 	IsWaiting bool `protobuf:"varint,17,opt,name=is_waiting,json=isWaiting,proto3" json:"is_waiting,omitempty"`
-	// Counts from 1: a restart begins the next one.
+	// Counts from 1: a restart or continueAsNew begins the next one.
 	Generation int32 `protobuf:"varint,18,opt,name=generation,proto3" json:"generation,omitempty"`
 	// When the first steps of a delayed run start; unset from then on. Absent in lists.
 	StartsAt *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=starts_at,json=startsAt,proto3" json:"starts_at,omitempty"`
@@ -1710,9 +1728,13 @@ type Run struct {
 	// The code version that it is pinned to. Lists have it only for unfinished runs.
 	PinnedVersion *string `protobuf:"bytes,27,opt,name=pinned_version,json=pinnedVersion,proto3,oneof" json:"pinned_version,omitempty"`
 	// Of a function: the code versions that have added to its history, oldest first. Absent in lists.
-	CodeVersions  []string `protobuf:"bytes,28,rep,name=code_versions,json=codeVersions,proto3" json:"code_versions,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	CodeVersions []string `protobuf:"bytes,28,rep,name=code_versions,json=codeVersions,proto3" json:"code_versions,omitempty"`
+	// Of a function: the oldest of its earlier generations that can be read. Absent in lists.
+	OldestGeneration *int32 `protobuf:"varint,29,opt,name=oldest_generation,json=oldestGeneration,proto3,oneof" json:"oldest_generation,omitempty"`
+	// Set only if this is an earlier generation: the one that the run is in.
+	CurrentGeneration *int32 `protobuf:"varint,30,opt,name=current_generation,json=currentGeneration,proto3,oneof" json:"current_generation,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Run) Reset() {
@@ -1939,6 +1961,20 @@ func (x *Run) GetCodeVersions() []string {
 		return x.CodeVersions
 	}
 	return nil
+}
+
+func (x *Run) GetOldestGeneration() int32 {
+	if x != nil && x.OldestGeneration != nil {
+		return *x.OldestGeneration
+	}
+	return 0
+}
+
+func (x *Run) GetCurrentGeneration() int32 {
+	if x != nil && x.CurrentGeneration != nil {
+		return *x.CurrentGeneration
+	}
+	return 0
 }
 
 // A step with a compensation that has begun, and is neither part of a succeeded run nor undone.
@@ -7215,18 +7251,26 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x10StartRunsRequest\x12-\n" +
 	"\x04runs\x18\x01 \x03(\v2\x19.baton.v1.StartRunRequestR\x04runs\"C\n" +
 	"\x11StartRunsResponse\x12.\n" +
-	"\x04runs\x18\x01 \x03(\v2\x1a.baton.v1.StartRunResponseR\x04runs\"\x8f\x01\n" +
+	"\x04runs\x18\x01 \x03(\v2\x1a.baton.v1.StartRunResponseR\x04runs\"\xc3\x01\n" +
 	"\rGetRunRequest\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12\"\n" +
 	"\n" +
 	"step_limit\x18\x02 \x01(\x05H\x00R\tstepLimit\x88\x01\x01\x12$\n" +
 	"\vstep_offset\x18\x03 \x01(\x05H\x01R\n" +
-	"stepOffset\x88\x01\x01B\r\n" +
+	"stepOffset\x88\x01\x01\x12#\n" +
+	"\n" +
+	"generation\x18\x04 \x01(\x05H\x02R\n" +
+	"generation\x88\x01\x01B\r\n" +
 	"\v_step_limitB\x0e\n" +
-	"\f_step_offset\";\n" +
+	"\f_step_offsetB\r\n" +
+	"\v_generation\"o\n" +
 	"\x0eGetStepRequest\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12\x12\n" +
-	"\x04step\x18\x02 \x01(\tR\x04step\"\xa8\x01\n" +
+	"\x04step\x18\x02 \x01(\tR\x04step\x12#\n" +
+	"\n" +
+	"generation\x18\x03 \x01(\x05H\x00R\n" +
+	"generation\x88\x01\x01B\r\n" +
+	"\v_generation\"\xa8\x01\n" +
 	"\vStepDetails\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12(\n" +
@@ -7284,7 +7328,7 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x10ListRunsResponse\x12!\n" +
 	"\x04runs\x18\x01 \x03(\v2\r.baton.v1.RunR\x04runs\x12\x1f\n" +
 	"\vnext_cursor\x18\x02 \x01(\tR\n" +
-	"nextCursor\"\xd8\b\n" +
+	"nextCursor\"\xeb\t\n" +
 	"\x03Run\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\bworkflow\x18\x02 \x01(\tR\bworkflow\x12.\n" +
@@ -7323,12 +7367,16 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"unique_key\x18\x19 \x01(\tH\x02R\tuniqueKey\x88\x01\x01\x12&\n" +
 	"\funread_count\x18\x1a \x01(\x05H\x03R\vunreadCount\x88\x01\x01\x12*\n" +
 	"\x0epinned_version\x18\x1b \x01(\tH\x04R\rpinnedVersion\x88\x01\x01\x12#\n" +
-	"\rcode_versions\x18\x1c \x03(\tR\fcodeVersionsB\x13\n" +
+	"\rcode_versions\x18\x1c \x03(\tR\fcodeVersions\x120\n" +
+	"\x11oldest_generation\x18\x1d \x01(\x05H\x05R\x10oldestGeneration\x88\x01\x01\x122\n" +
+	"\x12current_generation\x18\x1e \x01(\x05H\x06R\x11currentGeneration\x88\x01\x01B\x13\n" +
 	"\x11_workflow_versionB\v\n" +
 	"\t_activityB\r\n" +
 	"\v_unique_keyB\x0f\n" +
 	"\r_unread_countB\x11\n" +
-	"\x0f_pinned_version\"\xec\x01\n" +
+	"\x0f_pinned_versionB\x14\n" +
+	"\x12_oldest_generationB\x15\n" +
+	"\x13_current_generation\"\xec\x01\n" +
 	"\x0eUnresolvedStep\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12,\n" +
@@ -8217,6 +8265,7 @@ func file_baton_v1_workflow_proto_init() {
 	file_baton_v1_workflow_proto_msgTypes[7].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[11].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[16].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[17].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[19].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[20].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[22].OneofWrappers = []any{}

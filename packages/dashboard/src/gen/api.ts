@@ -1203,7 +1203,7 @@ export type Run = {
   readonly limitKey: string | null;
   /** Whether the run is blocked by its concurrency limit. */
   readonly isWaiting: boolean;
-  /** Starts at 1 and increases with each restart. */
+  /** Starts at 1 and increases with each restart or continueAsNew. */
   readonly generation: number;
   /** How many steps are unresolved. */
   readonly unresolvedCount: number;
@@ -1245,6 +1245,10 @@ export type Run = {
   readonly uniqueKey: string | null;
   /** Its unread messages, if it has any. */
   readonly unreadCount: number | null;
+  /** Of a function: the oldest of its earlier generations that can be read. */
+  readonly oldestGeneration: number | null;
+  /** Set only if this is an earlier generation: the one that the run is in. */
+  readonly currentGeneration: number | null;
 };
 
 export type RunChanges = {
@@ -1351,7 +1355,7 @@ export type RunEntry = {
   readonly limitKey: string | null;
   /** Whether the run is blocked by its concurrency limit. */
   readonly isWaiting: boolean;
-  /** Starts at 1 and increases with each restart. */
+  /** Starts at 1 and increases with each restart or continueAsNew. */
   readonly generation: number;
   /** How many steps are unresolved. */
   readonly unresolvedCount: number;

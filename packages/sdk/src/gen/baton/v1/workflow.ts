@@ -175,12 +175,18 @@ export interface GetRunRequest {
     | number
     | undefined;
   /** Steps to skip. A negative number counts from the end. */
-  stepOffset?: number | undefined;
+  stepOffset?:
+    | number
+    | undefined;
+  /** An earlier generation of a function. Default: the current one. */
+  generation?: number | undefined;
 }
 
 export interface GetStepRequest {
   runId: string;
   step: string;
+  /** As in GetRunRequest. */
+  generation?: number | undefined;
 }
 
 export interface StepDetails {
@@ -288,7 +294,7 @@ export interface Run {
   limitKey: string;
   /** It waits for a run with the same key to end. */
   isWaiting: boolean;
-  /** Counts from 1: a restart begins the next one. */
+  /** Counts from 1: a restart or continueAsNew begins the next one. */
   generation: number;
   /** When the first steps of a delayed run start; unset from then on. Absent in lists. */
   startsAt:
@@ -320,6 +326,12 @@ export interface Run {
     | undefined;
   /** Of a function: the code versions that have added to its history, oldest first. Absent in lists. */
   codeVersions: string[];
+  /** Of a function: the oldest of its earlier generations that can be read. Absent in lists. */
+  oldestGeneration?:
+    | number
+    | undefined;
+  /** Set only if this is an earlier generation: the one that the run is in. */
+  currentGeneration?: number | undefined;
 }
 
 /** A step with a compensation that has begun, and is neither part of a succeeded run nor undone. */
@@ -2407,7 +2419,7 @@ export const StartRunsResponse: MessageFns<StartRunsResponse> = {
 };
 
 function createBaseGetRunRequest(): GetRunRequest {
-  return { runId: "", stepLimit: undefined, stepOffset: undefined };
+  return { runId: "", stepLimit: undefined, stepOffset: undefined, generation: undefined };
 }
 
 export const GetRunRequest: MessageFns<GetRunRequest> = {
@@ -2420,6 +2432,9 @@ export const GetRunRequest: MessageFns<GetRunRequest> = {
     }
     if (message.stepOffset !== undefined) {
       writer.uint32(24).int32(message.stepOffset);
+    }
+    if (message.generation !== undefined) {
+      writer.uint32(32).int32(message.generation);
     }
     return writer;
   },
@@ -2461,6 +2476,14 @@ export const GetRunRequest: MessageFns<GetRunRequest> = {
             message.stepOffset = reader.int32();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.generation = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2481,12 +2504,13 @@ export const GetRunRequest: MessageFns<GetRunRequest> = {
     message.runId = object.runId ?? "";
     message.stepLimit = object.stepLimit ?? undefined;
     message.stepOffset = object.stepOffset ?? undefined;
+    message.generation = object.generation ?? undefined;
     return message;
   },
 };
 
 function createBaseGetStepRequest(): GetStepRequest {
-  return { runId: "", step: "" };
+  return { runId: "", step: "", generation: undefined };
 }
 
 export const GetStepRequest: MessageFns<GetStepRequest> = {
@@ -2496,6 +2520,9 @@ export const GetStepRequest: MessageFns<GetStepRequest> = {
     }
     if (message.step !== "") {
       writer.uint32(18).string(message.step);
+    }
+    if (message.generation !== undefined) {
+      writer.uint32(24).int32(message.generation);
     }
     return writer;
   },
@@ -2529,6 +2556,14 @@ export const GetStepRequest: MessageFns<GetStepRequest> = {
             message.step = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.generation = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2548,6 +2583,7 @@ export const GetStepRequest: MessageFns<GetStepRequest> = {
     const message = createBaseGetStepRequest();
     message.runId = object.runId ?? "";
     message.step = object.step ?? "";
+    message.generation = object.generation ?? undefined;
     return message;
   },
 };
@@ -3321,6 +3357,8 @@ function createBaseRun(): Run {
     unreadCount: undefined,
     pinnedVersion: undefined,
     codeVersions: [],
+    oldestGeneration: undefined,
+    currentGeneration: undefined,
   };
 }
 
@@ -3409,6 +3447,12 @@ export const Run: MessageFns<Run> = {
     }
     for (const v of message.codeVersions ?? []) {
       writer.uint32(226).string(v!);
+    }
+    if (message.oldestGeneration !== undefined) {
+      writer.uint32(232).int32(message.oldestGeneration);
+    }
+    if (message.currentGeneration !== undefined) {
+      writer.uint32(240).int32(message.currentGeneration);
     }
     return writer;
   },
@@ -3650,6 +3694,22 @@ export const Run: MessageFns<Run> = {
             message.codeVersions.push(reader.string());
             continue;
           }
+          case 29: {
+            if (tag !== 232) {
+              break;
+            }
+
+            message.oldestGeneration = reader.int32();
+            continue;
+          }
+          case 30: {
+            if (tag !== 240) {
+              break;
+            }
+
+            message.currentGeneration = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3699,6 +3759,8 @@ export const Run: MessageFns<Run> = {
     message.unreadCount = object.unreadCount ?? undefined;
     message.pinnedVersion = object.pinnedVersion ?? undefined;
     message.codeVersions = object.codeVersions?.map((e) => e) || [];
+    message.oldestGeneration = object.oldestGeneration ?? undefined;
+    message.currentGeneration = object.currentGeneration ?? undefined;
     return message;
   },
 };
