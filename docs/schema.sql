@@ -163,6 +163,16 @@ begin
 end
 $function$;
 
+CREATE OR REPLACE FUNCTION baton.job_note_link()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+begin
+  perform baton.work_link_add((select namespace_id from baton.lane where id = new.lane_id), new.id, new.options ->> 'startedBy',
+                              new.unique_key is not null or new.options ? 'isDebounced');
+  return null;
+end $function$;
+
 CREATE OR REPLACE FUNCTION baton.job_scope_key()
  RETURNS trigger
  LANGUAGE plpgsql
@@ -646,6 +656,56 @@ begin
      limit 1);
 end $function$;
 
+CREATE OR REPLACE FUNCTION baton.work_link_add(in_namespace integer, work_id uuid, started_by text, is_work_shared boolean)
+ RETURNS void
+ LANGUAGE plpgsql
+AS $function$
+declare
+  is_batch constant boolean := started_by like 'batch:%';
+  parent_ids uuid[] := array[right(started_by, 36)::uuid];
+begin
+  if is_batch then
+    parent_ids := parent_ids || array(
+      select unnest(job_ids) from baton.batch_history
+       where leased_at = (select leased_at from baton.job where id = parent_ids[1]
+                           union all
+                          select leased_at from baton.job_finished where id = parent_ids[1] limit 1)
+         and parent_ids[1] = any(job_ids));
+  end if;
+  insert into baton.work_link (id, namespace_id, depth, is_shared, tag)
+  with jobs as materialized (
+    select run_id, tags
+      from (select lane_id, run_id, tags from baton.job where id = any(parent_ids)
+             union all
+            select lane_id, run_id, tags from baton.job_finished where id = any(parent_ids)) as job
+     where (select namespace_id from baton.lane where lane.id = lane_id) = in_namespace
+  ), parents as materialized (
+    select unnest(parent_ids) as id union select run_id from jobs where run_id is not null
+  ), found as (
+    select unnest(tags) as tag, 0 as depth from jobs
+     union all
+    select given.*
+      from parents
+     cross join lateral (
+             select unnest(tags), 0 from baton.run where id = parents.id and namespace_id = in_namespace
+              union all
+             select unnest(tags), 0 from baton.run_finished where id = parents.id and namespace_id = in_namespace
+              union all
+             select json_array_elements_text(tags), 0 from baton.app_event where uuid = parents.id and namespace_id = in_namespace
+              union all
+             select tag, depth + 1 from baton.work_link where id = parents.id and namespace_id = in_namespace and not is_shared
+             offset 0) as given
+  )
+  select work_id, in_namespace, max(depth), is_work_shared or is_batch, tag
+    from found
+   where tag not like 'batonq:%' and tag not like 'failure-of:%'
+   group by tag
+   -- An endless chain of jobs can bring a new tag with each job. The tags nearest to its entrance stay.
+   order by max(depth) desc, tag
+   limit case when not is_batch then 256 end
+      on conflict do nothing;
+end $function$;
+
 create sequence baton.ticket_mark as bigint increment 1 minvalue 0 maxvalue 9223372036854775807 start 0 cache 1 no cycle;
 
 create table baton.app_delivery (
@@ -684,6 +744,7 @@ create table baton.app_event (
   payload text not null,
   tags json,
   written_at_ms double precision,
+  started_by text,
   constraint app_event_pkey PRIMARY KEY (number),
   constraint app_event_namespace_id_name_id_key UNIQUE (namespace_id, name, id),
   constraint app_event_uuid_key UNIQUE (uuid)
@@ -691,7 +752,15 @@ create table baton.app_event (
 CREATE INDEX app_event_expiring ON baton.app_event USING btree (at);
 CREATE INDEX app_event_list ON baton.app_event USING btree (namespace_id, number);
 CREATE INDEX app_event_named ON baton.app_event USING btree (namespace_id, name, number);
+CREATE INDEX app_event_tags ON baton.app_event USING gin (((tags)::jsonb)) WHERE (tags IS NOT NULL);
 CREATE INDEX app_event_untaken ON baton.app_event USING btree (namespace_id, number) WHERE (subscriber_count = 0);
+
+create table baton.app_event_deleted (
+  hash bytea not null,
+  emitted_at timestamp with time zone not null,
+  constraint app_event_deleted_pkey PRIMARY KEY (hash)
+);
+CREATE INDEX app_event_deleted_age ON baton.app_event_deleted USING btree (emitted_at);
 
 create table baton.app_missed (
   subscription_id uuid not null,
@@ -810,8 +879,12 @@ create table baton.bulk_change (
   skipped_ids uuid[] default '{}'::uuid[] not null,
   skip_reasons text[] default '{}'::text[] not null,
   change jsonb,
+  is_dry_run boolean default false not null,
+  cancels_unfinished boolean default false not null,
+  is_second_pass boolean default false not null,
+  skip_kinds text[] default '{}'::text[] not null,
   constraint bulk_change_pkey PRIMARY KEY (id),
-  constraint bulk_change_kind_check CHECK (kind = ANY (ARRAY['cancel'::text, 'redrive'::text, 'change'::text, 'delete'::text])),
+  constraint bulk_change_kind_check CHECK (kind = ANY (ARRAY['cancel'::text, 'redrive'::text, 'change'::text, 'delete'::text, 'erase'::text])),
   constraint bulk_change_state_check CHECK (state = ANY (ARRAY['running'::text, 'done'::text, 'stopped'::text, 'failed'::text])),
   constraint finished_unless_running CHECK ((state = 'running'::text) = (finished_at IS NULL))
 );
@@ -874,6 +947,7 @@ create table baton.debounce (
   constraint debounce_pkey PRIMARY KEY (namespace_id, key)
 );
 CREATE INDEX debounce_expiring ON baton.debounce USING btree (expires_at);
+CREATE INDEX debounce_of_holder ON baton.debounce USING btree (holder_id);
 
 create table baton.delivery (
   namespace_id integer not null,
@@ -1022,6 +1096,7 @@ create table baton.idempotency (
   constraint idempotency_pkey PRIMARY KEY (namespace_id, key)
 );
 CREATE INDEX idempotency_expiring ON baton.idempotency USING btree (expires_at);
+CREATE INDEX idempotency_of_work ON baton.idempotency USING btree (job_id);
 
 create table baton.inactive_declaration (
   namespace_id integer not null,
@@ -1761,6 +1836,7 @@ CREATE INDEX run_list ON baton.run USING btree (namespace_id, id);
 CREATE INDEX run_parent ON baton.run USING btree (parent_id) WHERE (parent_id IS NOT NULL);
 CREATE INDEX run_paused ON baton.run USING btree (namespace_id) WHERE (paused_at IS NOT NULL);
 CREATE INDEX run_pinned ON baton.run USING btree (namespace_id, workflow, pinned_version) WHERE (pinned_version IS NOT NULL);
+CREATE INDEX run_tags ON baton.run USING gin (tags) WHERE (tags IS NOT NULL);
 alter table baton.run alter column state set statistics 0;
 alter table baton.run alter column input set statistics 0;
 
@@ -1818,6 +1894,7 @@ alter table baton.run_finished replica identity full;
 CREATE INDEX run_finished_id ON baton.run_finished USING btree (id);
 CREATE INDEX run_finished_list ON baton.run_finished USING btree (namespace_id, id);
 CREATE INDEX run_finished_parent ON baton.run_finished USING btree (parent_id) WHERE (parent_id IS NOT NULL);
+CREATE INDEX run_finished_tags ON baton.run_finished USING gin (tags) WHERE (tags IS NOT NULL);
 alter table baton.run_finished alter column state set statistics 0;
 alter table baton.run_finished alter column input set statistics 0;
 alter table baton.run_finished alter column output set statistics 0;
@@ -1863,6 +1940,7 @@ create table baton.run_outgoing (
   constraint run_outgoing_pkey PRIMARY KEY (id)
 );
 CREATE INDEX run_outgoing_due ON baton.run_outgoing USING btree (due_at, number);
+CREATE INDEX run_outgoing_of_run ON baton.run_outgoing USING btree (run_id);
 CREATE INDEX run_outgoing_target ON baton.run_outgoing USING btree (target_id, arrival) WHERE (target_id IS NOT NULL);
 
 create table baton.run_published (
@@ -2328,6 +2406,26 @@ create table baton.webhook_delivery (
 );
 CREATE INDEX webhook_delivery_expiring ON baton.webhook_delivery USING btree (at);
 CREATE INDEX webhook_delivery_list ON baton.webhook_delivery USING btree (namespace_id, webhook, number);
+CREATE INDEX webhook_delivery_work ON baton.webhook_delivery USING btree (COALESCE(job_id, run_id));
+
+create table baton.work_expiry (
+  id uuid not null,
+  delete_at timestamp with time zone not null,
+  namespace_id integer not null,
+  kind text not null,
+  constraint work_expiry_pkey PRIMARY KEY (id)
+);
+CREATE INDEX work_expiry_due ON baton.work_expiry USING btree (delete_at);
+
+create table baton.work_link (
+  id uuid not null,
+  namespace_id integer not null,
+  depth integer default 0 not null,
+  is_shared boolean not null,
+  tag text not null,
+  constraint work_link_pkey PRIMARY KEY (id, tag)
+);
+CREATE INDEX work_link_tag ON baton.work_link USING btree (namespace_id, tag);
 
 create table baton.worker (
   id bigint generated always as identity not null,
@@ -2490,6 +2588,8 @@ CREATE TRIGGER pass_turn BEFORE UPDATE ON baton.app_delivery FOR EACH ROW WHEN (
 CREATE TRIGGER audit_is_append_only BEFORE DELETE OR UPDATE ON baton.audit FOR EACH ROW EXECUTE FUNCTION baton.audit_refuse_change();
 
 CREATE TRIGGER job_scope_key BEFORE INSERT ON baton.job FOR EACH ROW WHEN ((new.unique_key IS NOT NULL)) EXECUTE FUNCTION baton.job_scope_key();
+
+CREATE TRIGGER note_link AFTER INSERT OR UPDATE OF input ON baton.job FOR EACH ROW WHEN ((new.options ? 'startedBy'::text)) EXECUTE FUNCTION baton.job_note_link();
 
 CREATE TRIGGER job_expiry_note AFTER INSERT ON baton.job_finished FOR EACH ROW WHEN (((new.options ?| '{retentionMs,deadRetentionMs}'::text[]) AND (new.run_id IS NULL))) EXECUTE FUNCTION baton.job_expiry_note();
 

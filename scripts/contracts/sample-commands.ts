@@ -70,6 +70,7 @@ bulk-changes cancel
 bulk-changes redrive
 bulk-changes show unknown
 bulk-changes stop unknown
+erase --tag customer:42
 quota set --queued-max 1000000
 tasks
 tasks copy
@@ -133,6 +134,7 @@ app-events list
 app-events get placed first
 app-events dismiss placed --all
 app-events retry placed first
+app-events delete absent
 app-events replay $SUBSCRIPTION
 app-events unsubscribe $SUBSCRIPTION
 
@@ -156,6 +158,7 @@ runs signal $REFUND other 1
 runs send $REFUND other 1
 runs ask $REFUND other 1
 runs state $REFUND other
+runs delete $REFUND
 runs count
 runs approvals
 runs change pause --workflow refund

@@ -39,7 +39,11 @@ type EmitRequest struct {
 	// From an outbox: the creation time of its entry in Unix milliseconds, with their fraction.
 	WrittenAtMs *float64 `protobuf:"fixed64,6,opt,name=written_at_ms,json=writtenAtMs,proto3,oneof" json:"written_at_ms,omitempty"`
 	// Its entry was refused or parked before, so later events may have passed it. Its runs get those.
-	IsOvertaken   *bool `protobuf:"varint,7,opt,name=is_overtaken,json=isOvertaken,proto3,oneof" json:"is_overtaken,omitempty"`
+	IsOvertaken *bool `protobuf:"varint,7,opt,name=is_overtaken,json=isOvertaken,proto3,oneof" json:"is_overtaken,omitempty"`
+	// The id of the job whose handler makes this call, or "batch:" and the id of a job of its batch. An erasure follows this link.
+	StartedBy *string `protobuf:"bytes,8,opt,name=started_by,json=startedBy,proto3,oneof" json:"started_by,omitempty"`
+	// Deletes the event this long after its emit, if the server's retention is not over earlier.
+	RetentionMs   *int64 `protobuf:"varint,9,opt,name=retention_ms,json=retentionMs,proto3,oneof" json:"retention_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -121,6 +125,20 @@ func (x *EmitRequest) GetIsOvertaken() bool {
 		return *x.IsOvertaken
 	}
 	return false
+}
+
+func (x *EmitRequest) GetStartedBy() string {
+	if x != nil && x.StartedBy != nil {
+		return *x.StartedBy
+	}
+	return ""
+}
+
+func (x *EmitRequest) GetRetentionMs() int64 {
+	if x != nil && x.RetentionMs != nil {
+		return *x.RetentionMs
+	}
+	return 0
 }
 
 type AppEventTags struct {
@@ -1474,11 +1492,188 @@ func (x *MissedEventsResponse) GetEventCount() int32 {
 	return 0
 }
 
+type DeleteAppEventResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteAppEventResponse) Reset() {
+	*x = DeleteAppEventResponse{}
+	mi := &file_baton_v1_app_event_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteAppEventResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteAppEventResponse) ProtoMessage() {}
+
+func (x *DeleteAppEventResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_app_event_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteAppEventResponse.ProtoReflect.Descriptor instead.
+func (*DeleteAppEventResponse) Descriptor() ([]byte, []int) {
+	return file_baton_v1_app_event_proto_rawDescGZIP(), []int{22}
+}
+
+// It needs at least one of name, tag and before.
+type DeleteAppEventsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  *string                `protobuf:"bytes,1,opt,name=name,proto3,oneof" json:"name,omitempty"`
+	Tag   *string                `protobuf:"bytes,2,opt,name=tag,proto3,oneof" json:"tag,omitempty"`
+	// Emitted before this instant.
+	Before *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=before,proto3" json:"before,omitempty"`
+	// Counts the events, and deletes nothing.
+	IsDryRun      bool   `protobuf:"varint,4,opt,name=is_dry_run,json=isDryRun,proto3" json:"is_dry_run,omitempty"`
+	Cursor        string `protobuf:"bytes,5,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteAppEventsRequest) Reset() {
+	*x = DeleteAppEventsRequest{}
+	mi := &file_baton_v1_app_event_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteAppEventsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteAppEventsRequest) ProtoMessage() {}
+
+func (x *DeleteAppEventsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_app_event_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteAppEventsRequest.ProtoReflect.Descriptor instead.
+func (*DeleteAppEventsRequest) Descriptor() ([]byte, []int) {
+	return file_baton_v1_app_event_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *DeleteAppEventsRequest) GetName() string {
+	if x != nil && x.Name != nil {
+		return *x.Name
+	}
+	return ""
+}
+
+func (x *DeleteAppEventsRequest) GetTag() string {
+	if x != nil && x.Tag != nil {
+		return *x.Tag
+	}
+	return ""
+}
+
+func (x *DeleteAppEventsRequest) GetBefore() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Before
+	}
+	return nil
+}
+
+func (x *DeleteAppEventsRequest) GetIsDryRun() bool {
+	if x != nil {
+		return x.IsDryRun
+	}
+	return false
+}
+
+func (x *DeleteAppEventsRequest) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
+type AppEventDeletions struct {
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	DeletedCount int32                  `protobuf:"varint,1,opt,name=deleted_count,json=deletedCount,proto3" json:"deleted_count,omitempty"`
+	// Events that match, and that deliveries or unfinished work still need.
+	KeptCount int32 `protobuf:"varint,2,opt,name=kept_count,json=keptCount,proto3" json:"kept_count,omitempty"`
+	// Repeat the call with it to delete the next events.
+	NextCursor    string `protobuf:"bytes,3,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AppEventDeletions) Reset() {
+	*x = AppEventDeletions{}
+	mi := &file_baton_v1_app_event_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AppEventDeletions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AppEventDeletions) ProtoMessage() {}
+
+func (x *AppEventDeletions) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_app_event_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AppEventDeletions.ProtoReflect.Descriptor instead.
+func (*AppEventDeletions) Descriptor() ([]byte, []int) {
+	return file_baton_v1_app_event_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *AppEventDeletions) GetDeletedCount() int32 {
+	if x != nil {
+		return x.DeletedCount
+	}
+	return 0
+}
+
+func (x *AppEventDeletions) GetKeptCount() int32 {
+	if x != nil {
+		return x.KeptCount
+	}
+	return 0
+}
+
+func (x *AppEventDeletions) GetNextCursor() string {
+	if x != nil {
+		return x.NextCursor
+	}
+	return ""
+}
+
 var File_baton_v1_app_event_proto protoreflect.FileDescriptor
 
 const file_baton_v1_app_event_proto_rawDesc = "" +
 	"\n" +
-	"\x18baton/v1/app_event.proto\x12\bbaton.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa9\x02\n" +
+	"\x18baton/v1/app_event.proto\x12\bbaton.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x95\x03\n" +
 	"\vEmitRequest\x12\x14\n" +
 	"\x05event\x18\x01 \x01(\tR\x05event\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12\x0e\n" +
@@ -1486,10 +1681,15 @@ const file_baton_v1_app_event_proto_rawDesc = "" +
 	"\ftrace_parent\x18\x04 \x01(\tR\vtraceParent\x126\n" +
 	"\btag_list\x18\x05 \x01(\v2\x16.baton.v1.AppEventTagsH\x00R\atagList\x88\x01\x01\x12'\n" +
 	"\rwritten_at_ms\x18\x06 \x01(\x01H\x01R\vwrittenAtMs\x88\x01\x01\x12&\n" +
-	"\fis_overtaken\x18\a \x01(\bH\x02R\visOvertaken\x88\x01\x01B\v\n" +
+	"\fis_overtaken\x18\a \x01(\bH\x02R\visOvertaken\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"started_by\x18\b \x01(\tH\x03R\tstartedBy\x88\x01\x01\x12&\n" +
+	"\fretention_ms\x18\t \x01(\x03H\x04R\vretentionMs\x88\x01\x01B\v\n" +
 	"\t_tag_listB\x10\n" +
 	"\x0e_written_at_msB\x0f\n" +
-	"\r_is_overtaken\"\"\n" +
+	"\r_is_overtakenB\r\n" +
+	"\v_started_byB\x0f\n" +
+	"\r_retention_ms\"\"\n" +
 	"\fAppEventTags\x12\x12\n" +
 	"\x04tags\x18\x01 \x03(\tR\x04tags\"\x9c\x01\n" +
 	"\x0fEmittedAppEvent\x12\x0e\n" +
@@ -1622,14 +1822,33 @@ const file_baton_v1_app_event_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"7\n" +
 	"\x14MissedEventsResponse\x12\x1f\n" +
 	"\vevent_count\x18\x01 \x01(\x05R\n" +
-	"eventCount2\xa0\a\n" +
+	"eventCount\"\x18\n" +
+	"\x16DeleteAppEventResponse\"\xc3\x01\n" +
+	"\x16DeleteAppEventsRequest\x12\x17\n" +
+	"\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01\x12\x15\n" +
+	"\x03tag\x18\x02 \x01(\tH\x01R\x03tag\x88\x01\x01\x122\n" +
+	"\x06before\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x06before\x12\x1c\n" +
+	"\n" +
+	"is_dry_run\x18\x04 \x01(\bR\bisDryRun\x12\x16\n" +
+	"\x06cursor\x18\x05 \x01(\tR\x06cursorB\a\n" +
+	"\x05_nameB\x06\n" +
+	"\x04_tag\"x\n" +
+	"\x11AppEventDeletions\x12#\n" +
+	"\rdeleted_count\x18\x01 \x01(\x05R\fdeletedCount\x12\x1d\n" +
+	"\n" +
+	"kept_count\x18\x02 \x01(\x05R\tkeptCount\x12\x1f\n" +
+	"\vnext_cursor\x18\x03 \x01(\tR\n" +
+	"nextCursor2\xb4\b\n" +
 	"\x0fAppEventService\x128\n" +
 	"\x04Emit\x12\x15.baton.v1.EmitRequest\x1a\x19.baton.v1.EmittedAppEvent\x12D\n" +
 	"\tEmitGroup\x12\x1a.baton.v1.EmitGroupRequest\x1a\x1b.baton.v1.EmitGroupResponse\x12G\n" +
 	"\x04List\x12\x1e.baton.v1.ListAppEventsRequest\x1a\x1f.baton.v1.ListAppEventsResponse\x124\n" +
 	"\x03Get\x12\x19.baton.v1.AppEventRequest\x1a\x12.baton.v1.AppEvent\x126\n" +
 	"\x05Retry\x12\x19.baton.v1.AppEventRequest\x1a\x12.baton.v1.AppEvent\x128\n" +
-	"\aDismiss\x12\x19.baton.v1.AppEventRequest\x1a\x12.baton.v1.AppEvent\x12b\n" +
+	"\aDismiss\x12\x19.baton.v1.AppEventRequest\x1a\x12.baton.v1.AppEvent\x12E\n" +
+	"\x06Delete\x12\x19.baton.v1.AppEventRequest\x1a .baton.v1.DeleteAppEventResponse\x12K\n" +
+	"\n" +
+	"DeleteMany\x12 .baton.v1.DeleteAppEventsRequest\x1a\x1b.baton.v1.AppEventDeletions\x12b\n" +
 	"\x11ListSubscriptions\x12%.baton.v1.ListAppSubscriptionsRequest\x1a&.baton.v1.ListAppSubscriptionsResponse\x12K\n" +
 	"\x0fPutSubscription\x12\x1d.baton.v1.AppSubscriptionSpec\x1a\x19.baton.v1.AppSubscription\x12e\n" +
 	"\x12ApplySubscriptions\x12&.baton.v1.ApplyAppSubscriptionsRequest\x1a'.baton.v1.ApplyAppSubscriptionsResponse\x12e\n" +
@@ -1650,7 +1869,7 @@ func file_baton_v1_app_event_proto_rawDescGZIP() []byte {
 	return file_baton_v1_app_event_proto_rawDescData
 }
 
-var file_baton_v1_app_event_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_baton_v1_app_event_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_baton_v1_app_event_proto_goTypes = []any{
 	(*EmitRequest)(nil),                   // 0: baton.v1.EmitRequest
 	(*AppEventTags)(nil),                  // 1: baton.v1.AppEventTags
@@ -1674,48 +1893,56 @@ var file_baton_v1_app_event_proto_goTypes = []any{
 	(*DeleteAppSubscriptionResponse)(nil), // 19: baton.v1.DeleteAppSubscriptionResponse
 	(*MissedEventsRequest)(nil),           // 20: baton.v1.MissedEventsRequest
 	(*MissedEventsResponse)(nil),          // 21: baton.v1.MissedEventsResponse
-	(*timestamppb.Timestamp)(nil),         // 22: google.protobuf.Timestamp
+	(*DeleteAppEventResponse)(nil),        // 22: baton.v1.DeleteAppEventResponse
+	(*DeleteAppEventsRequest)(nil),        // 23: baton.v1.DeleteAppEventsRequest
+	(*AppEventDeletions)(nil),             // 24: baton.v1.AppEventDeletions
+	(*timestamppb.Timestamp)(nil),         // 25: google.protobuf.Timestamp
 }
 var file_baton_v1_app_event_proto_depIdxs = []int32{
 	1,  // 0: baton.v1.EmitRequest.tag_list:type_name -> baton.v1.AppEventTags
 	0,  // 1: baton.v1.EmitGroupRequest.events:type_name -> baton.v1.EmitRequest
 	2,  // 2: baton.v1.EmitGroupResponse.events:type_name -> baton.v1.EmittedAppEvent
-	22, // 3: baton.v1.AppEvent.at:type_name -> google.protobuf.Timestamp
+	25, // 3: baton.v1.AppEvent.at:type_name -> google.protobuf.Timestamp
 	7,  // 4: baton.v1.AppEvent.deliveries:type_name -> baton.v1.AppEventDelivery
 	6,  // 5: baton.v1.AppEvent.blocked_keys:type_name -> baton.v1.BlockedKey
 	5,  // 6: baton.v1.ListAppEventsResponse.events:type_name -> baton.v1.AppEvent
 	12, // 7: baton.v1.AppSubscriptionSpec.target:type_name -> baton.v1.AppSubscriptionTarget
 	13, // 8: baton.v1.ListAppSubscriptionsResponse.subscriptions:type_name -> baton.v1.AppSubscription
 	11, // 9: baton.v1.ApplyAppSubscriptionsRequest.subscriptions:type_name -> baton.v1.AppSubscriptionSpec
-	0,  // 10: baton.v1.AppEventService.Emit:input_type -> baton.v1.EmitRequest
-	3,  // 11: baton.v1.AppEventService.EmitGroup:input_type -> baton.v1.EmitGroupRequest
-	9,  // 12: baton.v1.AppEventService.List:input_type -> baton.v1.ListAppEventsRequest
-	8,  // 13: baton.v1.AppEventService.Get:input_type -> baton.v1.AppEventRequest
-	8,  // 14: baton.v1.AppEventService.Retry:input_type -> baton.v1.AppEventRequest
-	8,  // 15: baton.v1.AppEventService.Dismiss:input_type -> baton.v1.AppEventRequest
-	14, // 16: baton.v1.AppEventService.ListSubscriptions:input_type -> baton.v1.ListAppSubscriptionsRequest
-	11, // 17: baton.v1.AppEventService.PutSubscription:input_type -> baton.v1.AppSubscriptionSpec
-	16, // 18: baton.v1.AppEventService.ApplySubscriptions:input_type -> baton.v1.ApplyAppSubscriptionsRequest
-	18, // 19: baton.v1.AppEventService.DeleteSubscription:input_type -> baton.v1.DeleteAppSubscriptionRequest
-	20, // 20: baton.v1.AppEventService.ReplayMissed:input_type -> baton.v1.MissedEventsRequest
-	20, // 21: baton.v1.AppEventService.DismissMissed:input_type -> baton.v1.MissedEventsRequest
-	2,  // 22: baton.v1.AppEventService.Emit:output_type -> baton.v1.EmittedAppEvent
-	4,  // 23: baton.v1.AppEventService.EmitGroup:output_type -> baton.v1.EmitGroupResponse
-	10, // 24: baton.v1.AppEventService.List:output_type -> baton.v1.ListAppEventsResponse
-	5,  // 25: baton.v1.AppEventService.Get:output_type -> baton.v1.AppEvent
-	5,  // 26: baton.v1.AppEventService.Retry:output_type -> baton.v1.AppEvent
-	5,  // 27: baton.v1.AppEventService.Dismiss:output_type -> baton.v1.AppEvent
-	15, // 28: baton.v1.AppEventService.ListSubscriptions:output_type -> baton.v1.ListAppSubscriptionsResponse
-	13, // 29: baton.v1.AppEventService.PutSubscription:output_type -> baton.v1.AppSubscription
-	17, // 30: baton.v1.AppEventService.ApplySubscriptions:output_type -> baton.v1.ApplyAppSubscriptionsResponse
-	19, // 31: baton.v1.AppEventService.DeleteSubscription:output_type -> baton.v1.DeleteAppSubscriptionResponse
-	21, // 32: baton.v1.AppEventService.ReplayMissed:output_type -> baton.v1.MissedEventsResponse
-	21, // 33: baton.v1.AppEventService.DismissMissed:output_type -> baton.v1.MissedEventsResponse
-	22, // [22:34] is the sub-list for method output_type
-	10, // [10:22] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	25, // 10: baton.v1.DeleteAppEventsRequest.before:type_name -> google.protobuf.Timestamp
+	0,  // 11: baton.v1.AppEventService.Emit:input_type -> baton.v1.EmitRequest
+	3,  // 12: baton.v1.AppEventService.EmitGroup:input_type -> baton.v1.EmitGroupRequest
+	9,  // 13: baton.v1.AppEventService.List:input_type -> baton.v1.ListAppEventsRequest
+	8,  // 14: baton.v1.AppEventService.Get:input_type -> baton.v1.AppEventRequest
+	8,  // 15: baton.v1.AppEventService.Retry:input_type -> baton.v1.AppEventRequest
+	8,  // 16: baton.v1.AppEventService.Dismiss:input_type -> baton.v1.AppEventRequest
+	8,  // 17: baton.v1.AppEventService.Delete:input_type -> baton.v1.AppEventRequest
+	23, // 18: baton.v1.AppEventService.DeleteMany:input_type -> baton.v1.DeleteAppEventsRequest
+	14, // 19: baton.v1.AppEventService.ListSubscriptions:input_type -> baton.v1.ListAppSubscriptionsRequest
+	11, // 20: baton.v1.AppEventService.PutSubscription:input_type -> baton.v1.AppSubscriptionSpec
+	16, // 21: baton.v1.AppEventService.ApplySubscriptions:input_type -> baton.v1.ApplyAppSubscriptionsRequest
+	18, // 22: baton.v1.AppEventService.DeleteSubscription:input_type -> baton.v1.DeleteAppSubscriptionRequest
+	20, // 23: baton.v1.AppEventService.ReplayMissed:input_type -> baton.v1.MissedEventsRequest
+	20, // 24: baton.v1.AppEventService.DismissMissed:input_type -> baton.v1.MissedEventsRequest
+	2,  // 25: baton.v1.AppEventService.Emit:output_type -> baton.v1.EmittedAppEvent
+	4,  // 26: baton.v1.AppEventService.EmitGroup:output_type -> baton.v1.EmitGroupResponse
+	10, // 27: baton.v1.AppEventService.List:output_type -> baton.v1.ListAppEventsResponse
+	5,  // 28: baton.v1.AppEventService.Get:output_type -> baton.v1.AppEvent
+	5,  // 29: baton.v1.AppEventService.Retry:output_type -> baton.v1.AppEvent
+	5,  // 30: baton.v1.AppEventService.Dismiss:output_type -> baton.v1.AppEvent
+	22, // 31: baton.v1.AppEventService.Delete:output_type -> baton.v1.DeleteAppEventResponse
+	24, // 32: baton.v1.AppEventService.DeleteMany:output_type -> baton.v1.AppEventDeletions
+	15, // 33: baton.v1.AppEventService.ListSubscriptions:output_type -> baton.v1.ListAppSubscriptionsResponse
+	13, // 34: baton.v1.AppEventService.PutSubscription:output_type -> baton.v1.AppSubscription
+	17, // 35: baton.v1.AppEventService.ApplySubscriptions:output_type -> baton.v1.ApplyAppSubscriptionsResponse
+	19, // 36: baton.v1.AppEventService.DeleteSubscription:output_type -> baton.v1.DeleteAppSubscriptionResponse
+	21, // 37: baton.v1.AppEventService.ReplayMissed:output_type -> baton.v1.MissedEventsResponse
+	21, // 38: baton.v1.AppEventService.DismissMissed:output_type -> baton.v1.MissedEventsResponse
+	25, // [25:39] is the sub-list for method output_type
+	11, // [11:25] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_baton_v1_app_event_proto_init() }
@@ -1732,13 +1959,14 @@ func file_baton_v1_app_event_proto_init() {
 	file_baton_v1_app_event_proto_msgTypes[11].OneofWrappers = []any{}
 	file_baton_v1_app_event_proto_msgTypes[12].OneofWrappers = []any{}
 	file_baton_v1_app_event_proto_msgTypes[13].OneofWrappers = []any{}
+	file_baton_v1_app_event_proto_msgTypes[23].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_baton_v1_app_event_proto_rawDesc), len(file_baton_v1_app_event_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   22,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -27,6 +27,8 @@ const (
 	AppEventService_Get_FullMethodName                = "/baton.v1.AppEventService/Get"
 	AppEventService_Retry_FullMethodName              = "/baton.v1.AppEventService/Retry"
 	AppEventService_Dismiss_FullMethodName            = "/baton.v1.AppEventService/Dismiss"
+	AppEventService_Delete_FullMethodName             = "/baton.v1.AppEventService/Delete"
+	AppEventService_DeleteMany_FullMethodName         = "/baton.v1.AppEventService/DeleteMany"
 	AppEventService_ListSubscriptions_FullMethodName  = "/baton.v1.AppEventService/ListSubscriptions"
 	AppEventService_PutSubscription_FullMethodName    = "/baton.v1.AppEventService/PutSubscription"
 	AppEventService_ApplySubscriptions_FullMethodName = "/baton.v1.AppEventService/ApplySubscriptions"
@@ -50,6 +52,10 @@ type AppEventServiceClient interface {
 	Retry(ctx context.Context, in *AppEventRequest, opts ...grpc.CallOption) (*AppEvent, error)
 	// Gives up the quarantined deliveries of an event. The response has no payload.
 	Dismiss(ctx context.Context, in *AppEventRequest, opts ...grpc.CallOption) (*AppEvent, error)
+	// Deletes an event with its deliveries. Safe to repeat.
+	Delete(ctx context.Context, in *AppEventRequest, opts ...grpc.CallOption) (*DeleteAppEventResponse, error)
+	// Deletes up to 100 events that match, oldest first.
+	DeleteMany(ctx context.Context, in *DeleteAppEventsRequest, opts ...grpc.CallOption) (*AppEventDeletions, error)
 	// By event.
 	ListSubscriptions(ctx context.Context, in *ListAppSubscriptionsRequest, opts ...grpc.CallOption) (*ListAppSubscriptionsResponse, error)
 	// Creates or replaces the subscription that starts a target.
@@ -131,6 +137,26 @@ func (c *appEventServiceClient) Dismiss(ctx context.Context, in *AppEventRequest
 	return out, nil
 }
 
+func (c *appEventServiceClient) Delete(ctx context.Context, in *AppEventRequest, opts ...grpc.CallOption) (*DeleteAppEventResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DeleteAppEventResponse)
+	err := c.cc.Invoke(ctx, AppEventService_Delete_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *appEventServiceClient) DeleteMany(ctx context.Context, in *DeleteAppEventsRequest, opts ...grpc.CallOption) (*AppEventDeletions, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AppEventDeletions)
+	err := c.cc.Invoke(ctx, AppEventService_DeleteMany_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *appEventServiceClient) ListSubscriptions(ctx context.Context, in *ListAppSubscriptionsRequest, opts ...grpc.CallOption) (*ListAppSubscriptionsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListAppSubscriptionsResponse)
@@ -206,6 +232,10 @@ type AppEventServiceServer interface {
 	Retry(context.Context, *AppEventRequest) (*AppEvent, error)
 	// Gives up the quarantined deliveries of an event. The response has no payload.
 	Dismiss(context.Context, *AppEventRequest) (*AppEvent, error)
+	// Deletes an event with its deliveries. Safe to repeat.
+	Delete(context.Context, *AppEventRequest) (*DeleteAppEventResponse, error)
+	// Deletes up to 100 events that match, oldest first.
+	DeleteMany(context.Context, *DeleteAppEventsRequest) (*AppEventDeletions, error)
 	// By event.
 	ListSubscriptions(context.Context, *ListAppSubscriptionsRequest) (*ListAppSubscriptionsResponse, error)
 	// Creates or replaces the subscription that starts a target.
@@ -244,6 +274,12 @@ func (UnimplementedAppEventServiceServer) Retry(context.Context, *AppEventReques
 }
 func (UnimplementedAppEventServiceServer) Dismiss(context.Context, *AppEventRequest) (*AppEvent, error) {
 	return nil, status.Error(codes.Unimplemented, "method Dismiss not implemented")
+}
+func (UnimplementedAppEventServiceServer) Delete(context.Context, *AppEventRequest) (*DeleteAppEventResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Delete not implemented")
+}
+func (UnimplementedAppEventServiceServer) DeleteMany(context.Context, *DeleteAppEventsRequest) (*AppEventDeletions, error) {
+	return nil, status.Error(codes.Unimplemented, "method DeleteMany not implemented")
 }
 func (UnimplementedAppEventServiceServer) ListSubscriptions(context.Context, *ListAppSubscriptionsRequest) (*ListAppSubscriptionsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListSubscriptions not implemented")
@@ -392,6 +428,42 @@ func _AppEventService_Dismiss_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AppEventService_Delete_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AppEventRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AppEventServiceServer).Delete(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AppEventService_Delete_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AppEventServiceServer).Delete(ctx, req.(*AppEventRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AppEventService_DeleteMany_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DeleteAppEventsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AppEventServiceServer).DeleteMany(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AppEventService_DeleteMany_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AppEventServiceServer).DeleteMany(ctx, req.(*DeleteAppEventsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AppEventService_ListSubscriptions_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ListAppSubscriptionsRequest)
 	if err := dec(in); err != nil {
@@ -530,6 +602,14 @@ var AppEventService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Dismiss",
 			Handler:    _AppEventService_Dismiss_Handler,
+		},
+		{
+			MethodName: "Delete",
+			Handler:    _AppEventService_Delete_Handler,
+		},
+		{
+			MethodName: "DeleteMany",
+			Handler:    _AppEventService_DeleteMany_Handler,
 		},
 		{
 			MethodName: "ListSubscriptions",

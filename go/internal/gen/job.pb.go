@@ -82,7 +82,9 @@ type JobSpec struct {
 	DeadRetentionMs *int64 `protobuf:"varint,27,opt,name=dead_retention_ms,json=deadRetentionMs,proto3,oneof" json:"dead_retention_ms,omitempty"`
 	// The text ${secret.name} in the input refers to that secret, and $${secret.name} is its escape. Without this, all text is plain text.
 	// A call with the header baton-values counts as having set it.
-	FillSecrets   *bool `protobuf:"varint,28,opt,name=fill_secrets,json=fillSecrets,proto3,oneof" json:"fill_secrets,omitempty"`
+	FillSecrets *bool `protobuf:"varint,28,opt,name=fill_secrets,json=fillSecrets,proto3,oneof" json:"fill_secrets,omitempty"`
+	// The id of the job whose handler makes this call, or "batch:" and the id of a job of its batch. An erasure follows this link.
+	StartedBy     *string `protobuf:"bytes,29,opt,name=started_by,json=startedBy,proto3,oneof" json:"started_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -311,6 +313,13 @@ func (x *JobSpec) GetFillSecrets() bool {
 		return *x.FillSecrets
 	}
 	return false
+}
+
+func (x *JobSpec) GetStartedBy() string {
+	if x != nil && x.StartedBy != nil {
+		return *x.StartedBy
+	}
+	return ""
 }
 
 // Replaces the input and options of the job that still waits with this key, and postpones it. Without one, creates a job.
@@ -4106,7 +4115,7 @@ var File_baton_v1_job_proto protoreflect.FileDescriptor
 
 const file_baton_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x12baton/v1/job.proto\x12\bbaton.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc2\n" +
+	"\x12baton/v1/job.proto\x12\bbaton.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf5\n" +
 	"\n" +
 	"\aJobSpec\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\tR\x04task\x12\x14\n" +
@@ -4143,7 +4152,9 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"\funique_scope\x18\x19 \x01(\tH\vR\vuniqueScope\x88\x01\x01\x12&\n" +
 	"\fretention_ms\x18\x1a \x01(\x03H\fR\vretentionMs\x88\x01\x01\x12/\n" +
 	"\x11dead_retention_ms\x18\x1b \x01(\x03H\rR\x0fdeadRetentionMs\x88\x01\x01\x12&\n" +
-	"\ffill_secrets\x18\x1c \x01(\bH\x0eR\vfillSecrets\x88\x01\x01B\v\n" +
+	"\ffill_secrets\x18\x1c \x01(\bH\x0eR\vfillSecrets\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"started_by\x18\x1d \x01(\tH\x0fR\tstartedBy\x88\x01\x01B\v\n" +
 	"\t_priorityB\v\n" +
 	"\t_delay_msB\x0f\n" +
 	"\r_max_attemptsB\x15\n" +
@@ -4159,7 +4170,8 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"\r_unique_scopeB\x0f\n" +
 	"\r_retention_msB\x14\n" +
 	"\x12_dead_retention_msB\x0f\n" +
-	"\r_fill_secrets\"o\n" +
+	"\r_fill_secretsB\r\n" +
+	"\v_started_by\"o\n" +
 	"\bDebounce\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x19\n" +
 	"\bdelay_ms\x18\x02 \x01(\x03R\adelayMs\x12%\n" +

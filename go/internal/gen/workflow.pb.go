@@ -442,7 +442,9 @@ type StartRunRequest struct {
 	// From an outbox, if its entry was refused or parked before: its creation time, as in EmitRequest. The run gets the events that have passed it.
 	EventsAfterMs *float64 `protobuf:"fixed64,16,opt,name=events_after_ms,json=eventsAfterMs,proto3,oneof" json:"events_after_ms,omitempty"`
 	// If an unfinished run has the unique key: return_existing (default), reject, or start_after (the new run takes the key, and waits).
-	OnConflict    *string `protobuf:"bytes,17,opt,name=on_conflict,json=onConflict,proto3,oneof" json:"on_conflict,omitempty"`
+	OnConflict *string `protobuf:"bytes,17,opt,name=on_conflict,json=onConflict,proto3,oneof" json:"on_conflict,omitempty"`
+	// The id of the job whose handler makes this call, or "batch:" and the id of a job of its batch. An erasure follows this link.
+	StartedBy     *string `protobuf:"bytes,18,opt,name=started_by,json=startedBy,proto3,oneof" json:"started_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -592,6 +594,13 @@ func (x *StartRunRequest) GetEventsAfterMs() float64 {
 func (x *StartRunRequest) GetOnConflict() string {
 	if x != nil && x.OnConflict != nil {
 		return *x.OnConflict
+	}
+	return ""
+}
+
+func (x *StartRunRequest) GetStartedBy() string {
+	if x != nil && x.StartedBy != nil {
+		return *x.StartedBy
 	}
 	return ""
 }
@@ -2731,6 +2740,86 @@ func (*PauseRunResponse) Descriptor() ([]byte, []int) {
 	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{34}
 }
 
+type DeleteRunRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	RunId         string                 `protobuf:"bytes,1,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteRunRequest) Reset() {
+	*x = DeleteRunRequest{}
+	mi := &file_baton_v1_workflow_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteRunRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteRunRequest) ProtoMessage() {}
+
+func (x *DeleteRunRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_workflow_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteRunRequest.ProtoReflect.Descriptor instead.
+func (*DeleteRunRequest) Descriptor() ([]byte, []int) {
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *DeleteRunRequest) GetRunId() string {
+	if x != nil {
+		return x.RunId
+	}
+	return ""
+}
+
+type DeleteRunResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteRunResponse) Reset() {
+	*x = DeleteRunResponse{}
+	mi := &file_baton_v1_workflow_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteRunResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteRunResponse) ProtoMessage() {}
+
+func (x *DeleteRunResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_workflow_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteRunResponse.ProtoReflect.Descriptor instead.
+func (*DeleteRunResponse) Descriptor() ([]byte, []int) {
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{36}
+}
+
 type ResumeRunRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	RunId         string                 `protobuf:"bytes,1,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
@@ -2740,7 +2829,7 @@ type ResumeRunRequest struct {
 
 func (x *ResumeRunRequest) Reset() {
 	*x = ResumeRunRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[35]
+	mi := &file_baton_v1_workflow_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2752,7 +2841,7 @@ func (x *ResumeRunRequest) String() string {
 func (*ResumeRunRequest) ProtoMessage() {}
 
 func (x *ResumeRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[35]
+	mi := &file_baton_v1_workflow_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2765,7 +2854,7 @@ func (x *ResumeRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRunRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRunRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{35}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ResumeRunRequest) GetRunId() string {
@@ -2783,7 +2872,7 @@ type ResumeRunResponse struct {
 
 func (x *ResumeRunResponse) Reset() {
 	*x = ResumeRunResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[36]
+	mi := &file_baton_v1_workflow_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2795,7 +2884,7 @@ func (x *ResumeRunResponse) String() string {
 func (*ResumeRunResponse) ProtoMessage() {}
 
 func (x *ResumeRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[36]
+	mi := &file_baton_v1_workflow_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2808,7 +2897,7 @@ func (x *ResumeRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRunResponse.ProtoReflect.Descriptor instead.
 func (*ResumeRunResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{36}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{38}
 }
 
 type CancelRunRequest struct {
@@ -2823,7 +2912,7 @@ type CancelRunRequest struct {
 
 func (x *CancelRunRequest) Reset() {
 	*x = CancelRunRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[37]
+	mi := &file_baton_v1_workflow_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2835,7 +2924,7 @@ func (x *CancelRunRequest) String() string {
 func (*CancelRunRequest) ProtoMessage() {}
 
 func (x *CancelRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[37]
+	mi := &file_baton_v1_workflow_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2848,7 +2937,7 @@ func (x *CancelRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRunRequest.ProtoReflect.Descriptor instead.
 func (*CancelRunRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{37}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *CancelRunRequest) GetRunId() string {
@@ -2880,7 +2969,7 @@ type CancelRunResponse struct {
 
 func (x *CancelRunResponse) Reset() {
 	*x = CancelRunResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[38]
+	mi := &file_baton_v1_workflow_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2892,7 +2981,7 @@ func (x *CancelRunResponse) String() string {
 func (*CancelRunResponse) ProtoMessage() {}
 
 func (x *CancelRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[38]
+	mi := &file_baton_v1_workflow_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2905,7 +2994,7 @@ func (x *CancelRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRunResponse.ProtoReflect.Descriptor instead.
 func (*CancelRunResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{38}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{40}
 }
 
 type SignalRunRequest struct {
@@ -2917,14 +3006,16 @@ type SignalRunRequest struct {
 	// A second signal with the same id counts for nothing.
 	SignalId string `protobuf:"bytes,4,opt,name=signal_id,json=signalId,proto3" json:"signal_id,omitempty"`
 	// Of the approval that the caller saw. Refused if the step has made another request since.
-	Execution     *int32 `protobuf:"varint,5,opt,name=execution,proto3,oneof" json:"execution,omitempty"`
+	Execution *int32 `protobuf:"varint,5,opt,name=execution,proto3,oneof" json:"execution,omitempty"`
+	// The id of the job whose handler makes this call, or "batch:" and the id of a job of its batch. An erasure follows this link.
+	StartedBy     *string `protobuf:"bytes,6,opt,name=started_by,json=startedBy,proto3,oneof" json:"started_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SignalRunRequest) Reset() {
 	*x = SignalRunRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[39]
+	mi := &file_baton_v1_workflow_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2936,7 +3027,7 @@ func (x *SignalRunRequest) String() string {
 func (*SignalRunRequest) ProtoMessage() {}
 
 func (x *SignalRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[39]
+	mi := &file_baton_v1_workflow_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2949,7 +3040,7 @@ func (x *SignalRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignalRunRequest.ProtoReflect.Descriptor instead.
 func (*SignalRunRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{39}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SignalRunRequest) GetRunId() string {
@@ -2987,6 +3078,13 @@ func (x *SignalRunRequest) GetExecution() int32 {
 	return 0
 }
 
+func (x *SignalRunRequest) GetStartedBy() string {
+	if x != nil && x.StartedBy != nil {
+		return *x.StartedBy
+	}
+	return ""
+}
+
 type SignalRunResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -2995,7 +3093,7 @@ type SignalRunResponse struct {
 
 func (x *SignalRunResponse) Reset() {
 	*x = SignalRunResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[40]
+	mi := &file_baton_v1_workflow_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3007,7 +3105,7 @@ func (x *SignalRunResponse) String() string {
 func (*SignalRunResponse) ProtoMessage() {}
 
 func (x *SignalRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[40]
+	mi := &file_baton_v1_workflow_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3020,7 +3118,7 @@ func (x *SignalRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignalRunResponse.ProtoReflect.Descriptor instead.
 func (*SignalRunResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{40}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{42}
 }
 
 type RetryRunRequest struct {
@@ -3037,7 +3135,7 @@ type RetryRunRequest struct {
 
 func (x *RetryRunRequest) Reset() {
 	*x = RetryRunRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[41]
+	mi := &file_baton_v1_workflow_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3049,7 +3147,7 @@ func (x *RetryRunRequest) String() string {
 func (*RetryRunRequest) ProtoMessage() {}
 
 func (x *RetryRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[41]
+	mi := &file_baton_v1_workflow_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3062,7 +3160,7 @@ func (x *RetryRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryRunRequest.ProtoReflect.Descriptor instead.
 func (*RetryRunRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{41}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RetryRunRequest) GetRunId() string {
@@ -3104,7 +3202,7 @@ type RetryDecisions struct {
 
 func (x *RetryDecisions) Reset() {
 	*x = RetryDecisions{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[42]
+	mi := &file_baton_v1_workflow_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3116,7 +3214,7 @@ func (x *RetryDecisions) String() string {
 func (*RetryDecisions) ProtoMessage() {}
 
 func (x *RetryDecisions) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[42]
+	mi := &file_baton_v1_workflow_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3129,7 +3227,7 @@ func (x *RetryDecisions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryDecisions.ProtoReflect.Descriptor instead.
 func (*RetryDecisions) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{42}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *RetryDecisions) GetItems() []*RetryDecision {
@@ -3160,7 +3258,7 @@ type RetryDecision struct {
 
 func (x *RetryDecision) Reset() {
 	*x = RetryDecision{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[43]
+	mi := &file_baton_v1_workflow_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3172,7 +3270,7 @@ func (x *RetryDecision) String() string {
 func (*RetryDecision) ProtoMessage() {}
 
 func (x *RetryDecision) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[43]
+	mi := &file_baton_v1_workflow_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3185,7 +3283,7 @@ func (x *RetryDecision) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryDecision.ProtoReflect.Descriptor instead.
 func (*RetryDecision) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{43}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RetryDecision) GetStep() string {
@@ -3217,7 +3315,7 @@ type RetryRunResponse struct {
 
 func (x *RetryRunResponse) Reset() {
 	*x = RetryRunResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[44]
+	mi := &file_baton_v1_workflow_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3229,7 +3327,7 @@ func (x *RetryRunResponse) String() string {
 func (*RetryRunResponse) ProtoMessage() {}
 
 func (x *RetryRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[44]
+	mi := &file_baton_v1_workflow_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3242,7 +3340,7 @@ func (x *RetryRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryRunResponse.ProtoReflect.Descriptor instead.
 func (*RetryRunResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{44}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{46}
 }
 
 type PlanRetryRequest struct {
@@ -3255,7 +3353,7 @@ type PlanRetryRequest struct {
 
 func (x *PlanRetryRequest) Reset() {
 	*x = PlanRetryRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[45]
+	mi := &file_baton_v1_workflow_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3267,7 +3365,7 @@ func (x *PlanRetryRequest) String() string {
 func (*PlanRetryRequest) ProtoMessage() {}
 
 func (x *PlanRetryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[45]
+	mi := &file_baton_v1_workflow_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3280,7 +3378,7 @@ func (x *PlanRetryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanRetryRequest.ProtoReflect.Descriptor instead.
 func (*PlanRetryRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{45}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *PlanRetryRequest) GetRunId() string {
@@ -3323,7 +3421,7 @@ type RetryPlan struct {
 
 func (x *RetryPlan) Reset() {
 	*x = RetryPlan{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[46]
+	mi := &file_baton_v1_workflow_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3335,7 +3433,7 @@ func (x *RetryPlan) String() string {
 func (*RetryPlan) ProtoMessage() {}
 
 func (x *RetryPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[46]
+	mi := &file_baton_v1_workflow_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3348,7 +3446,7 @@ func (x *RetryPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryPlan.ProtoReflect.Descriptor instead.
 func (*RetryPlan) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{46}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RetryPlan) GetSteps() []*PlannedStep {
@@ -3440,7 +3538,7 @@ type RepairQuestion struct {
 
 func (x *RepairQuestion) Reset() {
 	*x = RepairQuestion{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[47]
+	mi := &file_baton_v1_workflow_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3452,7 +3550,7 @@ func (x *RepairQuestion) String() string {
 func (*RepairQuestion) ProtoMessage() {}
 
 func (x *RepairQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[47]
+	mi := &file_baton_v1_workflow_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3465,7 +3563,7 @@ func (x *RepairQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepairQuestion.ProtoReflect.Descriptor instead.
 func (*RepairQuestion) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{47}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RepairQuestion) GetStep() string {
@@ -3551,7 +3649,7 @@ type PlannedStep struct {
 
 func (x *PlannedStep) Reset() {
 	*x = PlannedStep{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[48]
+	mi := &file_baton_v1_workflow_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3563,7 +3661,7 @@ func (x *PlannedStep) String() string {
 func (*PlannedStep) ProtoMessage() {}
 
 func (x *PlannedStep) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[48]
+	mi := &file_baton_v1_workflow_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3576,7 +3674,7 @@ func (x *PlannedStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlannedStep.ProtoReflect.Descriptor instead.
 func (*PlannedStep) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{48}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *PlannedStep) GetStep() string {
@@ -3631,7 +3729,7 @@ type UndoStepRequest struct {
 
 func (x *UndoStepRequest) Reset() {
 	*x = UndoStepRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[49]
+	mi := &file_baton_v1_workflow_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3643,7 +3741,7 @@ func (x *UndoStepRequest) String() string {
 func (*UndoStepRequest) ProtoMessage() {}
 
 func (x *UndoStepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[49]
+	mi := &file_baton_v1_workflow_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3656,7 +3754,7 @@ func (x *UndoStepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoStepRequest.ProtoReflect.Descriptor instead.
 func (*UndoStepRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{49}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *UndoStepRequest) GetRunId() string {
@@ -3681,7 +3779,7 @@ type UndoStepResponse struct {
 
 func (x *UndoStepResponse) Reset() {
 	*x = UndoStepResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[50]
+	mi := &file_baton_v1_workflow_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3693,7 +3791,7 @@ func (x *UndoStepResponse) String() string {
 func (*UndoStepResponse) ProtoMessage() {}
 
 func (x *UndoStepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[50]
+	mi := &file_baton_v1_workflow_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3706,7 +3804,7 @@ func (x *UndoStepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoStepResponse.ProtoReflect.Descriptor instead.
 func (*UndoStepResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{50}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{52}
 }
 
 type DismissStepRequest struct {
@@ -3721,7 +3819,7 @@ type DismissStepRequest struct {
 
 func (x *DismissStepRequest) Reset() {
 	*x = DismissStepRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[51]
+	mi := &file_baton_v1_workflow_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3733,7 +3831,7 @@ func (x *DismissStepRequest) String() string {
 func (*DismissStepRequest) ProtoMessage() {}
 
 func (x *DismissStepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[51]
+	mi := &file_baton_v1_workflow_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3746,7 +3844,7 @@ func (x *DismissStepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissStepRequest.ProtoReflect.Descriptor instead.
 func (*DismissStepRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{51}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *DismissStepRequest) GetRunId() string {
@@ -3778,7 +3876,7 @@ type DismissStepResponse struct {
 
 func (x *DismissStepResponse) Reset() {
 	*x = DismissStepResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[52]
+	mi := &file_baton_v1_workflow_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3790,7 +3888,7 @@ func (x *DismissStepResponse) String() string {
 func (*DismissStepResponse) ProtoMessage() {}
 
 func (x *DismissStepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[52]
+	mi := &file_baton_v1_workflow_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3803,7 +3901,7 @@ func (x *DismissStepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissStepResponse.ProtoReflect.Descriptor instead.
 func (*DismissStepResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{52}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{54}
 }
 
 type ListUnresolvedRequest struct {
@@ -3822,7 +3920,7 @@ type ListUnresolvedRequest struct {
 
 func (x *ListUnresolvedRequest) Reset() {
 	*x = ListUnresolvedRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[53]
+	mi := &file_baton_v1_workflow_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3834,7 +3932,7 @@ func (x *ListUnresolvedRequest) String() string {
 func (*ListUnresolvedRequest) ProtoMessage() {}
 
 func (x *ListUnresolvedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[53]
+	mi := &file_baton_v1_workflow_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3847,7 +3945,7 @@ func (x *ListUnresolvedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUnresolvedRequest.ProtoReflect.Descriptor instead.
 func (*ListUnresolvedRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{53}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ListUnresolvedRequest) GetFilter() *RunFilter {
@@ -3897,7 +3995,7 @@ type UnresolvedPage struct {
 
 func (x *UnresolvedPage) Reset() {
 	*x = UnresolvedPage{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[54]
+	mi := &file_baton_v1_workflow_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3909,7 +4007,7 @@ func (x *UnresolvedPage) String() string {
 func (*UnresolvedPage) ProtoMessage() {}
 
 func (x *UnresolvedPage) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[54]
+	mi := &file_baton_v1_workflow_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3922,7 +4020,7 @@ func (x *UnresolvedPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnresolvedPage.ProtoReflect.Descriptor instead.
 func (*UnresolvedPage) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{54}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *UnresolvedPage) GetItems() []*ListedStep {
@@ -3953,7 +4051,7 @@ type ListedStep struct {
 
 func (x *ListedStep) Reset() {
 	*x = ListedStep{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[55]
+	mi := &file_baton_v1_workflow_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3965,7 +4063,7 @@ func (x *ListedStep) String() string {
 func (*ListedStep) ProtoMessage() {}
 
 func (x *ListedStep) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[55]
+	mi := &file_baton_v1_workflow_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3978,7 +4076,7 @@ func (x *ListedStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedStep.ProtoReflect.Descriptor instead.
 func (*ListedStep) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{55}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ListedStep) GetRunId() string {
@@ -4027,7 +4125,7 @@ type DismissStepsRequest struct {
 
 func (x *DismissStepsRequest) Reset() {
 	*x = DismissStepsRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[56]
+	mi := &file_baton_v1_workflow_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4039,7 +4137,7 @@ func (x *DismissStepsRequest) String() string {
 func (*DismissStepsRequest) ProtoMessage() {}
 
 func (x *DismissStepsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[56]
+	mi := &file_baton_v1_workflow_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4052,7 +4150,7 @@ func (x *DismissStepsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissStepsRequest.ProtoReflect.Descriptor instead.
 func (*DismissStepsRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{56}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *DismissStepsRequest) GetSteps() []*ListedStep {
@@ -4079,7 +4177,7 @@ type Dismissals struct {
 
 func (x *Dismissals) Reset() {
 	*x = Dismissals{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[57]
+	mi := &file_baton_v1_workflow_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4091,7 +4189,7 @@ func (x *Dismissals) String() string {
 func (*Dismissals) ProtoMessage() {}
 
 func (x *Dismissals) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[57]
+	mi := &file_baton_v1_workflow_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4104,7 +4202,7 @@ func (x *Dismissals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Dismissals.ProtoReflect.Descriptor instead.
 func (*Dismissals) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{57}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Dismissals) GetItems() []*Dismissal {
@@ -4126,7 +4224,7 @@ type Dismissal struct {
 
 func (x *Dismissal) Reset() {
 	*x = Dismissal{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[58]
+	mi := &file_baton_v1_workflow_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4138,7 +4236,7 @@ func (x *Dismissal) String() string {
 func (*Dismissal) ProtoMessage() {}
 
 func (x *Dismissal) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[58]
+	mi := &file_baton_v1_workflow_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4151,7 +4249,7 @@ func (x *Dismissal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Dismissal.ProtoReflect.Descriptor instead.
 func (*Dismissal) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{58}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Dismissal) GetRunId() string {
@@ -4191,7 +4289,7 @@ type RestartRunRequest struct {
 
 func (x *RestartRunRequest) Reset() {
 	*x = RestartRunRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[59]
+	mi := &file_baton_v1_workflow_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4203,7 +4301,7 @@ func (x *RestartRunRequest) String() string {
 func (*RestartRunRequest) ProtoMessage() {}
 
 func (x *RestartRunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[59]
+	mi := &file_baton_v1_workflow_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4216,7 +4314,7 @@ func (x *RestartRunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartRunRequest.ProtoReflect.Descriptor instead.
 func (*RestartRunRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{59}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RestartRunRequest) GetRunId() string {
@@ -4262,7 +4360,7 @@ type RestartRunResponse struct {
 
 func (x *RestartRunResponse) Reset() {
 	*x = RestartRunResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[60]
+	mi := &file_baton_v1_workflow_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4274,7 +4372,7 @@ func (x *RestartRunResponse) String() string {
 func (*RestartRunResponse) ProtoMessage() {}
 
 func (x *RestartRunResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[60]
+	mi := &file_baton_v1_workflow_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4287,7 +4385,7 @@ func (x *RestartRunResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartRunResponse.ProtoReflect.Descriptor instead.
 func (*RestartRunResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{60}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{62}
 }
 
 type RerunStepRequest struct {
@@ -4307,7 +4405,7 @@ type RerunStepRequest struct {
 
 func (x *RerunStepRequest) Reset() {
 	*x = RerunStepRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[61]
+	mi := &file_baton_v1_workflow_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4319,7 +4417,7 @@ func (x *RerunStepRequest) String() string {
 func (*RerunStepRequest) ProtoMessage() {}
 
 func (x *RerunStepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[61]
+	mi := &file_baton_v1_workflow_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4332,7 +4430,7 @@ func (x *RerunStepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RerunStepRequest.ProtoReflect.Descriptor instead.
 func (*RerunStepRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{61}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RerunStepRequest) GetRunId() string {
@@ -4397,7 +4495,7 @@ type PlanRepairRequest struct {
 
 func (x *PlanRepairRequest) Reset() {
 	*x = PlanRepairRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[62]
+	mi := &file_baton_v1_workflow_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4409,7 +4507,7 @@ func (x *PlanRepairRequest) String() string {
 func (*PlanRepairRequest) ProtoMessage() {}
 
 func (x *PlanRepairRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[62]
+	mi := &file_baton_v1_workflow_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4422,7 +4520,7 @@ func (x *PlanRepairRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanRepairRequest.ProtoReflect.Descriptor instead.
 func (*PlanRepairRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{62}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *PlanRepairRequest) GetRunId() string {
@@ -4486,7 +4584,7 @@ type PlanRedriveRequest struct {
 
 func (x *PlanRedriveRequest) Reset() {
 	*x = PlanRedriveRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[63]
+	mi := &file_baton_v1_workflow_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4498,7 +4596,7 @@ func (x *PlanRedriveRequest) String() string {
 func (*PlanRedriveRequest) ProtoMessage() {}
 
 func (x *PlanRedriveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[63]
+	mi := &file_baton_v1_workflow_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4511,7 +4609,7 @@ func (x *PlanRedriveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanRedriveRequest.ProtoReflect.Descriptor instead.
 func (*PlanRedriveRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{63}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *PlanRedriveRequest) GetJobId() string {
@@ -4543,7 +4641,7 @@ type RerunStepResponse struct {
 
 func (x *RerunStepResponse) Reset() {
 	*x = RerunStepResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[64]
+	mi := &file_baton_v1_workflow_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4555,7 +4653,7 @@ func (x *RerunStepResponse) String() string {
 func (*RerunStepResponse) ProtoMessage() {}
 
 func (x *RerunStepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[64]
+	mi := &file_baton_v1_workflow_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4568,7 +4666,7 @@ func (x *RerunStepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RerunStepResponse.ProtoReflect.Descriptor instead.
 func (*RerunStepResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{64}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{66}
 }
 
 type SkipStepRequest struct {
@@ -4586,7 +4684,7 @@ type SkipStepRequest struct {
 
 func (x *SkipStepRequest) Reset() {
 	*x = SkipStepRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[65]
+	mi := &file_baton_v1_workflow_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4598,7 +4696,7 @@ func (x *SkipStepRequest) String() string {
 func (*SkipStepRequest) ProtoMessage() {}
 
 func (x *SkipStepRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[65]
+	mi := &file_baton_v1_workflow_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4611,7 +4709,7 @@ func (x *SkipStepRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipStepRequest.ProtoReflect.Descriptor instead.
 func (*SkipStepRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{65}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *SkipStepRequest) GetRunId() string {
@@ -4657,7 +4755,7 @@ type SkipStepResponse struct {
 
 func (x *SkipStepResponse) Reset() {
 	*x = SkipStepResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[66]
+	mi := &file_baton_v1_workflow_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4669,7 +4767,7 @@ func (x *SkipStepResponse) String() string {
 func (*SkipStepResponse) ProtoMessage() {}
 
 func (x *SkipStepResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[66]
+	mi := &file_baton_v1_workflow_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4682,7 +4780,7 @@ func (x *SkipStepResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipStepResponse.ProtoReflect.Descriptor instead.
 func (*SkipStepResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{66}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{68}
 }
 
 type GetApprovalLinkRequest struct {
@@ -4695,7 +4793,7 @@ type GetApprovalLinkRequest struct {
 
 func (x *GetApprovalLinkRequest) Reset() {
 	*x = GetApprovalLinkRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[67]
+	mi := &file_baton_v1_workflow_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4707,7 +4805,7 @@ func (x *GetApprovalLinkRequest) String() string {
 func (*GetApprovalLinkRequest) ProtoMessage() {}
 
 func (x *GetApprovalLinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[67]
+	mi := &file_baton_v1_workflow_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4720,7 +4818,7 @@ func (x *GetApprovalLinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetApprovalLinkRequest.ProtoReflect.Descriptor instead.
 func (*GetApprovalLinkRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{67}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *GetApprovalLinkRequest) GetRunId() string {
@@ -4746,7 +4844,7 @@ type GetApprovalLinkResponse struct {
 
 func (x *GetApprovalLinkResponse) Reset() {
 	*x = GetApprovalLinkResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[68]
+	mi := &file_baton_v1_workflow_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4758,7 +4856,7 @@ func (x *GetApprovalLinkResponse) String() string {
 func (*GetApprovalLinkResponse) ProtoMessage() {}
 
 func (x *GetApprovalLinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[68]
+	mi := &file_baton_v1_workflow_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4771,7 +4869,7 @@ func (x *GetApprovalLinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetApprovalLinkResponse.ProtoReflect.Descriptor instead.
 func (*GetApprovalLinkResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{68}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *GetApprovalLinkResponse) GetUrl() string {
@@ -4801,7 +4899,7 @@ type CreateRunTokenRequest struct {
 
 func (x *CreateRunTokenRequest) Reset() {
 	*x = CreateRunTokenRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[69]
+	mi := &file_baton_v1_workflow_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4813,7 +4911,7 @@ func (x *CreateRunTokenRequest) String() string {
 func (*CreateRunTokenRequest) ProtoMessage() {}
 
 func (x *CreateRunTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[69]
+	mi := &file_baton_v1_workflow_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4826,7 +4924,7 @@ func (x *CreateRunTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateRunTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateRunTokenRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{69}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *CreateRunTokenRequest) GetRunId() string {
@@ -4898,7 +4996,7 @@ type TokenKey struct {
 
 func (x *TokenKey) Reset() {
 	*x = TokenKey{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[70]
+	mi := &file_baton_v1_workflow_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4910,7 +5008,7 @@ func (x *TokenKey) String() string {
 func (*TokenKey) ProtoMessage() {}
 
 func (x *TokenKey) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[70]
+	mi := &file_baton_v1_workflow_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4923,7 +5021,7 @@ func (x *TokenKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenKey.ProtoReflect.Descriptor instead.
 func (*TokenKey) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{70}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *TokenKey) GetWorkflow() string {
@@ -4957,7 +5055,7 @@ type RunToken struct {
 
 func (x *RunToken) Reset() {
 	*x = RunToken{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[71]
+	mi := &file_baton_v1_workflow_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4969,7 +5067,7 @@ func (x *RunToken) String() string {
 func (*RunToken) ProtoMessage() {}
 
 func (x *RunToken) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[71]
+	mi := &file_baton_v1_workflow_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4982,7 +5080,7 @@ func (x *RunToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunToken.ProtoReflect.Descriptor instead.
 func (*RunToken) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{71}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *RunToken) GetToken() string {
@@ -5009,7 +5107,7 @@ type DeleteWorkflowRequest struct {
 
 func (x *DeleteWorkflowRequest) Reset() {
 	*x = DeleteWorkflowRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[72]
+	mi := &file_baton_v1_workflow_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5021,7 +5119,7 @@ func (x *DeleteWorkflowRequest) String() string {
 func (*DeleteWorkflowRequest) ProtoMessage() {}
 
 func (x *DeleteWorkflowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[72]
+	mi := &file_baton_v1_workflow_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5034,7 +5132,7 @@ func (x *DeleteWorkflowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteWorkflowRequest.ProtoReflect.Descriptor instead.
 func (*DeleteWorkflowRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{72}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *DeleteWorkflowRequest) GetName() string {
@@ -5059,7 +5157,7 @@ type DeleteWorkflowResponse struct {
 
 func (x *DeleteWorkflowResponse) Reset() {
 	*x = DeleteWorkflowResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[73]
+	mi := &file_baton_v1_workflow_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5071,7 +5169,7 @@ func (x *DeleteWorkflowResponse) String() string {
 func (*DeleteWorkflowResponse) ProtoMessage() {}
 
 func (x *DeleteWorkflowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[73]
+	mi := &file_baton_v1_workflow_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5084,7 +5182,7 @@ func (x *DeleteWorkflowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteWorkflowResponse.ProtoReflect.Descriptor instead.
 func (*DeleteWorkflowResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{73}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{75}
 }
 
 type ListApprovalsRequest struct {
@@ -5097,7 +5195,7 @@ type ListApprovalsRequest struct {
 
 func (x *ListApprovalsRequest) Reset() {
 	*x = ListApprovalsRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[74]
+	mi := &file_baton_v1_workflow_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5109,7 +5207,7 @@ func (x *ListApprovalsRequest) String() string {
 func (*ListApprovalsRequest) ProtoMessage() {}
 
 func (x *ListApprovalsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[74]
+	mi := &file_baton_v1_workflow_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5122,7 +5220,7 @@ func (x *ListApprovalsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListApprovalsRequest.ProtoReflect.Descriptor instead.
 func (*ListApprovalsRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{74}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ListApprovalsRequest) GetLimit() int32 {
@@ -5153,7 +5251,7 @@ type ListApprovalsResponse struct {
 
 func (x *ListApprovalsResponse) Reset() {
 	*x = ListApprovalsResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[75]
+	mi := &file_baton_v1_workflow_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5165,7 +5263,7 @@ func (x *ListApprovalsResponse) String() string {
 func (*ListApprovalsResponse) ProtoMessage() {}
 
 func (x *ListApprovalsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[75]
+	mi := &file_baton_v1_workflow_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5178,7 +5276,7 @@ func (x *ListApprovalsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListApprovalsResponse.ProtoReflect.Descriptor instead.
 func (*ListApprovalsResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{75}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ListApprovalsResponse) GetItems() []*WaitingApproval {
@@ -5226,7 +5324,7 @@ type WaitingApproval struct {
 
 func (x *WaitingApproval) Reset() {
 	*x = WaitingApproval{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[76]
+	mi := &file_baton_v1_workflow_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5238,7 +5336,7 @@ func (x *WaitingApproval) String() string {
 func (*WaitingApproval) ProtoMessage() {}
 
 func (x *WaitingApproval) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[76]
+	mi := &file_baton_v1_workflow_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5251,7 +5349,7 @@ func (x *WaitingApproval) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitingApproval.ProtoReflect.Descriptor instead.
 func (*WaitingApproval) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{76}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *WaitingApproval) GetRunId() string {
@@ -5344,7 +5442,7 @@ type ListStepRecordsRequest struct {
 
 func (x *ListStepRecordsRequest) Reset() {
 	*x = ListStepRecordsRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[77]
+	mi := &file_baton_v1_workflow_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5356,7 +5454,7 @@ func (x *ListStepRecordsRequest) String() string {
 func (*ListStepRecordsRequest) ProtoMessage() {}
 
 func (x *ListStepRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[77]
+	mi := &file_baton_v1_workflow_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5369,7 +5467,7 @@ func (x *ListStepRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStepRecordsRequest.ProtoReflect.Descriptor instead.
 func (*ListStepRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{77}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ListStepRecordsRequest) GetRunId() string {
@@ -5402,7 +5500,7 @@ type InputTemplates struct {
 
 func (x *InputTemplates) Reset() {
 	*x = InputTemplates{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[78]
+	mi := &file_baton_v1_workflow_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5414,7 +5512,7 @@ func (x *InputTemplates) String() string {
 func (*InputTemplates) ProtoMessage() {}
 
 func (x *InputTemplates) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[78]
+	mi := &file_baton_v1_workflow_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5427,7 +5525,7 @@ func (x *InputTemplates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputTemplates.ProtoReflect.Descriptor instead.
 func (*InputTemplates) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{78}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *InputTemplates) GetTemplates() []*InputTemplate {
@@ -5451,7 +5549,7 @@ type InputTemplate struct {
 
 func (x *InputTemplate) Reset() {
 	*x = InputTemplate{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[79]
+	mi := &file_baton_v1_workflow_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5463,7 +5561,7 @@ func (x *InputTemplate) String() string {
 func (*InputTemplate) ProtoMessage() {}
 
 func (x *InputTemplate) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[79]
+	mi := &file_baton_v1_workflow_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5476,7 +5574,7 @@ func (x *InputTemplate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputTemplate.ProtoReflect.Descriptor instead.
 func (*InputTemplate) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{79}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *InputTemplate) GetKind() string {
@@ -5515,7 +5613,7 @@ type ListStepRecordsResponse struct {
 
 func (x *ListStepRecordsResponse) Reset() {
 	*x = ListStepRecordsResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[80]
+	mi := &file_baton_v1_workflow_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5527,7 +5625,7 @@ func (x *ListStepRecordsResponse) String() string {
 func (*ListStepRecordsResponse) ProtoMessage() {}
 
 func (x *ListStepRecordsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[80]
+	mi := &file_baton_v1_workflow_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5540,7 +5638,7 @@ func (x *ListStepRecordsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStepRecordsResponse.ProtoReflect.Descriptor instead.
 func (*ListStepRecordsResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{80}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ListStepRecordsResponse) GetRecords() []*StepRecord {
@@ -5587,7 +5685,7 @@ type GetRunHistoryRequest struct {
 
 func (x *GetRunHistoryRequest) Reset() {
 	*x = GetRunHistoryRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[81]
+	mi := &file_baton_v1_workflow_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5599,7 +5697,7 @@ func (x *GetRunHistoryRequest) String() string {
 func (*GetRunHistoryRequest) ProtoMessage() {}
 
 func (x *GetRunHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[81]
+	mi := &file_baton_v1_workflow_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5612,7 +5710,7 @@ func (x *GetRunHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRunHistoryRequest.ProtoReflect.Descriptor instead.
 func (*GetRunHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{81}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *GetRunHistoryRequest) GetRunId() string {
@@ -5634,7 +5732,7 @@ type RunHistory struct {
 
 func (x *RunHistory) Reset() {
 	*x = RunHistory{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[82]
+	mi := &file_baton_v1_workflow_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5646,7 +5744,7 @@ func (x *RunHistory) String() string {
 func (*RunHistory) ProtoMessage() {}
 
 func (x *RunHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[82]
+	mi := &file_baton_v1_workflow_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5659,7 +5757,7 @@ func (x *RunHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunHistory.ProtoReflect.Descriptor instead.
 func (*RunHistory) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{82}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *RunHistory) GetItems() []*RunHistoryEntry {
@@ -5705,7 +5803,7 @@ type RunHistoryEntry struct {
 
 func (x *RunHistoryEntry) Reset() {
 	*x = RunHistoryEntry{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[83]
+	mi := &file_baton_v1_workflow_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5717,7 +5815,7 @@ func (x *RunHistoryEntry) String() string {
 func (*RunHistoryEntry) ProtoMessage() {}
 
 func (x *RunHistoryEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[83]
+	mi := &file_baton_v1_workflow_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5730,7 +5828,7 @@ func (x *RunHistoryEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunHistoryEntry.ProtoReflect.Descriptor instead.
 func (*RunHistoryEntry) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{83}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *RunHistoryEntry) GetAt() *timestamppb.Timestamp {
@@ -5832,7 +5930,7 @@ type ChangeRunsRequest struct {
 
 func (x *ChangeRunsRequest) Reset() {
 	*x = ChangeRunsRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[84]
+	mi := &file_baton_v1_workflow_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5844,7 +5942,7 @@ func (x *ChangeRunsRequest) String() string {
 func (*ChangeRunsRequest) ProtoMessage() {}
 
 func (x *ChangeRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[84]
+	mi := &file_baton_v1_workflow_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5857,7 +5955,7 @@ func (x *ChangeRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeRunsRequest.ProtoReflect.Descriptor instead.
 func (*ChangeRunsRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{84}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ChangeRunsRequest) GetKind() string {
@@ -5933,7 +6031,7 @@ type MoveRunsRequest struct {
 
 func (x *MoveRunsRequest) Reset() {
 	*x = MoveRunsRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[85]
+	mi := &file_baton_v1_workflow_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5945,7 +6043,7 @@ func (x *MoveRunsRequest) String() string {
 func (*MoveRunsRequest) ProtoMessage() {}
 
 func (x *MoveRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[85]
+	mi := &file_baton_v1_workflow_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5958,7 +6056,7 @@ func (x *MoveRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveRunsRequest.ProtoReflect.Descriptor instead.
 func (*MoveRunsRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{85}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *MoveRunsRequest) GetFilter() *RunFilter {
@@ -6025,7 +6123,7 @@ type RunFilter struct {
 
 func (x *RunFilter) Reset() {
 	*x = RunFilter{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[86]
+	mi := &file_baton_v1_workflow_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6037,7 +6135,7 @@ func (x *RunFilter) String() string {
 func (*RunFilter) ProtoMessage() {}
 
 func (x *RunFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[86]
+	mi := &file_baton_v1_workflow_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6050,7 +6148,7 @@ func (x *RunFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunFilter.ProtoReflect.Descriptor instead.
 func (*RunFilter) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{86}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RunFilter) GetWorkflow() string {
@@ -6167,7 +6265,7 @@ type CountRunsRequest struct {
 
 func (x *CountRunsRequest) Reset() {
 	*x = CountRunsRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[87]
+	mi := &file_baton_v1_workflow_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6179,7 +6277,7 @@ func (x *CountRunsRequest) String() string {
 func (*CountRunsRequest) ProtoMessage() {}
 
 func (x *CountRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[87]
+	mi := &file_baton_v1_workflow_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6192,7 +6290,7 @@ func (x *CountRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRunsRequest.ProtoReflect.Descriptor instead.
 func (*CountRunsRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{87}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *CountRunsRequest) GetFilter() *RunFilter {
@@ -6215,7 +6313,7 @@ type RunCounts struct {
 
 func (x *RunCounts) Reset() {
 	*x = RunCounts{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[88]
+	mi := &file_baton_v1_workflow_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6227,7 +6325,7 @@ func (x *RunCounts) String() string {
 func (*RunCounts) ProtoMessage() {}
 
 func (x *RunCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[88]
+	mi := &file_baton_v1_workflow_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6240,7 +6338,7 @@ func (x *RunCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunCounts.ProtoReflect.Descriptor instead.
 func (*RunCounts) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{88}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *RunCounts) GetCounts() *RunStateCounts {
@@ -6282,7 +6380,7 @@ type WorkflowCounts struct {
 
 func (x *WorkflowCounts) Reset() {
 	*x = WorkflowCounts{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[89]
+	mi := &file_baton_v1_workflow_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6294,7 +6392,7 @@ func (x *WorkflowCounts) String() string {
 func (*WorkflowCounts) ProtoMessage() {}
 
 func (x *WorkflowCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[89]
+	mi := &file_baton_v1_workflow_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6307,7 +6405,7 @@ func (x *WorkflowCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkflowCounts.ProtoReflect.Descriptor instead.
 func (*WorkflowCounts) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{89}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *WorkflowCounts) GetWorkflow() string {
@@ -6344,7 +6442,7 @@ type RunActivityCounts struct {
 
 func (x *RunActivityCounts) Reset() {
 	*x = RunActivityCounts{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[90]
+	mi := &file_baton_v1_workflow_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6356,7 +6454,7 @@ func (x *RunActivityCounts) String() string {
 func (*RunActivityCounts) ProtoMessage() {}
 
 func (x *RunActivityCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[90]
+	mi := &file_baton_v1_workflow_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6369,7 +6467,7 @@ func (x *RunActivityCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunActivityCounts.ProtoReflect.Descriptor instead.
 func (*RunActivityCounts) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{90}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *RunActivityCounts) GetActive() int32 {
@@ -6412,7 +6510,7 @@ type RunStateCounts struct {
 
 func (x *RunStateCounts) Reset() {
 	*x = RunStateCounts{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[91]
+	mi := &file_baton_v1_workflow_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6424,7 +6522,7 @@ func (x *RunStateCounts) String() string {
 func (*RunStateCounts) ProtoMessage() {}
 
 func (x *RunStateCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[91]
+	mi := &file_baton_v1_workflow_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6437,7 +6535,7 @@ func (x *RunStateCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunStateCounts.ProtoReflect.Descriptor instead.
 func (*RunStateCounts) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{91}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *RunStateCounts) GetRunning() int32 {
@@ -6484,7 +6582,7 @@ type RunChanges struct {
 
 func (x *RunChanges) Reset() {
 	*x = RunChanges{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[92]
+	mi := &file_baton_v1_workflow_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6496,7 +6594,7 @@ func (x *RunChanges) String() string {
 func (*RunChanges) ProtoMessage() {}
 
 func (x *RunChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[92]
+	mi := &file_baton_v1_workflow_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6509,7 +6607,7 @@ func (x *RunChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunChanges.ProtoReflect.Descriptor instead.
 func (*RunChanges) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{92}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *RunChanges) GetItems() []*RunChange {
@@ -6555,7 +6653,7 @@ type QuestionGroup struct {
 
 func (x *QuestionGroup) Reset() {
 	*x = QuestionGroup{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[93]
+	mi := &file_baton_v1_workflow_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6567,7 +6665,7 @@ func (x *QuestionGroup) String() string {
 func (*QuestionGroup) ProtoMessage() {}
 
 func (x *QuestionGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[93]
+	mi := &file_baton_v1_workflow_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6580,7 +6678,7 @@ func (x *QuestionGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuestionGroup.ProtoReflect.Descriptor instead.
 func (*QuestionGroup) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{93}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *QuestionGroup) GetQuestionsId() string {
@@ -6628,7 +6726,7 @@ type RunChange struct {
 
 func (x *RunChange) Reset() {
 	*x = RunChange{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[94]
+	mi := &file_baton_v1_workflow_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6640,7 +6738,7 @@ func (x *RunChange) String() string {
 func (*RunChange) ProtoMessage() {}
 
 func (x *RunChange) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[94]
+	mi := &file_baton_v1_workflow_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6653,7 +6751,7 @@ func (x *RunChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunChange.ProtoReflect.Descriptor instead.
 func (*RunChange) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{94}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *RunChange) GetRunId() string {
@@ -6713,7 +6811,7 @@ type RunAddress struct {
 
 func (x *RunAddress) Reset() {
 	*x = RunAddress{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[95]
+	mi := &file_baton_v1_workflow_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6725,7 +6823,7 @@ func (x *RunAddress) String() string {
 func (*RunAddress) ProtoMessage() {}
 
 func (x *RunAddress) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[95]
+	mi := &file_baton_v1_workflow_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6738,7 +6836,7 @@ func (x *RunAddress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAddress.ProtoReflect.Descriptor instead.
 func (*RunAddress) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{95}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *RunAddress) GetRunId() string {
@@ -6778,14 +6876,16 @@ type SendMessageRequest struct {
 	// An address takes one message of each id. Default: a new one.
 	Id string `protobuf:"bytes,4,opt,name=id,proto3" json:"id,omitempty"`
 	// For Ask: 0 to 60,000. Default: 30,000.
-	WaitMs        *int32 `protobuf:"varint,5,opt,name=wait_ms,json=waitMs,proto3,oneof" json:"wait_ms,omitempty"`
+	WaitMs *int32 `protobuf:"varint,5,opt,name=wait_ms,json=waitMs,proto3,oneof" json:"wait_ms,omitempty"`
+	// The id of the job whose handler makes this call, or "batch:" and the id of a job of its batch. An erasure follows this link.
+	StartedBy     *string `protobuf:"bytes,6,opt,name=started_by,json=startedBy,proto3,oneof" json:"started_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SendMessageRequest) Reset() {
 	*x = SendMessageRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[96]
+	mi := &file_baton_v1_workflow_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6797,7 +6897,7 @@ func (x *SendMessageRequest) String() string {
 func (*SendMessageRequest) ProtoMessage() {}
 
 func (x *SendMessageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[96]
+	mi := &file_baton_v1_workflow_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6810,7 +6910,7 @@ func (x *SendMessageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessageRequest.ProtoReflect.Descriptor instead.
 func (*SendMessageRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{96}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *SendMessageRequest) GetTo() *RunAddress {
@@ -6848,6 +6948,13 @@ func (x *SendMessageRequest) GetWaitMs() int32 {
 	return 0
 }
 
+func (x *SendMessageRequest) GetStartedBy() string {
+	if x != nil && x.StartedBy != nil {
+		return *x.StartedBy
+	}
+	return ""
+}
+
 type SendMessageResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	RunId string                 `protobuf:"bytes,1,opt,name=run_id,json=runId,proto3" json:"run_id,omitempty"`
@@ -6859,7 +6966,7 @@ type SendMessageResponse struct {
 
 func (x *SendMessageResponse) Reset() {
 	*x = SendMessageResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[97]
+	mi := &file_baton_v1_workflow_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6871,7 +6978,7 @@ func (x *SendMessageResponse) String() string {
 func (*SendMessageResponse) ProtoMessage() {}
 
 func (x *SendMessageResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[97]
+	mi := &file_baton_v1_workflow_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6884,7 +6991,7 @@ func (x *SendMessageResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessageResponse.ProtoReflect.Descriptor instead.
 func (*SendMessageResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{97}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *SendMessageResponse) GetRunId() string {
@@ -6914,7 +7021,7 @@ type AskResponse struct {
 
 func (x *AskResponse) Reset() {
 	*x = AskResponse{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[98]
+	mi := &file_baton_v1_workflow_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6926,7 +7033,7 @@ func (x *AskResponse) String() string {
 func (*AskResponse) ProtoMessage() {}
 
 func (x *AskResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[98]
+	mi := &file_baton_v1_workflow_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6939,7 +7046,7 @@ func (x *AskResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskResponse.ProtoReflect.Descriptor instead.
 func (*AskResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{98}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *AskResponse) GetRunId() string {
@@ -6975,7 +7082,7 @@ type GetStateRequest struct {
 
 func (x *GetStateRequest) Reset() {
 	*x = GetStateRequest{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[99]
+	mi := &file_baton_v1_workflow_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6987,7 +7094,7 @@ func (x *GetStateRequest) String() string {
 func (*GetStateRequest) ProtoMessage() {}
 
 func (x *GetStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[99]
+	mi := &file_baton_v1_workflow_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7000,7 +7107,7 @@ func (x *GetStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetStateRequest.ProtoReflect.Descriptor instead.
 func (*GetStateRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{99}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *GetStateRequest) GetTo() *RunAddress {
@@ -7027,7 +7134,7 @@ type PublishedState struct {
 
 func (x *PublishedState) Reset() {
 	*x = PublishedState{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[100]
+	mi := &file_baton_v1_workflow_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7039,7 +7146,7 @@ func (x *PublishedState) String() string {
 func (*PublishedState) ProtoMessage() {}
 
 func (x *PublishedState) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[100]
+	mi := &file_baton_v1_workflow_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7052,7 +7159,7 @@ func (x *PublishedState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishedState.ProtoReflect.Descriptor instead.
 func (*PublishedState) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{100}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *PublishedState) GetRunId() string {
@@ -7080,7 +7187,7 @@ type PublishedValue struct {
 
 func (x *PublishedValue) Reset() {
 	*x = PublishedValue{}
-	mi := &file_baton_v1_workflow_proto_msgTypes[101]
+	mi := &file_baton_v1_workflow_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7092,7 +7199,7 @@ func (x *PublishedValue) String() string {
 func (*PublishedValue) ProtoMessage() {}
 
 func (x *PublishedValue) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_workflow_proto_msgTypes[101]
+	mi := &file_baton_v1_workflow_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7105,7 +7212,7 @@ func (x *PublishedValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishedValue.ProtoReflect.Descriptor instead.
 func (*PublishedValue) Descriptor() ([]byte, []int) {
-	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{101}
+	return file_baton_v1_workflow_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *PublishedValue) GetName() string {
@@ -7160,7 +7267,7 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x15ListWorkflowsResponse\x120\n" +
 	"\tworkflows\x18\x01 \x03(\v2\x12.baton.v1.WorkflowR\tworkflows\x12\x1f\n" +
 	"\vnext_cursor\x18\x02 \x01(\tR\n" +
-	"nextCursor\"\xc6\x05\n" +
+	"nextCursor\"\xf9\x05\n" +
 	"\x0fStartRunRequest\x12\x1a\n" +
 	"\bworkflow\x18\x01 \x01(\tR\bworkflow\x12\x1d\n" +
 	"\aversion\x18\x02 \x01(\x05H\x00R\aversion\x88\x01\x01\x12\x1e\n" +
@@ -7183,7 +7290,9 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"unique_key\x18\x0f \x01(\tH\x03R\tuniqueKey\x88\x01\x01\x12+\n" +
 	"\x0fevents_after_ms\x18\x10 \x01(\x01H\x04R\reventsAfterMs\x88\x01\x01\x12$\n" +
 	"\von_conflict\x18\x11 \x01(\tH\x05R\n" +
-	"onConflict\x88\x01\x01B\n" +
+	"onConflict\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"started_by\x18\x12 \x01(\tH\x06R\tstartedBy\x88\x01\x01B\n" +
 	"\n" +
 	"\b_versionB\v\n" +
 	"\t_delay_msB\f\n" +
@@ -7191,7 +7300,8 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"_waited_msB\r\n" +
 	"\v_unique_keyB\x12\n" +
 	"\x10_events_after_msB\x0e\n" +
-	"\f_on_conflict\"2\n" +
+	"\f_on_conflictB\r\n" +
+	"\v_started_by\"2\n" +
 	"\bRunLimit\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x05R\x05count\"L\n" +
@@ -7421,6 +7531,9 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x12\n" +
 	"\x10PauseRunResponse\")\n" +
+	"\x10DeleteRunRequest\x12\x15\n" +
+	"\x06run_id\x18\x01 \x01(\tR\x05runId\"\x13\n" +
+	"\x11DeleteRunResponse\")\n" +
 	"\x10ResumeRunRequest\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\"\x13\n" +
 	"\x11ResumeRunResponse\"f\n" +
@@ -7429,15 +7542,18 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x19\n" +
 	"\x05force\x18\x03 \x01(\bH\x00R\x05force\x88\x01\x01B\b\n" +
 	"\x06_force\"\x13\n" +
-	"\x11CancelRunResponse\"\xa5\x01\n" +
+	"\x11CancelRunResponse\"\xd8\x01\n" +
 	"\x10SignalRunRequest\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
 	"\apayload\x18\x03 \x01(\tR\apayload\x12\x1b\n" +
 	"\tsignal_id\x18\x04 \x01(\tR\bsignalId\x12!\n" +
-	"\texecution\x18\x05 \x01(\x05H\x00R\texecution\x88\x01\x01B\f\n" +
+	"\texecution\x18\x05 \x01(\x05H\x00R\texecution\x88\x01\x01\x12\"\n" +
 	"\n" +
-	"_execution\"\x13\n" +
+	"started_by\x18\x06 \x01(\tH\x01R\tstartedBy\x88\x01\x01B\f\n" +
+	"\n" +
+	"_executionB\r\n" +
+	"\v_started_by\"\x13\n" +
 	"\x11SignalRunResponse\"\xe5\x01\n" +
 	"\x0fRetryRunRequest\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12;\n" +
@@ -7811,15 +7927,18 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12\x1a\n" +
 	"\bworkflow\x18\x02 \x01(\tR\bworkflow\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\tR\x03key\x12/\n" +
-	"\x05start\x18\x04 \x01(\v2\x19.baton.v1.StartRunRequestR\x05start\"\xa2\x01\n" +
+	"\x05start\x18\x04 \x01(\v2\x19.baton.v1.StartRunRequestR\x05start\"\xd5\x01\n" +
 	"\x12SendMessageRequest\x12$\n" +
 	"\x02to\x18\x01 \x01(\v2\x14.baton.v1.RunAddressR\x02to\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
 	"\apayload\x18\x03 \x01(\fR\apayload\x12\x0e\n" +
 	"\x02id\x18\x04 \x01(\tR\x02id\x12\x1c\n" +
-	"\await_ms\x18\x05 \x01(\x05H\x00R\x06waitMs\x88\x01\x01B\n" +
+	"\await_ms\x18\x05 \x01(\x05H\x00R\x06waitMs\x88\x01\x01\x12\"\n" +
 	"\n" +
-	"\b_wait_ms\"K\n" +
+	"started_by\x18\x06 \x01(\tH\x01R\tstartedBy\x88\x01\x01B\n" +
+	"\n" +
+	"\b_wait_msB\r\n" +
+	"\v_started_by\"K\n" +
 	"\x13SendMessageResponse\x12\x15\n" +
 	"\x06run_id\x18\x01 \x01(\tR\x05runId\x12\x1d\n" +
 	"\n" +
@@ -7843,7 +7962,7 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x03Put\x12\x1c.baton.v1.PutWorkflowRequest\x1a\x1d.baton.v1.PutWorkflowResponse\x127\n" +
 	"\x03Get\x12\x1c.baton.v1.GetWorkflowRequest\x1a\x12.baton.v1.Workflow\x12G\n" +
 	"\x04List\x12\x1e.baton.v1.ListWorkflowsRequest\x1a\x1f.baton.v1.ListWorkflowsResponse\x12K\n" +
-	"\x06Delete\x12\x1f.baton.v1.DeleteWorkflowRequest\x1a .baton.v1.DeleteWorkflowResponse2\xdd\x16\n" +
+	"\x06Delete\x12\x1f.baton.v1.DeleteWorkflowRequest\x1a .baton.v1.DeleteWorkflowResponse2\xa0\x17\n" +
 	"\n" +
 	"RunService\x12>\n" +
 	"\x05Start\x12\x19.baton.v1.StartRunRequest\x1a\x1a.baton.v1.StartRunResponse\x12D\n" +
@@ -7860,6 +7979,7 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x04List\x12\x19.baton.v1.ListRunsRequest\x1a\x1a.baton.v1.ListRunsResponse\x12>\n" +
 	"\x05Pause\x12\x19.baton.v1.PauseRunRequest\x1a\x1a.baton.v1.PauseRunResponse\x12A\n" +
 	"\x06Resume\x12\x1a.baton.v1.ResumeRunRequest\x1a\x1b.baton.v1.ResumeRunResponse\x12A\n" +
+	"\x06Delete\x12\x1a.baton.v1.DeleteRunRequest\x1a\x1b.baton.v1.DeleteRunResponse\x12A\n" +
 	"\x06Cancel\x12\x1a.baton.v1.CancelRunRequest\x1a\x1b.baton.v1.CancelRunResponse\x12A\n" +
 	"\x06Signal\x12\x1a.baton.v1.SignalRunRequest\x1a\x1b.baton.v1.SignalRunResponse\x12C\n" +
 	"\x04Send\x12\x1c.baton.v1.SendMessageRequest\x1a\x1d.baton.v1.SendMessageResponse\x12:\n" +
@@ -7907,7 +8027,7 @@ func file_baton_v1_workflow_proto_rawDescGZIP() []byte {
 	return file_baton_v1_workflow_proto_rawDescData
 }
 
-var file_baton_v1_workflow_proto_msgTypes = make([]protoimpl.MessageInfo, 102)
+var file_baton_v1_workflow_proto_msgTypes = make([]protoimpl.MessageInfo, 104)
 var file_baton_v1_workflow_proto_goTypes = []any{
 	(*Workflow)(nil),                // 0: baton.v1.Workflow
 	(*PutWorkflowRequest)(nil),      // 1: baton.v1.PutWorkflowRequest
@@ -7944,262 +8064,266 @@ var file_baton_v1_workflow_proto_goTypes = []any{
 	(*BranchFailure)(nil),           // 32: baton.v1.BranchFailure
 	(*PauseRunRequest)(nil),         // 33: baton.v1.PauseRunRequest
 	(*PauseRunResponse)(nil),        // 34: baton.v1.PauseRunResponse
-	(*ResumeRunRequest)(nil),        // 35: baton.v1.ResumeRunRequest
-	(*ResumeRunResponse)(nil),       // 36: baton.v1.ResumeRunResponse
-	(*CancelRunRequest)(nil),        // 37: baton.v1.CancelRunRequest
-	(*CancelRunResponse)(nil),       // 38: baton.v1.CancelRunResponse
-	(*SignalRunRequest)(nil),        // 39: baton.v1.SignalRunRequest
-	(*SignalRunResponse)(nil),       // 40: baton.v1.SignalRunResponse
-	(*RetryRunRequest)(nil),         // 41: baton.v1.RetryRunRequest
-	(*RetryDecisions)(nil),          // 42: baton.v1.RetryDecisions
-	(*RetryDecision)(nil),           // 43: baton.v1.RetryDecision
-	(*RetryRunResponse)(nil),        // 44: baton.v1.RetryRunResponse
-	(*PlanRetryRequest)(nil),        // 45: baton.v1.PlanRetryRequest
-	(*RetryPlan)(nil),               // 46: baton.v1.RetryPlan
-	(*RepairQuestion)(nil),          // 47: baton.v1.RepairQuestion
-	(*PlannedStep)(nil),             // 48: baton.v1.PlannedStep
-	(*UndoStepRequest)(nil),         // 49: baton.v1.UndoStepRequest
-	(*UndoStepResponse)(nil),        // 50: baton.v1.UndoStepResponse
-	(*DismissStepRequest)(nil),      // 51: baton.v1.DismissStepRequest
-	(*DismissStepResponse)(nil),     // 52: baton.v1.DismissStepResponse
-	(*ListUnresolvedRequest)(nil),   // 53: baton.v1.ListUnresolvedRequest
-	(*UnresolvedPage)(nil),          // 54: baton.v1.UnresolvedPage
-	(*ListedStep)(nil),              // 55: baton.v1.ListedStep
-	(*DismissStepsRequest)(nil),     // 56: baton.v1.DismissStepsRequest
-	(*Dismissals)(nil),              // 57: baton.v1.Dismissals
-	(*Dismissal)(nil),               // 58: baton.v1.Dismissal
-	(*RestartRunRequest)(nil),       // 59: baton.v1.RestartRunRequest
-	(*RestartRunResponse)(nil),      // 60: baton.v1.RestartRunResponse
-	(*RerunStepRequest)(nil),        // 61: baton.v1.RerunStepRequest
-	(*PlanRepairRequest)(nil),       // 62: baton.v1.PlanRepairRequest
-	(*PlanRedriveRequest)(nil),      // 63: baton.v1.PlanRedriveRequest
-	(*RerunStepResponse)(nil),       // 64: baton.v1.RerunStepResponse
-	(*SkipStepRequest)(nil),         // 65: baton.v1.SkipStepRequest
-	(*SkipStepResponse)(nil),        // 66: baton.v1.SkipStepResponse
-	(*GetApprovalLinkRequest)(nil),  // 67: baton.v1.GetApprovalLinkRequest
-	(*GetApprovalLinkResponse)(nil), // 68: baton.v1.GetApprovalLinkResponse
-	(*CreateRunTokenRequest)(nil),   // 69: baton.v1.CreateRunTokenRequest
-	(*TokenKey)(nil),                // 70: baton.v1.TokenKey
-	(*RunToken)(nil),                // 71: baton.v1.RunToken
-	(*DeleteWorkflowRequest)(nil),   // 72: baton.v1.DeleteWorkflowRequest
-	(*DeleteWorkflowResponse)(nil),  // 73: baton.v1.DeleteWorkflowResponse
-	(*ListApprovalsRequest)(nil),    // 74: baton.v1.ListApprovalsRequest
-	(*ListApprovalsResponse)(nil),   // 75: baton.v1.ListApprovalsResponse
-	(*WaitingApproval)(nil),         // 76: baton.v1.WaitingApproval
-	(*ListStepRecordsRequest)(nil),  // 77: baton.v1.ListStepRecordsRequest
-	(*InputTemplates)(nil),          // 78: baton.v1.InputTemplates
-	(*InputTemplate)(nil),           // 79: baton.v1.InputTemplate
-	(*ListStepRecordsResponse)(nil), // 80: baton.v1.ListStepRecordsResponse
-	(*GetRunHistoryRequest)(nil),    // 81: baton.v1.GetRunHistoryRequest
-	(*RunHistory)(nil),              // 82: baton.v1.RunHistory
-	(*RunHistoryEntry)(nil),         // 83: baton.v1.RunHistoryEntry
-	(*ChangeRunsRequest)(nil),       // 84: baton.v1.ChangeRunsRequest
-	(*MoveRunsRequest)(nil),         // 85: baton.v1.MoveRunsRequest
-	(*RunFilter)(nil),               // 86: baton.v1.RunFilter
-	(*CountRunsRequest)(nil),        // 87: baton.v1.CountRunsRequest
-	(*RunCounts)(nil),               // 88: baton.v1.RunCounts
-	(*WorkflowCounts)(nil),          // 89: baton.v1.WorkflowCounts
-	(*RunActivityCounts)(nil),       // 90: baton.v1.RunActivityCounts
-	(*RunStateCounts)(nil),          // 91: baton.v1.RunStateCounts
-	(*RunChanges)(nil),              // 92: baton.v1.RunChanges
-	(*QuestionGroup)(nil),           // 93: baton.v1.QuestionGroup
-	(*RunChange)(nil),               // 94: baton.v1.RunChange
-	(*RunAddress)(nil),              // 95: baton.v1.RunAddress
-	(*SendMessageRequest)(nil),      // 96: baton.v1.SendMessageRequest
-	(*SendMessageResponse)(nil),     // 97: baton.v1.SendMessageResponse
-	(*AskResponse)(nil),             // 98: baton.v1.AskResponse
-	(*GetStateRequest)(nil),         // 99: baton.v1.GetStateRequest
-	(*PublishedState)(nil),          // 100: baton.v1.PublishedState
-	(*PublishedValue)(nil),          // 101: baton.v1.PublishedValue
-	(*timestamppb.Timestamp)(nil),   // 102: google.protobuf.Timestamp
-	(*Debounce)(nil),                // 103: baton.v1.Debounce
-	(*JobError)(nil),                // 104: baton.v1.JobError
-	(*Attempt)(nil),                 // 105: baton.v1.Attempt
-	(*LogLine)(nil),                 // 106: baton.v1.LogLine
-	(*StepRecord)(nil),              // 107: baton.v1.StepRecord
-	(*RecoverRequest)(nil),          // 108: baton.v1.RecoverRequest
+	(*DeleteRunRequest)(nil),        // 35: baton.v1.DeleteRunRequest
+	(*DeleteRunResponse)(nil),       // 36: baton.v1.DeleteRunResponse
+	(*ResumeRunRequest)(nil),        // 37: baton.v1.ResumeRunRequest
+	(*ResumeRunResponse)(nil),       // 38: baton.v1.ResumeRunResponse
+	(*CancelRunRequest)(nil),        // 39: baton.v1.CancelRunRequest
+	(*CancelRunResponse)(nil),       // 40: baton.v1.CancelRunResponse
+	(*SignalRunRequest)(nil),        // 41: baton.v1.SignalRunRequest
+	(*SignalRunResponse)(nil),       // 42: baton.v1.SignalRunResponse
+	(*RetryRunRequest)(nil),         // 43: baton.v1.RetryRunRequest
+	(*RetryDecisions)(nil),          // 44: baton.v1.RetryDecisions
+	(*RetryDecision)(nil),           // 45: baton.v1.RetryDecision
+	(*RetryRunResponse)(nil),        // 46: baton.v1.RetryRunResponse
+	(*PlanRetryRequest)(nil),        // 47: baton.v1.PlanRetryRequest
+	(*RetryPlan)(nil),               // 48: baton.v1.RetryPlan
+	(*RepairQuestion)(nil),          // 49: baton.v1.RepairQuestion
+	(*PlannedStep)(nil),             // 50: baton.v1.PlannedStep
+	(*UndoStepRequest)(nil),         // 51: baton.v1.UndoStepRequest
+	(*UndoStepResponse)(nil),        // 52: baton.v1.UndoStepResponse
+	(*DismissStepRequest)(nil),      // 53: baton.v1.DismissStepRequest
+	(*DismissStepResponse)(nil),     // 54: baton.v1.DismissStepResponse
+	(*ListUnresolvedRequest)(nil),   // 55: baton.v1.ListUnresolvedRequest
+	(*UnresolvedPage)(nil),          // 56: baton.v1.UnresolvedPage
+	(*ListedStep)(nil),              // 57: baton.v1.ListedStep
+	(*DismissStepsRequest)(nil),     // 58: baton.v1.DismissStepsRequest
+	(*Dismissals)(nil),              // 59: baton.v1.Dismissals
+	(*Dismissal)(nil),               // 60: baton.v1.Dismissal
+	(*RestartRunRequest)(nil),       // 61: baton.v1.RestartRunRequest
+	(*RestartRunResponse)(nil),      // 62: baton.v1.RestartRunResponse
+	(*RerunStepRequest)(nil),        // 63: baton.v1.RerunStepRequest
+	(*PlanRepairRequest)(nil),       // 64: baton.v1.PlanRepairRequest
+	(*PlanRedriveRequest)(nil),      // 65: baton.v1.PlanRedriveRequest
+	(*RerunStepResponse)(nil),       // 66: baton.v1.RerunStepResponse
+	(*SkipStepRequest)(nil),         // 67: baton.v1.SkipStepRequest
+	(*SkipStepResponse)(nil),        // 68: baton.v1.SkipStepResponse
+	(*GetApprovalLinkRequest)(nil),  // 69: baton.v1.GetApprovalLinkRequest
+	(*GetApprovalLinkResponse)(nil), // 70: baton.v1.GetApprovalLinkResponse
+	(*CreateRunTokenRequest)(nil),   // 71: baton.v1.CreateRunTokenRequest
+	(*TokenKey)(nil),                // 72: baton.v1.TokenKey
+	(*RunToken)(nil),                // 73: baton.v1.RunToken
+	(*DeleteWorkflowRequest)(nil),   // 74: baton.v1.DeleteWorkflowRequest
+	(*DeleteWorkflowResponse)(nil),  // 75: baton.v1.DeleteWorkflowResponse
+	(*ListApprovalsRequest)(nil),    // 76: baton.v1.ListApprovalsRequest
+	(*ListApprovalsResponse)(nil),   // 77: baton.v1.ListApprovalsResponse
+	(*WaitingApproval)(nil),         // 78: baton.v1.WaitingApproval
+	(*ListStepRecordsRequest)(nil),  // 79: baton.v1.ListStepRecordsRequest
+	(*InputTemplates)(nil),          // 80: baton.v1.InputTemplates
+	(*InputTemplate)(nil),           // 81: baton.v1.InputTemplate
+	(*ListStepRecordsResponse)(nil), // 82: baton.v1.ListStepRecordsResponse
+	(*GetRunHistoryRequest)(nil),    // 83: baton.v1.GetRunHistoryRequest
+	(*RunHistory)(nil),              // 84: baton.v1.RunHistory
+	(*RunHistoryEntry)(nil),         // 85: baton.v1.RunHistoryEntry
+	(*ChangeRunsRequest)(nil),       // 86: baton.v1.ChangeRunsRequest
+	(*MoveRunsRequest)(nil),         // 87: baton.v1.MoveRunsRequest
+	(*RunFilter)(nil),               // 88: baton.v1.RunFilter
+	(*CountRunsRequest)(nil),        // 89: baton.v1.CountRunsRequest
+	(*RunCounts)(nil),               // 90: baton.v1.RunCounts
+	(*WorkflowCounts)(nil),          // 91: baton.v1.WorkflowCounts
+	(*RunActivityCounts)(nil),       // 92: baton.v1.RunActivityCounts
+	(*RunStateCounts)(nil),          // 93: baton.v1.RunStateCounts
+	(*RunChanges)(nil),              // 94: baton.v1.RunChanges
+	(*QuestionGroup)(nil),           // 95: baton.v1.QuestionGroup
+	(*RunChange)(nil),               // 96: baton.v1.RunChange
+	(*RunAddress)(nil),              // 97: baton.v1.RunAddress
+	(*SendMessageRequest)(nil),      // 98: baton.v1.SendMessageRequest
+	(*SendMessageResponse)(nil),     // 99: baton.v1.SendMessageResponse
+	(*AskResponse)(nil),             // 100: baton.v1.AskResponse
+	(*GetStateRequest)(nil),         // 101: baton.v1.GetStateRequest
+	(*PublishedState)(nil),          // 102: baton.v1.PublishedState
+	(*PublishedValue)(nil),          // 103: baton.v1.PublishedValue
+	(*timestamppb.Timestamp)(nil),   // 104: google.protobuf.Timestamp
+	(*Debounce)(nil),                // 105: baton.v1.Debounce
+	(*JobError)(nil),                // 106: baton.v1.JobError
+	(*Attempt)(nil),                 // 107: baton.v1.Attempt
+	(*LogLine)(nil),                 // 108: baton.v1.LogLine
+	(*StepRecord)(nil),              // 109: baton.v1.StepRecord
+	(*RecoverRequest)(nil),          // 110: baton.v1.RecoverRequest
 }
 var file_baton_v1_workflow_proto_depIdxs = []int32{
-	102, // 0: baton.v1.Workflow.created_at:type_name -> google.protobuf.Timestamp
+	104, // 0: baton.v1.Workflow.created_at:type_name -> google.protobuf.Timestamp
 	2,   // 1: baton.v1.PutWorkflowRequest.removed:type_name -> baton.v1.RemovedSteps
 	0,   // 2: baton.v1.PutWorkflowResponse.workflow:type_name -> baton.v1.Workflow
 	0,   // 3: baton.v1.ListWorkflowsResponse.workflows:type_name -> baton.v1.Workflow
 	8,   // 4: baton.v1.StartRunRequest.limit:type_name -> baton.v1.RunLimit
-	102, // 5: baton.v1.StartRunRequest.run_at:type_name -> google.protobuf.Timestamp
-	103, // 6: baton.v1.StartRunRequest.debounce:type_name -> baton.v1.Debounce
+	104, // 5: baton.v1.StartRunRequest.run_at:type_name -> google.protobuf.Timestamp
+	105, // 6: baton.v1.StartRunRequest.debounce:type_name -> baton.v1.Debounce
 	11,  // 7: baton.v1.StartEachRequest.calls:type_name -> baton.v1.StartCall
 	7,   // 8: baton.v1.StartCall.run:type_name -> baton.v1.StartRunRequest
 	13,  // 9: baton.v1.StartEachResponse.answers:type_name -> baton.v1.StartAnswer
 	9,   // 10: baton.v1.StartAnswer.run:type_name -> baton.v1.StartRunResponse
 	7,   // 11: baton.v1.StartRunsRequest.runs:type_name -> baton.v1.StartRunRequest
 	9,   // 12: baton.v1.StartRunsResponse.runs:type_name -> baton.v1.StartRunResponse
-	104, // 13: baton.v1.StepDetails.error:type_name -> baton.v1.JobError
-	105, // 14: baton.v1.StepDetails.attempts:type_name -> baton.v1.Attempt
+	106, // 13: baton.v1.StepDetails.error:type_name -> baton.v1.JobError
+	107, // 14: baton.v1.StepDetails.attempts:type_name -> baton.v1.Attempt
 	22,  // 15: baton.v1.ListRunLogsResponse.lines:type_name -> baton.v1.RunLogLine
-	106, // 16: baton.v1.RunLogLine.line:type_name -> baton.v1.LogLine
-	102, // 17: baton.v1.ListRunsRequest.created_after:type_name -> google.protobuf.Timestamp
-	102, // 18: baton.v1.ListRunsRequest.created_before:type_name -> google.protobuf.Timestamp
-	102, // 19: baton.v1.ListRunsRequest.finished_after:type_name -> google.protobuf.Timestamp
-	102, // 20: baton.v1.ListRunsRequest.finished_before:type_name -> google.protobuf.Timestamp
+	108, // 16: baton.v1.RunLogLine.line:type_name -> baton.v1.LogLine
+	104, // 17: baton.v1.ListRunsRequest.created_after:type_name -> google.protobuf.Timestamp
+	104, // 18: baton.v1.ListRunsRequest.created_before:type_name -> google.protobuf.Timestamp
+	104, // 19: baton.v1.ListRunsRequest.finished_after:type_name -> google.protobuf.Timestamp
+	104, // 20: baton.v1.ListRunsRequest.finished_before:type_name -> google.protobuf.Timestamp
 	25,  // 21: baton.v1.ListRunsResponse.runs:type_name -> baton.v1.Run
-	102, // 22: baton.v1.Run.started_at:type_name -> google.protobuf.Timestamp
-	102, // 23: baton.v1.Run.finished_at:type_name -> google.protobuf.Timestamp
-	104, // 24: baton.v1.Run.error:type_name -> baton.v1.JobError
+	104, // 22: baton.v1.Run.started_at:type_name -> google.protobuf.Timestamp
+	104, // 23: baton.v1.Run.finished_at:type_name -> google.protobuf.Timestamp
+	106, // 24: baton.v1.Run.error:type_name -> baton.v1.JobError
 	27,  // 25: baton.v1.Run.pause:type_name -> baton.v1.RunPause
 	28,  // 26: baton.v1.Run.steps:type_name -> baton.v1.RunStep
-	102, // 27: baton.v1.Run.starts_at:type_name -> google.protobuf.Timestamp
+	104, // 27: baton.v1.Run.starts_at:type_name -> google.protobuf.Timestamp
 	26,  // 28: baton.v1.Run.unresolved:type_name -> baton.v1.UnresolvedStep
-	102, // 29: baton.v1.RunPause.at:type_name -> google.protobuf.Timestamp
-	102, // 30: baton.v1.RunStep.started_at:type_name -> google.protobuf.Timestamp
-	102, // 31: baton.v1.RunStep.finished_at:type_name -> google.protobuf.Timestamp
-	104, // 32: baton.v1.RunStep.error:type_name -> baton.v1.JobError
+	104, // 29: baton.v1.RunPause.at:type_name -> google.protobuf.Timestamp
+	104, // 30: baton.v1.RunStep.started_at:type_name -> google.protobuf.Timestamp
+	104, // 31: baton.v1.RunStep.finished_at:type_name -> google.protobuf.Timestamp
+	106, // 32: baton.v1.RunStep.error:type_name -> baton.v1.JobError
 	31,  // 33: baton.v1.RunStep.branches:type_name -> baton.v1.StepBranches
-	102, // 34: baton.v1.RunStep.job_started_at:type_name -> google.protobuf.Timestamp
-	102, // 35: baton.v1.RunStep.due_at:type_name -> google.protobuf.Timestamp
+	104, // 34: baton.v1.RunStep.job_started_at:type_name -> google.protobuf.Timestamp
+	104, // 35: baton.v1.RunStep.due_at:type_name -> google.protobuf.Timestamp
 	29,  // 36: baton.v1.RunStep.approvers:type_name -> baton.v1.StepApprovers
 	30,  // 37: baton.v1.RunStep.decision:type_name -> baton.v1.StepDecision
-	102, // 38: baton.v1.StepDecision.at:type_name -> google.protobuf.Timestamp
+	104, // 38: baton.v1.StepDecision.at:type_name -> google.protobuf.Timestamp
 	32,  // 39: baton.v1.StepBranches.failures:type_name -> baton.v1.BranchFailure
-	42,  // 40: baton.v1.RetryRunRequest.decisions:type_name -> baton.v1.RetryDecisions
-	43,  // 41: baton.v1.RetryDecisions.items:type_name -> baton.v1.RetryDecision
-	42,  // 42: baton.v1.PlanRetryRequest.decisions:type_name -> baton.v1.RetryDecisions
-	48,  // 43: baton.v1.RetryPlan.steps:type_name -> baton.v1.PlannedStep
-	47,  // 44: baton.v1.RetryPlan.questions:type_name -> baton.v1.RepairQuestion
-	86,  // 45: baton.v1.ListUnresolvedRequest.filter:type_name -> baton.v1.RunFilter
-	55,  // 46: baton.v1.UnresolvedPage.items:type_name -> baton.v1.ListedStep
-	55,  // 47: baton.v1.DismissStepsRequest.steps:type_name -> baton.v1.ListedStep
-	58,  // 48: baton.v1.Dismissals.items:type_name -> baton.v1.Dismissal
-	42,  // 49: baton.v1.RestartRunRequest.decisions:type_name -> baton.v1.RetryDecisions
-	42,  // 50: baton.v1.RerunStepRequest.decisions:type_name -> baton.v1.RetryDecisions
-	42,  // 51: baton.v1.PlanRepairRequest.decisions:type_name -> baton.v1.RetryDecisions
-	42,  // 52: baton.v1.SkipStepRequest.decisions:type_name -> baton.v1.RetryDecisions
-	70,  // 53: baton.v1.CreateRunTokenRequest.key:type_name -> baton.v1.TokenKey
-	102, // 54: baton.v1.RunToken.expires_at:type_name -> google.protobuf.Timestamp
-	76,  // 55: baton.v1.ListApprovalsResponse.items:type_name -> baton.v1.WaitingApproval
+	44,  // 40: baton.v1.RetryRunRequest.decisions:type_name -> baton.v1.RetryDecisions
+	45,  // 41: baton.v1.RetryDecisions.items:type_name -> baton.v1.RetryDecision
+	44,  // 42: baton.v1.PlanRetryRequest.decisions:type_name -> baton.v1.RetryDecisions
+	50,  // 43: baton.v1.RetryPlan.steps:type_name -> baton.v1.PlannedStep
+	49,  // 44: baton.v1.RetryPlan.questions:type_name -> baton.v1.RepairQuestion
+	88,  // 45: baton.v1.ListUnresolvedRequest.filter:type_name -> baton.v1.RunFilter
+	57,  // 46: baton.v1.UnresolvedPage.items:type_name -> baton.v1.ListedStep
+	57,  // 47: baton.v1.DismissStepsRequest.steps:type_name -> baton.v1.ListedStep
+	60,  // 48: baton.v1.Dismissals.items:type_name -> baton.v1.Dismissal
+	44,  // 49: baton.v1.RestartRunRequest.decisions:type_name -> baton.v1.RetryDecisions
+	44,  // 50: baton.v1.RerunStepRequest.decisions:type_name -> baton.v1.RetryDecisions
+	44,  // 51: baton.v1.PlanRepairRequest.decisions:type_name -> baton.v1.RetryDecisions
+	44,  // 52: baton.v1.SkipStepRequest.decisions:type_name -> baton.v1.RetryDecisions
+	72,  // 53: baton.v1.CreateRunTokenRequest.key:type_name -> baton.v1.TokenKey
+	104, // 54: baton.v1.RunToken.expires_at:type_name -> google.protobuf.Timestamp
+	78,  // 55: baton.v1.ListApprovalsResponse.items:type_name -> baton.v1.WaitingApproval
 	29,  // 56: baton.v1.WaitingApproval.approvers:type_name -> baton.v1.StepApprovers
-	102, // 57: baton.v1.WaitingApproval.since:type_name -> google.protobuf.Timestamp
-	102, // 58: baton.v1.WaitingApproval.due_at:type_name -> google.protobuf.Timestamp
-	78,  // 59: baton.v1.ListStepRecordsRequest.code:type_name -> baton.v1.InputTemplates
-	79,  // 60: baton.v1.InputTemplates.templates:type_name -> baton.v1.InputTemplate
-	107, // 61: baton.v1.ListStepRecordsResponse.records:type_name -> baton.v1.StepRecord
-	83,  // 62: baton.v1.RunHistory.items:type_name -> baton.v1.RunHistoryEntry
-	102, // 63: baton.v1.RunHistoryEntry.at:type_name -> google.protobuf.Timestamp
-	86,  // 64: baton.v1.ChangeRunsRequest.filter:type_name -> baton.v1.RunFilter
-	42,  // 65: baton.v1.ChangeRunsRequest.decisions:type_name -> baton.v1.RetryDecisions
-	86,  // 66: baton.v1.MoveRunsRequest.filter:type_name -> baton.v1.RunFilter
-	102, // 67: baton.v1.RunFilter.created_after:type_name -> google.protobuf.Timestamp
-	102, // 68: baton.v1.RunFilter.created_before:type_name -> google.protobuf.Timestamp
-	102, // 69: baton.v1.RunFilter.finished_after:type_name -> google.protobuf.Timestamp
-	102, // 70: baton.v1.RunFilter.finished_before:type_name -> google.protobuf.Timestamp
-	86,  // 71: baton.v1.CountRunsRequest.filter:type_name -> baton.v1.RunFilter
-	91,  // 72: baton.v1.RunCounts.counts:type_name -> baton.v1.RunStateCounts
-	89,  // 73: baton.v1.RunCounts.workflows:type_name -> baton.v1.WorkflowCounts
-	90,  // 74: baton.v1.RunCounts.activities:type_name -> baton.v1.RunActivityCounts
-	91,  // 75: baton.v1.WorkflowCounts.counts:type_name -> baton.v1.RunStateCounts
-	90,  // 76: baton.v1.WorkflowCounts.activities:type_name -> baton.v1.RunActivityCounts
-	94,  // 77: baton.v1.RunChanges.items:type_name -> baton.v1.RunChange
-	93,  // 78: baton.v1.RunChanges.groups:type_name -> baton.v1.QuestionGroup
-	47,  // 79: baton.v1.QuestionGroup.questions:type_name -> baton.v1.RepairQuestion
+	104, // 57: baton.v1.WaitingApproval.since:type_name -> google.protobuf.Timestamp
+	104, // 58: baton.v1.WaitingApproval.due_at:type_name -> google.protobuf.Timestamp
+	80,  // 59: baton.v1.ListStepRecordsRequest.code:type_name -> baton.v1.InputTemplates
+	81,  // 60: baton.v1.InputTemplates.templates:type_name -> baton.v1.InputTemplate
+	109, // 61: baton.v1.ListStepRecordsResponse.records:type_name -> baton.v1.StepRecord
+	85,  // 62: baton.v1.RunHistory.items:type_name -> baton.v1.RunHistoryEntry
+	104, // 63: baton.v1.RunHistoryEntry.at:type_name -> google.protobuf.Timestamp
+	88,  // 64: baton.v1.ChangeRunsRequest.filter:type_name -> baton.v1.RunFilter
+	44,  // 65: baton.v1.ChangeRunsRequest.decisions:type_name -> baton.v1.RetryDecisions
+	88,  // 66: baton.v1.MoveRunsRequest.filter:type_name -> baton.v1.RunFilter
+	104, // 67: baton.v1.RunFilter.created_after:type_name -> google.protobuf.Timestamp
+	104, // 68: baton.v1.RunFilter.created_before:type_name -> google.protobuf.Timestamp
+	104, // 69: baton.v1.RunFilter.finished_after:type_name -> google.protobuf.Timestamp
+	104, // 70: baton.v1.RunFilter.finished_before:type_name -> google.protobuf.Timestamp
+	88,  // 71: baton.v1.CountRunsRequest.filter:type_name -> baton.v1.RunFilter
+	93,  // 72: baton.v1.RunCounts.counts:type_name -> baton.v1.RunStateCounts
+	91,  // 73: baton.v1.RunCounts.workflows:type_name -> baton.v1.WorkflowCounts
+	92,  // 74: baton.v1.RunCounts.activities:type_name -> baton.v1.RunActivityCounts
+	93,  // 75: baton.v1.WorkflowCounts.counts:type_name -> baton.v1.RunStateCounts
+	92,  // 76: baton.v1.WorkflowCounts.activities:type_name -> baton.v1.RunActivityCounts
+	96,  // 77: baton.v1.RunChanges.items:type_name -> baton.v1.RunChange
+	95,  // 78: baton.v1.RunChanges.groups:type_name -> baton.v1.QuestionGroup
+	49,  // 79: baton.v1.QuestionGroup.questions:type_name -> baton.v1.RepairQuestion
 	7,   // 80: baton.v1.RunAddress.start:type_name -> baton.v1.StartRunRequest
-	95,  // 81: baton.v1.SendMessageRequest.to:type_name -> baton.v1.RunAddress
-	95,  // 82: baton.v1.GetStateRequest.to:type_name -> baton.v1.RunAddress
-	101, // 83: baton.v1.PublishedState.values:type_name -> baton.v1.PublishedValue
+	97,  // 81: baton.v1.SendMessageRequest.to:type_name -> baton.v1.RunAddress
+	97,  // 82: baton.v1.GetStateRequest.to:type_name -> baton.v1.RunAddress
+	103, // 83: baton.v1.PublishedState.values:type_name -> baton.v1.PublishedValue
 	1,   // 84: baton.v1.WorkflowService.Put:input_type -> baton.v1.PutWorkflowRequest
 	4,   // 85: baton.v1.WorkflowService.Get:input_type -> baton.v1.GetWorkflowRequest
 	5,   // 86: baton.v1.WorkflowService.List:input_type -> baton.v1.ListWorkflowsRequest
-	72,  // 87: baton.v1.WorkflowService.Delete:input_type -> baton.v1.DeleteWorkflowRequest
+	74,  // 87: baton.v1.WorkflowService.Delete:input_type -> baton.v1.DeleteWorkflowRequest
 	7,   // 88: baton.v1.RunService.Start:input_type -> baton.v1.StartRunRequest
 	14,  // 89: baton.v1.RunService.StartMany:input_type -> baton.v1.StartRunsRequest
 	14,  // 90: baton.v1.RunService.StartUnique:input_type -> baton.v1.StartRunsRequest
 	10,  // 91: baton.v1.RunService.StartEach:input_type -> baton.v1.StartEachRequest
 	14,  // 92: baton.v1.RunService.StartGroup:input_type -> baton.v1.StartRunsRequest
-	108, // 93: baton.v1.RunService.Recover:input_type -> baton.v1.RecoverRequest
+	110, // 93: baton.v1.RunService.Recover:input_type -> baton.v1.RecoverRequest
 	16,  // 94: baton.v1.RunService.Get:input_type -> baton.v1.GetRunRequest
 	17,  // 95: baton.v1.RunService.GetStep:input_type -> baton.v1.GetStepRequest
 	19,  // 96: baton.v1.RunService.Watch:input_type -> baton.v1.WatchRunRequest
 	20,  // 97: baton.v1.RunService.ListLogs:input_type -> baton.v1.ListRunLogsRequest
 	23,  // 98: baton.v1.RunService.List:input_type -> baton.v1.ListRunsRequest
 	33,  // 99: baton.v1.RunService.Pause:input_type -> baton.v1.PauseRunRequest
-	35,  // 100: baton.v1.RunService.Resume:input_type -> baton.v1.ResumeRunRequest
-	37,  // 101: baton.v1.RunService.Cancel:input_type -> baton.v1.CancelRunRequest
-	39,  // 102: baton.v1.RunService.Signal:input_type -> baton.v1.SignalRunRequest
-	96,  // 103: baton.v1.RunService.Send:input_type -> baton.v1.SendMessageRequest
-	96,  // 104: baton.v1.RunService.Ask:input_type -> baton.v1.SendMessageRequest
-	99,  // 105: baton.v1.RunService.GetState:input_type -> baton.v1.GetStateRequest
-	41,  // 106: baton.v1.RunService.Retry:input_type -> baton.v1.RetryRunRequest
-	41,  // 107: baton.v1.RunService.RetryDecided:input_type -> baton.v1.RetryRunRequest
-	41,  // 108: baton.v1.RunService.RetryChecked:input_type -> baton.v1.RetryRunRequest
-	45,  // 109: baton.v1.RunService.PlanRetry:input_type -> baton.v1.PlanRetryRequest
-	49,  // 110: baton.v1.RunService.Undo:input_type -> baton.v1.UndoStepRequest
-	51,  // 111: baton.v1.RunService.Dismiss:input_type -> baton.v1.DismissStepRequest
-	59,  // 112: baton.v1.RunService.Restart:input_type -> baton.v1.RestartRunRequest
-	61,  // 113: baton.v1.RunService.Rerun:input_type -> baton.v1.RerunStepRequest
-	65,  // 114: baton.v1.RunService.Skip:input_type -> baton.v1.SkipStepRequest
-	61,  // 115: baton.v1.RunService.RerunDecided:input_type -> baton.v1.RerunStepRequest
-	65,  // 116: baton.v1.RunService.SkipDecided:input_type -> baton.v1.SkipStepRequest
-	62,  // 117: baton.v1.RunService.PlanRepair:input_type -> baton.v1.PlanRepairRequest
-	63,  // 118: baton.v1.RunService.PlanRedrive:input_type -> baton.v1.PlanRedriveRequest
-	67,  // 119: baton.v1.RunService.GetApprovalLink:input_type -> baton.v1.GetApprovalLinkRequest
-	69,  // 120: baton.v1.RunService.CreateToken:input_type -> baton.v1.CreateRunTokenRequest
-	87,  // 121: baton.v1.RunService.Count:input_type -> baton.v1.CountRunsRequest
-	74,  // 122: baton.v1.RunService.ListApprovals:input_type -> baton.v1.ListApprovalsRequest
-	81,  // 123: baton.v1.RunService.GetHistory:input_type -> baton.v1.GetRunHistoryRequest
-	77,  // 124: baton.v1.RunService.ListRecords:input_type -> baton.v1.ListStepRecordsRequest
-	84,  // 125: baton.v1.RunService.ChangeMany:input_type -> baton.v1.ChangeRunsRequest
-	84,  // 126: baton.v1.RunService.ChangePinned:input_type -> baton.v1.ChangeRunsRequest
-	84,  // 127: baton.v1.RunService.ChangeDecided:input_type -> baton.v1.ChangeRunsRequest
-	85,  // 128: baton.v1.RunService.MoveMany:input_type -> baton.v1.MoveRunsRequest
-	53,  // 129: baton.v1.RunService.ListUnresolved:input_type -> baton.v1.ListUnresolvedRequest
-	56,  // 130: baton.v1.RunService.DismissMany:input_type -> baton.v1.DismissStepsRequest
-	3,   // 131: baton.v1.WorkflowService.Put:output_type -> baton.v1.PutWorkflowResponse
-	0,   // 132: baton.v1.WorkflowService.Get:output_type -> baton.v1.Workflow
-	6,   // 133: baton.v1.WorkflowService.List:output_type -> baton.v1.ListWorkflowsResponse
-	73,  // 134: baton.v1.WorkflowService.Delete:output_type -> baton.v1.DeleteWorkflowResponse
-	9,   // 135: baton.v1.RunService.Start:output_type -> baton.v1.StartRunResponse
-	15,  // 136: baton.v1.RunService.StartMany:output_type -> baton.v1.StartRunsResponse
-	15,  // 137: baton.v1.RunService.StartUnique:output_type -> baton.v1.StartRunsResponse
-	12,  // 138: baton.v1.RunService.StartEach:output_type -> baton.v1.StartEachResponse
-	15,  // 139: baton.v1.RunService.StartGroup:output_type -> baton.v1.StartRunsResponse
-	15,  // 140: baton.v1.RunService.Recover:output_type -> baton.v1.StartRunsResponse
-	25,  // 141: baton.v1.RunService.Get:output_type -> baton.v1.Run
-	18,  // 142: baton.v1.RunService.GetStep:output_type -> baton.v1.StepDetails
-	25,  // 143: baton.v1.RunService.Watch:output_type -> baton.v1.Run
-	21,  // 144: baton.v1.RunService.ListLogs:output_type -> baton.v1.ListRunLogsResponse
-	24,  // 145: baton.v1.RunService.List:output_type -> baton.v1.ListRunsResponse
-	34,  // 146: baton.v1.RunService.Pause:output_type -> baton.v1.PauseRunResponse
-	36,  // 147: baton.v1.RunService.Resume:output_type -> baton.v1.ResumeRunResponse
-	38,  // 148: baton.v1.RunService.Cancel:output_type -> baton.v1.CancelRunResponse
-	40,  // 149: baton.v1.RunService.Signal:output_type -> baton.v1.SignalRunResponse
-	97,  // 150: baton.v1.RunService.Send:output_type -> baton.v1.SendMessageResponse
-	98,  // 151: baton.v1.RunService.Ask:output_type -> baton.v1.AskResponse
-	100, // 152: baton.v1.RunService.GetState:output_type -> baton.v1.PublishedState
-	44,  // 153: baton.v1.RunService.Retry:output_type -> baton.v1.RetryRunResponse
-	44,  // 154: baton.v1.RunService.RetryDecided:output_type -> baton.v1.RetryRunResponse
-	44,  // 155: baton.v1.RunService.RetryChecked:output_type -> baton.v1.RetryRunResponse
-	46,  // 156: baton.v1.RunService.PlanRetry:output_type -> baton.v1.RetryPlan
-	50,  // 157: baton.v1.RunService.Undo:output_type -> baton.v1.UndoStepResponse
-	52,  // 158: baton.v1.RunService.Dismiss:output_type -> baton.v1.DismissStepResponse
-	60,  // 159: baton.v1.RunService.Restart:output_type -> baton.v1.RestartRunResponse
-	64,  // 160: baton.v1.RunService.Rerun:output_type -> baton.v1.RerunStepResponse
-	66,  // 161: baton.v1.RunService.Skip:output_type -> baton.v1.SkipStepResponse
-	64,  // 162: baton.v1.RunService.RerunDecided:output_type -> baton.v1.RerunStepResponse
-	66,  // 163: baton.v1.RunService.SkipDecided:output_type -> baton.v1.SkipStepResponse
-	46,  // 164: baton.v1.RunService.PlanRepair:output_type -> baton.v1.RetryPlan
-	46,  // 165: baton.v1.RunService.PlanRedrive:output_type -> baton.v1.RetryPlan
-	68,  // 166: baton.v1.RunService.GetApprovalLink:output_type -> baton.v1.GetApprovalLinkResponse
-	71,  // 167: baton.v1.RunService.CreateToken:output_type -> baton.v1.RunToken
-	88,  // 168: baton.v1.RunService.Count:output_type -> baton.v1.RunCounts
-	75,  // 169: baton.v1.RunService.ListApprovals:output_type -> baton.v1.ListApprovalsResponse
-	82,  // 170: baton.v1.RunService.GetHistory:output_type -> baton.v1.RunHistory
-	80,  // 171: baton.v1.RunService.ListRecords:output_type -> baton.v1.ListStepRecordsResponse
-	92,  // 172: baton.v1.RunService.ChangeMany:output_type -> baton.v1.RunChanges
-	92,  // 173: baton.v1.RunService.ChangePinned:output_type -> baton.v1.RunChanges
-	92,  // 174: baton.v1.RunService.ChangeDecided:output_type -> baton.v1.RunChanges
-	92,  // 175: baton.v1.RunService.MoveMany:output_type -> baton.v1.RunChanges
-	54,  // 176: baton.v1.RunService.ListUnresolved:output_type -> baton.v1.UnresolvedPage
-	57,  // 177: baton.v1.RunService.DismissMany:output_type -> baton.v1.Dismissals
-	131, // [131:178] is the sub-list for method output_type
-	84,  // [84:131] is the sub-list for method input_type
+	37,  // 100: baton.v1.RunService.Resume:input_type -> baton.v1.ResumeRunRequest
+	35,  // 101: baton.v1.RunService.Delete:input_type -> baton.v1.DeleteRunRequest
+	39,  // 102: baton.v1.RunService.Cancel:input_type -> baton.v1.CancelRunRequest
+	41,  // 103: baton.v1.RunService.Signal:input_type -> baton.v1.SignalRunRequest
+	98,  // 104: baton.v1.RunService.Send:input_type -> baton.v1.SendMessageRequest
+	98,  // 105: baton.v1.RunService.Ask:input_type -> baton.v1.SendMessageRequest
+	101, // 106: baton.v1.RunService.GetState:input_type -> baton.v1.GetStateRequest
+	43,  // 107: baton.v1.RunService.Retry:input_type -> baton.v1.RetryRunRequest
+	43,  // 108: baton.v1.RunService.RetryDecided:input_type -> baton.v1.RetryRunRequest
+	43,  // 109: baton.v1.RunService.RetryChecked:input_type -> baton.v1.RetryRunRequest
+	47,  // 110: baton.v1.RunService.PlanRetry:input_type -> baton.v1.PlanRetryRequest
+	51,  // 111: baton.v1.RunService.Undo:input_type -> baton.v1.UndoStepRequest
+	53,  // 112: baton.v1.RunService.Dismiss:input_type -> baton.v1.DismissStepRequest
+	61,  // 113: baton.v1.RunService.Restart:input_type -> baton.v1.RestartRunRequest
+	63,  // 114: baton.v1.RunService.Rerun:input_type -> baton.v1.RerunStepRequest
+	67,  // 115: baton.v1.RunService.Skip:input_type -> baton.v1.SkipStepRequest
+	63,  // 116: baton.v1.RunService.RerunDecided:input_type -> baton.v1.RerunStepRequest
+	67,  // 117: baton.v1.RunService.SkipDecided:input_type -> baton.v1.SkipStepRequest
+	64,  // 118: baton.v1.RunService.PlanRepair:input_type -> baton.v1.PlanRepairRequest
+	65,  // 119: baton.v1.RunService.PlanRedrive:input_type -> baton.v1.PlanRedriveRequest
+	69,  // 120: baton.v1.RunService.GetApprovalLink:input_type -> baton.v1.GetApprovalLinkRequest
+	71,  // 121: baton.v1.RunService.CreateToken:input_type -> baton.v1.CreateRunTokenRequest
+	89,  // 122: baton.v1.RunService.Count:input_type -> baton.v1.CountRunsRequest
+	76,  // 123: baton.v1.RunService.ListApprovals:input_type -> baton.v1.ListApprovalsRequest
+	83,  // 124: baton.v1.RunService.GetHistory:input_type -> baton.v1.GetRunHistoryRequest
+	79,  // 125: baton.v1.RunService.ListRecords:input_type -> baton.v1.ListStepRecordsRequest
+	86,  // 126: baton.v1.RunService.ChangeMany:input_type -> baton.v1.ChangeRunsRequest
+	86,  // 127: baton.v1.RunService.ChangePinned:input_type -> baton.v1.ChangeRunsRequest
+	86,  // 128: baton.v1.RunService.ChangeDecided:input_type -> baton.v1.ChangeRunsRequest
+	87,  // 129: baton.v1.RunService.MoveMany:input_type -> baton.v1.MoveRunsRequest
+	55,  // 130: baton.v1.RunService.ListUnresolved:input_type -> baton.v1.ListUnresolvedRequest
+	58,  // 131: baton.v1.RunService.DismissMany:input_type -> baton.v1.DismissStepsRequest
+	3,   // 132: baton.v1.WorkflowService.Put:output_type -> baton.v1.PutWorkflowResponse
+	0,   // 133: baton.v1.WorkflowService.Get:output_type -> baton.v1.Workflow
+	6,   // 134: baton.v1.WorkflowService.List:output_type -> baton.v1.ListWorkflowsResponse
+	75,  // 135: baton.v1.WorkflowService.Delete:output_type -> baton.v1.DeleteWorkflowResponse
+	9,   // 136: baton.v1.RunService.Start:output_type -> baton.v1.StartRunResponse
+	15,  // 137: baton.v1.RunService.StartMany:output_type -> baton.v1.StartRunsResponse
+	15,  // 138: baton.v1.RunService.StartUnique:output_type -> baton.v1.StartRunsResponse
+	12,  // 139: baton.v1.RunService.StartEach:output_type -> baton.v1.StartEachResponse
+	15,  // 140: baton.v1.RunService.StartGroup:output_type -> baton.v1.StartRunsResponse
+	15,  // 141: baton.v1.RunService.Recover:output_type -> baton.v1.StartRunsResponse
+	25,  // 142: baton.v1.RunService.Get:output_type -> baton.v1.Run
+	18,  // 143: baton.v1.RunService.GetStep:output_type -> baton.v1.StepDetails
+	25,  // 144: baton.v1.RunService.Watch:output_type -> baton.v1.Run
+	21,  // 145: baton.v1.RunService.ListLogs:output_type -> baton.v1.ListRunLogsResponse
+	24,  // 146: baton.v1.RunService.List:output_type -> baton.v1.ListRunsResponse
+	34,  // 147: baton.v1.RunService.Pause:output_type -> baton.v1.PauseRunResponse
+	38,  // 148: baton.v1.RunService.Resume:output_type -> baton.v1.ResumeRunResponse
+	36,  // 149: baton.v1.RunService.Delete:output_type -> baton.v1.DeleteRunResponse
+	40,  // 150: baton.v1.RunService.Cancel:output_type -> baton.v1.CancelRunResponse
+	42,  // 151: baton.v1.RunService.Signal:output_type -> baton.v1.SignalRunResponse
+	99,  // 152: baton.v1.RunService.Send:output_type -> baton.v1.SendMessageResponse
+	100, // 153: baton.v1.RunService.Ask:output_type -> baton.v1.AskResponse
+	102, // 154: baton.v1.RunService.GetState:output_type -> baton.v1.PublishedState
+	46,  // 155: baton.v1.RunService.Retry:output_type -> baton.v1.RetryRunResponse
+	46,  // 156: baton.v1.RunService.RetryDecided:output_type -> baton.v1.RetryRunResponse
+	46,  // 157: baton.v1.RunService.RetryChecked:output_type -> baton.v1.RetryRunResponse
+	48,  // 158: baton.v1.RunService.PlanRetry:output_type -> baton.v1.RetryPlan
+	52,  // 159: baton.v1.RunService.Undo:output_type -> baton.v1.UndoStepResponse
+	54,  // 160: baton.v1.RunService.Dismiss:output_type -> baton.v1.DismissStepResponse
+	62,  // 161: baton.v1.RunService.Restart:output_type -> baton.v1.RestartRunResponse
+	66,  // 162: baton.v1.RunService.Rerun:output_type -> baton.v1.RerunStepResponse
+	68,  // 163: baton.v1.RunService.Skip:output_type -> baton.v1.SkipStepResponse
+	66,  // 164: baton.v1.RunService.RerunDecided:output_type -> baton.v1.RerunStepResponse
+	68,  // 165: baton.v1.RunService.SkipDecided:output_type -> baton.v1.SkipStepResponse
+	48,  // 166: baton.v1.RunService.PlanRepair:output_type -> baton.v1.RetryPlan
+	48,  // 167: baton.v1.RunService.PlanRedrive:output_type -> baton.v1.RetryPlan
+	70,  // 168: baton.v1.RunService.GetApprovalLink:output_type -> baton.v1.GetApprovalLinkResponse
+	73,  // 169: baton.v1.RunService.CreateToken:output_type -> baton.v1.RunToken
+	90,  // 170: baton.v1.RunService.Count:output_type -> baton.v1.RunCounts
+	77,  // 171: baton.v1.RunService.ListApprovals:output_type -> baton.v1.ListApprovalsResponse
+	84,  // 172: baton.v1.RunService.GetHistory:output_type -> baton.v1.RunHistory
+	82,  // 173: baton.v1.RunService.ListRecords:output_type -> baton.v1.ListStepRecordsResponse
+	94,  // 174: baton.v1.RunService.ChangeMany:output_type -> baton.v1.RunChanges
+	94,  // 175: baton.v1.RunService.ChangePinned:output_type -> baton.v1.RunChanges
+	94,  // 176: baton.v1.RunService.ChangeDecided:output_type -> baton.v1.RunChanges
+	94,  // 177: baton.v1.RunService.MoveMany:output_type -> baton.v1.RunChanges
+	56,  // 178: baton.v1.RunService.ListUnresolved:output_type -> baton.v1.UnresolvedPage
+	59,  // 179: baton.v1.RunService.DismissMany:output_type -> baton.v1.Dismissals
+	132, // [132:180] is the sub-list for method output_type
+	84,  // [84:132] is the sub-list for method input_type
 	84,  // [84:84] is the sub-list for extension type_name
 	84,  // [84:84] is the sub-list for extension extendee
 	0,   // [0:84] is the sub-list for field type_name
@@ -8226,45 +8350,45 @@ func file_baton_v1_workflow_proto_init() {
 	file_baton_v1_workflow_proto_msgTypes[26].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[28].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[32].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[37].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[39].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[41].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[42].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[45].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[43].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[44].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[47].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[48].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[51].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[49].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[50].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[53].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[55].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[56].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[57].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[58].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[59].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[60].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[61].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[62].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[63].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[64].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[65].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[69].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[70].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[74].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[67].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[71].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[72].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[76].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[77].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[78].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[79].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[80].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[83].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[84].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[81].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[82].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[85].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[86].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[92].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[87].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[88].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[94].OneofWrappers = []any{}
 	file_baton_v1_workflow_proto_msgTypes[96].OneofWrappers = []any{}
-	file_baton_v1_workflow_proto_msgTypes[99].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[98].OneofWrappers = []any{}
+	file_baton_v1_workflow_proto_msgTypes[101].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_baton_v1_workflow_proto_rawDesc), len(file_baton_v1_workflow_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   102,
+			NumMessages:   104,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -256,6 +256,7 @@ const (
 	RunService_List_FullMethodName            = "/baton.v1.RunService/List"
 	RunService_Pause_FullMethodName           = "/baton.v1.RunService/Pause"
 	RunService_Resume_FullMethodName          = "/baton.v1.RunService/Resume"
+	RunService_Delete_FullMethodName          = "/baton.v1.RunService/Delete"
 	RunService_Cancel_FullMethodName          = "/baton.v1.RunService/Cancel"
 	RunService_Signal_FullMethodName          = "/baton.v1.RunService/Signal"
 	RunService_Send_FullMethodName            = "/baton.v1.RunService/Send"
@@ -317,6 +318,8 @@ type RunServiceClient interface {
 	// Starts no further steps. Running steps continue.
 	Pause(ctx context.Context, in *PauseRunRequest, opts ...grpc.CallOption) (*PauseRunResponse, error)
 	Resume(ctx context.Context, in *ResumeRunRequest, opts ...grpc.CallOption) (*ResumeRunResponse, error)
+	// Deletes a finished run with its children and their jobs.
+	Delete(ctx context.Context, in *DeleteRunRequest, opts ...grpc.CallOption) (*DeleteRunResponse, error)
 	// Stops the steps, and then runs compensations and `finally` steps. A repeated call does not stop these.
 	Cancel(ctx context.Context, in *CancelRunRequest, opts ...grpc.CallOption) (*CancelRunResponse, error)
 	// Tells a run something that one of its steps waits for, now or later.
@@ -519,6 +522,16 @@ func (c *runServiceClient) Resume(ctx context.Context, in *ResumeRunRequest, opt
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ResumeRunResponse)
 	err := c.cc.Invoke(ctx, RunService_Resume_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *runServiceClient) Delete(ctx context.Context, in *DeleteRunRequest, opts ...grpc.CallOption) (*DeleteRunResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DeleteRunResponse)
+	err := c.cc.Invoke(ctx, RunService_Delete_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -854,6 +867,8 @@ type RunServiceServer interface {
 	// Starts no further steps. Running steps continue.
 	Pause(context.Context, *PauseRunRequest) (*PauseRunResponse, error)
 	Resume(context.Context, *ResumeRunRequest) (*ResumeRunResponse, error)
+	// Deletes a finished run with its children and their jobs.
+	Delete(context.Context, *DeleteRunRequest) (*DeleteRunResponse, error)
 	// Stops the steps, and then runs compensations and `finally` steps. A repeated call does not stop these.
 	Cancel(context.Context, *CancelRunRequest) (*CancelRunResponse, error)
 	// Tells a run something that one of its steps waits for, now or later.
@@ -961,6 +976,9 @@ func (UnimplementedRunServiceServer) Pause(context.Context, *PauseRunRequest) (*
 }
 func (UnimplementedRunServiceServer) Resume(context.Context, *ResumeRunRequest) (*ResumeRunResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Resume not implemented")
+}
+func (UnimplementedRunServiceServer) Delete(context.Context, *DeleteRunRequest) (*DeleteRunResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Delete not implemented")
 }
 func (UnimplementedRunServiceServer) Cancel(context.Context, *CancelRunRequest) (*CancelRunResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Cancel not implemented")
@@ -1296,6 +1314,24 @@ func _RunService_Resume_Handler(srv interface{}, ctx context.Context, dec func(i
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(RunServiceServer).Resume(ctx, req.(*ResumeRunRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _RunService_Delete_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DeleteRunRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RunServiceServer).Delete(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: RunService_Delete_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RunServiceServer).Delete(ctx, req.(*DeleteRunRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1894,6 +1930,10 @@ var RunService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Resume",
 			Handler:    _RunService_Resume_Handler,
+		},
+		{
+			MethodName: "Delete",
+			Handler:    _RunService_Delete_Handler,
 		},
 		{
 			MethodName: "Cancel",

@@ -111,9 +111,9 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
       own?: EnqueueOptions,
     ) => enqueue<Output>(http, { task, input }, own),
     emit: async (name, value, own = {}) => {
-      const { id, payload, tags } = encodeEvent(name, value, own);
+      const { id, payload, tags, retentionMs } = encodeEvent(name, value, own);
       const call = {
-        body: bodyOf({ name, id, tags }, { payload }),
+        body: bodyOf({ name, id, tags, retentionMs }, { payload }),
         isCompared: own.id !== undefined,
       };
       return asEmitted(await http.call("POST", "/app-events", call), own);

@@ -22,6 +22,14 @@ export type AppEvent = {
   })[];
 };
 
+export type AppEventDeletions = {
+  readonly deletedCount: number;
+  /** Events that match, and that deliveries or unfinished work still need. */
+  readonly keptCount: number;
+  /** Repeat the call with it to delete the next events. */
+  readonly nextCursor: string | null;
+};
+
 /** What an app event did to one job or run. */
 export type AppEventDelivery = {
   readonly action: "start" | "cancel" | "signal";
@@ -131,7 +139,7 @@ export type AuditEntry = {
 /** A change of all jobs that match a filter. */
 export type BulkChange = {
   readonly id: string;
-  readonly kind: "cancel" | "redrive" | "change" | "delete";
+  readonly kind: "cancel" | "redrive" | "change" | "delete" | "erase";
   /** All given conditions must match. An empty object matches every job. */
   readonly filter: {
     /** Any of these. */
@@ -175,11 +183,17 @@ export type BulkChange = {
   readonly changedCount: number;
   /** Jobs that matched and could not be changed. */
   readonly skippedCount: number;
+  /** Of an erasure: it only counts and reports. */
+  readonly isDryRun: boolean | null;
+  /** Of an erasure: it cancels unfinished work. */
+  readonly cancelUnfinished: boolean | null;
+  /** Of an erasure: where copies can remain. */
+  readonly outOfReach: readonly (string)[];
 };
 
 export type BulkChangeWithJobs = {
   readonly id: string;
-  readonly kind: "cancel" | "redrive" | "change" | "delete";
+  readonly kind: "cancel" | "redrive" | "change" | "delete" | "erase";
   /** All given conditions must match. An empty object matches every job. */
   readonly filter: {
     /** Any of these. */
@@ -223,12 +237,23 @@ export type BulkChangeWithJobs = {
   readonly changedCount: number;
   /** Jobs that matched and could not be changed. */
   readonly skippedCount: number;
+  /** Of an erasure: it only counts and reports. */
+  readonly isDryRun: boolean | null;
+  /** Of an erasure: it cancels unfinished work. */
+  readonly cancelUnfinished: boolean | null;
+  /** Of an erasure: where copies can remain. */
+  readonly outOfReach: readonly (string)[];
   /** The first 1000 changed jobs. */
   readonly changedIds: readonly (string)[];
   /** The first 1000 skipped jobs. */
   readonly skipped: readonly ({
+    /** With kind, the id of that run or app event. */
     readonly jobId: string;
-    readonly reason: "changed_meanwhile" | "step_of_run" | "unique_key_in_use" | "set_aside" | "in_doubt" | "past_deadline" | "ordered" | "limit_reached" | "system_queue" | "blocks_key" | "hook_unfinished";
+    /** Absent: a job. */
+    readonly kind: "job" | "run" | "event" | null;
+    /** Of an app event. */
+    readonly name: string | null;
+    readonly reason: "changed_meanwhile" | "step_of_run" | "unique_key_in_use" | "set_aside" | "in_doubt" | "past_deadline" | "ordered" | "limit_reached" | "system_queue" | "blocks_key" | "hook_unfinished" | "unfinished" | "unresolved" | "shared" | "event_needed" | "needs_erasure";
   })[];
 };
 
@@ -2102,6 +2127,8 @@ export type Webhook = {
   readonly idempotencyKey: string | null;
   /** Template of the unique key of the run to start or to signal. */
   readonly uniqueKey: string | null;
+  /** Template of a tag for the job, the app event, or the run that a delivery starts. */
+  readonly tag: string | null;
   /** Template of the input of the run that a signal starts if its unique key has no unfinished one. */
   readonly startInput?: unknown;
   /** Waits this long for the run's reply to the signal, which is then the body of the response. */

@@ -23,6 +23,8 @@ import type { StartOn } from "./declarations.ts";
 import { EMIT } from "./emit-group.ts";
 import { readStartOptions, START_OPTIONS } from "./start-options.ts";
 import { asEmitted, encodeEvent, type EmitOptions, type EmittedAppEvent } from "./emit.ts";
+import { callingJob } from "../transport/outage-wait.ts";
+import { refuseUnset } from "../jobs/filter.ts";
 
 export interface AppEventDelivery extends View<wire.AppEventDelivery> {}
 
@@ -62,6 +64,13 @@ export interface AppEvents {
   ): Promise<AppEvent>;
   /** Gives up its quarantined deliveries. */
   dismiss(name: string, id: string): Promise<AppEvent>;
+  /** Deletes an event with its deliveries. Its id stays taken. @throws BatonError app_event_not_found, change_refused */
+  delete(name: string, id: string): Promise<void>;
+  /** Deletes the events that match all given conditions, except those that are still needed. `before` is the time of the emit. */
+  deleteMany(
+    filter: { readonly name?: string; readonly tag?: string; readonly before?: Date },
+    options?: { readonly isDryRun?: boolean | undefined },
+  ): Promise<{ readonly deletedCount: number; readonly keptCount: number }>;
   subscriptions(): Promise<readonly AppSubscription[]>;
   /** Creates or replaces the subscription of a task or workflow to an event. */
   subscribe(subscription: AppSubscriptionSpec): Promise<AppSubscription>;
@@ -86,15 +95,17 @@ export function makeEmit({ services }: Calls, limits: CallLimits) {
     given?: unknown,
     all: EmitOptions & Partial<InTransaction> = {},
   ): Promise<unknown> {
-    checkOptionNames(all, ["id", "tags", "tx"]);
+    checkOptionNames(all, ["id", "tags", "retention", "retentionMs", "tx"]);
     const { tx, ...options } = all;
-    const { id, payload, tags } = encodeEvent(event, given, options);
+    const { id, payload, tags, retentionMs } = encodeEvent(event, given, options);
     const request = {
       event,
       id,
       payload: Buffer.from(payload),
       tagList: tags && { tags },
       traceParent: activeTraceParent() ?? "",
+      startedBy: callingJob(),
+      retentionMs,
     };
     if (!hasTransaction(all))
       return asEmitted(await services.values.sendOne(request, groups.send), options);
@@ -133,6 +144,21 @@ export function makeAppEvents({ services: { appEvents, parseJson }, ask }: Calls
     retry: async (name, id, { untaken } = {}) =>
       toEvent(await ask(appEvents.retry, { name, id, untaken })),
     dismiss: async (name, id) => toEvent(await ask(appEvents.dismiss, { name, id })),
+    delete: async (name, id) => void (await ask(appEvents.delete, { name, id })),
+    deleteMany: async (filter, options = {}) => {
+      checkOptionNames(filter, ["name", "tag", "before"]);
+      checkOptionNames(options, ["isDryRun"]);
+      refuseUnset(filter);
+      const request = { ...filter, before: filter.before, isDryRun: options.isDryRun ?? false };
+      const sum = { deletedCount: 0, keptCount: 0 };
+      for await (const page of pagesOf((cursor) =>
+        ask(appEvents.deleteMany, { ...request, cursor }),
+      )) {
+        sum.deletedCount += page.deletedCount;
+        sum.keptCount += page.keptCount;
+      }
+      return sum;
+    },
     subscriptions: async () =>
       (await ask(appEvents.listSubscriptions, {})).subscriptions.map(toSubscription),
     subscribe: async (spec) =>

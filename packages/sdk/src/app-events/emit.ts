@@ -5,8 +5,10 @@ import { checkOptionNames } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
 import { JOB_OPTIONS } from "../jobs/option-table.ts";
 import { newId } from "../web/request-text.ts";
+import { readEnqueueOptions, type EnqueueOptions } from "../jobs/enqueue-options.ts";
 
-export interface EmitOptions {
+/** `retention` deletes the event that long after its emit, if the server's retention is not over earlier. */
+export interface EmitOptions extends Pick<EnqueueOptions, "retention" | "retentionMs"> {
   /** A name takes one event of each id, for at least 7 days. @default a new one */
   readonly id?: string | undefined;
   /** Its jobs and runs get them. They are never encrypted, so keys and filters can name `order:42` as `tags.order`. */
@@ -32,15 +34,26 @@ export function encodeEvent(
   name: string,
   payload: unknown,
   options: EmitOptions,
-): { readonly id: string; readonly payload: string; readonly tags: string[] | undefined } {
-  checkOptionNames(options, ["id", "tags"]);
-  const { id = newId() } = options;
+): {
+  readonly id: string;
+  readonly payload: string;
+  readonly tags: string[] | undefined;
+  readonly retentionMs: number | undefined;
+} {
+  checkOptionNames(options, ["id", "tags", "retention", "retentionMs"]);
+  const { id = newId(), tags: _tags, ...retention } = options;
+  const { retentionMs } = readEnqueueOptions(retention);
   const { max } = JOB_OPTIONS.idempotencyKey;
   if (!isEventName(name))
     refuse(`an event's name must be 1 to 128 letters, digits or _ - . : /, got ${shown(name)}`);
   if (typeof id !== "string" || id === "" || id.length > max)
     refuse(`option id must be a text of 1 to ${max} characters, got ${shown(id)}`);
-  return { id, payload: jsonText("payload", payload ?? null), tags: eventTags(options) };
+  return {
+    id,
+    payload: jsonText("payload", payload ?? null),
+    tags: eventTags(options),
+    retentionMs,
+  };
 }
 
 /** The server checks their number and lengths. @throws BatonError invalid_argument */

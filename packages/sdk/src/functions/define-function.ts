@@ -23,7 +23,18 @@ export interface DurableSettings
   extends
     Pick<
       WorkflowDefinition,
-      "name" | "description" | "timeout" | "timeoutMs" | "limit" | "notify" | "onFailure" | "pin"
+      | "name"
+      | "description"
+      | "timeout"
+      | "timeoutMs"
+      | "limit"
+      | "notify"
+      | "onFailure"
+      | "pin"
+      | "retention"
+      | "retentionMs"
+      | "failedRetention"
+      | "failedRetentionMs"
     >,
     EventSettings,
     Pick<TaskSettings, "abortOnLeaseExpiry">,
@@ -64,6 +75,8 @@ const DEFINITION_FIELDS = {
   notify: true,
   onFailure: true,
   pin: true,
+  retentionMs: true,
+  failedRetentionMs: true,
 } as const;
 const OPTION_NAMES = optionNames<LooseFunctionOptions>({
   ...{ name: true, input: true, run: true },

@@ -9,9 +9,12 @@ import { checkMessage } from "../transport/check-message.ts";
 import { readJobChange, type JobChange } from "./job-change.ts";
 import { readWaitOptions, type ResultOptions } from "./job-handle.ts";
 import type { JobFilter } from "./views.ts";
+import { checkOptionNames } from "../base/option-names.ts";
 
 /** A change of all jobs that match a filter. */
-export interface BulkChange extends Omit<View<wire.BulkChange>, "filter"> {
+export interface BulkChange extends Omit<View<wire.BulkChange>, "filter" | "skipped"> {
+  /** The first 1,000 skipped jobs. For a run or an app event, `kind` is `run` or `event`, and `jobId` is its id. `name` is that of an event. */
+  readonly skipped: readonly Readonly<wire.SkippedJob>[];
   /** The conditions that were given, and the states that the change applies to. */
   readonly filter: Partial<View<Omit<wire.JobFilter, "all">>>;
 }
@@ -31,6 +34,22 @@ export interface BulkChanges {
   change(filter: BulkFilter, change: JobChange, reason?: string): Promise<BulkChange>;
   /** Starts to delete all finished jobs that match. @throws BatonError invalid_argument, resource_exhausted */
   delete(filter: BulkFilter, reason?: string): Promise<BulkChange>;
+  /**
+   * Starts to erase all jobs, runs and app events that have a tag, and all that they have started. `wait` gives the report: `skipped` lists
+   * what was kept, and `outOfReach` where copies can remain.
+   *
+   * @throws BatonError invalid_argument, resource_exhausted
+   */
+  erase(
+    tag: string,
+    options?: {
+      /** Counts and reports, and erases nothing. */
+      readonly isDryRun?: boolean | undefined;
+      /** @default false: unfinished work is kept and reported */
+      readonly cancelUnfinished?: boolean | undefined;
+      readonly reason?: string | undefined;
+    },
+  ): Promise<BulkChange>;
   /**
    * Waits until a bulk change is done or stopped. Check its `skippedCount`.
    *
@@ -54,10 +73,12 @@ export function makeBulkChanges({ services: { bulkChanges }, ask, once }: Calls)
     kind: string,
     given: BulkFilter,
     reason = "",
-    change?: wire.JobChange,
+    more: Partial<wire.BeginBulkChangeRequest> = {},
   ): Promise<BulkChange> => {
     const filter = toChangeFilter({ ...given }, kind);
-    return toBulkChange(await once(bulkChanges.begin, { kind, filter, reason, change }));
+    return toBulkChange(
+      await once(bulkChanges.begin, { kind, filter, reason, change: undefined, ...more }),
+    );
   };
   const get = async (id: string) => toBulkChange(await ask(bulkChanges.get, { id }));
   return {
@@ -66,9 +87,14 @@ export function makeBulkChanges({ services: { bulkChanges }, ask, once }: Calls)
     change: async (filter, given, reason) => {
       const change = readJobChange(given);
       checkMessage(change);
-      return begin("change", filter, reason, change);
+      return begin("change", filter, reason, { change });
     },
     delete: (filter, reason) => begin("delete", filter, reason),
+    erase: async (tag, options = {}) => {
+      checkOptionNames(options, ["isDryRun", "cancelUnfinished", "reason"]);
+      const { reason, ...more } = options;
+      return begin("erase", { tag }, reason, more);
+    },
     wait: (id, options = {}) => awaitEnd(id, get, options),
     list: async () => (await ask(bulkChanges.list, {})).changes.map(toBulkChange),
     get,
@@ -104,5 +130,10 @@ function toBulkChange(change: wire.BulkChange): BulkChange {
   const given = Object.entries({ ...change.filter }).filter(
     ([, value]) => value !== undefined && !isEmpty(value),
   );
-  return { ...toView(change), filter: Object.fromEntries(given) };
+  const skipped = change.skipped.map(({ jobId, reason, kind, name }) => ({
+    jobId,
+    reason,
+    ...(kind !== undefined && { kind, name }),
+  }));
+  return { ...toView(change), skipped, filter: Object.fromEntries(given) };
 }

@@ -24,6 +24,7 @@ import { isTask, stepsOf, type Task } from "./task.ts";
 import type { TaskDefinition } from "./views.ts";
 import { toWireWants } from "./wants.ts";
 import { refuseWorkflow } from "./wrong-target.ts";
+import { callingJob } from "../transport/outage-wait.ts";
 
 /** One job of a bulk or a stream. */
 export interface JobRequest {
@@ -62,6 +63,7 @@ export function toJobSpec(
   spec.retry = toWireRetryPolicy(options.retry);
   spec.debounce = toWireDebounce(options.debounce);
   spec.traceParent = activeTraceParent() ?? "";
+  spec.startedBy = callingJob();
   spec.wants = toWireWants(options);
   if (!isTask(request.task) || !stepsOf(request.task).hasSchema) return spec;
   // The validator sees what the worker will see: a Date, for instance, arrives as a string.

@@ -41,7 +41,16 @@ function toPendingJob(spec: JobSpec): PendingJob {
 
 /** The options that give this message. */
 export function optionsOfSpec(spec: JobSpec): PendingJob["options"] {
-  const { task: _task, input: _input, retry, wants, tags, traceParent: _trace, ...plain } = spec;
+  const {
+    task: _task,
+    input: _input,
+    retry,
+    wants,
+    tags,
+    traceParent: _trace,
+    startedBy: _by,
+    ...plain
+  } = spec;
   return {
     ...Object.fromEntries(Object.entries(plain).filter(([, value]) => (value ?? "") !== "")),
     ...toWants(wants),

@@ -1,4 +1,4 @@
-/** From requests to outbox entries. An entry's options are those of the SDK, and `traceParent`. */
+/** From requests to outbox entries. An entry's options are those of the SDK, and `traceParent` and `startedBy`. */
 import { BatonError } from "../base/errors.ts";
 import type { EmitRequest } from "../gen/baton/v1/app_event.ts";
 import type { JobSpec } from "../gen/baton/v1/job.ts";
@@ -16,7 +16,11 @@ export function entryOfJob(spec: JobSpec, namespace: string): NewEntry {
   const input = isJson(spec.inputContentType || undefined)
     ? respellNames(spec.input.toString())
     : `"${spec.input.toString("base64")}"`;
-  const options = { ...optionsOfSpec(spec), traceParent: spec.traceParent || undefined };
+  const options = {
+    ...optionsOfSpec(spec),
+    traceParent: spec.traceParent || undefined,
+    startedBy: spec.startedBy,
+  };
   return { namespace, kind: "job", name: spec.task, input, options };
 }
 
@@ -38,16 +42,16 @@ export function entryOfRun(request: StartRunRequest, namespace: string): NewEntr
 }
 
 export function entryOfSignal(
-  { runId, name, payload, signalId }: SignalRunRequest,
+  { runId, name, payload, signalId, startedBy }: SignalRunRequest,
   namespace: string,
 ): NewEntry {
-  const options = { name, id: signalId || undefined };
+  const options = { name, id: signalId || undefined, startedBy };
   return { namespace, kind: "signal", name: runId, input: respellNames(payload), options };
 }
 
 /** A signal with the option `to`, so that the table needs no change. Entries with one name are relayed in order. */
 export function entryOfMessage(
-  { to, name, payload, id }: SendMessageRequest,
+  { to, name, payload, id, startedBy }: SendMessageRequest,
   namespace: string,
 ): NewEntry {
   const { runId, workflow, key, start } = to ?? {};
@@ -58,6 +62,7 @@ export function entryOfMessage(
     id,
     to: runId || { workflow, key, start: run?.options },
     startInput: run?.input,
+    startedBy,
   };
   return {
     namespace,
@@ -70,7 +75,7 @@ export function entryOfMessage(
 
 /** The row that `baton_outbox.emit` writes. */
 export function entryOfEvent(
-  { event, id, payload, traceParent, tagList }: EmitRequest,
+  { event, id, payload, traceParent, tagList, startedBy, retentionMs }: EmitRequest,
   namespace: string,
 ): NewEntry {
   const options = {
@@ -79,6 +84,8 @@ export function entryOfEvent(
     tags: tagList?.tags,
     debounce: { key: "order", delayMs: 1 },
     traceParent: traceParent || undefined,
+    startedBy,
+    retentionMs,
   };
   return {
     namespace,

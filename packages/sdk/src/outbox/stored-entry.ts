@@ -1,5 +1,5 @@
 /** From outbox entries to requests. */
-import { eventTags } from "../app-events/emit.ts";
+import { eventTags, type EmitOptions } from "../app-events/emit.ts";
 import { BatonError } from "../base/errors.ts";
 import { checkOptionNames } from "../base/option-names.ts";
 import { parsedBytesOf } from "../base/memory/parsed-bytes.ts";
@@ -22,7 +22,7 @@ import { ENTRY_BYTES_MAX, type StoredEntry } from "./store.ts";
 
 /** @throws BatonError invalid_argument or whatever a value of the wrong type causes */
 export async function jobOfEntry(entry: StoredEntry): Promise<JobSpec> {
-  const { traceParent = "", ...options }: EnqueueOptions & Traced = optionsOf(entry);
+  const { traceParent = "", startedBy, ...options }: EnqueueOptions & Traced = optionsOf(entry);
   const isText = isJson(options.inputContentType);
   const input = isText ? null : bytesOf(entry.input);
   const spec = await toJobSpec({ task: entry.name, input, options });
@@ -35,6 +35,7 @@ export async function jobOfEntry(entry: StoredEntry): Promise<JobSpec> {
     // Reads entries that were written up to release 0.5, in which a unique key without a scope is shared by all tasks.
     uniqueScope: spec.uniqueKey ? (options.uniqueScope ?? "namespace") : spec.uniqueScope,
     traceParent: traceOf(traceParent),
+    startedBy: traceOf(startedBy) || undefined,
     waitedMs: entry.waitedMs,
     isInOrder: entry.isOrdered || undefined,
   };
@@ -42,7 +43,7 @@ export async function jobOfEntry(entry: StoredEntry): Promise<JobSpec> {
 
 /** @throws as {@link jobOfEntry} */
 export async function runOfEntry(entry: StoredEntry): Promise<StartRunRequest> {
-  const { traceParent = "", ...options }: StartRunOptions & Traced = optionsOf(entry);
+  const { traceParent = "", startedBy, ...options }: StartRunOptions & Traced = optionsOf(entry);
   readEnqueueOptions({ tags: options.tags });
   checkText("correlationId", options.correlationId ?? "");
   checkText("whenFull", options.whenFull ?? "");
@@ -58,6 +59,7 @@ export async function runOfEntry(entry: StoredEntry): Promise<StartRunRequest> {
     input: entry.input,
     eventsAfterMs: entry.isOvertaken ? entry.writtenAtMs : undefined,
     traceParent: traceOf(traceParent),
+    startedBy: traceOf(startedBy) || undefined,
     waitedMs: entry.waitedMs,
   };
 }
@@ -71,12 +73,15 @@ export async function signalOfEntry(
     readonly id?: unknown;
     readonly to?: RunAddress;
     readonly startInput?: string;
+    readonly startedBy?: unknown;
   } = optionsOf(entry);
-  checkOptionNames(options, ["name", "id", "to", "startInput"], ["debounce"]);
+  checkOptionNames(options, ["name", "id", "to", "startInput", "startedBy"], ["debounce"]);
   const { name, id: signalId = entry.id, to, startInput = "null" } = options;
   if (typeof name !== "string" || typeof signalId !== "string")
     throw new BatonError("invalid_argument", "options name and id of a signal must be strings");
-  if (to === undefined) return { runId: entry.name, name, payload: entry.input, signalId };
+  const startedBy = traceOf(options.startedBy) || undefined;
+  if (to === undefined)
+    return { runId: entry.name, name, payload: entry.input, signalId, startedBy };
   const address = addressOf(to);
   checkText("startInput", startInput);
   if (typeof to !== "string" && to.start !== undefined)
@@ -86,13 +91,21 @@ export async function signalOfEntry(
       input: startInput,
       options: JSON.stringify(to.start),
     });
-  return { to: address, name, payload: Buffer.from(entry.input), id: signalId };
+  return { to: address, name, payload: Buffer.from(entry.input), id: signalId, startedBy };
 }
 
 /** @throws as {@link jobOfEntry} */
 export async function eventOfEntry(entry: StoredEntry): Promise<EmitRequest> {
-  const options: StartRunOptions & Traced = optionsOf(entry);
-  checkOptionNames(options, ["correlationId", "idempotencyKey", "debounce", "traceParent", "tags"]);
+  const options: StartRunOptions & Traced & EmitOptions = optionsOf(entry);
+  checkOptionNames(options, [
+    "correlationId",
+    "idempotencyKey",
+    "debounce",
+    "traceParent",
+    "tags",
+    "startedBy",
+    "retentionMs",
+  ]);
   const { correlationId: event = "", idempotencyKey: id = entry.id, traceParent = "" } = options;
   for (const [name, text] of Object.entries({ event, id, traceParent })) checkText(name, text);
   const { writtenAtMs, isOvertaken } = entry;
@@ -102,6 +115,8 @@ export async function eventOfEntry(entry: StoredEntry): Promise<EmitRequest> {
     id,
     traceParent,
     tagList: tags && { tags },
+    startedBy: traceOf(options.startedBy) || undefined,
+    retentionMs: readEnqueueOptions({ retentionMs: options.retentionMs }).retentionMs,
     writtenAtMs,
     isOvertaken,
     payload: Buffer.from(entry.input),
@@ -120,9 +135,10 @@ function optionsOf(entry: StoredEntry): object {
 
 interface Traced {
   readonly traceParent?: string;
+  readonly startedBy?: string;
 }
 
-/** The server ignores what is no trace. */
+/** The server ignores what is no trace, and a `startedBy` that is no id. */
 function traceOf(traceParent: unknown): string {
   return typeof traceParent === "string" ? traceParent : "";
 }

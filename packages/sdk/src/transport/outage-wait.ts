@@ -19,20 +19,39 @@ export interface CallingAttempt {
   readonly isRunning: boolean;
 }
 
+interface Calling {
+  readonly attempt?: CallingAttempt;
+  readonly startedBy: string | undefined;
+}
+
 /** Registered, because a task's bundle can have its own copy of this package beside the worker's. */
-const KEY = Symbol.for("@baton/sdk calling attempt");
-const registry: typeof globalThis & { [KEY]?: AsyncLocalStorage<CallingAttempt> } = globalThis;
+const KEY = Symbol.for("@baton/sdk calling handler");
+const registry: typeof globalThis & { [KEY]?: AsyncLocalStorage<Calling> } = globalThis;
 const callingAttempt = (registry[KEY] ??= new AsyncLocalStorage());
 
-/** Runs a handler, so that the calls of all clients in its async context know their attempt. */
-export function withOutageWaits<Result>(attempt: CallingAttempt, handler: () => Result): Result {
-  return attempt.outlastsLease ? callingAttempt.run(attempt, handler) : handler();
+/** Runs a handler, so that the calls of all clients in its async context know their attempt. @param startedBy a step has that of its function */
+export function withOutageWaits<Result>(
+  attempt: CallingAttempt,
+  handler: () => Result,
+  startedBy = callingJob(),
+): Result {
+  return callingAttempt.run({ attempt, startedBy }, handler);
+}
+
+/** Makes calls for a job, whatever the async context is. */
+export function asCallingJob<Result>(jobId: string, calls: () => Result): Result {
+  return callingAttempt.run({ ...callingAttempt.getStore(), startedBy: jobId }, calls);
+}
+
+/** The `startedBy` of the requests that begin now: the job or batch of the calling handler. An erasure follows this link. */
+export function callingJob(): string | undefined {
+  return callingAttempt.getStore()?.startedBy;
 }
 
 /** The wait for a call that begins now, or undefined outside such a handler. The warning also reveals a client with a wrong address. */
 export function beginOutageWait(warnings: Warnings): OutageWait | undefined {
-  const attempt = callingAttempt.getStore();
-  if (attempt?.isRunning !== true) return undefined;
+  const attempt = callingAttempt.getStore()?.attempt;
+  if (attempt?.isRunning !== true || !attempt.outlastsLease) return undefined;
   // A lost response can be recovered only for this long.
   const endsAtMs = performance.now() + RECOVERY_MS_MAX;
   return ({ code, message }) => {

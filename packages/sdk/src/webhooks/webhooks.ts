@@ -30,6 +30,8 @@ export interface Webhook {
   readonly emit?: string | undefined;
   /** Template of the input, or of the signal's payload. @default the body */
   readonly input?: unknown;
+  /** Template of a tag for the job, the app event, or the run that a delivery starts. */
+  readonly tag?: string | undefined;
   /** Template of the id of the run that gets the signal. */
   readonly runId?: string | undefined;
   /** Template of the correlation id of the run to start or to signal. */

@@ -8,6 +8,7 @@ import { holdingSecrets, withoutGivenSecrets } from "../jobs/given-secrets.ts";
 import { isTask } from "../jobs/task.ts";
 import type { ReportSink } from "./attempt-context.ts";
 import type { Attempt } from "./attempt.ts";
+import { asCallingJob } from "../transport/outage-wait.ts";
 
 /** The numbers of one attempt's equal calls. `free` has those of failed calls, in ascending order. */
 interface CallNumbers {
@@ -31,7 +32,9 @@ export function enqueueNext(client: () => BatonClient): ReportSink["enqueue"] {
       try {
         // A handler can call `ctx.enqueue` from a listener, which runs outside its async context.
         return await holdingSecrets(attempt, () =>
-          client().enqueueChild<never>({ task: next, input, options }, keyOf),
+          asCallingJob(attempt.job.jobId, () =>
+            client().enqueueChild<never>({ task: next, input, options }, keyOf),
+          ),
         );
       } catch (error) {
         // The failed call may have created its job. With another number, a repeat of the call would create a second one.
@@ -55,7 +58,7 @@ function takeKey(attempt: Attempt, spec: JobSpec): { key: string; giveBack: () =
     ...withoutGivenSecrets(spec, attempt.namespace),
     // These can differ between attempts.
     ...{ delayMs: undefined, runAt: undefined, deadlineMs: undefined },
-    ...{ priority: undefined, traceParent: "" },
+    ...{ priority: undefined, traceParent: "", startedBy: undefined },
   };
   const hash = createHash("sha256")
     .update(`${attempt.job.idempotencyKey ?? attempt.job.jobId}\n`)

@@ -28,6 +28,7 @@ import {
   type RunMessage,
   type SentMessage,
 } from "./run-address.ts";
+import { callingJob } from "../transport/outage-wait.ts";
 
 export interface RunMessages {
   /** Gives a message to a run; with `{ tx }`, through the outbox of your transaction. A relay then sends it after the commit. */
@@ -86,6 +87,7 @@ export function makeRunMessages(
       to: addressOf(to),
       name,
       id,
+      startedBy: callingJob(),
       // Not sent. A codec adds a fingerprint for it, by which the server compares a repeat.
       idempotencyKey: message.id,
       payload: Buffer.from(jsonText("payload", payload)),

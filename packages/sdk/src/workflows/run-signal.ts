@@ -16,6 +16,7 @@ import type { Calls } from "../transport/services.ts";
 import type { CallLimits } from "../transport/unary.ts";
 import { encoded } from "../values/client-values.ts";
 import type { Runs, RunSignal } from "./runs.ts";
+import { callingJob } from "../transport/outage-wait.ts";
 
 export function makeSignal(
   { services, ask, once }: Pick<Calls, "services" | "ask" | "once">,
@@ -36,7 +37,13 @@ export function makeSignal(
       throw new BatonError("invalid_argument", message, { field: "name" });
     }
     const { name, payload = null, id = "", ...others } = given;
-    const request = { runId, name, payload: jsonText("payload", payload), signalId: id };
+    const request = {
+      runId,
+      name,
+      payload: jsonText("payload", payload),
+      signalId: id,
+      startedBy: callingJob(),
+    };
     const within = [options, others].find(hasTransaction);
     if (within !== undefined) {
       checkMessage(request);

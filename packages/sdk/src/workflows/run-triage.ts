@@ -82,7 +82,7 @@ export interface RunTriage {
    * Without `states`, a retry applies to failed runs.
    */
   changeMany(
-    kind: "retry" | "cancel" | "pause" | "resume",
+    kind: "retry" | "cancel" | "pause" | "resume" | "delete",
     filter: ChangeFilter<RunFilter>,
     options?: {
       /** Of a retry. Without `questionsId`, they must completely answer exactly one group of the runs that match. */

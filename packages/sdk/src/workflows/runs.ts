@@ -134,6 +134,8 @@ export interface Runs extends RunTriage, RunMessages {
   pause(id: string, reason?: string): Promise<void>;
   /** @throws BatonError run_not_found, run_finished */
   resume(id: string): Promise<void>;
+  /** Deletes a finished run with its children and their jobs. @throws BatonError run_not_found, change_refused */
+  delete(id: string): Promise<void>;
   /**
    * Stops the steps, and then runs compensations and `finally` steps. A repeated call does not stop these.
    *

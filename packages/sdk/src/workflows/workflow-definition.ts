@@ -4,7 +4,7 @@ import type { OptionsAt } from "../jobs/enqueue-options.ts";
 import type { WhenFull } from "../jobs/task-limit.ts";
 import type { Duration, Durations } from "../time/duration.ts";
 
-export interface WorkflowDefinition extends Durations<"timeout"> {
+export interface WorkflowDefinition extends Durations<"timeout" | "retention" | "failedRetention"> {
   readonly name: string;
   readonly description?: string | undefined;
   /** JSON Schema of the input. */
@@ -20,6 +20,10 @@ export interface WorkflowDefinition extends Durations<"timeout"> {
   /** A template. @default the output of the last step; of several, an object of them by name */
   readonly output?: unknown;
   readonly timeoutMs?: number | undefined;
+  /** Deletes a run this long after its end, if the server's retention is not over earlier. */
+  readonly retentionMs?: number | undefined;
+  /** The retention of a failed run. @default retentionMs */
+  readonly failedRetentionMs?: number | undefined;
   /** The first failure stops all other steps. @default false: what does not depend on the failed step runs */
   readonly failFast?: boolean | undefined;
   /** The number of its runs that may run at the same time. A call that starts a run with a limit of its own replaces it. */

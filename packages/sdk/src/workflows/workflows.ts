@@ -54,6 +54,7 @@ import type { FunctionCheck, Run, StepRange, WorkflowView } from "./workflow-vie
 import { checkRuns } from "./check-runs.ts";
 import type { Runs, StartRunOptions, StartRunsOptions } from "./runs.ts";
 import { readStream } from "../streams/streams.ts";
+import { callingJob } from "../transport/outage-wait.ts";
 
 export interface Workflows {
   /**
@@ -111,6 +112,7 @@ export async function startRequest(
     runAt,
     debounce: toWireDebounce(options.debounce),
     traceParent: activeTraceParent() ?? "",
+    startedBy: callingJob(),
   };
   const { schema, function: code } = isWorkflow(workflow) ? extrasOf(workflow) : {};
   if (schema === undefined) return request;
@@ -324,6 +326,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     wait,
     pause: async (runId, reason = "") => void (await ask(runs.pause, { runId, reason })),
     resume: async (runId) => void (await ask(runs.resume, { runId })),
+    delete: async (runId) => void (await once(runs.delete, { runId })),
     cancel: async (runId: string, given?: string | CancelRunOptions) => {
       const options = isCancelOptions(given) ? given : { reason: given };
       checkOptionNames(options, ["reason", "force"]);

@@ -20,8 +20,15 @@ import { DELIVERED_MAX, deliverPending } from "./transactions/deliver.ts";
 import { subscriptionPart } from "./operations/subscription-part.ts";
 import { ruleChangeNext } from "../workflows/subscriptions/store/rule-change.ts";
 import { spreadRules } from "../workflows/subscriptions/transactions/take-rules.ts";
+import { EVENT_DELETIONS } from "./operations/event-deletions.ts";
+import { eventDeletedPrune } from "./store/event-delete.ts";
 
-export const APP_EVENT_OPERATIONS = { ...APP_EVENTS, ...APP_SUBSCRIPTIONS, ...MISSED_EVENTS };
+export const APP_EVENT_OPERATIONS = {
+  ...APP_EVENTS,
+  ...APP_SUBSCRIPTIONS,
+  ...MISSED_EVENTS,
+  ...EVENT_DELETIONS,
+};
 
 /** The shortest deduplication window. */
 const KEPT_DAYS_MIN = 7;
@@ -93,6 +100,10 @@ export function appEventModule(
       app_event: () =>
         untilDone((limit) =>
           eventPrune(pool, Math.max(KEPT_DAYS_MIN, historyDays(retention)), limit),
+        ),
+      app_event_deleted: () =>
+        untilDone((limit) =>
+          eventDeletedPrune(pool, Math.max(KEPT_DAYS_MIN, historyDays(retention)), limit),
         ),
       app_missed: () => untilDone((limit) => gapPrune(pool, limit)),
     }),

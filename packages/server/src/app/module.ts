@@ -14,6 +14,14 @@ import { PULL_QUEUE_OPERATIONS, returnPulledOnce } from "./operations/pull-queue
 import { RECORDS } from "./operations/records.ts";
 import { SEARCH } from "./operations/search.ts";
 import { searchSegmentPrune } from "./store/search-index.ts";
+import { DueBatches } from "../engine/background/dispatch/due-batches.ts";
+import { untilDone } from "../engine/background/dispatch/pruner.ts";
+import { SLOW_POLL_MS } from "../base/limits.ts";
+import { jobIdBefore } from "../base/job-id.ts";
+import { clockMs } from "../db/clock.ts";
+import { expiredWork } from "./dispatch/delete-expired.ts";
+import { workLinkPrune } from "./store/erasure.ts";
+import { eraserOf } from "./transactions/erase.ts";
 
 export const APP_OPERATIONS = {
   ...EXPLANATIONS,
@@ -28,9 +36,14 @@ export const APP_OPERATIONS = {
 };
 
 const RETURN_PULLED_MS = 1_000;
+const DAY_MS = 86_400_000;
 
 export function appModule(engine: Engine, workflows: Workflows, schedules: Schedules): Module {
-  const { reads, lease, stopping } = engine.core;
+  const { db, reads, lease, stopping } = engine.core;
+  const expiries = (["run", "event"] as const).map(
+    (kind) =>
+      new DueBatches({ ...engine.core, announce: engine.dispatch.announce }, expiredWork(db, kind)),
+  );
   const indexer = new SearchIndexer(reads);
   return {
     operations: provide(APP_OPERATIONS, {
@@ -39,7 +52,12 @@ export function appModule(engine: Engine, workflows: Workflows, schedules: Sched
       ...schedules.dependencies,
       payloadBytesMax: engine.core.payloadBytesMax,
     }),
+    eraser: eraserOf(workflows.dependencies.runs),
     loops: {
+      delete_expired_work: unlessIdle(SLOW_POLL_MS, async () => {
+        for (const batches of expiries)
+          while ((await batches.passOnce()) === 0 && !stopping.signal.aborted);
+      }),
       return_pulled_jobs: every(RETURN_PULLED_MS, () =>
         returnPulledOnce(engine.dependencies, engine.dispatch.workers),
       ),
@@ -48,8 +66,12 @@ export function appModule(engine: Engine, workflows: Workflows, schedules: Sched
         async () => lease.isLeader && indexer.passOnce(stopping.signal),
       ),
     },
-    prune: (db, { finishedDays }) => ({
-      search_segment: () => searchSegmentPrune(db, finishedDays),
+    prune: (pool, { finishedDays }) => ({
+      search_segment: () => searchSegmentPrune(pool, finishedDays),
+      work_link: async () => {
+        const beforeId = jobIdBefore((await clockMs(pool)) - finishedDays * DAY_MS);
+        await untilDone((limit) => workLinkPrune(pool, beforeId, limit));
+      },
     }),
   };
 }

@@ -80,10 +80,11 @@ export function startApp(
 
   dispatch.manifests.audit = ({ caller, namespace }, call) =>
     access.audit?.add(caller, { namespace, ...call });
-  for (const { owners, declares, risks = [], due = {} } of modules) {
+  for (const { owners, eraser, declares, risks = [], due = {} } of modules) {
     engine.dependencies.risks.sources.push(...risks);
     Object.assign(dispatch.manifests.handlers, declares);
     Object.assign(core.owners, owners);
+    Object.assign(core.eraser, eraser);
     for (const [name, pass] of Object.entries(due)) {
       dispatch.dueService.add(name, tally.measured(name, idleness.restingDue(pass)));
     }

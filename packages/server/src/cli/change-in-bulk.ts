@@ -7,6 +7,7 @@ import { confirmedCount, requireScope, type ManyFlags } from "./change-many.ts";
 import type { ClientFlags } from "./client.ts";
 import { filterOf, isFiltered, type FilterFlags } from "./input/filter-options.ts";
 import { note, writeJson, writeLine } from "./output/output.ts";
+import { printable } from "./output/terminal.ts";
 
 export interface BulkFlags extends ClientFlags, FilterFlags, Omit<ManyFlags, "limit"> {
   readonly reason?: string;
@@ -63,6 +64,17 @@ async function print(
 ): Promise<void> {
   if (flags.json) return writeJson({ changedCount, skippedCount, skipped });
   await writeLine(`${done}: ${countText(changedCount, "job")}.`);
-  if (skippedCount > 0) await writeLine(`Skipped: ${countText(skippedCount, "job")}.`);
-  for (const { jobId, reason } of skipped) await writeLine(`Skipped ${jobId}: ${reason}`);
+  const needsErasure = skipped.some(({ reason }) => reason === "needs_erasure");
+  if (skippedCount > 0)
+    await writeLine(`Skipped: ${countText(skippedCount, needsErasure ? "item" : "job")}.`);
+  for (const one of skipped) await writeLine(`Skipped ${skippedText(one)}`);
+  if (needsErasure)
+    note(
+      "Other work has this tag, or was started by it. To delete that too, use: baton erase --tag TAG",
+    );
+}
+
+/** Example: `event user.created 7: shared`. */
+export function skippedText({ kind, name, jobId, reason }: BulkChange["skipped"][number]): string {
+  return printable(`${[kind, name, jobId].filter(Boolean).join(" ")}: ${reason}`);
 }

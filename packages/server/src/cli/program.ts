@@ -34,6 +34,7 @@ const GROUPS: Readonly<Record<string, Commands>> = {
     cancel: () => import("./commands/jobs/cancel.ts"),
     dlq: () => import("./commands/jobs/dlq.ts"),
     "bulk-changes": () => import("./commands/jobs/bulk-changes.ts"),
+    erase: () => import("./commands/erase.ts"),
   },
   Workflows: {
     workflows: () => import("./commands/workflows.ts"),

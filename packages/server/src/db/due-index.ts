@@ -23,6 +23,7 @@ const DUE_INDEXES = {
   run_outgoing_due: sql`select due_at as time from baton.run_outgoing`,
   schedule_due_next: sql`select due_at as time from baton.schedule_due where due_at is not null`,
   timer_due: sql`select due_at as time from baton.timer`,
+  work_expiry_due: sql`select delete_at as time from baton.work_expiry`,
 } as const;
 
 export type DueIndex = keyof typeof DUE_INDEXES;

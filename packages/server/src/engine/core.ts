@@ -47,6 +47,7 @@ import type { JobOwners } from "./jobs/transactions/job-owner.ts";
 import { incidentNoteTasks } from "./risks/store/risk.ts";
 import { NO_SECRET_KEYS, type SecretKeys } from "./secrets/transactions/secrets.ts";
 import { Manifests } from "./deployments/dispatch/manifests.ts";
+import type { Eraser } from "./changes/transactions/change-bulk.ts";
 
 export interface EngineOptions {
   readonly db: Database;
@@ -98,6 +99,8 @@ const DATABASE_START_WAIT_MS = 60_000;
 export interface Core extends EngineOptions {
   /** What reacts to the ends of the jobs of runs and schedules. It is empty at first, and filled in when those modules start. */
   readonly owners: { -readonly [Kind in keyof JobOwners]: JobOwners[Kind] };
+  /** Empty at first too. */
+  readonly eraser: Partial<Eraser>;
   readonly secretKeys: SecretKeys;
   readonly lease: ServerLease;
   /** Counters for metrics, since the start of this server. */
@@ -135,6 +138,7 @@ export async function startCore(options: EngineOptions): Promise<Core> {
   const core: Core = {
     ...options,
     owners: {},
+    eraser: {},
     secretKeys: options.secretKeys ?? NO_SECRET_KEYS,
     lease,
     counts: { lostWorkers: 0, vacuums: 0 },

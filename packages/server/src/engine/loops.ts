@@ -93,6 +93,7 @@ export function enginePasses(
     owners,
     limitRedriven: readmittingTicks(owners, limitRedrivenBy(lanes)),
     moveToQueue: moveToQueueBy(lanes),
+    eraser: core.eraser,
   };
   const failedSteps: FailedSteps = new Map();
   return {

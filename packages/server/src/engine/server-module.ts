@@ -4,6 +4,7 @@ import type { LoopOptions } from "../base/loop.ts";
 import type { Declarations } from "../base/operation.ts";
 import type { Scope } from "../base/scope.ts";
 import type { Prune } from "./background/dispatch/pruner.ts";
+import type { Eraser } from "./changes/transactions/change-bulk.ts";
 import type { RiskSource } from "./risks/dispatch/risk-reader.ts";
 import type { JobOwners } from "./jobs/transactions/job-owner.ts";
 import type { ManifestSections } from "./deployments/dispatch/section.ts";
@@ -16,6 +17,8 @@ export interface Module {
   readonly due?: Readonly<Record<string, DuePass>>;
   /** What reacts to the ends of the module's jobs. */
   readonly owners?: JobOwners;
+  /** Carries out erasures. One module has it. */
+  readonly eraser?: Eraser;
   /** The sections of a worker's manifest that this module stores, such as tasks or schedules. */
   readonly declares?: ManifestSections;
   /** Finds its work that needs a person. */

@@ -26,8 +26,9 @@ export function aroundSubmit(plugins: readonly RunningPlugin[]): AroundSubmit | 
         changed.map((job, index) => {
           const [spec, text] = [specs[index], textOf(job)];
           if (spec !== undefined && text === before[index]) return spec;
-          const { traceParent, fallback, waitedMs, isInOrder, mayLackLimitKey } = spec ?? {};
-          const hidden = { traceParent, fallback, waitedMs, isInOrder, mayLackLimitKey };
+          const { traceParent, startedBy, fallback, waitedMs, isInOrder, mayLackLimitKey } =
+            spec ?? {};
+          const hidden = { traceParent, startedBy, fallback, waitedMs, isInOrder, mayLackLimitKey };
           return { ...jobOfBody(Buffer.from(text)), ...hidden };
         }),
       ),
@@ -58,7 +59,13 @@ function isMalformed({ input, inputContentType }: JobSpec): boolean {
 
 function toPendingJob(spec: JobSpec): PendingJob {
   const { task, input, isInOrder: _order, mayLackLimitKey: _lacks, ...others } = spec;
-  const { traceParent: _trace, fallback: _fallback, waitedMs: _waited, ...options } = others;
+  const {
+    traceParent: _trace,
+    startedBy: _by,
+    fallback: _fallback,
+    waitedMs: _waited,
+    ...options
+  } = others;
   const isJson = options.inputContentType === undefined || hasOpaqueForm(input);
   return {
     task,

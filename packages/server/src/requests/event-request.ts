@@ -5,7 +5,17 @@ import { parseJsonText } from "../base/json/json-text.ts";
 import { presentText, requireJson } from "./present.ts";
 
 export function eventOf(
-  { event: name, payload, id, traceParent, tagList, writtenAtMs, isOvertaken }: EmitRequest,
+  {
+    event: name,
+    payload,
+    id,
+    traceParent,
+    tagList,
+    writtenAtMs,
+    isOvertaken,
+    startedBy,
+    retentionMs,
+  }: EmitRequest,
   bytesMax: number,
 ): NewAppEvent {
   const text =
@@ -20,5 +30,7 @@ export function eventOf(
     tags: tagList?.tags,
     writtenAtMs,
     isOvertaken,
+    startedBy,
+    retentionMs,
   };
 }

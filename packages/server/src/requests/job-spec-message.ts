@@ -32,6 +32,7 @@ export function jobSpecFromMessage(message: JobSpecMessage, payloadBytesMax: num
   if (waitedMs !== undefined) spec.waitedMs = waitedMs;
   if (message.isInOrder === true) spec.isInOrder = true;
   if (traceParent !== "") spec.traceParent = traceParent;
+  if (message.startedBy !== undefined) spec.startedBy = message.startedBy;
   return wants === undefined ? spec : { ...spec, ...wantsFromMessage(wants) };
 }
 

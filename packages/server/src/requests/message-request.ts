@@ -8,14 +8,14 @@ import { readOptions } from "./read-options.ts";
 import { presentText, requireJson } from "./present.ts";
 
 export function messageOf(
-  { to, name, payload, id }: SendMessageRequest,
+  { to, name, payload, id, startedBy }: SendMessageRequest,
   bytesMax: number,
 ): Message {
   const text =
     payload.length === 0
       ? "null"
       : requireJson(parseJsonText(payload, { bytesMax }), "payload").text;
-  return { to: addressOf(to, bytesMax), name, payload: text, id: presentText(id) };
+  return { to: addressOf(to, bytesMax), name, payload: text, id: presentText(id), startedBy };
 }
 
 export function addressOf(to: RunAddress | undefined, bytesMax: number): Address {

@@ -21,17 +21,18 @@ export function runRequest(request: StartRunRequest, payloadBytesMax: number): R
     input: checkedJson("input", input || "null", payloadBytesMax).text,
     ...readOptions(RUN_OPTIONS, request, "message"),
     traceParent: presentText(traceParent),
+    startedBy: request.startedBy,
     waitedMs,
     eventsAfterMs,
   };
 }
 
 export function signalOf(
-  { name, payload, signalId, execution }: SignalRunRequest,
+  { name, payload, signalId, execution, startedBy }: SignalRunRequest,
   payloadBytesMax: number,
 ) {
   const { text } = checkedJson("payload", payload || "null", payloadBytesMax);
-  return { name, payload: text, id: presentText(signalId), execution };
+  return { name, payload: text, id: presentText(signalId), execution, startedBy };
 }
 
 /** @throws AppError malformed_json, payload_too_large */

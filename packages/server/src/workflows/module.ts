@@ -63,6 +63,7 @@ import { messagePrune } from "./mailboxes/store/run-message.ts";
 import { rolloutNextEnded } from "./functions/store/function-rollout.ts";
 import type { Db } from "../db/sql.ts";
 import { workflowSection } from "./deployments/operations/workflow-section.ts";
+import { RUN_DELETIONS } from "./runs/operations/run-deletions.ts";
 
 export const WORKFLOW_OPERATIONS = {
   ...WORKFLOWS,
@@ -73,6 +74,7 @@ export const WORKFLOW_OPERATIONS = {
   ...RUN_HISTORIES,
   ...STEP_READS,
   ...RUN_CHANGES,
+  ...RUN_DELETIONS,
   ...RUN_MOVES,
   ...UNRESOLVED_STEPS,
   ...RUN_JOURNALS,

@@ -143,6 +143,7 @@ async function aBusyTenant(
   await haveMissedEvent(db, namespace, subscriptionId);
   const missedTick = { fromMs: 1_000, toMs: 2_000, tickCount: 1, replacement: null };
   await gapInsert(db, (await operations.scheduleGet("s")).id, [missedTick]);
+  await operations.appEventEmit({ ...DELETABLE, payload: "null" });
   await operations.currentVersionSet("shop", "1");
   await undeliveredKeep(db, {
     loop: "theirs",
@@ -301,6 +302,9 @@ export async function haveAppEvent(operations: Operations): Promise<string> {
   await operations.appEventEmit({ ...APP_EVENT, payload: JSON.stringify(marked("jobInput")) });
   return (await operations.appSubscriptionPut({ ...spec, filter: `event.id == "${SECRET}"` })).id;
 }
+
+/** An app event that nothing needs. */
+export const DELETABLE = { name: "their-unneeded-event", id: "1" };
 
 /** The subscription was inactive when the tenant's app event was emitted, and an operator has not decided yet. */
 async function haveMissedEvent(db: Db, namespace: string, id: string): Promise<void> {

@@ -71,7 +71,7 @@ export async function aTappedServer(
     await started.start();
     return started;
   };
-  return { server, client, pool, tap, worker };
+  return { server, client, pool, tap, worker, connection: direct };
 }
 
 export function isWrite(text: string): boolean {

@@ -7,6 +7,7 @@ import { BULK_DELETE_STEP_JOBS } from "../../src/base/limits.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
 import { aManagedServer, type ManagedServer } from "./a-managed-server.ts";
+import { tablesWith } from "./a-customer.ts";
 
 const PERSON = "ada-lovelace";
 
@@ -26,21 +27,6 @@ describe("a deletion of finished jobs", () => {
     baton.client.bulkChanges.wait((await baton.client.bulkChanges.delete({ task })).id);
   const fatal = () => {
     throw new Fatal("no");
-  };
-  /** The tables in which some row contains a text. */
-  const tablesWith = async (text: string) => {
-    const { rows } = await baton.pool.query<{ name: string }>(
-      "select relname as name from pg_class where relnamespace = 'baton'::regnamespace and relkind in ('r', 'p') and not relispartition order by 1",
-    );
-    const found: string[] = [];
-    for (const { name } of rows) {
-      const { rowCount } = await baton.pool.query(
-        `select from baton.${name} as row where strpos(row::text, $1) > 0 limit 1`,
-        [text],
-      );
-      if (rowCount === 1) found.push(name);
-    }
-    return found;
   };
   const countOf = async (rows: string) => (await baton.pool.query(`select from ${rows}`)).rowCount;
 
@@ -63,7 +49,7 @@ describe("a deletion of finished jobs", () => {
       "insert into baton.search_segment (kind, low, high, horizon, filter) values ('job', $1, 'ffffffff-ffff-ffff-ffff-ffffffffffff', 0, 'ada')",
       [job.id],
     );
-    assert.deepEqual(await tablesWith(PERSON), [
+    assert.deepEqual(await tablesWith(baton.pool, PERSON), [
       "attempt",
       "job_checkpoint",
       "job_finished",
@@ -73,9 +59,9 @@ describe("a deletion of finished jobs", () => {
 
     await job.delete();
 
-    assert.deepEqual(await tablesWith(PERSON), []);
+    assert.deepEqual(await tablesWith(baton.pool, PERSON), []);
     assert.deepEqual(
-      (await tablesWith(job.id)).filter(
+      (await tablesWith(baton.pool, job.id)).filter(
         (name) => !/^(audit|event|job_deleted|lease_batch|receipt)$/.test(name),
       ),
       [],
@@ -196,14 +182,14 @@ describe("a deletion of finished jobs", () => {
     assert.equal(await started.promise, PERSON);
     await assert.rejects(job.delete(), { code: "change_refused", details: skipped });
     mayEnd.resolve(null);
-    await until(async () => !(await tablesWith(PERSON)).includes("job"));
+    await until(async () => !(await tablesWith(baton.pool, PERSON)).includes("job"));
     const namesake = await baton.client.enqueue(await aServedTask(), 1, {
       tags: [`failure-of:${job.id}`],
     });
     await namesake.result();
 
     assert.deepEqual((await deleteAll(task.name)).changedIds, [job.id]);
-    assert.deepEqual(await tablesWith(PERSON), []);
+    assert.deepEqual(await tablesWith(baton.pool, PERSON), []);
     assert.equal((await namesake.get()).state, "succeeded");
   });
 

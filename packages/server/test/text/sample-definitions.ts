@@ -82,6 +82,8 @@ export const WORKFLOWS = [
     dialect: "conductor",
     onFailureCompute: "conductor_status",
     origin: 1,
+    retentionMs: 60_000,
+    failedRetentionMs: 60_000,
   },
   {
     name: "w",

@@ -77,6 +77,26 @@ describe("large values in S3", { skip: lacksCondaPrograms("weed") }, () => {
     assert.ok((await client.getJob(waiting.id)).input === `${LARGE}?`);
   });
 
+  it("leave the bucket after an erasure, unless they are another customer's", async (t) => {
+    const site = await aBucketSite(t, store);
+    const { client, work, skipTime } = await site.start();
+    const relay = durable({
+      name: "relay",
+      run: (text: string, ctx) => ctx.call("append", append, text),
+    });
+    await work({ tasks: [append], workflows: [relay] });
+    await (await client.enqueue(append, `${LARGE}?`, { tags: ["customer:2"] })).result();
+    const kept = await site.keys();
+    await (await client.runs.start(relay, LARGE, { tags: ["customer:1"] })).result();
+    await client.emit("seen", `${LARGE}.`, { tags: ["customer:1"] });
+
+    await client.bulkChanges.wait((await client.bulkChanges.erase("customer:1")).id);
+    await skipTime(DAY_MS / 12);
+    await site.pruneTo(kept.length);
+
+    assert.deepEqual(await site.keys(), kept);
+  });
+
   it("delay a job during an outage, without using its only attempt", async (t) => {
     const site = await aBucketSite(t, store);
     const first = await site.start();

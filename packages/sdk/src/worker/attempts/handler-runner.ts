@@ -69,13 +69,17 @@ export class HandlerRunner {
             run: handle,
           });
     const run = (given: LeasedJob = attempt.job): Promise<Settlement> =>
-      holdingSecrets(attempt, () => withOutageWaits(attempt, () => throughMiddleware(given)));
+      holdingSecrets(attempt, () =>
+        withOutageWaits(attempt, () => throughMiddleware(given), given.jobId),
+      );
     if (attempt.hasStreams && !attempt.job.task.startsWith(FUNCTION_TASK_PREFIX))
       sink.chunks(attempt).announce();
     const span = startHandlerSpan(attempt.job);
     if (batch !== undefined) {
       const beginBatch = (): Promise<void> =>
-        holdingSecrets(attempt, () => withOutageWaits(batch, () => batch.begin()));
+        holdingSecrets(attempt, () =>
+          withOutageWaits(batch, () => batch.begin(), `batch:${attempt.job.jobId}`),
+        );
       void (span === undefined ? beginBatch() : span.run(beginBatch));
     }
     const begin = values.needsOpening(attempt.job) ? () => values.opened(attempt, run) : run;

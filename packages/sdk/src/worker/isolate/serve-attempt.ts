@@ -54,7 +54,7 @@ async function run(attempt: Attempt, told: RunMessage): Promise<void> {
       .then((tasks) => {
         fatal = tasks.get(job.task)?.fatal;
         return holdingSecrets(attempt, () =>
-          withOutageWaits(attempt, () => execute(tasks, job, context)),
+          withOutageWaits(attempt, () => execute(tasks, job, context), job.jobId),
         );
       })
       .then(resolve, reject);

@@ -165,6 +165,7 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
         }),
       pause: ({ runId, reason }, operations) => operations.runPause(runId, presentText(reason)),
       resume: ({ runId }, operations) => operations.runResume(runId),
+      delete: ({ runId }, operations) => operations.runDelete(runId),
       cancel: ({ runId, reason, force }, operations) =>
         operations.runCancel(runId, presentText(reason), force),
       signal: (request, operations, call) =>

@@ -109,7 +109,12 @@ function messageOf(
   const exact = exactJson(request.body, request.bodyText);
   const textAt = (...path: string[]): string =>
     payloadText(request, path.reduce<unknown>(memberOf, exact));
-  const message = { name, payload: textAt("payload"), id: id ?? undefined };
+  const message = {
+    name,
+    payload: textAt("payload"),
+    id: id ?? undefined,
+    startedBy: trace?.startedBy,
+  };
   if (typeof to === "string") return { ...message, to };
   const start = to.start && {
     ...readOptions(START_OPTIONS, to.start, "body"),

@@ -81,7 +81,7 @@ export function runListRoutes(app: HttpApp): void {
 
   route("POST /runs/changes", {
     operationId: "changeRuns",
-    summary: "Retries, cancels, pauses or resumes the runs that match a filter",
+    summary: "Retries, cancels, pauses, resumes or deletes the runs that match a filter",
     description:
       "Changes up to 100 runs, newest first; repeat it with nextCursor. A retry applies to failed runs, unless states says cancelled or running. With questionsId, it applies only to that group of its dry run. Without it, the decisions must completely answer exactly one group.",
     calls: ["runChangeMany"],

@@ -255,6 +255,14 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
       request.operations.runPause(request.params.id, request.body.reason ?? undefined),
   });
 
+  route("DELETE /runs/:id", {
+    operationId: "deleteRun",
+    summary: "Deletes a finished run with its children and their jobs",
+    calls: ["runDelete"],
+    response: done,
+    handler: (request) => request.operations.runDelete(request.params.id),
+  });
+
   route("POST /runs/:id/resume", {
     operationId: "resumeRun",
     summary: "Resumes a run",
@@ -377,6 +385,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
         payload: memberText(request, "payload") ?? "null",
         id: request.body.id ?? undefined,
         execution: request.body.execution ?? undefined,
+        startedBy: traceOf(request)?.startedBy,
       };
       await changeOnce(request, (id) =>
         request.operations.runSignal(request.params.id, signal, id),

@@ -66,6 +66,7 @@ import { StreamInfo } from "../../streams/domain/stream.ts";
 import { Webhook, WebhookDelivery } from "../../webhooks/domain/webhook.ts";
 import {
   AppEvent,
+  AppEventDeletions,
   AppEventDelivery,
   AppSubscription,
   EmittedAppEvent,
@@ -98,6 +99,7 @@ export const SHARED_SCHEMAS: readonly TSchema[] = [
   Webhook,
   WebhookDelivery,
   AppEvent,
+  AppEventDeletions,
   AppEventDelivery,
   AppSubscription,
   EmittedAppEvent,

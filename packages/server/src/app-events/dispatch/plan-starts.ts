@@ -87,6 +87,8 @@ async function planStarts(
   { event, subscriptions, isLate }: Plan,
 ): Promise<readonly Start<CheckedJob>[]> {
   const { namespaceId, traceParent } = event;
+  // The jobs and runs of an event get its own tags, so they need a link only for those of the work that has emitted it.
+  const startedBy = event.startedBy && event.uuid;
   const values = valuesOf(event);
   // Most subscribers take the whole payload, and can share its text.
   const inputs = new Map<string, string>();
@@ -126,6 +128,7 @@ async function planStarts(
             workflow,
             input,
             traceParent,
+            startedBy,
             ...own,
             ...late,
             tags: startTags(event, own),
@@ -144,6 +147,7 @@ async function planStarts(
           input,
           mapping,
           traceParent,
+          startedBy,
           ...own,
           ...late,
           tags: startTags(event, own),

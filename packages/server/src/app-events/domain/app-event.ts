@@ -18,11 +18,35 @@ export interface NewAppEvent {
   /** @default a new one */
   readonly id?: string | undefined;
   readonly traceParent?: string | undefined;
+  /** See `Started`. */
+  readonly startedBy?: string | undefined;
+  readonly retentionMs?: number | undefined;
   readonly tags?: readonly string[] | undefined;
   /** See the message `EmitRequest`. */
   readonly writtenAtMs?: number | undefined;
   readonly isOvertaken?: boolean | undefined;
 }
+
+/** The filter of a deletion. All given conditions must match. */
+export interface DeletedEvents {
+  readonly name?: string | undefined;
+  readonly tag?: string | undefined;
+  /** Emitted before this instant. */
+  readonly before?: Date | undefined;
+}
+
+export const AppEventDeletions = resource(
+  {
+    deletedCount: Type.Integer(),
+    keptCount: Type.Integer({
+      description: "Events that match, and that deliveries or unfinished work still need.",
+    }),
+    nextCursor: optional(
+      Type.String({ description: "Repeat the call with it to delete the next events." }),
+    ),
+  },
+  { $id: "AppEventDeletions" },
+);
 
 export const EVENT_SELECTIONS = ["untaken", "pending", "quarantined"] as const;
 

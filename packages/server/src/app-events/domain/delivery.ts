@@ -77,3 +77,8 @@ export function ruleDelivery(
     return rule.isInactive === true ? undefined : { ...target, ...quarantined(error) };
   }
 }
+
+/** The `startedBy` of what an event starts or signals. Absent: no erasure can reach the event, so a link would only cost time. */
+export function linkTo({ uuid, tags, startedBy }: NamedEvent): string | undefined {
+  return (tags ?? startedBy) === undefined ? undefined : uuid;
+}

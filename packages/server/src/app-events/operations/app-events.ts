@@ -1,5 +1,7 @@
 /** Operations on app events. */
 
+import { JOB_OPTIONS } from "@baton/sdk/internal";
+
 import { AppError } from "../../base/errors.ts";
 import { newJobId } from "../../base/job-id.ts";
 import { KEY_CHARACTERS_MAX, LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
@@ -29,6 +31,8 @@ import { deliveryList, deliveryLockQuarantinedStarts } from "../store/delivery.t
 import { keysHeldBy } from "../store/held-turn.ts";
 import { subscribersOf } from "../store/subscription.ts";
 import { dismissEvent, retryEvent, replayEvent } from "../transactions/retry.ts";
+import { validStartedBy } from "../../engine/jobs/domain/started-by.ts";
+import { checkOptions } from "../../engine/jobs/domain/check-options.ts";
 
 type Context = EngineContext & EmitParts & { readonly emits: Emits };
 
@@ -144,7 +148,10 @@ async function checkedEvent(context: Context, given: NewAppEvent): Promise<Named
   const { name, payload, id = uuid, writtenAtMs, isOvertaken } = given;
   checkAddress(name, id);
   const tags = given.tags?.length ? given.tags : undefined;
-  refuse(checkTags(tags));
+  refuse(
+    checkTags(tags) ??
+      checkOptions({ retentionMs: JOB_OPTIONS.retentionMs }, { retentionMs: given.retentionMs }),
+  );
   if (!Number.isFinite(writtenAtMs ?? 0)) refuse(problemAt("writtenAtMs", "must be finite"));
   const bytes = Buffer.byteLength(payload);
   if (bytes > bytesMax)
@@ -165,6 +172,8 @@ async function checkedEvent(context: Context, given: NewAppEvent): Promise<Named
     writtenAtMs,
     isOvertaken,
     traceParent: validTraceParent(given.traceParent),
+    startedBy: validStartedBy(given),
+    retentionMs: given.retentionMs,
   };
 }
 
@@ -184,7 +193,7 @@ async function emitGroup(
   return Promise.all(events.map((event) => emit(context, event).catch(() => undefined)));
 }
 
-function checkAddress(name: string, id: string): void {
+export function checkAddress(name: string, id: string): void {
   refuse(checkName("name", name) ?? checkText("id", id, KEY_CHARACTERS_MAX));
   if (id === "") refuse(problemAt("id", "must not be empty"));
   if (id === "." || id === "..")
@@ -219,7 +228,7 @@ function summaryView({ number: _number, ...summary }: EventSummary): AppEventVie
   return { ...summary, deliveries: [] };
 }
 
-function refuseEvent(name: string, id: string): never {
+export function refuseEvent(name: string, id: string): never {
   throw new AppError(
     "app_event_not_found",
     `App event ${show(name)} with the id ${show(id)} not found.`,

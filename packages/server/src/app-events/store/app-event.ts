@@ -5,7 +5,10 @@ import type { AppEventFilter, AppEventView } from "../domain/app-event.ts";
 import type { NamedEvent, StoredEvent } from "../domain/delivery.ts";
 import { isMissed } from "./gap.ts";
 
-const columns = sql`number, uuid, namespace_id as "namespaceId", name, id, emitted_by as "emittedBy", trace_parent as "traceParent", payload, tags`;
+const columns = sql`number, uuid, namespace_id as "namespaceId", name, id, emitted_by as "emittedBy", trace_parent as "traceParent", payload, tags, started_by as "startedBy"`;
+
+/** What a deleted event leaves: an expression on the columns `namespace_id`, `name` and `id`. */
+export const hashOfEvent = sql`sha256(convert_to(concat_ws(' ', namespace_id, name, id), 'UTF8'))`;
 
 /** Waits for concurrent inserts of the same ids. @returns by `uuid`, the numbers of those whose ids were free */
 export async function eventInsert(
@@ -15,12 +18,14 @@ export async function eventInsert(
   const column = new BatchColumns(emits);
   const rows = await tx.query<{ uuid: string; number: number }>(
     sql`
-    insert into baton.app_event (uuid, namespace_id, name, id, emitted_by, trace_parent, payload, subscriber_count, tags)
-    select ${column.uuid(({ event }) => event.uuid)}, ${column.integer(({ event }) => event.namespaceId)},
+    insert into baton.app_event (uuid, namespace_id, name, id, emitted_by, trace_parent, payload, subscriber_count, tags, started_by)
+    select * from (select ${column.uuid(({ event }) => event.uuid)}, ${column.integer(({ event }) => event.namespaceId)},
            ${column.text(({ event }) => event.name)}, ${column.text(({ event }) => event.id)},
            ${column.text(({ event }) => event.emittedBy)}, ${column.text(({ event }) => event.traceParent)},
            ${column.text(({ event }) => event.payload)}, ${column.integer(({ starts }) => starts.length)},
-           ${column.text(({ event }) => event.tags && JSON.stringify(event.tags))}::json
+           ${column.text(({ event }) => event.tags && JSON.stringify(event.tags))}::json, ${column.text(({ event }) => event.startedBy)}
+           ) as new(uuid, namespace_id, name, id)
+     where not exists (select from baton.app_event_deleted where hash = ${hashOfEvent} offset 0)
         on conflict do nothing
     returning uuid, number`,
     nameFor("app_event_insert", emits),
@@ -161,29 +166,35 @@ const mayBeMappedAgain = sql`exists (
                select state::text from baton.run_finished where id = sent.run_id and outcome <> 'succeeded') as work(marks)
    where strpos(marks, old.uuid::text) > 0)`;
 
-/** Keeps events with open deliveries, those whose work may need its input made again, and those that the retry of an earlier start or run needs. @returns how many of at most `limit` */
-export async function eventPrune(db: Db, daysKept: number, limit: number): Promise<number> {
-  const rows = await db.query(sql`
-    with needed as materialized (
+/** A common table expression for {@link isUnneeded}. */
+export const needed = sql`needed as materialized (
       select rule.namespace_id, rule.event, min(event_number) as after_number
         from baton.app_delivery as delivery
         join baton.app_event on app_event.number = event_number
         join baton.run_rule as rule on rule.namespace_id = app_event.namespace_id and rule.workflow = delivery.workflow
        where state = 'quarantined' and action = 'start'
        group by rule.namespace_id, rule.event
-    ), gone as (
-      delete from baton.app_event
-       where number = any(array(
-               select number from baton.app_event as old
-                where at < (select baton.clock() - ${daysKept}::integer * interval '24 hours')
-                  and not exists (select from baton.app_delivery where event_number = old.number and state in ('pending', 'quarantined'))
+    )`;
+
+/** Of the event `old`. Events with open deliveries are needed, those whose work may need its input made again, and those that the retry of an earlier start or run needs. */
+export const isUnneeded = sql`not exists (select from baton.app_delivery where event_number = old.number and state in ('pending', 'quarantined'))
                   and not exists (select from baton.app_delivery as sent
                                    where event_number = old.number and state = 'delivered' and action = 'start' and ${mayBeMappedAgain})
                   and not ${isMissed(sql`old.number`)}
                   and not exists (select from needed where namespace_id = old.namespace_id and event = old.name and after_number < old.number)
                   and not exists (select from baton.app_delivery as sent
                                     join baton.run_subscription as own on rule_id = subscription_id and own.key = sent.key
-                                   where event_number = old.number and is_ended and after_number < old.number)
+                                   where event_number = old.number and is_ended and after_number < old.number)`;
+
+/** @returns how many of at most `limit` */
+export async function eventPrune(db: Db, daysKept: number, limit: number): Promise<number> {
+  const rows = await db.query(sql`
+    with ${needed}, gone as (
+      delete from baton.app_event
+       where number = any(array(
+               select number from baton.app_event as old
+                where at < (select baton.clock() - ${daysKept}::integer * interval '24 hours')
+                  and ${isUnneeded}
                 order by at
                 limit ${limit}
                   for update skip locked))

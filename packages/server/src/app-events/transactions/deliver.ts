@@ -10,7 +10,7 @@ import { advanceRuns } from "../../workflows/decisions/transactions/advance-runs
 import { sendMessage } from "../../workflows/messages/transactions/send-message.ts";
 import { lockForEnds } from "../../workflows/limits/transactions/run-limits.ts";
 import type { RunDependencies } from "../../workflows/runs/transactions/run-dependencies.ts";
-import { quarantined, type Outcome, type StoredEvent } from "../domain/delivery.ts";
+import { linkTo, quarantined, type Outcome, type StoredEvent } from "../domain/delivery.ts";
 import { eventRead } from "../store/app-event.ts";
 import { deliveryLockPending, deliverySettle, type PendingDelivery } from "../store/delivery.ts";
 
@@ -67,6 +67,7 @@ async function reachRun(
       id: `${event.uuid} ${number}`,
       isAsk: false,
       rule: { ruleId, key },
+      startedBy: linkTo(event),
     };
     return attempt(
       tx,

@@ -37,9 +37,15 @@ import { missedInsert } from "../store/gap.ts";
 import { ruleListInUse } from "../store/subscription.ts";
 import { deliverPending, INLINE_RUNS_MAX, type DeliveryParts } from "./deliver.ts";
 import { holdTurn, startAll, startEach, type Start, type StartParts } from "./deliver-starts.ts";
+import { workLinkAdd } from "../../engine/jobs/store/work-link.ts";
+import { workExpiryPut } from "../../engine/changes/store/work-expiry.ts";
+import { eventWasDeleted } from "../store/event-delete.ts";
 
 /** Of one key. One statement inserts their deliveries, while the caller waits. */
 const RUNS_MAX = 200_000;
+
+/** No event has this number. */
+const DELETED = 0;
 
 export interface Emit<Job> {
   readonly event: NamedEvent;
@@ -51,6 +57,7 @@ export interface Emit<Job> {
 
 /** With the event as it is stored: by this transaction, or by an earlier one. */
 interface StoredEmit<Job> extends Emit<Job> {
+  /** {@link DELETED} if the earlier event was deleted. */
   readonly number: number;
   readonly uuid: string;
   readonly isNew: boolean;
@@ -94,13 +101,18 @@ export async function emitEvents<Job>(
 
   const answers = all.map(async ({ event, starts: own, number, uuid, isNew }) => {
     const { subscriberCount, quarantinedCount } =
-      isNew && ofRules.length === 0
+      number === DELETED || (isNew && ofRules.length === 0)
         ? {
-            subscriberCount: own.length,
+            subscriberCount: isNew ? own.length : 0,
             quarantinedCount: refused.filter((one) => one.eventNumber === number).length,
           }
         : ((await eventSummary(tx, number)) ?? assert.fail("the event was just written or read"));
-    return { id: event.id, isDuplicate: uuid !== event.uuid, subscriberCount, quarantinedCount };
+    return {
+      id: event.id,
+      isDuplicate: number === DELETED || uuid !== event.uuid,
+      subscriberCount,
+      quarantinedCount,
+    };
   });
   return Promise.all(answers);
 }
@@ -127,6 +139,13 @@ async function storeEvents<Job>(
   await valuesOwn(
     tx,
     all.flatMap(({ event, uuid, isNew }) => (isNew ? { id: uuid, input: event.payload } : [])),
+  );
+  const fresh = all.flatMap(({ event, uuid, isNew }) => (isNew ? { ...event, id: uuid } : []));
+  await workLinkAdd(tx, fresh);
+  await workExpiryPut(
+    tx,
+    "event",
+    fresh.filter(({ retentionMs }) => retentionMs !== undefined),
   );
   return all;
 }
@@ -224,6 +243,8 @@ export async function matchRuns(
 
 async function requireSame(tx: Transaction, event: NamedEvent) {
   const first = await eventFind(tx, event);
+  if (first === undefined && (await eventWasDeleted(tx, event)))
+    return { ...event, number: DELETED };
   if (first === undefined)
     throw new AppError("unavailable", "The app event with this id has just expired. Try again.");
   const hasSameTags = new Set(first.tags).symmetricDifference(new Set(event.tags)).size === 0;

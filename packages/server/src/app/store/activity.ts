@@ -37,6 +37,7 @@ export async function activityRead(db: Db): Promise<Activity> {
                   (select least(start_by, finish_by) from baton.job where start_by is not null or finish_by is not null order by 1 limit 1),
                   (select min(opens_at) from baton.limit_key),
                   (select min(delete_at) from baton.job_expiry),
+                  (select min(delete_at) from baton.work_expiry),
                   (select min(until) from baton.pause),
                   (select min(due_at) from baton.schedule_due),
                   (select min(due_at) from baton.timer),

@@ -105,7 +105,7 @@ const COUNT_COLUMNS: readonly Column<WorkflowCounts>[] = [
   })),
 ];
 
-const KINDS = ["retry", "cancel", "pause", "resume"] as const;
+const KINDS = ["retry", "cancel", "pause", "resume", "delete"] as const;
 
 interface ChangeFlags extends ClientFlags, DecisionFlags, RunFilterFlags {
   readonly reason?: string;
@@ -116,7 +116,7 @@ interface ChangeFlags extends ClientFlags, DecisionFlags, RunFilterFlags {
 export function changeCommand(): Command {
   const command = withDecisionOptions(withRunFilter(new Command("change")))
     .description(
-      "Retries, cancels, pauses or resumes all runs that match. Without --yes it is a dry run.",
+      "Retries, cancels, pauses, resumes or deletes all runs that match. Without --yes it is a dry run.",
     )
     .addArgument(new Argument("<kind>", "what to do").choices(KINDS))
     .option("--reason <text>", "shown with the runs that are cancelled or paused")

@@ -55,6 +55,7 @@ export function createCommand(): Command {
     .addCommand(pauseCommand())
     .addCommand(resumeCommand())
     .addCommand(cancelCommand())
+    .addCommand(deleteCommand())
     .addCommand(retryCommand())
     .addCommand(restartCommand())
     .addCommand(signalCommand())
@@ -397,6 +398,13 @@ async function repair(
 function resumeCommand(): Command {
   return withRun("resume", "Resumes a paused run.").action((run: string, flags: ClientFlags) =>
     change(run, flags, "is resumed", (client) => client.runs.resume(run)),
+  );
+}
+
+function deleteCommand(): Command {
+  return withRun("delete", "Deletes a finished run with its children and their jobs.").action(
+    (run: string, flags: ClientFlags) =>
+      change(run, flags, "is deleted", (client) => client.runs.delete(run)),
   );
 }
 

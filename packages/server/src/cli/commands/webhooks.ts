@@ -56,6 +56,7 @@ function getCommand(): Command {
 interface PutFlags extends ClientFlags, Omit<Webhook, "name" | "input" | "trustsDeliveryHeader"> {
   readonly input?: string;
   readonly startInput?: string;
+  readonly tag?: string;
   readonly trustDeliveryHeader?: boolean;
 }
 
@@ -80,6 +81,7 @@ function putCommand(): Command {
     .option("--correlation-id <template>", "of the run to start or to signal")
     .option("--idempotency-key <template>", "of the job, or of the run to start or to signal")
     .option("--unique-key <template>", "of the run to start or to signal")
+    .option("--tag <template>", "a tag for the job, the event or the new run")
     .option(
       "--start-input <json>",
       "with --signal: start a run with this input if the key has none",
@@ -104,7 +106,7 @@ function putCommand(): Command {
       const webhook = await useClient(flags, (client) =>
         client.webhooks.put({
           ...{ name, scheme, secrets, filter, task, workflow, signal, input },
-          ...{ uniqueKey, startInput, replyTimeoutMs, emit: flags.emit },
+          ...{ uniqueKey, startInput, replyTimeoutMs, emit: flags.emit, tag: flags.tag },
           ...{ runId, correlationId, idempotencyKey, trustsDeliveryHeader: trustDeliveryHeader },
         }),
       );

@@ -19,6 +19,7 @@ import { inputOf, runKeysOf, type Delivery, type RunKeys } from "../domain/deliv
 import { callerNameOf, type WebhookDefinition } from "../domain/webhook.ts";
 import { runsCorrelated } from "../store/webhook.ts";
 import type { Asked, AskOptions, Message, Sent } from "../../workflows/runs/domain/message.ts";
+import { fillKey } from "../../base/expression/trigger.ts";
 
 /** The operations that webhooks call. */
 interface Targets {
@@ -119,8 +120,15 @@ export async function callTarget(
   const input = inputOf(webhook, delivery, payloadBytesMax);
   const operations = await enter(parts, scope, webhook);
   const keys = runKeysOf(webhook, delivery);
+  const tagged =
+    webhook.tag === undefined ? {} : { tags: [fillKey("tag", webhook.tag, delivery.values)] };
   if (webhook.emit !== undefined) {
-    const event = { name: webhook.emit, payload: input, id: keys.idempotencyKey ?? requestId };
+    const event = {
+      name: webhook.emit,
+      payload: input,
+      id: keys.idempotencyKey ?? requestId,
+      ...tagged,
+    };
     try {
       await operations.appEventEmit(event, requestId);
       return { outcome: "accepted" };
@@ -134,13 +142,13 @@ export async function callTarget(
     try {
       if (task !== undefined) {
         // The template may name secrets, and has escaped what it inserted from the request.
-        const spec = { task, input, idempotencyKey, fillSecrets: true };
+        const spec = { task, input, idempotencyKey, fillSecrets: true, ...tagged };
         const [job] = await operations.submit([{ ...spec, mayLackLimitKey: true }], [], requestId);
         assert(job !== undefined, "a submit answers for each job");
         return { outcome: "accepted", jobId: job.jobId };
       }
       assert(workflow !== undefined, "a webhook has a target");
-      const request = { workflow, input, correlationId, idempotencyKey, uniqueKey };
+      const request = { workflow, input, correlationId, idempotencyKey, uniqueKey, ...tagged };
       return { outcome: "accepted", runId: (await operations.runStart(request, requestId)).runId };
     } catch (error) {
       // Two events for one change differ in their ids. After an error the sender would retry until the key has expired.
@@ -153,7 +161,7 @@ export async function callTarget(
   const start =
     startInput === undefined
       ? undefined
-      : { input: inputOf({ ...webhook, input: startInput }, delivery, payloadBytesMax) };
+      : { input: inputOf({ ...webhook, input: startInput }, delivery, payloadBytesMax), ...tagged };
   const to =
     keys.uniqueKey === undefined
       ? await withRetry(db, () => findRun(db, namespaceId, keys, workflow))

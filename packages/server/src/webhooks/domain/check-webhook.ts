@@ -32,6 +32,8 @@ function checkTarget(webhook: WebhookDefinition): void {
   if (uniqueKey !== undefined && workflow === undefined) fail("uniqueKey", "needs workflow");
   if (startInput !== undefined && (uniqueKey === undefined || signal === undefined))
     fail("startInput", "needs signal and uniqueKey");
+  if (webhook.tag !== undefined && signal !== undefined && startInput === undefined)
+    fail("tag", "needs startInput, because a signal has no tags");
   if (replyTimeoutMs !== undefined && signal === undefined) fail("replyTimeoutMs", "needs signal");
   if (replyTimeoutMs !== undefined && (replyTimeoutMs < 1 || replyTimeoutMs > ASK_WAIT_MS.max))
     fail("replyTimeoutMs", `must be 1 to ${ASK_WAIT_MS.max}, got ${replyTimeoutMs}`);
@@ -63,7 +65,8 @@ function checkTemplates(webhook: WebhookDefinition): void {
   refuse(checkFilter("filter", webhook.filter, names));
   for (const field of ["input", "startInput"] as const)
     refuse(checkInput(field, webhook[field], names));
-  for (const field of KEY_FIELDS) refuse(checkKey(field, webhook[field], names));
+  for (const field of [...KEY_FIELDS, "tag"] as const)
+    refuse(checkKey(field, webhook[field], names));
 }
 
 function referenceProblem({ name, path: [header] }: Reference): string | undefined {

@@ -34,6 +34,7 @@ export const webhookOptions = {
     "Template of the idempotency key of the job, or of the run to start or to signal.",
   ),
   uniqueKey: text("Template of the unique key of the run to start or to signal."),
+  tag: text("Template of a tag for the job, the app event, or the run that a delivery starts."),
   startInput: jsonText(
     "Template of the input of the run that a signal starts if its unique key has no unfinished one.",
   ),

@@ -1,7 +1,7 @@
 /** Calls of the operations on app events. */
 import { AppEventServiceService as Service } from "@baton/sdk/contract";
 
-import { APP_EVENT, haveAppEvent } from "../two-namespaces.ts";
+import { APP_EVENT, DELETABLE, haveAppEvent } from "../two-namespaces.ts";
 import { again, nothing, rest, rpc, type Cases } from "./call.ts";
 
 const { name, id } = APP_EVENT;
@@ -40,6 +40,25 @@ export const APP_EVENT_CASES = {
   appEventGet: { shows: ofEvent("GET", "", Service.get) },
   appEventRetry: { changes: ofEvent("POST", "/retry", Service.retry) },
   appEventDismiss: { changes: ofEvent("POST", "/dismiss", Service.dismiss) },
+  appEventDelete: {
+    changes: [
+      rest("DELETE /api/v1/app-events/{name}/{eventId}", {
+        param: () => [DELETABLE.name, DELETABLE.id],
+      }),
+      rpc(Service.delete, () => DELETABLE),
+    ],
+  },
+  appEventDeleteMany: {
+    changes: [
+      rest("POST /api/v1/app-events/deletions", { body: { name: DELETABLE.name } }),
+      rpc(Service.deleteMany, () => ({
+        name: DELETABLE.name,
+        before: undefined,
+        isDryRun: false,
+        cursor: "",
+      })),
+    ],
+  },
   appSubscriptionList: {
     shows: [rest("GET /api/v1/app-subscriptions"), rpc(Service.listSubscriptions, nothing)],
   },

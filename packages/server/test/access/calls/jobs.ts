@@ -391,6 +391,14 @@ export const JOB_CASES = {
       ),
     ],
   },
+  bulkErase: {
+    changes: [
+      rest("POST /api/v1/bulk-changes", { body: { kind: "erase", filter: { tag: "none" } } }),
+      rpc(BulkChangeServiceService.begin, () =>
+        BeginBulkChangeRequest.fromPartial({ kind: "erase", filter: { tag: "none" } }),
+      ),
+    ],
+  },
   bulkList: {
     shows: [rest("GET /api/v1/bulk-changes"), rpc(BulkChangeServiceService.list, nothing)],
   },

@@ -339,6 +339,13 @@ export const WORKFLOW_CASES = {
     ],
     renew: another("failed"),
   },
+  runDelete: {
+    changes: [
+      rest("DELETE /api/v1/runs/{id}", inRun("failed")),
+      rpc(RunServiceService.delete, ofRun("failed", {})),
+    ],
+    renew: another("failed"),
+  },
   runRemove: {
     changes: [rest("DELETE /api/workflow/{id}/remove", inRun("failed"))],
     renew: another("failed"),

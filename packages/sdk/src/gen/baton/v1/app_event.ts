@@ -38,7 +38,15 @@ export interface EmitRequest {
     | number
     | undefined;
   /** Its entry was refused or parked before, so later events may have passed it. Its runs get those. */
-  isOvertaken?: boolean | undefined;
+  isOvertaken?:
+    | boolean
+    | undefined;
+  /** The id of the job whose handler makes this call, or "batch:" and the id of a job of its batch. An erasure follows this link. */
+  startedBy?:
+    | string
+    | undefined;
+  /** Deletes the event this long after its emit, if the server's retention is not over earlier. */
+  retentionMs?: number | undefined;
 }
 
 export interface AppEventTags {
@@ -233,6 +241,32 @@ export interface MissedEventsResponse {
   eventCount: number;
 }
 
+export interface DeleteAppEventResponse {
+}
+
+/** It needs at least one of name, tag and before. */
+export interface DeleteAppEventsRequest {
+  name?: string | undefined;
+  tag?:
+    | string
+    | undefined;
+  /** Emitted before this instant. */
+  before:
+    | Date
+    | undefined;
+  /** Counts the events, and deletes nothing. */
+  isDryRun: boolean;
+  cursor: string;
+}
+
+export interface AppEventDeletions {
+  deletedCount: number;
+  /** Events that match, and that deliveries or unfinished work still need. */
+  keptCount: number;
+  /** Repeat the call with it to delete the next events. */
+  nextCursor: string;
+}
+
 function createBaseEmitRequest(): EmitRequest {
   return {
     event: "",
@@ -242,6 +276,8 @@ function createBaseEmitRequest(): EmitRequest {
     tagList: undefined,
     writtenAtMs: undefined,
     isOvertaken: undefined,
+    startedBy: undefined,
+    retentionMs: undefined,
   };
 }
 
@@ -267,6 +303,12 @@ export const EmitRequest: MessageFns<EmitRequest> = {
     }
     if (message.isOvertaken !== undefined) {
       writer.uint32(56).bool(message.isOvertaken);
+    }
+    if (message.startedBy !== undefined) {
+      writer.uint32(66).string(message.startedBy);
+    }
+    if (message.retentionMs !== undefined) {
+      writer.uint32(72).int64(message.retentionMs);
     }
     return writer;
   },
@@ -340,6 +382,22 @@ export const EmitRequest: MessageFns<EmitRequest> = {
             message.isOvertaken = reader.bool();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.startedBy = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.retentionMs = longToNumber(reader.int64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -366,6 +424,8 @@ export const EmitRequest: MessageFns<EmitRequest> = {
       : undefined;
     message.writtenAtMs = object.writtenAtMs ?? undefined;
     message.isOvertaken = object.isOvertaken ?? undefined;
+    message.startedBy = object.startedBy ?? undefined;
+    message.retentionMs = object.retentionMs ?? undefined;
     return message;
   },
 };
@@ -2153,6 +2213,231 @@ export const MissedEventsResponse: MessageFns<MissedEventsResponse> = {
   },
 };
 
+function createBaseDeleteAppEventResponse(): DeleteAppEventResponse {
+  return {};
+}
+
+export const DeleteAppEventResponse: MessageFns<DeleteAppEventResponse> = {
+  encode(_: DeleteAppEventResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeleteAppEventResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeleteAppEventResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<DeleteAppEventResponse>, I>>(base?: I): DeleteAppEventResponse {
+    return DeleteAppEventResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DeleteAppEventResponse>, I>>(_: I): DeleteAppEventResponse {
+    const message = createBaseDeleteAppEventResponse();
+    return message;
+  },
+};
+
+function createBaseDeleteAppEventsRequest(): DeleteAppEventsRequest {
+  return { name: undefined, tag: undefined, before: undefined, isDryRun: false, cursor: "" };
+}
+
+export const DeleteAppEventsRequest: MessageFns<DeleteAppEventsRequest> = {
+  encode(message: DeleteAppEventsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== undefined) {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.tag !== undefined) {
+      writer.uint32(18).string(message.tag);
+    }
+    if (message.before !== undefined) {
+      Timestamp.encode(toTimestamp(message.before), writer.uint32(26).fork()).join();
+    }
+    if (message.isDryRun !== false) {
+      writer.uint32(32).bool(message.isDryRun);
+    }
+    if (message.cursor !== "") {
+      writer.uint32(42).string(message.cursor);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeleteAppEventsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeleteAppEventsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.tag = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.before = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.isDryRun = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.cursor = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<DeleteAppEventsRequest>, I>>(base?: I): DeleteAppEventsRequest {
+    return DeleteAppEventsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DeleteAppEventsRequest>, I>>(object: I): DeleteAppEventsRequest {
+    const message = createBaseDeleteAppEventsRequest();
+    message.name = object.name ?? undefined;
+    message.tag = object.tag ?? undefined;
+    message.before = object.before ?? undefined;
+    message.isDryRun = object.isDryRun ?? false;
+    message.cursor = object.cursor ?? "";
+    return message;
+  },
+};
+
+function createBaseAppEventDeletions(): AppEventDeletions {
+  return { deletedCount: 0, keptCount: 0, nextCursor: "" };
+}
+
+export const AppEventDeletions: MessageFns<AppEventDeletions> = {
+  encode(message: AppEventDeletions, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.deletedCount !== 0) {
+      writer.uint32(8).int32(message.deletedCount);
+    }
+    if (message.keptCount !== 0) {
+      writer.uint32(16).int32(message.keptCount);
+    }
+    if (message.nextCursor !== "") {
+      writer.uint32(26).string(message.nextCursor);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AppEventDeletions {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAppEventDeletions();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.deletedCount = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.keptCount = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.nextCursor = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<AppEventDeletions>, I>>(base?: I): AppEventDeletions {
+    return AppEventDeletions.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AppEventDeletions>, I>>(object: I): AppEventDeletions {
+    const message = createBaseAppEventDeletions();
+    message.deletedCount = object.deletedCount ?? 0;
+    message.keptCount = object.keptCount ?? 0;
+    message.nextCursor = object.nextCursor ?? "";
+    return message;
+  },
+};
+
 export type AppEventServiceDefinition = typeof AppEventServiceDefinition;
 export const AppEventServiceDefinition = {
   name: "AppEventService",
@@ -2208,6 +2493,24 @@ export const AppEventServiceDefinition = {
       requestType: AppEventRequest as typeof AppEventRequest,
       requestStream: false,
       responseType: AppEvent as typeof AppEvent,
+      responseStream: false,
+      options: {},
+    },
+    /** Deletes an event with its deliveries. Safe to repeat. */
+    delete: {
+      name: "Delete",
+      requestType: AppEventRequest as typeof AppEventRequest,
+      requestStream: false,
+      responseType: DeleteAppEventResponse as typeof DeleteAppEventResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Deletes up to 100 events that match, oldest first. */
+    deleteMany: {
+      name: "DeleteMany",
+      requestType: DeleteAppEventsRequest as typeof DeleteAppEventsRequest,
+      requestStream: false,
+      responseType: AppEventDeletions as typeof AppEventDeletions,
       responseStream: false,
       options: {},
     },
@@ -2329,6 +2632,28 @@ export const AppEventServiceService = {
     responseSerialize: (value: AppEvent): Buffer => Buffer.from(AppEvent.encode(value).finish()),
     responseDeserialize: (value: Buffer): AppEvent => AppEvent.decode(value),
   },
+  /** Deletes an event with its deliveries. Safe to repeat. */
+  delete: {
+    path: "/baton.v1.AppEventService/Delete" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AppEventRequest): Buffer => Buffer.from(AppEventRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AppEventRequest => AppEventRequest.decode(value),
+    responseSerialize: (value: DeleteAppEventResponse): Buffer =>
+      Buffer.from(DeleteAppEventResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): DeleteAppEventResponse => DeleteAppEventResponse.decode(value),
+  },
+  /** Deletes up to 100 events that match, oldest first. */
+  deleteMany: {
+    path: "/baton.v1.AppEventService/DeleteMany" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: DeleteAppEventsRequest): Buffer =>
+      Buffer.from(DeleteAppEventsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): DeleteAppEventsRequest => DeleteAppEventsRequest.decode(value),
+    responseSerialize: (value: AppEventDeletions): Buffer => Buffer.from(AppEventDeletions.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AppEventDeletions => AppEventDeletions.decode(value),
+  },
   /** By event. */
   listSubscriptions: {
     path: "/baton.v1.AppEventService/ListSubscriptions" as const,
@@ -2410,6 +2735,10 @@ export interface AppEventServiceServer extends UntypedServiceImplementation {
   retry: handleUnaryCall<AppEventRequest, AppEvent>;
   /** Gives up the quarantined deliveries of an event. The response has no payload. */
   dismiss: handleUnaryCall<AppEventRequest, AppEvent>;
+  /** Deletes an event with its deliveries. Safe to repeat. */
+  delete: handleUnaryCall<AppEventRequest, DeleteAppEventResponse>;
+  /** Deletes up to 100 events that match, oldest first. */
+  deleteMany: handleUnaryCall<DeleteAppEventsRequest, AppEventDeletions>;
   /** By event. */
   listSubscriptions: handleUnaryCall<ListAppSubscriptionsRequest, ListAppSubscriptionsResponse>;
   /** Creates or replaces the subscription that starts a target. */
@@ -2512,6 +2841,38 @@ export interface AppEventServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: AppEvent) => void,
+  ): ClientUnaryCall;
+  /** Deletes an event with its deliveries. Safe to repeat. */
+  delete(
+    request: AppEventRequest,
+    callback: (error: ServiceError | null, response: DeleteAppEventResponse) => void,
+  ): ClientUnaryCall;
+  delete(
+    request: AppEventRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: DeleteAppEventResponse) => void,
+  ): ClientUnaryCall;
+  delete(
+    request: AppEventRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: DeleteAppEventResponse) => void,
+  ): ClientUnaryCall;
+  /** Deletes up to 100 events that match, oldest first. */
+  deleteMany(
+    request: DeleteAppEventsRequest,
+    callback: (error: ServiceError | null, response: AppEventDeletions) => void,
+  ): ClientUnaryCall;
+  deleteMany(
+    request: DeleteAppEventsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AppEventDeletions) => void,
+  ): ClientUnaryCall;
+  deleteMany(
+    request: DeleteAppEventsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AppEventDeletions) => void,
   ): ClientUnaryCall;
   /** By event. */
   listSubscriptions(
@@ -2645,6 +3006,17 @@ function fromTimestamp(t: Timestamp): Date {
   let millis = (t.seconds || 0) * 1_000;
   millis += (t.nanos || 0) / 1_000_000;
   return new globalThis.Date(millis);
+}
+
+function longToNumber(int64: { toString(): string }): number {
+  const num = globalThis.Number(int64.toString());
+  if (num > globalThis.Number.MAX_SAFE_INTEGER) {
+    throw new globalThis.Error("Value is larger than Number.MAX_SAFE_INTEGER");
+  }
+  if (num < globalThis.Number.MIN_SAFE_INTEGER) {
+    throw new globalThis.Error("Value is smaller than Number.MIN_SAFE_INTEGER");
+  }
+  return num;
 }
 
 interface MessageFns<T> {

@@ -22,7 +22,7 @@ import { Timestamp } from "../../google/protobuf/timestamp.ts";
 import { JobChange, JobFilter } from "./job.ts";
 
 export interface BeginBulkChangeRequest {
-  /** cancel, redrive, change or delete. */
+  /** cancel, redrive, change, delete or erase. */
   kind: string;
   /** It needs a condition, or all. */
   filter:
@@ -31,7 +31,15 @@ export interface BeginBulkChangeRequest {
   /** At most 1,000 characters. */
   reason: string;
   /** Required for the kind change, and refused for the others. */
-  change: JobChange | undefined;
+  change:
+    | JobChange
+    | undefined;
+  /** Only for the kind erase, whose filter has a tag and nothing else: counts and reports, and erases nothing. */
+  isDryRun?:
+    | boolean
+    | undefined;
+  /** Only for the kind erase. */
+  cancelUnfinished?: boolean | undefined;
 }
 
 export interface ListBulkChangesRequest {
@@ -51,7 +59,7 @@ export interface StopBulkChangeRequest {
 
 export interface BulkChange {
   id: string;
-  /** cancel, redrive, change or delete. */
+  /** cancel, redrive, change, delete or erase. */
   kind: string;
   filter: JobFilter | undefined;
   reason?:
@@ -82,17 +90,39 @@ export interface BulkChange {
   /** The first of the skipped jobs. Empty in lists. */
   skipped: SkippedJob[];
   /** Of the kind change. */
-  change: JobChange | undefined;
+  change:
+    | JobChange
+    | undefined;
+  /** These three are of the kind erase. */
+  isDryRun?: boolean | undefined;
+  cancelUnfinished?:
+    | boolean
+    | undefined;
+  /** Where copies can remain. */
+  outOfReach: string[];
 }
 
 export interface SkippedJob {
   jobId: string;
   /** Listed in docs/managing-jobs.md. */
   reason: string;
+  /** run or event: job_id is the id of that run or app event. Absent: a job. */
+  kind?:
+    | string
+    | undefined;
+  /** Of an app event. */
+  name?: string | undefined;
 }
 
 function createBaseBeginBulkChangeRequest(): BeginBulkChangeRequest {
-  return { kind: "", filter: undefined, reason: "", change: undefined };
+  return {
+    kind: "",
+    filter: undefined,
+    reason: "",
+    change: undefined,
+    isDryRun: undefined,
+    cancelUnfinished: undefined,
+  };
 }
 
 export const BeginBulkChangeRequest: MessageFns<BeginBulkChangeRequest> = {
@@ -108,6 +138,12 @@ export const BeginBulkChangeRequest: MessageFns<BeginBulkChangeRequest> = {
     }
     if (message.change !== undefined) {
       JobChange.encode(message.change, writer.uint32(34).fork()).join();
+    }
+    if (message.isDryRun !== undefined) {
+      writer.uint32(40).bool(message.isDryRun);
+    }
+    if (message.cancelUnfinished !== undefined) {
+      writer.uint32(48).bool(message.cancelUnfinished);
     }
     return writer;
   },
@@ -157,6 +193,22 @@ export const BeginBulkChangeRequest: MessageFns<BeginBulkChangeRequest> = {
             message.change = JobChange.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isDryRun = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.cancelUnfinished = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -182,6 +234,8 @@ export const BeginBulkChangeRequest: MessageFns<BeginBulkChangeRequest> = {
     message.change = (object.change !== undefined && object.change !== null)
       ? JobChange.fromPartial(object.change)
       : undefined;
+    message.isDryRun = object.isDryRun ?? undefined;
+    message.cancelUnfinished = object.cancelUnfinished ?? undefined;
     return message;
   },
 };
@@ -412,6 +466,9 @@ function createBaseBulkChange(): BulkChange {
     changedIds: [],
     skipped: [],
     change: undefined,
+    isDryRun: undefined,
+    cancelUnfinished: undefined,
+    outOfReach: [],
   };
 }
 
@@ -464,6 +521,15 @@ export const BulkChange: MessageFns<BulkChange> = {
     }
     if (message.change !== undefined) {
       JobChange.encode(message.change, writer.uint32(130).fork()).join();
+    }
+    if (message.isDryRun !== undefined) {
+      writer.uint32(136).bool(message.isDryRun);
+    }
+    if (message.cancelUnfinished !== undefined) {
+      writer.uint32(144).bool(message.cancelUnfinished);
+    }
+    for (const v of message.outOfReach ?? []) {
+      writer.uint32(154).string(v!);
     }
     return writer;
   },
@@ -609,6 +675,30 @@ export const BulkChange: MessageFns<BulkChange> = {
             message.change = JobChange.decode(reader, reader.uint32());
             continue;
           }
+          case 17: {
+            if (tag !== 136) {
+              break;
+            }
+
+            message.isDryRun = reader.bool();
+            continue;
+          }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.cancelUnfinished = reader.bool();
+            continue;
+          }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.outOfReach.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -646,12 +736,15 @@ export const BulkChange: MessageFns<BulkChange> = {
     message.change = (object.change !== undefined && object.change !== null)
       ? JobChange.fromPartial(object.change)
       : undefined;
+    message.isDryRun = object.isDryRun ?? undefined;
+    message.cancelUnfinished = object.cancelUnfinished ?? undefined;
+    message.outOfReach = object.outOfReach?.map((e) => e) || [];
     return message;
   },
 };
 
 function createBaseSkippedJob(): SkippedJob {
-  return { jobId: "", reason: "" };
+  return { jobId: "", reason: "", kind: undefined, name: undefined };
 }
 
 export const SkippedJob: MessageFns<SkippedJob> = {
@@ -661,6 +754,12 @@ export const SkippedJob: MessageFns<SkippedJob> = {
     }
     if (message.reason !== "") {
       writer.uint32(18).string(message.reason);
+    }
+    if (message.kind !== undefined) {
+      writer.uint32(26).string(message.kind);
+    }
+    if (message.name !== undefined) {
+      writer.uint32(34).string(message.name);
     }
     return writer;
   },
@@ -694,6 +793,22 @@ export const SkippedJob: MessageFns<SkippedJob> = {
             message.reason = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -713,6 +828,8 @@ export const SkippedJob: MessageFns<SkippedJob> = {
     const message = createBaseSkippedJob();
     message.jobId = object.jobId ?? "";
     message.reason = object.reason ?? "";
+    message.kind = object.kind ?? undefined;
+    message.name = object.name ?? undefined;
     return message;
   },
 };

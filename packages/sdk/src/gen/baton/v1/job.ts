@@ -117,7 +117,11 @@ export interface JobSpec {
    * The text ${secret.name} in the input refers to that secret, and $${secret.name} is its escape. Without this, all text is plain text.
    * A call with the header baton-values counts as having set it.
    */
-  fillSecrets?: boolean | undefined;
+  fillSecrets?:
+    | boolean
+    | undefined;
+  /** The id of the job whose handler makes this call, or "batch:" and the id of a job of its batch. An erasure follows this link. */
+  startedBy?: string | undefined;
 }
 
 /** Replaces the input and options of the job that still waits with this key, and postpones it. Without one, creates a job. */
@@ -774,6 +778,7 @@ function createBaseJobSpec(): JobSpec {
     retentionMs: undefined,
     deadRetentionMs: undefined,
     fillSecrets: undefined,
+    startedBy: undefined,
   };
 }
 
@@ -862,6 +867,9 @@ export const JobSpec: MessageFns<JobSpec> = {
     }
     if (message.fillSecrets !== undefined) {
       writer.uint32(224).bool(message.fillSecrets);
+    }
+    if (message.startedBy !== undefined) {
+      writer.uint32(234).string(message.startedBy);
     }
     return writer;
   },
@@ -1103,6 +1111,14 @@ export const JobSpec: MessageFns<JobSpec> = {
             message.fillSecrets = reader.bool();
             continue;
           }
+          case 29: {
+            if (tag !== 234) {
+              break;
+            }
+
+            message.startedBy = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1152,6 +1168,7 @@ export const JobSpec: MessageFns<JobSpec> = {
     message.retentionMs = object.retentionMs ?? undefined;
     message.deadRetentionMs = object.deadRetentionMs ?? undefined;
     message.fillSecrets = object.fillSecrets ?? undefined;
+    message.startedBy = object.startedBy ?? undefined;
     return message;
   },
 };

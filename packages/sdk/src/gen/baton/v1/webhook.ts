@@ -65,7 +65,11 @@ export interface Webhook {
     | number
     | undefined;
   /** Emits the app event of this name, with the input as its payload. */
-  emit?: string | undefined;
+  emit?:
+    | string
+    | undefined;
+  /** Template of a tag for the job, the app event, or the run that a delivery starts. */
+  tag?: string | undefined;
 }
 
 export interface ListWebhooksRequest {
@@ -143,6 +147,7 @@ function createBaseWebhook(): Webhook {
     startInput: undefined,
     replyTimeoutMs: undefined,
     emit: undefined,
+    tag: undefined,
   };
 }
 
@@ -204,6 +209,9 @@ export const Webhook: MessageFns<Webhook> = {
     }
     if (message.emit !== undefined) {
       writer.uint32(154).string(message.emit);
+    }
+    if (message.tag !== undefined) {
+      writer.uint32(162).string(message.tag);
     }
     return writer;
   },
@@ -373,6 +381,14 @@ export const Webhook: MessageFns<Webhook> = {
             message.emit = reader.string();
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.tag = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -409,6 +425,7 @@ export const Webhook: MessageFns<Webhook> = {
     message.startInput = object.startInput ?? undefined;
     message.replyTimeoutMs = object.replyTimeoutMs ?? undefined;
     message.emit = object.emit ?? undefined;
+    message.tag = object.tag ?? undefined;
     return message;
   },
 };

@@ -116,7 +116,11 @@ export interface StartRunRequest {
     | number
     | undefined;
   /** If an unfinished run has the unique key: return_existing (default), reject, or start_after (the new run takes the key, and waits). */
-  onConflict?: string | undefined;
+  onConflict?:
+    | string
+    | undefined;
+  /** The id of the job whose handler makes this call, or "batch:" and the id of a job of its batch. An erasure follows this link. */
+  startedBy?: string | undefined;
 }
 
 /** At most this number of runs with the key run at the same time. */
@@ -473,6 +477,13 @@ export interface PauseRunRequest {
 export interface PauseRunResponse {
 }
 
+export interface DeleteRunRequest {
+  runId: string;
+}
+
+export interface DeleteRunResponse {
+}
+
 export interface ResumeRunRequest {
   runId: string;
 }
@@ -498,7 +509,11 @@ export interface SignalRunRequest {
   /** A second signal with the same id counts for nothing. */
   signalId: string;
   /** Of the approval that the caller saw. Refused if the step has made another request since. */
-  execution?: number | undefined;
+  execution?:
+    | number
+    | undefined;
+  /** The id of the job whose handler makes this call, or "batch:" and the id of a job of its batch. An erasure follows this link. */
+  startedBy?: string | undefined;
 }
 
 export interface SignalRunResponse {
@@ -1087,7 +1102,11 @@ export interface SendMessageRequest {
   /** An address takes one message of each id. Default: a new one. */
   id: string;
   /** For Ask: 0 to 60,000. Default: 30,000. */
-  waitMs?: number | undefined;
+  waitMs?:
+    | number
+    | undefined;
+  /** The id of the job whose handler makes this call, or "batch:" and the id of a job of its batch. An erasure follows this link. */
+  startedBy?: string | undefined;
 }
 
 export interface SendMessageResponse {
@@ -1640,6 +1659,7 @@ function createBaseStartRunRequest(): StartRunRequest {
     uniqueKey: undefined,
     eventsAfterMs: undefined,
     onConflict: undefined,
+    startedBy: undefined,
   };
 }
 
@@ -1695,6 +1715,9 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
     }
     if (message.onConflict !== undefined) {
       writer.uint32(138).string(message.onConflict);
+    }
+    if (message.startedBy !== undefined) {
+      writer.uint32(146).string(message.startedBy);
     }
     return writer;
   },
@@ -1848,6 +1871,14 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
             message.onConflict = reader.string();
             continue;
           }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.startedBy = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1886,6 +1917,7 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
     message.uniqueKey = object.uniqueKey ?? undefined;
     message.eventsAfterMs = object.eventsAfterMs ?? undefined;
     message.onConflict = object.onConflict ?? undefined;
+    message.startedBy = object.startedBy ?? undefined;
     return message;
   },
 };
@@ -4776,6 +4808,104 @@ export const PauseRunResponse: MessageFns<PauseRunResponse> = {
   },
 };
 
+function createBaseDeleteRunRequest(): DeleteRunRequest {
+  return { runId: "" };
+}
+
+export const DeleteRunRequest: MessageFns<DeleteRunRequest> = {
+  encode(message: DeleteRunRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeleteRunRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeleteRunRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<DeleteRunRequest>, I>>(base?: I): DeleteRunRequest {
+    return DeleteRunRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DeleteRunRequest>, I>>(object: I): DeleteRunRequest {
+    const message = createBaseDeleteRunRequest();
+    message.runId = object.runId ?? "";
+    return message;
+  },
+};
+
+function createBaseDeleteRunResponse(): DeleteRunResponse {
+  return {};
+}
+
+export const DeleteRunResponse: MessageFns<DeleteRunResponse> = {
+  encode(_: DeleteRunResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeleteRunResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeleteRunResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<DeleteRunResponse>, I>>(base?: I): DeleteRunResponse {
+    return DeleteRunResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DeleteRunResponse>, I>>(_: I): DeleteRunResponse {
+    const message = createBaseDeleteRunResponse();
+    return message;
+  },
+};
+
 function createBaseResumeRunRequest(): ResumeRunRequest {
   return { runId: "" };
 }
@@ -4997,7 +5127,7 @@ export const CancelRunResponse: MessageFns<CancelRunResponse> = {
 };
 
 function createBaseSignalRunRequest(): SignalRunRequest {
-  return { runId: "", name: "", payload: "", signalId: "", execution: undefined };
+  return { runId: "", name: "", payload: "", signalId: "", execution: undefined, startedBy: undefined };
 }
 
 export const SignalRunRequest: MessageFns<SignalRunRequest> = {
@@ -5016,6 +5146,9 @@ export const SignalRunRequest: MessageFns<SignalRunRequest> = {
     }
     if (message.execution !== undefined) {
       writer.uint32(40).int32(message.execution);
+    }
+    if (message.startedBy !== undefined) {
+      writer.uint32(50).string(message.startedBy);
     }
     return writer;
   },
@@ -5073,6 +5206,14 @@ export const SignalRunRequest: MessageFns<SignalRunRequest> = {
             message.execution = reader.int32();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.startedBy = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5095,6 +5236,7 @@ export const SignalRunRequest: MessageFns<SignalRunRequest> = {
     message.payload = object.payload ?? "";
     message.signalId = object.signalId ?? "";
     message.execution = object.execution ?? undefined;
+    message.startedBy = object.startedBy ?? undefined;
     return message;
   },
 };
@@ -10116,7 +10258,7 @@ export const RunAddress: MessageFns<RunAddress> = {
 };
 
 function createBaseSendMessageRequest(): SendMessageRequest {
-  return { to: undefined, name: "", payload: Buffer.alloc(0), id: "", waitMs: undefined };
+  return { to: undefined, name: "", payload: Buffer.alloc(0), id: "", waitMs: undefined, startedBy: undefined };
 }
 
 export const SendMessageRequest: MessageFns<SendMessageRequest> = {
@@ -10135,6 +10277,9 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
     }
     if (message.waitMs !== undefined) {
       writer.uint32(40).int32(message.waitMs);
+    }
+    if (message.startedBy !== undefined) {
+      writer.uint32(50).string(message.startedBy);
     }
     return writer;
   },
@@ -10192,6 +10337,14 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
             message.waitMs = reader.int32();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.startedBy = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -10214,6 +10367,7 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
     message.payload = object.payload ?? Buffer.alloc(0);
     message.id = object.id ?? "";
     message.waitMs = object.waitMs ?? undefined;
+    message.startedBy = object.startedBy ?? undefined;
     return message;
   },
 };
@@ -10857,6 +11011,15 @@ export const RunServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** Deletes a finished run with its children and their jobs. */
+    delete: {
+      name: "Delete",
+      requestType: DeleteRunRequest as typeof DeleteRunRequest,
+      requestStream: false,
+      responseType: DeleteRunResponse as typeof DeleteRunResponse,
+      responseStream: false,
+      options: {},
+    },
     /** Stops the steps, and then runs compensations and `finally` steps. A repeated call does not stop these. */
     cancel: {
       name: "Cancel",
@@ -11260,6 +11423,16 @@ export const RunServiceService = {
     responseSerialize: (value: ResumeRunResponse): Buffer => Buffer.from(ResumeRunResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ResumeRunResponse => ResumeRunResponse.decode(value),
   },
+  /** Deletes a finished run with its children and their jobs. */
+  delete: {
+    path: "/baton.v1.RunService/Delete" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: DeleteRunRequest): Buffer => Buffer.from(DeleteRunRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): DeleteRunRequest => DeleteRunRequest.decode(value),
+    responseSerialize: (value: DeleteRunResponse): Buffer => Buffer.from(DeleteRunResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): DeleteRunResponse => DeleteRunResponse.decode(value),
+  },
   /** Stops the steps, and then runs compensations and `finally` steps. A repeated call does not stop these. */
   cancel: {
     path: "/baton.v1.RunService/Cancel" as const,
@@ -11594,6 +11767,8 @@ export interface RunServiceServer extends UntypedServiceImplementation {
   /** Starts no further steps. Running steps continue. */
   pause: handleUnaryCall<PauseRunRequest, PauseRunResponse>;
   resume: handleUnaryCall<ResumeRunRequest, ResumeRunResponse>;
+  /** Deletes a finished run with its children and their jobs. */
+  delete: handleUnaryCall<DeleteRunRequest, DeleteRunResponse>;
   /** Stops the steps, and then runs compensations and `finally` steps. A repeated call does not stop these. */
   cancel: handleUnaryCall<CancelRunRequest, CancelRunResponse>;
   /** Tells a run something that one of its steps waits for, now or later. */
@@ -11846,6 +12021,22 @@ export interface RunServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ResumeRunResponse) => void,
+  ): ClientUnaryCall;
+  /** Deletes a finished run with its children and their jobs. */
+  delete(
+    request: DeleteRunRequest,
+    callback: (error: ServiceError | null, response: DeleteRunResponse) => void,
+  ): ClientUnaryCall;
+  delete(
+    request: DeleteRunRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: DeleteRunResponse) => void,
+  ): ClientUnaryCall;
+  delete(
+    request: DeleteRunRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: DeleteRunResponse) => void,
   ): ClientUnaryCall;
   /** Stops the steps, and then runs compensations and `finally` steps. A repeated call does not stop these. */
   cancel(

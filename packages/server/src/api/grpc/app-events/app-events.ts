@@ -52,6 +52,9 @@ export function appEventMethods(
         eventMessage(await operations.appEventRetry(name, id, untaken)),
       dismiss: async ({ name, id }, operations) =>
         eventMessage(await operations.appEventDismiss(name, id)),
+      delete: ({ name, id }, operations) => operations.appEventDelete(name, id),
+      deleteMany: (request, operations) =>
+        operations.appEventDeleteMany({ ...request, cursor: presentText(request.cursor) }),
       listSubscriptions: async (_request, operations) => ({
         subscriptions: (await operations.appSubscriptionList()).map(subscriptionMessage),
       }),

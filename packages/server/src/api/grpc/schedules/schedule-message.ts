@@ -84,6 +84,7 @@ export function scheduleMessage(view: ScheduleView): Fields<ScheduleMessage> {
       input: Buffer.from(job.input),
       wants: wantsMessage(job),
       traceParent: undefined,
+      startedBy: undefined,
     },
   };
   return { ...view, spec, source: source?.name, sourceVersion: source?.version };

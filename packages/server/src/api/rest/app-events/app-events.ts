@@ -3,6 +3,7 @@ import { Type } from "@fastify/type-provider-typebox";
 
 import {
   AppEvent,
+  AppEventDeletions,
   AppSubscription,
   AppSubscriptionSpec,
   EmittedAppEvent,
@@ -36,6 +37,9 @@ export function appEventRoutes(app: HttpApp): void {
           description: "Its jobs and runs get them, and templates can name them.",
         }),
       ),
+      retentionMs: optional(
+        Type.Integer({ description: "Deletes the event this long after its emit." }),
+      ),
     }),
     response: { 200: viewOf(EmittedAppEvent), ...refusals(400, 404, 409, 413, 415, 429) },
     handler: (request) => {
@@ -45,6 +49,7 @@ export function appEventRoutes(app: HttpApp): void {
         name: body.name,
         id: body.id ?? undefined,
         tags: body.tags ?? undefined,
+        retentionMs: body.retentionMs ?? undefined,
         payload,
         ...traceOf(request),
       });
@@ -92,6 +97,37 @@ export function appEventRoutes(app: HttpApp): void {
     calls: ["appEventDismiss"],
     response,
     handler: ({ params, operations }) => operations.appEventDismiss(params.name, params.eventId),
+  });
+
+  route("DELETE /app-events/:name/:eventId", {
+    operationId: "deleteAppEvent",
+    summary: "Deletes an app event with its deliveries",
+    calls: ["appEventDelete"],
+    response: { 204: Type.Null(), ...refusals(400, 404, 409) },
+    handler: ({ params, operations }) => operations.appEventDelete(params.name, params.eventId),
+  });
+
+  route("POST /app-events/deletions", {
+    operationId: "deleteAppEvents",
+    summary: "Deletes the app events that match a filter",
+    description:
+      "Deletes up to 100 events, oldest first; repeat it with nextCursor. It needs at least one condition.",
+    calls: ["appEventDeleteMany"],
+    body: closed({
+      name: Type.Optional(Type.String()),
+      tag: Type.Optional(Type.String()),
+      before: Type.Optional(
+        Type.String({ format: "date-time", description: "Emitted before this instant." }),
+      ),
+      isDryRun: optional(Type.Boolean({ description: "Counts the events, and deletes nothing." })),
+      cursor: optional(Type.String()),
+    }),
+    response: { 200: viewOf(AppEventDeletions), ...refusals(400, 404, 415) },
+    handler: ({ body, operations }) =>
+      operations.appEventDeleteMany({
+        ...withoutNulls(body),
+        before: body.before === undefined ? undefined : new Date(body.before),
+      }),
   });
 
   route("GET /app-subscriptions", {

@@ -9,7 +9,7 @@ import {
   BulkChangeWithJobs,
 } from "../../../engine/changes/domain/bulk-change.ts";
 import { Change } from "../../../engine/changes/domain/job-change.ts";
-import { refuseStrayChange } from "../../../requests/bulk-change.ts";
+import { refuseStrayFields } from "../../../requests/bulk-change.ts";
 import type { HttpApp } from "../../http/app.ts";
 import { listOf, viewOf } from "../../http/view-json.ts";
 import { refusals } from "../refusals.ts";
@@ -21,26 +21,34 @@ export function bulkChangeRoutes(app: HttpApp): void {
   const route = routesOf(app, "jobs");
   route("POST /bulk-changes", {
     operationId: "beginBulkChange",
-    summary: "Cancels, redrives, changes or deletes all jobs that match a filter",
+    summary: "Cancels, redrives, changes or deletes all jobs that match a filter, or erases a tag",
     description:
       "Runs in the background; GET /bulk-changes/{id} shows the progress. Jobs that are submitted " +
       "or become dead again after the start are excluded.",
-    calls: ["bulkCancel", "bulkRedrive", "bulkChange", "bulkDelete"],
+    calls: ["bulkCancel", "bulkRedrive", "bulkChange", "bulkDelete", "bulkErase"],
     body: closed({
       kind: Type.Enum(BULK_CHANGE_KINDS, { type: "string" }),
       filter: FilterBody,
       change: optional(Change),
+      isDryRun: BulkChange.properties.isDryRun,
+      cancelUnfinished: BulkChange.properties.cancelUnfinished,
       reason,
     }),
     response: { 202: viewOf(BulkChange), ...refusals(400, 415, 429) },
     handler: async ({ body, operations }, reply) => {
       const [filter, why] = [filterOfBody(body.filter), body.reason ?? undefined];
-      refuseStrayChange(body.kind, body.change);
+      refuseStrayFields(body.kind, body);
       const begin = {
         cancel: () => operations.bulkCancel(filter, why),
         redrive: () => operations.bulkRedrive(filter, why),
         change: () => operations.bulkChange(filter, changeOfBody(body.change ?? {}), why),
         delete: () => operations.bulkDelete(filter, why),
+        erase: () =>
+          operations.bulkErase(filter, {
+            reason: why,
+            isDryRun: body.isDryRun === true,
+            cancelUnfinished: body.cancelUnfinished === true,
+          }),
       }[body.kind];
       return reply.code(202).send(await begin());
     },

@@ -44,7 +44,7 @@ export function jobSpecOf(body: JobBody, input: string = "null"): JobSpec {
 export function jobBodyText({ input, ...spec }: JobSpec): string {
   const isJson = spec.inputContentType === undefined || hasOpaqueForm(input);
   const onConflict = spec.uniqueKey === undefined ? undefined : "reject";
-  const { traceParent: _trace, ...fields } = spec;
+  const { traceParent: _trace, startedBy: _by, ...fields } = spec;
   return withJsonMembers(
     { ...fields, onConflict, fillSecrets: mayNameSecrets(input) || undefined },
     { input: isJson ? input : JSON.stringify(input) },

@@ -137,10 +137,16 @@ function submit(
 
 const isJobBody = compileShape<JobBody>(JobBody);
 
-/** The caller's span: its jobs belong to it. */
-export function traceOf({ headers }: FastifyRequest): Pick<JobSpec, "traceParent"> | undefined {
-  const { traceparent } = headers;
-  return typeof traceparent === "string" ? { traceParent: traceparent } : undefined;
+/** The caller's span, to which its jobs belong, and the job whose handler makes the call. */
+export function traceOf({
+  headers,
+}: FastifyRequest): Pick<JobSpec, "traceParent" | "startedBy"> | undefined {
+  const { traceparent: traceParent, "baton-started-by": startedBy } = headers;
+  if ((traceParent ?? startedBy) === undefined) return undefined;
+  return {
+    ...(typeof traceParent === "string" && { traceParent }),
+    ...(typeof startedBy === "string" && { startedBy }),
+  };
 }
 
 function withIdempotencyKey(request: FastifyRequest, body: JobBody): JobBody {

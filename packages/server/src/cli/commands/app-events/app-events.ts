@@ -22,6 +22,7 @@ import { printable } from "../../output/terminal.ts";
 import { agoText } from "../../output/time-text.ts";
 import { tableCommand } from "../../resource-commands.ts";
 import { CliError } from "../../../base/shell/cli-error.ts";
+import { deleteCommand } from "./delete.ts";
 
 /** `baton app-events` */
 export function createCommand(): Command {
@@ -36,6 +37,7 @@ export function createCommand(): Command {
       ),
     )
     .addCommand(repairCommand("dismiss", "Gives up quarantined deliveries."))
+    .addCommand(deleteCommand())
     .addCommand(
       tableCommand("subscriptions", "Lists subscriptions.", {
         read: (client) => client.appEvents.subscriptions(),

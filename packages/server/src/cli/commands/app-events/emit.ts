@@ -6,6 +6,7 @@ import { hintText } from "../../output/hint-text.ts";
 import { parseJsonText } from "../../output/json-text.ts";
 import { note, writeJson, writeLine } from "../../output/output.ts";
 import { printable } from "../../output/terminal.ts";
+import { parseDuration } from "../../input/option-values.ts";
 
 /** `baton emit` */
 export function createCommand(): Command {
@@ -17,16 +18,25 @@ export function createCommand(): Command {
       ...(tags ?? []),
       tag,
     ])
+    .option("--retention <duration>", "delete the event this long after its emit", parseDuration)
     .action(
       async (
         name: string,
         text: string | undefined,
-        flags: ClientFlags & { readonly id?: string; readonly tag?: string[] },
+        flags: ClientFlags & {
+          readonly id?: string;
+          readonly tag?: string[];
+          readonly retention?: number;
+        },
       ) => {
         const json = text === STDIN ? await readText(STDIN, "the payload") : (text ?? "null");
         const payload = parseJsonText(json, "the payload");
         const emitted = await useClient(flags, (client) =>
-          client.emit(name, payload, { id: flags.id, tags: flags.tag }),
+          client.emit(name, payload, {
+            id: flags.id,
+            tags: flags.tag,
+            retentionMs: flags.retention,
+          }),
         );
         if (flags.json) return writeJson(emitted);
         const { id, isDuplicate, subscriberCount, quarantinedCount } = emitted;

@@ -18,6 +18,7 @@ import { note, writeLine, writeView } from "../../output/output.ts";
 import { tableText, type Column } from "../../output/table.ts";
 import { agoText } from "../../output/time-text.ts";
 import { tableCommand } from "../../resource-commands.ts";
+import { skippedText } from "../../change-in-bulk.ts";
 
 /** `baton bulk-changes` */
 export function createCommand(): Command {
@@ -97,12 +98,12 @@ function withId(name: string, description: string): Command {
 async function print(change: BulkChange, flags: ClientFlags): Promise<void> {
   if (flags.json) return writeView(change);
   await writeLine(tableText(COLUMNS, [change]));
-  for (const { jobId, reason } of change.skipped) await writeLine(`Skipped ${jobId}: ${reason}`);
+  for (const one of change.skipped) await writeLine(`Skipped ${skippedText(one)}`);
 }
 
 const COLUMNS: readonly Column<BulkChange>[] = [
   { head: "BULK CHANGE", cell: ({ id }) => id },
-  { head: "KIND", cell: ({ kind }) => kind },
+  { head: "KIND", cell: ({ kind, isDryRun }) => (isDryRun === true ? `${kind} (dry run)` : kind) },
   { head: "STATE", cell: ({ state }) => state },
   {
     head: "MATCHED",

@@ -7,7 +7,7 @@ import { expiryDelete, expiryLockDue, expiryNext, expiryPostpone } from "../stor
 import { deleteJobs } from "../transactions/delete-jobs.ts";
 
 /** How long until the next look at a job that had to be kept, because it is in doubt, blocks an ordered key, or has a pending hook. */
-const KEPT_RECHECK_MS = 10 * 60_000;
+export const KEPT_RECHECK_MS = 10 * 60_000;
 
 export function expiredDeletions(db: Database): DueWork {
   return {

@@ -11,7 +11,7 @@ import { Filter, type JobFilter } from "../../jobs/domain/job-filter.ts";
 import { FINAL_STATES, LIVE_STATES, type JobState } from "../../jobs/domain/job.ts";
 import { Change } from "./job-change.ts";
 
-export const BULK_CHANGE_KINDS = ["cancel", "redrive", "change", "delete"] as const;
+export const BULK_CHANGE_KINDS = ["cancel", "redrive", "change", "delete", "erase"] as const;
 export type BulkChangeKind = (typeof BULK_CHANGE_KINDS)[number];
 
 /** The states of the jobs that each kind applies to. */
@@ -20,6 +20,7 @@ export const STATES_OF_KIND: Readonly<Record<BulkChangeKind, readonly JobState[]
   redrive: ["dead"],
   change: ["waiting", "scheduled", "queued"],
   delete: FINAL_STATES,
+  erase: [...LIVE_STATES, ...FINAL_STATES],
 };
 
 export const BULK_CHANGE_STATES = ["running", "done", "stopped", "failed"] as const;
@@ -38,8 +39,28 @@ export const SKIP_REASONS = [
   "system_queue",
   "blocks_key",
   "hook_unfinished",
+  "unfinished",
+  "unresolved",
+  "shared",
+  "event_needed",
+  "needs_erasure",
 ] as const;
 export type SkipReason = (typeof SKIP_REASONS)[number];
+
+const WORK_KINDS = ["job", "run", "event"] as const;
+export type WorkKind = (typeof WORK_KINDS)[number];
+
+/** Every erasure reports these, because Baton cannot see whether they have a copy. */
+export const OUT_OF_REACH = [
+  "Backups, standbys that lag, and PostgreSQL's write-ahead log and unvacuumed rows.",
+  "Events that the Kafka export or a plugin has received.",
+  "Notifications that were sent, their titles in the list of deliveries, and notes that operators have typed.",
+  "The logs and traces of workers and servers, and whatever handlers have written elsewhere.",
+  "Outbox entries, broker messages that are unread or undelivered without the tag, and other namespaces.",
+  "Work that Baton cannot connect to the tag, such as jobs that a handler has submitted without an SDK.",
+  "The bytes of large values and the keys of limits, until the next sweeps. The values are unreadable already.",
+  "The tag and the reason of this erasure, in this report and in the audit log.",
+];
 
 /** Why one job is not changed or deleted: the reason that a bulk change records, and the error that a call for that job gets. */
 export interface Refusal {
@@ -65,6 +86,14 @@ export const BulkChange = resource(
       description: "Jobs changed so far, including running jobs whose cancellation was requested.",
     }),
     skippedCount: Type.Integer({ description: "Jobs that matched and could not be changed." }),
+    isDryRun: optional(Type.Boolean({ description: "Of an erasure: it only counts and reports." })),
+    cancelUnfinished: optional(
+      Type.Boolean({ description: "Of an erasure: it cancels unfinished work." }),
+    ),
+    outOfReach: withDefault(
+      Type.Array(Type.String(), { description: "Of an erasure: where copies can remain." }),
+      [],
+    ),
   },
   { $id: "BulkChange", description: "A change of all jobs that match a filter." },
 );
@@ -80,7 +109,9 @@ export const BulkChangeWithJobs = resource(
     skipped: withDefault(
       Type.Array(
         resource({
-          jobId: Type.String(),
+          jobId: Type.String({ description: "With kind, the id of that run or app event." }),
+          kind: optional(Type.Enum(WORK_KINDS, { type: "string", description: "Absent: a job." })),
+          name: optional(Type.String({ description: "Of an app event." })),
           reason: Type.Enum(SKIP_REASONS, { type: "string" }),
         }),
         { description: `The first ${BULK_CHANGE_IDS_MAX} skipped jobs.` },
@@ -101,6 +132,8 @@ export type SkippedJob = NonNullable<BulkChangeView["skipped"]>[number];
  * @param at when the change was requested, by the database's clock
  */
 export function frozenFilter(kind: BulkChangeKind, filter: JobFilter, at: Date): JobFilter {
+  // Work that tagged work starts during an erasure has copies of its data.
+  if (kind === "erase") return filter;
   const end = kind === "redrive" || kind === "delete" ? "finishedBefore" : "createdBefore";
   const given = filter[end];
   return { ...filter, [end]: given === undefined || given > at ? at : given };

@@ -6,7 +6,7 @@ import { cutText } from "../../../base/cut-text.ts";
 import { AppError } from "../../../base/errors.ts";
 import { isUuid, newJobId } from "../../../base/job-id.ts";
 import { BULK_CHANGES_RUNNING_MAX, LIST_LIMIT_DEFAULT } from "../../../base/limits.ts";
-import { itself, operation, type AllowedTasks } from "../../../base/operation.ts";
+import { IN_NAMESPACE, itself, operation, type AllowedTasks } from "../../../base/operation.ts";
 import { refuse } from "../../../base/pages.ts";
 import { read } from "../../../db/read.ts";
 import { withRetry } from "../../../db/retry.ts";
@@ -69,6 +69,27 @@ export const BULK_CHANGES = {
     run: (context: EngineContext, filter: JobFilter, reason: string | undefined) =>
       begin(context, { kind: "delete", filter, reason }),
   }),
+  /** Begins to erase all work that has a tag, and all that it has started. @throws AppError invalid_argument, resource_exhausted */
+  bulkErase: operation({
+    ...IN_NAMESPACE,
+    permission: "jobs:delete",
+    alsoNeeds: (_context, _filter, { cancelUnfinished }) =>
+      cancelUnfinished === true ? ["jobs:change", "runs:change"] : [],
+    object: ({ tag }, { isDryRun }) => `${tag}${isDryRun === true ? " (dry run)" : ""}`,
+    payloads: "none",
+    run: (
+      context: EngineContext,
+      { tag, ...others }: JobFilter,
+      options: Pick<BulkChangeView, "reason" | "isDryRun" | "cancelUnfinished">,
+    ) => {
+      if (tag === undefined || Object.values(others).some((value) => value !== undefined))
+        refuse({
+          field: "filter",
+          message: "The filter of an erasure must have a tag, and no other condition.",
+        });
+      return begin(context, { ...options, kind: "erase", filter: { tag } });
+    },
+  }),
   /** The latest 50, newest first. */
   bulkList: operation({
     permission: "jobs:read",
@@ -94,7 +115,10 @@ export const BULK_CHANGES = {
 
 async function begin(
   context: EngineContext,
-  request: Pick<BulkChangeView, "kind" | "filter" | "change" | "reason">,
+  request: Pick<
+    BulkChangeView,
+    "kind" | "filter" | "change" | "reason" | "isDryRun" | "cancelUnfinished"
+  >,
 ): Promise<BulkChangeView> {
   const { kind, filter: given, reason } = request;
   const { db, namespaceId, caller, announce } = context;
@@ -102,8 +126,11 @@ async function begin(
   refuse(checkReason(reason));
   refuse(request.change && checkChange(request.change));
   const states = statesWithin(given, STATES_OF_KIND[kind], kind);
-  const filter = { ...given, states };
-  const { counts, isPartial } = await countQuickly(context, filter);
+  const filter = kind === "erase" ? given : { ...given, states };
+  const { counts, isPartial } =
+    kind === "erase"
+      ? { counts: { queued: 0 }, isPartial: true }
+      : await countQuickly(context, filter);
   const matchedCount = Object.values(counts).reduce((sum, one) => sum + one, 0);
   // The id is made outside the retry, so that a repeated insert cannot begin a second change.
   const id = newJobId(Date.now());

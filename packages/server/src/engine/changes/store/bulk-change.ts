@@ -8,6 +8,8 @@ import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import {
   frozenFilter,
+  OUT_OF_REACH,
+  type WorkKind,
   type BulkChangeKind,
   type BulkChangeState,
   type BulkChangeView,
@@ -43,21 +45,38 @@ interface Row {
   readonly is_partial: boolean;
   readonly changed_count: number;
   readonly skipped_count: number;
+  readonly is_dry_run: boolean;
+  readonly cancels_unfinished: boolean;
 }
 interface WholeRow extends Row {
   readonly changed_ids: readonly string[];
   readonly skipped_ids: readonly string[];
   readonly skip_reasons: readonly SkipReason[];
+  /** Empty in rows from before migration 0330. */
+  readonly skip_kinds: readonly WorkKind[];
+  /** The names and ids of the skipped app events, by their UUIDs. */
+  readonly events: Readonly<
+    Record<string, { readonly name: string; readonly jobId: string }>
+  > | null;
 }
 
 const COLUMNS = sql`
-         id, namespace_id, kind, change, reason, by, created_at, state, finished_at, error, is_partial,
+         id, namespace_id, kind, change, reason, by, created_at, state, finished_at, error, is_partial, is_dry_run, cancels_unfinished,
          matched_count::float8 as matched_count, changed_count::float8 as changed_count,
          skipped_count::float8 as skipped_count`;
 
 export interface NewBulkChange extends Pick<
   BulkChangeView,
-  "id" | "kind" | "filter" | "change" | "reason" | "by" | "matchedCount" | "isPartial"
+  | "id"
+  | "kind"
+  | "filter"
+  | "change"
+  | "reason"
+  | "by"
+  | "matchedCount"
+  | "isPartial"
+  | "isDryRun"
+  | "cancelUnfinished"
 > {
   readonly namespaceId: number;
 }
@@ -75,9 +94,11 @@ export async function bulkChangeInsert(
 ): Promise<boolean> {
   const { id, namespaceId, kind, filter, reason, by, matchedCount, isPartial } = change;
   const rows = await db.query(sql`
-    insert into baton.bulk_change (id, namespace_id, kind, filter, reason, by, matched_count, is_partial, state, change)
+    insert into baton.bulk_change (id, namespace_id, kind, filter, reason, by, matched_count, is_partial, state, change, is_dry_run,
+                                   cancels_unfinished)
     select ${id}, ${namespaceId}, ${kind}, ${JSON.stringify(filter)}::jsonb, ${reason ?? null}, ${by},
-           ${matchedCount}, ${isPartial}, 'running', ${JSON.stringify(change.change) ?? null}::jsonb
+           ${matchedCount}, ${isPartial}, 'running', ${JSON.stringify(change.change) ?? null}::jsonb,
+           ${change.isDryRun === true}, ${change.cancelUnfinished === true}
      where (select count(*) from baton.bulk_change where namespace_id = ${namespaceId} and ${isRunning}) < ${runningMax}
     -- A try whose answer was lost may have written it.
     on conflict (id) do update set id = excluded.id
@@ -110,13 +131,17 @@ export async function bulkChangeGet(
   id: string,
 ): Promise<BulkChangeView | undefined> {
   const [row] = await db.query<WholeRow>(sql`
-    select ${COLUMNS}, filter, changed_ids, skipped_ids, skip_reasons
+    select ${COLUMNS}, filter, changed_ids, skipped_ids, skip_reasons, skip_kinds,
+           (select json_object_agg(uuid, json_build_object('name', name, 'jobId', app_event.id))
+              from baton.app_event where 'event' = any(skip_kinds) and uuid = any(skipped_ids)) as events
       from baton.bulk_change
      where id = ${id} and namespace_id = ${namespaceId}`);
   if (row === undefined) return undefined;
   const skipped = row.skipped_ids.map((jobId, index): SkippedJob => ({
     jobId,
     reason: row.skip_reasons[index] ?? "changed_meanwhile",
+    ...((row.skip_kinds[index] ?? "job") !== "job" && { kind: row.skip_kinds[index] }),
+    ...row.events?.[jobId],
   }));
   return { ...toView(row), changedIds: row.changed_ids, skipped };
 }
@@ -133,6 +158,10 @@ export interface RunningChange {
   readonly by: string;
   /** The cursor: jobs with ids up to this one were looked at. */
   readonly after: string;
+  /** These three are of an erasure, which goes through its work twice. */
+  readonly isDryRun: boolean;
+  readonly cancelUnfinished: boolean;
+  readonly isSecondPass: boolean;
 }
 
 /** The running change whose last step is the longest ago. Locks nothing. */
@@ -149,9 +178,9 @@ export async function bulkChangeNext(db: Db): Promise<string | undefined> {
  * still change another step's jobs.
  */
 export async function bulkChangeLock(tx: Db, id: string): Promise<RunningChange | undefined> {
-  const [row] = await tx.query<Row & { readonly after: string }>(
+  const [row] = await tx.query<Row & { readonly after: string; readonly is_second_pass: boolean }>(
     sql`
-    select ${COLUMNS}, filter, after
+    select ${COLUMNS}, filter, after, is_second_pass
       from baton.bulk_change
      where id = ${id} and ${isRunning}
        for update skip locked`,
@@ -162,7 +191,12 @@ export async function bulkChangeLock(tx: Db, id: string): Promise<RunningChange 
   const change =
     delayMs === undefined ? given : { ...given, runAt: new Date(createdAt.getTime() + delayMs) };
   const { namespace_id: namespaceId, kind, after } = row;
-  return { id, namespaceId, kind, filter, change, reason, by, after };
+  const ofErasure = {
+    isDryRun: row.is_dry_run,
+    cancelUnfinished: row.cancels_unfinished,
+    isSecondPass: row.is_second_pass,
+  };
+  return { id, namespaceId, kind, filter, change, reason, by, after, ...ofErasure };
 }
 
 export interface BulkStep {
@@ -171,13 +205,15 @@ export interface BulkStep {
   readonly changedIds: readonly string[];
   readonly skipped: readonly SkippedJob[];
   readonly isLast: boolean;
+  /** The next step belongs to the second pass of an erasure. */
+  readonly isSecondPass?: boolean;
 }
 
 /** Notes how far a locked change has come. @param keptMax ids of each kind that are kept */
 export async function bulkChangeAdvance(
   tx: Db,
   id: string,
-  { after, changedIds, skipped, isLast }: BulkStep,
+  { after, changedIds, skipped, isLast, isSecondPass = false }: BulkStep,
   keptMax: number,
 ): Promise<void> {
   await tx.query(
@@ -190,6 +226,9 @@ export async function bulkChangeAdvance(
            changed_ids = (changed_ids || ${uuidArray(changedIds)}::uuid[])[:${keptMax}::integer],
            skipped_ids = (skipped_ids || ${uuidArray(skipped.map(({ jobId }) => jobId))}::uuid[])[:${keptMax}::integer],
            skip_reasons = (skip_reasons || ${textArray(skipped.map(({ reason }) => reason))}::text[])[:${keptMax}::integer],
+           skip_kinds = (array_fill('job'::text, array[cardinality(skipped_ids) - cardinality(skip_kinds)]) || skip_kinds
+                         || ${textArray(skipped.map(({ kind = "job" }) => kind))}::text[])[:${keptMax}::integer],
+           is_second_pass = ${isSecondPass},
            state = case when ${isLast} then 'done' else state end,
            finished_at = case when ${isLast} then baton.clock() end
      where id = ${id}`,
@@ -252,6 +291,7 @@ export function deadFind(
 }
 
 function toView(row: Row): BulkChangeView {
+  const isErasure = row.kind === "erase";
   const given: JobFilter = {
     ...row.filter,
     createdAfter: dateOf(row.filter.createdAfter),
@@ -270,10 +310,16 @@ function toView(row: Row): BulkChangeView {
     createdAt: row.created_at,
     finishedAt: row.finished_at ?? undefined,
     error: row.error ?? undefined,
-    matchedCount: row.matched_count,
-    isPartial: row.is_partial,
+    // An erasure counts its work only as it goes.
+    matchedCount: isErasure ? row.changed_count + row.skipped_count : row.matched_count,
+    isPartial: isErasure ? row.state !== "done" : row.is_partial,
     changedCount: row.changed_count,
     skippedCount: row.skipped_count,
+    ...(isErasure && {
+      isDryRun: row.is_dry_run,
+      cancelUnfinished: row.cancels_unfinished,
+      outOfReach: OUT_OF_REACH,
+    }),
   };
 }
 

@@ -14,6 +14,7 @@ import type { JobFilter } from "../../jobs/domain/job-filter.ts";
 import { hookTagOf, type JobState } from "../../jobs/domain/job.ts";
 import { filterConditions, isInDoubt } from "../../jobs/store/job-change.ts";
 import { isOfNamespace } from "../../jobs/store/namespace.ts";
+import type { WorkKind } from "../domain/bulk-change.ts";
 
 /** Finished jobs in these states that match, oldest first. Locks nothing. */
 export function finishedFind(
@@ -106,35 +107,47 @@ export function hookCopies(tx: Db, jobIds: readonly string[]): Promise<readonly 
       from tagged
       join unnest(${ids}, ${tags}) as given (id, tag) on given.tag = any(tagged.tags)
       join baton.lane as hook_lane on hook_lane.id = tagged.lane_id
-      join baton.job_finished as job on job.id = given.id
+      join baton.job_finished as job on job.id = given.id and job.id = any(${ids})
       join baton.lane on lane.id = job.lane_id
      where hook_lane.namespace_id = lane.namespace_id and hook_lane.task = ${FAILURE_HOOK_PREFIX}::text || lane.task`);
 }
 
 /**
- * Deletes the segments of the search index that cover the rows of `jobs`, because their filters have hashes of the jobs' words. The
- * indexer builds them again, and until then a search scans their jobs.
+ * Deletes the segments of the search index that cover the rows of `works`, because their filters have hashes of the rows' words. The
+ * indexer builds them again, and until then a search scans their rows.
  */
-function deleteSegments(jobs: Statement): Statement {
+function deleteSegments(kind: WorkKind, works: Statement): Statement {
   return sql`
       delete from baton.search_segment
-       where kind = 'job' and exists (select from ${jobs} as job where job.id >= low and job.id < high)`;
+       where kind = ${kind} and exists (select from ${works} as work where work.id >= low and work.id < high)`;
 }
 
-/** Deletes locked jobs. @returns the stored values of which they were owners */
-export async function jobDelete(tx: Db, jobIds: readonly string[]): Promise<readonly string[]> {
+/** Deletes locked jobs, except for what {@link attachedDelete} deletes. */
+export async function jobDelete(tx: Db, jobIds: readonly string[]): Promise<void> {
   const ids = sql`${uuidArray(jobIds)}::uuid[]`;
-  const rows = await tx.query<{ readonly value_id: string }>(sql`
+  await tx.query(sql`
     with gone as (delete from baton.job_finished where id = any(${ids}) returning id, lane_id, state),
-    noted as (insert into baton.job_deleted (id, lane_id, state) select id, lane_id, state from gone on conflict do nothing),
     attempts as (delete from baton.attempt where job_id = any(${ids})),
     checkpoints as (delete from baton.job_checkpoint where job_id = any(${ids})),
-    lines as (delete from baton.log_line where job_id = any(${ids})),
+    lines as (delete from baton.log_line where job_id = any(${ids}))
+    insert into baton.job_deleted (id, lane_id, state) select id, lane_id, state from gone on conflict do nothing`);
+}
+
+/** Deletes from the tables that jobs, runs and app events have in common. @returns the stored values of which they were owners */
+export async function attachedDelete(
+  tx: Db,
+  kind: WorkKind,
+  workIds: readonly string[],
+): Promise<readonly string[]> {
+  const ids = sql`${uuidArray(workIds)}::uuid[]`;
+  const rows = await tx.query<{ readonly value_id: string }>(sql`
+    with gone as (select unnest(${ids}) as id),
     chunks as (delete from baton.stream_entry where owner_id = any(${ids})),
     streams as (delete from baton.stream where owner_id = any(${ids})),
     writers as (delete from baton.stream_writer where owner_id = any(${ids})),
-    quarantined as (delete from baton.set_aside where item in (select 'job ' || id from gone)),
-    segments as (${deleteSegments(sql`gone`)}),
+    links as (delete from baton.work_link where id = any(${ids})),
+    quarantined as (delete from baton.set_aside where item in (select ${kind}::text || ' ' || id from gone)),
+    segments as (${deleteSegments(kind, sql`gone`)}),
     owned as (delete from baton.value_owner where owner_id = any(${ids}) returning value_id)
     select distinct value_id from owned`);
   return rows.map((row) => row.value_id);
@@ -182,7 +195,7 @@ export async function deletedSweep(db: Db, limit: number): Promise<number> {
       returning id
     ),
     lines as (delete from baton.log_line where job_id = any(array(select id from swept))),
-    segments as (${deleteSegments(sql`swept`)})
+    segments as (${deleteSegments("job", sql`swept`)})
     select from swept`);
   return rows.length;
 }

@@ -3,6 +3,8 @@
  * Every job that the step finds is recorded as changed or as skipped. The cursor passes both, so a job that cannot be changed does not
  * stall the change.
  */
+import assert from "node:assert/strict";
+
 import { isDatabaseTrouble } from "../../../db/errors.ts";
 import { isolate } from "../../../db/isolate.ts";
 import { quarantineNote } from "../../background/store/quarantine.ts";
@@ -13,12 +15,18 @@ import {
 } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
-import { STATES_OF_KIND, type SkippedJob, type SkipReason } from "../domain/bulk-change.ts";
+import {
+  STATES_OF_KIND,
+  type SkippedJob,
+  type SkipReason,
+  type WorkKind,
+} from "../domain/bulk-change.ts";
 import { LIVE_STATES } from "../../jobs/domain/job.ts";
 import {
   bulkChangeAdvance,
   bulkChangeLock,
   deadFind,
+  type BulkStep,
   type RunningChange,
 } from "../store/bulk-change.ts";
 import { finishedFind } from "../store/job-delete.ts";
@@ -33,10 +41,27 @@ export interface BulkStepDependencies {
   readonly owners: JobOwners;
   readonly limitRedriven: LimitRedriven;
   readonly moveToQueue: MoveToQueue;
+  /** Empty in an engine without runs and app events. */
+  readonly eraser?: Partial<Eraser>;
+}
+
+/** The parts of bulk changes that concern runs and app events too, which the engine does not know. */
+export interface Eraser {
+  /** One step of an erasure, whose row is locked. */
+  readonly step: (
+    tx: Transaction,
+    erasure: RunningChange,
+  ) => Promise<BulkStep & Pick<Step, "effects">>;
+  /** What a deletion of jobs by this tag leaves, and an erasure would not. */
+  readonly leftovers: (
+    tx: Transaction,
+    namespaceId: number,
+    tag: string,
+  ) => Promise<readonly SkippedJob[]>;
 }
 
 /** What became of some jobs. */
-interface Step {
+export interface Step {
   readonly changedIds: readonly string[];
   readonly skipped: readonly SkippedJob[];
   readonly effects: Effects;
@@ -51,7 +76,15 @@ export function stepBulkChange(
   return database.transaction(async (tx) => {
     const change = await bulkChangeLock(tx, id);
     if (change === undefined) return undefined;
-    const steps = await stepOfKind(tx, dependencies, change);
+    const { kind, filter } = change;
+    const { eraser } = dependencies;
+    if (kind === "erase") {
+      assert(eraser?.step !== undefined, "a server has an eraser");
+      const step = await eraser.step(tx, change);
+      await bulkChangeAdvance(tx, id, step, BULK_CHANGE_IDS_MAX);
+      return step.effects;
+    }
+    const steps = await stepOfKind(tx, dependencies, { ...change, kind });
     const changedIds = steps.flatMap((step) => step.changedIds);
     const skipped = steps.flatMap((step) => step.skipped);
     const foundIds = [...changedIds, ...skipped.map(({ jobId }) => jobId)].sort();
@@ -59,6 +92,11 @@ export function stepBulkChange(
     const isLast =
       foundIds.length < (change.kind === "delete" ? BULK_DELETE_STEP_JOBS : BULK_CHANGE_STEP_JOBS);
     const after = foundIds.at(-1) ?? change.after;
+    // A caller that deletes by a tag alone may mean to erase a person's data, and must not take the result for complete.
+    const isByTagAlone =
+      (filter.task ?? filter.queue ?? filter.jobIds ?? filter.errorCode) === undefined;
+    if (isLast && kind === "delete" && isByTagAlone && filter.tag !== undefined)
+      skipped.push(...((await eraser?.leftovers?.(tx, change.namespaceId, filter.tag)) ?? []));
     await bulkChangeAdvance(tx, id, { after, changedIds, skipped, isLast }, BULK_CHANGE_IDS_MAX);
     return mergeEffects(steps.map((step) => step.effects));
   });
@@ -67,7 +105,7 @@ export function stepBulkChange(
 function stepOfKind(
   tx: Transaction,
   { owners, limitRedriven, moveToQueue }: BulkStepDependencies,
-  change: RunningChange,
+  change: RunningChange & { readonly kind: Exclude<RunningChange["kind"], "erase"> },
 ): Promise<readonly Step[]> {
   switch (change.kind) {
     case "cancel":
@@ -166,7 +204,7 @@ async function deleteStep(tx: Transaction, change: RunningChange): Promise<reado
   );
 }
 
-function stepWithRefusals(
+export function stepWithRefusals(
   jobs: readonly { readonly id: string }[],
   { changedIds, refusals, effects }: ChangedJobs,
 ): Step {
@@ -183,7 +221,7 @@ function stepWithRefusals(
  * others are still changed. Trouble of the database is rethrown instead, and the step is tried again. Otherwise a deadlock or a timeout
  * would make the cursor pass a healthy job for good.
  */
-function changeEach<Job extends { readonly id: string }>(
+export function changeEach<Job extends { readonly id: string; readonly kind?: WorkKind }>(
   tx: Transaction,
   { namespaceId }: RunningChange,
   found: readonly Job[],
@@ -195,7 +233,7 @@ function changeEach<Job extends { readonly id: string }>(
     async (job, error) => {
       await quarantineNote(tx, {
         loop: "bulk_changes",
-        item: `job ${job.id}`,
+        item: `${job.kind ?? "job"} ${job.id}`,
         namespaceId,
         error,
         isRetried: false,
@@ -206,7 +244,7 @@ function changeEach<Job extends { readonly id: string }>(
   );
 }
 
-function stepOf<Job extends { readonly id: string }>(
+export function stepOf<Job extends { readonly id: string }>(
   jobs: readonly Job[],
   changedIds: readonly string[],
   effects: Effects,

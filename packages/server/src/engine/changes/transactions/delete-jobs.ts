@@ -1,7 +1,7 @@
 /** Deletes finished jobs before their retention is over. One function serves a single job, a step of a bulk change, and any loop. */
 import { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
-import type { Refusal, SkipReason } from "../domain/bulk-change.ts";
+import type { Refusal, SkipReason, WorkKind } from "../domain/bulk-change.ts";
 import * as store from "../store/job-delete.ts";
 import type { ChangedJobs } from "./change-waiting.ts";
 
@@ -11,6 +11,8 @@ export interface Deletion {
   readonly deletesInDoubt: boolean;
   /** Ignores the jobs of failure hooks. It is for the end of a retention, because the job of a hook has that retention too, from its own end. */
   readonly leavesHooks?: true;
+  /** Deletes nothing, and returns what a deletion would. */
+  readonly isDryRun?: boolean;
 }
 
 /**
@@ -23,7 +25,7 @@ export interface Deletion {
 export async function deleteJobs(
   tx: Db,
   jobIds: readonly string[],
-  { namespaceId, deletesInDoubt, leavesHooks }: Deletion,
+  { namespaceId, deletesInDoubt, leavesHooks, isDryRun }: Deletion,
 ): Promise<ChangedJobs> {
   const lockedIds = await store.finishedLockMany(tx, namespaceId, jobIds);
   const refusals = new Map<string, Refusal>();
@@ -40,13 +42,28 @@ export async function deleteJobs(
   const hookIds = hooks.flatMap(({ jobId, finishedId }) =>
     finishedId !== null && isAccepted(jobId) ? finishedId : [],
   );
-  const deletedIds = [...new Set([...changedIds, ...hookIds])];
-  const valueIds = deletedIds.length === 0 ? [] : await store.jobDelete(tx, deletedIds);
-  if (valueIds.length > 0) {
-    await store.valueLockMany(tx, valueIds);
-    await store.valueAbandonUnowned(tx, valueIds);
-  }
+  const deletedIds = isDryRun === true ? [] : [...new Set([...changedIds, ...hookIds])];
+  await deleteLockedJobs(tx, deletedIds);
   return { changedIds, refusals, effects: { changedJobIds: deletedIds } };
+}
+
+/** Deletes locked jobs, without asking what needs them. */
+export async function deleteLockedJobs(tx: Db, jobIds: readonly string[]): Promise<void> {
+  if (jobIds.length === 0) return;
+  await store.jobDelete(tx, jobIds);
+  await deleteAttached(tx, "job", jobIds);
+}
+
+/** Deletes the streams, links and search entries of deleted work, and makes the large values unreadable that nothing else refers to. */
+export async function deleteAttached(
+  tx: Db,
+  kind: WorkKind,
+  ids: readonly string[],
+): Promise<void> {
+  const valueIds = await store.attachedDelete(tx, kind, ids);
+  if (valueIds.length === 0) return;
+  await store.valueLockMany(tx, valueIds);
+  await store.valueAbandonUnowned(tx, valueIds);
 }
 
 const HOOK_UNFINISHED =

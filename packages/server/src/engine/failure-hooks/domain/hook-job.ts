@@ -44,6 +44,7 @@ export function hookJobOf(dead: DeadJob, hook: TaskDefinition | undefined): JobS
     maxAttempts: hook?.maxAttempts,
     tags: [...(dead.tags ?? []), hookTagOf(jobId)],
     traceParent: dead.traceParent ?? undefined,
+    startedBy: jobId,
     // The hook's job has a copy of the input, which must not be kept longer than the task has declared.
     retentionMs: dead.retentionMs ?? undefined,
     deadRetentionMs: dead.deadRetentionMs ?? undefined,

@@ -32,6 +32,7 @@ import { checkInteger, checkOption, checkOptions, checkTag } from "./check-optio
 import type { JobSpec } from "./job-spec.ts";
 import type { JobFilter } from "./job-filter.ts";
 import type { TaskDefinition } from "../../queues/domain/task-view.ts";
+import { validStartedBy } from "./started-by.ts";
 
 /** The column `options` of a job: the spec's options that have no column of their own, and the engine's own notes about the job. */
 export interface JobOptions extends Pick<
@@ -44,6 +45,9 @@ export interface JobOptions extends Pick<
   readonly failure?: JobSpec["failure"];
   /** The W3C trace context of the span that submitted the job. */
   readonly traceParent?: string | undefined;
+  /** The trigger `note_link` reads these two. */
+  readonly startedBy?: string | undefined;
+  readonly isDebounced?: true | undefined;
   /** The `idempotencyKey` that its handler gets. Absent: its id. */
   readonly effectKey?: string | undefined;
   /** Earlier work may have written chunks to the job's streams. Its attempts must void them. */
@@ -184,6 +188,9 @@ export function jobOptions(spec: JobSpec): JobOptions | undefined {
     const value: unknown = STORED_NAMES.has(name) ? Reflect.get(spec, name) : undefined;
     if (value !== undefined) (options ??= {})[name] = value;
   }
+  const startedBy = validStartedBy(spec);
+  if (startedBy !== undefined) (options ??= {})["startedBy"] = startedBy;
+  if (spec.debounce !== undefined) (options ??= {})["isDebounced"] = true;
   // The default is written out, because a row without a scope shares its key with all tasks. Releases up to 0.5 stored such rows.
   if (spec.uniqueKey !== undefined)
     (options ??= {})["uniqueScope"] ??= JOB_OPTIONS.uniqueScope.default;

@@ -37,6 +37,8 @@ export interface JobSpec extends OptionValues<typeof JOB_OPTIONS> {
   readonly failure?: JobFailure | undefined;
   /** The header `traceparent` of W3C Trace Context. An invalid value is ignored. */
   readonly traceParent?: string | undefined;
+  /** See `Started`. */
+  readonly startedBy?: string | undefined;
 }
 
 /** The dead job that a failure hook is told of, with the code and message of its error. */

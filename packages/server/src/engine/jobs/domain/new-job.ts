@@ -200,6 +200,7 @@ export function fingerprintOf(spec: JobSpec): Fingerprints {
   const {
     idempotencyKey: _key,
     traceParent: _trace,
+    startedBy: _startedBy,
     waitedMs: _waited,
     mayLackLimitKey: _lacks,
     retry,

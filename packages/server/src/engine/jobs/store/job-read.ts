@@ -435,6 +435,8 @@ function toJob(row: JobRow): JobView {
 function toSpec(row: JobRow): JobSpec {
   const {
     traceParent: _trace,
+    startedBy: _startedBy,
+    isDebounced: _isDebounced,
     callerTasks: _tasks,
     mapping: _mapping,
     nextStep: _nextStep,

@@ -316,6 +316,7 @@ function newRow(start: RunStart, program: Program, facts: store.StartFacts): sto
     limit_count: start.limit?.count ?? null,
     schedule_id: start.scheduleId ?? null,
     correlation_id: start.correlationId ?? null,
+    is_tagged: start.tags !== undefined,
     started_ms: facts.now_ms,
     now_ms: facts.now_ms,
   };

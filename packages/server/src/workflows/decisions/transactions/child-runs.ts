@@ -357,8 +357,11 @@ function addChild(
   const id = newJobId(row.now_ms);
   const { traceParent, jobDefaults: defaults, ownerId = row.id } = row.state;
   const jobDefaults = queues ? { ...defaults, queues } : defaults;
+  const startedBy =
+    row.is_tagged === true || row.state.startedBy !== undefined ? row.id : undefined;
   const inherited = {
     traceParent,
+    startedBy,
     jobDefaults,
     rootId: rootOf(row),
     ...own,
@@ -381,6 +384,7 @@ function addChild(
       limit,
     },
     state: writeState(state),
+    startedBy,
     // The limit is checked when the start timer fires, so this transaction need not lock the child's limit key.
     isWaiting: limit !== undefined,
     parent: isDetached === true ? undefined : { id: row.id, step, branch },

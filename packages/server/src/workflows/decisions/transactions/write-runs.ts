@@ -45,6 +45,7 @@ import { releaseDeadTickets } from "../../limits/transactions/dead-tickets.ts";
 import { lockForEnds, wakeWaiting } from "../../limits/transactions/run-limits.ts";
 import type { DecidedRun, RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { subscribeRuns, unsubscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
+import { workExpiryPut, type ExpiringWork } from "../../../engine/changes/store/work-expiry.ts";
 
 /**
  * @param runs locked, or new
@@ -118,6 +119,7 @@ export async function writeRuns(
       ? steps.length > 0 && store.runStepInsert(unawaited, steps)
       : store.runAdvance(unawaited, live, steps),
     ended.length === 0 ? undefined : store.runFinish(unawaited, ended),
+    workExpiryPut(unawaited, "run", endedRuns.flatMap(expiryOf)),
     values.length === 0 ? undefined : runValueSave(unawaited, values),
     journals.length === 0 ? undefined : entryWrite(tx, journals),
     histories.length === 0 ? undefined : recordInsert(unawaited, histories, live),
@@ -350,4 +352,12 @@ function descendantsOf(runs: readonly DecidedRun[]): ReadonlyMap<string, number>
     if (length > 0) counts.set(rootOf(row), (counts.get(rootOf(row)) ?? 0) + length);
   }
   return counts;
+}
+
+/** A retried run still has the expiry of its failure, which must not decide about its new end. So each end replaces or clears it. */
+function expiryOf({ row, program, end }: DecidedRun): readonly ExpiringWork[] {
+  const { retentionMs, failedRetentionMs = retentionMs } = program;
+  if (failedRetentionMs === undefined) return [];
+  const own = end?.state === "failed" ? failedRetentionMs : retentionMs;
+  return [{ id: row.id, namespaceId: row.namespace_id, retentionMs: own }];
 }

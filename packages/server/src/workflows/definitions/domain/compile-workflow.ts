@@ -189,6 +189,8 @@ class Compiler {
       ...(this.#outerNames.size > 0 && { isPart: true }),
       ...(isInSaga && { isInSaga }),
       ...(rulesOf(definition).length > 0 && { eventRules: rulesOf(definition) }),
+      ...(definition.retentionMs && { retentionMs: definition.retentionMs }),
+      ...(definition.failedRetentionMs && { failedRetentionMs: definition.failedRetentionMs }),
     };
   }
 

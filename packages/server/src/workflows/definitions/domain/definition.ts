@@ -206,6 +206,7 @@ const FunctionJob: z.ZodType<StepDefinition> = fields({
   "Of a durable function, in place of steps: the task whose jobs run it. The SDK writes it.",
 );
 
+const RETENTION = integer(JOB_OPTIONS.retentionMs.min, JOB_OPTIONS.retentionMs.max);
 const EVENT_RULES_MAX = 20;
 const EVENT_RULE = {
   event: shape.plainName,
@@ -257,6 +258,12 @@ export const WORKFLOW_FIELDS = {
   signalOn: shape
     .list(fields({ ...EVENT_RULE, signal: text }), EVENT_RULES_MAX)
     .describe("App events that signal the runs with their key."),
+  retentionMs: RETENTION.describe(
+    "Deletes a run this long after its end, if the server's retention is not over earlier.",
+  ),
+  failedRetentionMs: RETENTION.describe(
+    "The retention of a failed run, if it differs from that of other finished runs.",
+  ),
 };
 
 /** Marks a field that only translations from another system write. */

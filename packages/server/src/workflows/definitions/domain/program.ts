@@ -47,6 +47,8 @@ export interface Program {
   readonly limit?: WorkflowLimit | undefined;
   /** The workflow that is started when a run fails. */
   readonly onFailure?: string | undefined;
+  readonly retentionMs?: number | undefined;
+  readonly failedRetentionMs?: number | undefined;
   /** See `WorkflowDefinition`. */
   readonly onFailureInput?: Readonly<Record<string, unknown>> | undefined;
   /** See `WorkflowDefinition`. */

@@ -20,6 +20,7 @@ import { startsAtMs, type RunDelay } from "../../runs/domain/run-state.ts";
 import { runLock, runOutcome, runReplace, type RunRow } from "../../runs/store/run.ts";
 import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
 import type { RunStart } from "../../runs/transactions/run-dependencies.ts";
+import { workLinkAdd } from "../../../engine/jobs/store/work-link.ts";
 
 export interface DebouncedRun {
   readonly start: RunStart;
@@ -74,6 +75,7 @@ export async function replaceDebouncedRuns(
         delay: { untilMs, afterIds: row.state.delay?.afterIds },
       }),
     });
+    await workLinkAdd(tx, [{ ...start, id: row.id, isShared: true }]);
     // The idempotency key was claimed for a run that is not created. A repeat of the call must find the run that has its input.
     await idempotencyRedirect(tx, namespaceId, [{ ...claim, jobId: row.id }]);
     holderIds.set(start.id, row.id);

@@ -20,6 +20,7 @@ import type { RunRow } from "../../runs/store/run.ts";
 import type { DecidedRun, RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { restoreMessages } from "./read-messages.ts";
 import { prepareStart } from "./unique-keys.ts";
+import { workLinkShare } from "../../../engine/jobs/store/work-link.ts";
 
 type EndedRun = Pick<DecidedRun, "row" | "state" | "children" | "end">;
 
@@ -130,6 +131,7 @@ async function startSuccessor(
   const { start } = prepared;
   const { id, correlationId, tags, limit } = start;
   if (!(await keyPass(tx, keyHashOf(to.namespaceId, to), row.id, id))) return;
+  await workLinkShare(tx, row.id, id);
   const moved = await store.messageForward(tx, row.id, id);
   // The old run's history has copies of the moved messages that had reached its waits. They are noted as forwarded, so that a repair of
   // the old run does not deliver them a second time.

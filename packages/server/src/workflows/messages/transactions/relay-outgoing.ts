@@ -136,6 +136,7 @@ async function carryOut(
     throw addressNotFound(row.target_id);
   const { message, effects } = await sendMessage(tx, dependencies, {
     ...request,
+    startedBy: row.run_id,
     namespaceId,
     isAsk,
   });

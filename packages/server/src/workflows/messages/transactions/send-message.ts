@@ -44,6 +44,7 @@ import { handSignals } from "../../decisions/transactions/hand-signals.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { startLimitedRuns } from "../../starts/transactions/start-limited-runs.ts";
 import { claimUniqueKeys, prepareStart } from "../../mailboxes/transactions/unique-keys.ts";
+import { workLinkAdd } from "../../../engine/jobs/store/work-link.ts";
 
 export interface Delivery extends Message, OfEvent {
   readonly id: string;
@@ -178,6 +179,7 @@ async function deliver(
     reply: null,
   };
   await messageInsert(tx.unawaited(), namespaceId, delivery, message);
+  await workLinkAdd(tx.unawaited(), [{ ...delivery, id: runId, isShared: true }]);
   const mailbox = { ...EMPTY_MAILBOX, ...state.mailbox, lastArrival: arrival };
   if (isRead) {
     const signal = {

@@ -1,6 +1,6 @@
 /**
  * The operations that steer and repair one run, and the dry runs of repairs. They check the arguments, and leave the work to one
- * transaction. Those that take a run id throw AppError run_not_found. Only Conductor's API calls `runCommand`, `runTell` and `runRemove`.
+ * transaction. Those that take a run id throw AppError run_not_found. Only Conductor's API calls `runCommand` and `runTell`.
  */
 import type { Fact } from "@baton/sdk/internal";
 
@@ -26,9 +26,7 @@ import { decisionText } from "../../approvals/domain/approvers.ts";
 import type { RetryPlanView } from "../../runs/domain/run-view.ts";
 import { readDecisions, type GivenDecision } from "../../repair-rules/domain/decisions.ts";
 import type { RepairKind, RepairOptions, Retry } from "../../runs/domain/retry-plan.ts";
-import { unresolvedText } from "../../runs/domain/unresolved.ts";
 import type { Repair } from "../../runs/domain/run-state.ts";
-import { runRemove } from "../../runs/store/run-remove.ts";
 import {
   changeRun,
   pauseRun,
@@ -50,10 +48,11 @@ import { planRestart, restartRun, type Restart } from "../transactions/restart-r
 import { deciderOf } from "../../decisions/transactions/deciders/choose-decider.ts";
 import type { LockedRun } from "../../decisions/transactions/deciders/decider.ts";
 import { CHANGES_RUN, type WorkflowContext } from "../../context.ts";
-import { requireRun } from "../../runs/operations/run-reads.ts";
 import { approvedStep, signalNeeds } from "../../definitions/domain/approval-signal.ts";
+import type { Started } from "../../../engine/jobs/domain/started-by.ts";
+import { workLinkAdd } from "../../../engine/jobs/store/work-link.ts";
 
-export interface Signal {
+export interface Signal extends Started {
   readonly name: string;
   /** JSON text. */
   readonly payload: string;
@@ -138,12 +137,17 @@ export const RUN_CHANGES = {
     run: (
       context: WorkflowContext,
       runId: string,
-      { name, payload, id, error, execution }: Signal,
+      { name, payload, id, error, execution, startedBy }: Signal,
       requestId?: RequestId,
     ) => {
       const { db, namespaceId, caller: by } = context;
       const send = async (): Promise<void> => {
         await requireValues(db, context, [payload]);
+        // The link comes first. After a crash between the two, an erasure reports a run too many, instead of one too few.
+        if (startedBy !== undefined && isUuid(runId))
+          await withRetry(db, async () =>
+            workLinkAdd(db, [{ id: runId, namespaceId, startedBy, isShared: true }]),
+          );
         const signal = { signal: name, payload: readJson(payload), id, error, execution, by };
         return withRequestId(db, { namespaceId, requestId }, () =>
           apply(context, runId, changeRun, { kind: "signalled", ...signal }, requestId),
@@ -286,26 +290,6 @@ export const RUN_CHANGES = {
     object: (runId, command) => commandObject(runId, command),
     run: (context: WorkflowContext, runId: string, command: object) =>
       apply(context, runId, changeRun, { kind: "commanded", command }),
-  }),
-  /** Deletes a finished run and its jobs before their retention is over. @throws AppError change_refused */
-  runRemove: operation({
-    ...CHANGES_RUN,
-    permission: "jobs:delete",
-    run: async (context: WorkflowContext, runId: string) => {
-      const { db, namespaceId } = context;
-      const { outcome, state } = await requireRun(context, runId);
-      if (outcome === "running") {
-        const message = `Run ${runId} is still running. Cancel it first.`;
-        throw new AppError("change_refused", message, { runId });
-      }
-      // The run has the only list of its remaining effects, such as a charge that was never refunded. The statement `runRemove` spares such
-      // a run too, and a live one. So these two checks only supply the refusal: without them, the call would succeed and remove nothing.
-      if (state.unresolvedCount !== undefined) {
-        const message = `Cannot remove run ${runId}. ${unresolvedText(state)} Undo or dismiss them first.`;
-        throw new AppError("change_refused", message, { runId });
-      }
-      await withRetry(db, () => runRemove(db, namespaceId, runId));
-    },
   }),
 };
 

@@ -14,6 +14,7 @@ import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { checkText, checkWorkName, show, type SpecProblem } from "../../../base/names.ts";
 import { refuse } from "../../../base/pages.ts";
 import { checkRunOptions } from "../../../engine/jobs/domain/check-spec.ts";
+import type { Started } from "../../../engine/jobs/domain/started-by.ts";
 
 /** The id of a run, or its unique key. */
 export type Address = string | KeyAddress;
@@ -35,7 +36,7 @@ export interface KeyedStart extends Omit<OptionValues<typeof RUN_OPTIONS>, "runA
   readonly eventsAfterMs?: number | undefined;
 }
 
-export interface Message {
+export interface Message extends Started {
   readonly to: Address;
   readonly name: string;
   /** JSON text. */

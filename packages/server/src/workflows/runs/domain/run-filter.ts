@@ -102,7 +102,7 @@ export const RunCounts = resource(
 );
 export type RunCountsView = View<typeof RunCounts>;
 
-export const RUN_CHANGE_KINDS = ["retry", "cancel", "pause", "resume"] as const;
+export const RUN_CHANGE_KINDS = ["retry", "cancel", "pause", "resume", "delete"] as const;
 export type RunChangeKind = (typeof RUN_CHANGE_KINDS)[number];
 
 const QuestionGroup = resource({

@@ -23,6 +23,8 @@ interface RunStart extends OptionValues<typeof RUN_OPTIONS> {
   readonly eventsAfterMs?: number | undefined;
   /** The caller's span, as the header `traceparent` names it. */
   readonly traceParent?: string | undefined;
+  /** See `Started`. */
+  readonly startedBy?: string | undefined;
   readonly jobDefaults?: JobDefaults | undefined;
   /** For the workflow's interpreter. */
   readonly given?: object | undefined;

@@ -244,6 +244,9 @@ export interface JobDefaults {
 export interface Inherited {
   /** The trace context of the span that started the run. The run's jobs belong to that span. */
   readonly traceParent?: string | undefined;
+  /** See `Started`. A child has it only if its parent has tags or was started by other work. */
+  readonly startedBy?: string | undefined;
+  readonly isDebounced?: true | undefined;
   readonly jobDefaults?: JobDefaults | undefined;
   /** The run whose budget of descendants it counts for. Absent: it is a root run. */
   readonly rootId?: string | undefined;
@@ -396,6 +399,8 @@ export function initialState(
   { steps, variables = {}, isFunction }: Program,
   {
     traceParent,
+    startedBy,
+    isDebounced,
     jobDefaults,
     rootId,
     ownerId,
@@ -426,6 +431,8 @@ export function initialState(
     signalIds: [],
     // An optimisation: the spreads come last, because V8 is slow to add members after a spread.
     ...(traceParent !== undefined && { traceParent }),
+    ...(startedBy !== undefined && { startedBy }),
+    ...(isDebounced && { isDebounced }),
     ...(jobDefaults !== undefined && { jobDefaults }),
     ...(rootId !== undefined && { rootId }),
     ...(ownerId !== undefined && { ownerId }),

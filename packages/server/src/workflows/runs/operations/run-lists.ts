@@ -44,6 +44,7 @@ import {
 } from "../../repairs/operations/retry-groups.ts";
 import { apply, refusalText, retryOf, RUN_CHANGES } from "../../repairs/operations/run-changes.ts";
 import { SUMMARY_PAYLOADS } from "./run-reads.ts";
+import { deleteWholeRun } from "./run-deletions.ts";
 
 /** Counting stops at this many live runs, and at this many finished ones. */
 const COUNTED_MAX = 100_000;
@@ -87,7 +88,8 @@ export const RUN_LISTS = {
   /** Changes one page of the runs that match, newest first. A run that refuses does not stop the others. */
   runChangeMany: operation({
     ...CHANGES_RUN,
-    alsoNeeds: () => ["runs:read"],
+    alsoNeeds: (_context, { kind }) =>
+      kind === "delete" ? ["runs:read", "jobs:delete"] : ["runs:read"],
     object: ({ kind, filter, isDryRun }) =>
       `${kind}${isDryRun === true ? " (dry run)" : ""} ${JSON.stringify(filter)}`,
     auditResult: resultOfItems,
@@ -173,7 +175,11 @@ function selectionOf(kind: RunChangeKind, filter: RunFilter): RunSelection {
 /** Cancelled runs were stopped on purpose, so a retry includes them only on request, like the running ones that have paused to ask. @throws AppError invalid_argument */
 function statesOf(kind: RunChangeKind, { states = [] }: RunFilter): readonly RunOutcome[] {
   const possible: readonly RunOutcome[] =
-    kind === "retry" ? ["failed", "cancelled", "running"] : ["running"];
+    kind === "delete"
+      ? ["succeeded", "failed", "cancelled"]
+      : kind === "retry"
+        ? ["failed", "cancelled", "running"]
+        : ["running"];
   const bad = states.find((state) => !possible.includes(state));
   refuse(
     bad && {
@@ -181,7 +187,8 @@ function statesOf(kind: RunChangeKind, { states = [] }: RunFilter): readonly Run
       message: `Cannot ${kind} runs in state ${bad}. Possible states: ${possible.join(", ")}.`,
     },
   );
-  return states.length > 0 ? states : possible.slice(0, 1);
+  if (states.length > 0) return states;
+  return kind === "delete" ? possible : possible.slice(0, 1);
 }
 
 /** Handles one page of a bulk change. */
@@ -217,9 +224,12 @@ async function changeRuns(
       const warning = one.warnings?.join(" ") || undefined;
       retried.push(one);
       items.push({ ...item, refusal: one.refusal, questionsId: one.questionsId, warning });
-    } else if (isDryRun) items.push(item);
+    } else if (isDryRun && kind !== "delete") items.push(item);
     else {
-      const changed = change(context, run.id, kind, reason);
+      const changed =
+        kind === "delete"
+          ? deleteWholeRun(context, run.id, { deletesInDoubt: false, isDryRun })
+          : change(context, run.id, kind, reason);
       items.push({ ...item, refusal: await changed.then(() => undefined, refusalText) });
     }
     if (performance.now() >= endsAtMs) break;
@@ -255,7 +265,7 @@ async function surveyedRuns(context: WorkflowContext, filter: RunFilter): Promis
 function change(
   context: WorkflowContext,
   runId: string,
-  kind: Exclude<RunChangeKind, "retry">,
+  kind: Exclude<RunChangeKind, "retry" | "delete">,
   reason: string | undefined,
 ): Promise<void> {
   switch (kind) {

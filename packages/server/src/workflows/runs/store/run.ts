@@ -17,6 +17,7 @@ import { valuesOwn } from "../../../engine/jobs/store/value-owner.ts";
 import type { StepChange } from "../domain/decision.ts";
 import type { RunState } from "../domain/run-state.ts";
 import type { RunNotices } from "../domain/unresolved.ts";
+import { workLinkAdd } from "../../../engine/jobs/store/work-link.ts";
 
 /** What a decision about a run needs. Instants are milliseconds since 1970. */
 export interface RunRow {
@@ -45,6 +46,7 @@ export interface RunRow {
   readonly limit_count: number | null;
   readonly schedule_id: string | null;
   readonly correlation_id: string | null;
+  readonly is_tagged?: boolean;
   readonly started_ms: number;
   readonly now_ms: number;
 }
@@ -68,7 +70,7 @@ const INPUT_BYTES_MAX = sql`4096`;
 
 const columns = sql`id, namespace_id, program_id, revision, generation, state, ${hasStreams}, pinned_version,
          case when octet_length(input) <= ${INPUT_BYTES_MAX} then input end as input, workflow, workflow_version, parent_id, parent_step, parent_branch, depth,
-         ${isRunPaused} as is_paused, is_waiting, is_parent_told, limit_key, limit_count, schedule_id, correlation_id, ${ms(sql`created_at`)} as started_ms, ${ms(sql`baton.clock()`)} as now_ms`;
+         ${isRunPaused} as is_paused, is_waiting, is_parent_told, limit_key, limit_count, schedule_id, correlation_id, tags is not null as is_tagged, ${ms(sql`created_at`)} as started_ms, ${ms(sql`baton.clock()`)} as now_ms`;
 
 /** Locks live runs in the order of their ids, without reading them. */
 export async function runLockUnread(tx: Db, ids: readonly string[]): Promise<void> {
@@ -140,7 +142,7 @@ export function runLockFree(tx: Db, ids: readonly string[]): Promise<readonly Ru
   );
 }
 
-export interface NewRun {
+export interface NewRun extends Pick<Partial<RunState>, "startedBy" | "uniqueKey" | "isDebounced"> {
   readonly id: string;
   readonly namespaceId: number;
   readonly programId: number;
@@ -201,7 +203,13 @@ export async function runInsert(tx: Db, runs: readonly NewRun[]): Promise<void> 
                     schedule_id, correlation_id, limit_key, limit_count, is_waiting, tags)`,
     nameFor("run_insert", runs),
   );
-  await (owned ? Promise.all([owned, inserted]) : inserted);
+  const linked = workLinkAdd(
+    tx,
+    runs
+      .filter(({ startedBy }) => startedBy !== undefined)
+      .map((run) => ({ ...run, isShared: (run.uniqueKey ?? run.isDebounced) !== undefined })),
+  );
+  await ((owned ?? linked) ? Promise.all([owned, inserted, linked]) : inserted);
 }
 
 /** Gives a locked run that has not started the input of a later call, as debouncing does. */

@@ -19,6 +19,7 @@ import type { KeyedRun } from "../transactions/start-keyed-runs.ts";
 import type { WorkflowLookup } from "../../definitions/dispatch/workflow-lookup.ts";
 import { runMapping, type Mapping } from "../../../engine/deployments/domain/templates.ts";
 import { readKey } from "../../../engine/jobs/domain/follow-up-key.ts";
+import { validStartedBy } from "../../../engine/jobs/domain/started-by.ts";
 
 export type RunProgram = Pick<RunStart, "programId" | "workflow" | "workflowVersion">;
 
@@ -50,7 +51,14 @@ export function keyedRun(
   const own = request.limit ? undefined : compiled && limitOfRun(compiled, program.workflow, input);
   const { limit = own?.limit, whenFull = own?.whenFull ?? "wait" } = request;
   const { traceParent, jobDefaults, depth } = request;
-  const inherited = { traceParent, jobDefaults, depth, given: request.given };
+  const inherited = {
+    traceParent,
+    jobDefaults,
+    depth,
+    given: request.given,
+    startedBy: validStartedBy(request),
+    isDebounced: debounce && (true as const),
+  };
   const id = request.entryId ?? newJobId(Date.now());
   // A start with a debounce or unique key may end up at an existing run. If its transaction is repeated after a lost response, it must find
   // that outcome, and not replace an input or start a run again. So it always gets an idempotency key. The newline keeps that key apart
