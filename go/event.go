@@ -41,7 +41,7 @@ func (c *Client) Emit(ctx context.Context, event Event) (*EmittedEvent, error) {
 		return nil, err
 	}
 	// The id makes a repeat after a lost response harmless.
-	request := &gen.EmitRequest{Event: event.Name, Id: cmp.Or(event.ID, values.RandomUUID()), TraceParent: event.TraceParent}
+	request := &gen.EmitRequest{Event: event.Name, Id: cmp.Or(event.ID, values.RandomUUID()), TraceParent: event.TraceParent, StartedBy: startedBy(ctx)}
 	if len(event.Tags) > 0 {
 		request.TagList = &gen.AppEventTags{Tags: event.Tags}
 	}

@@ -37,6 +37,14 @@ func withFollowUps(ctx context.Context, attempt *link.Attempt) context.Context {
 	return context.WithValue(ctx, followUpsKey{}, &followUps{attempt: attempt, numbers: map[[sha256.Size]byte]*requestNumbers{}})
 }
 
+// startedBy returns the id of the job whose handler has this context, or nil. An erasure follows this link.
+func startedBy(ctx context.Context) *string {
+	if all, ok := ctx.Value(followUpsKey{}).(*followUps); ok {
+		return &all.attempt.Job.JobId
+	}
+	return nil
+}
+
 // followUpCall gives keys to the requests of one call. Outside of a handler it changes nothing, and a request keeps a key that it has.
 type followUpCall struct {
 	followUps *followUps
@@ -62,23 +70,31 @@ func (c *followUpCall) end(err *error) {
 }
 
 func (c *followUpCall) keyedJob(r JobRequest) JobRequest {
-	if c.followUps == nil || r.check() != nil || r.spec.IdempotencyKey != "" {
+	if c.followUps == nil || r.check() != nil {
 		return r
 	}
 	lasting := proto.CloneOf(r.spec)
+	r.spec = proto.CloneOf(r.spec)
+	r.spec.StartedBy = &c.followUps.attempt.Job.JobId
+	if r.spec.IdempotencyKey != "" {
+		return r
+	}
 	// These can differ between attempts.
 	lasting.DelayMs, lasting.RunAt, lasting.DeadlineMs, lasting.Priority, lasting.TraceParent = nil, nil, nil, nil, ""
-	r.spec = proto.CloneOf(r.spec)
 	r.spec.IdempotencyKey, r.err = c.takeKey("job", lasting)
 	return r
 }
 
 // keyRun changes the request. The input is the user's JSON, because its sealed form differs between attempts.
 func (c *followUpCall) keyRun(request *gen.StartRunRequest, input []byte) (err error) {
-	if c.followUps == nil || request.IdempotencyKey != "" {
+	if c.followUps == nil {
 		return nil
 	}
 	lasting := proto.CloneOf(request)
+	request.StartedBy = &c.followUps.attempt.Job.JobId
+	if request.IdempotencyKey != "" {
+		return nil
+	}
 	lasting.Input, lasting.DelayMs, lasting.RunAt, lasting.TraceParent = string(input), nil, nil, ""
 	request.IdempotencyKey, err = c.takeKey("run", lasting)
 	return err

@@ -88,3 +88,24 @@ func TestFollowUpFromBeforeTheLoadedCheckpointIsRefused(t *testing.T) {
 
 	wantJSON(t, resultOf(s, submit(s, parent, 0, quickRetry)), "true")
 }
+
+func TestErasureFindsFollowUpJobsWithTheirOwnKeys(t *testing.T) {
+	s := newWorkerSite(t)
+	child, parent := baton.NewTask[int, int]("child"), baton.NewTask[int, string]("parent")
+	s.start(baton.WorkerOptions{}, baton.Handle(parent, func(ctx context.Context, job *baton.Job[int]) (string, error) {
+		next, err := child.Enqueue(ctx, s.client, job.Input, baton.WithIdempotencyKey("own"))
+		if err != nil {
+			return "", err
+		}
+		return next.ID, nil
+	}))
+	childID := resultOf(s, submit(s, parent, 1, baton.WithTags("customer:7")))
+
+	begun := rest(t, s.namespace, "POST", "/bulk-changes", `{"kind": "erase", "filter": {"tag": "customer:7"}}`)
+
+	var report map[string]any
+	for report["state"] != "done" && t.Context().Err() == nil {
+		report = s.get("/bulk-changes/" + begun["id"].(string))
+	}
+	wantJSON(t, report["skipped"], `[{"jobId": "`+childID+`", "kind": null, "name": null, "reason": "unfinished"}]`)
+}

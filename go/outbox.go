@@ -215,6 +215,9 @@ func (c *Client) writeEntries(ctx context.Context, tx Tx, entries ...outboxEntry
 	}
 	for index := range entries {
 		entries[index].Namespace = c.endpoint.Namespace
+		if id := startedBy(ctx); id != nil {
+			entries[index].Options["startedBy"] = *id
+		}
 	}
 	argument, err := values.Marshal(entries)
 	if err != nil {

@@ -222,7 +222,7 @@ func (h *RunHandle[Out]) Signal(ctx context.Context, signal Signal) error {
 		if err != nil {
 			return nil, err
 		}
-		request := &gen.SignalRunRequest{RunId: h.ID, Name: signal.Name, Payload: string(sealed), SignalId: signal.ID}
+		request := &gen.SignalRunRequest{RunId: h.ID, Name: signal.Name, Payload: string(sealed), SignalId: signal.ID, StartedBy: startedBy(ctx)}
 		// The receipt of a signal has the form of that of a start.
 		send := func(ctx context.Context) (*gen.StartRunResponse, error) {
 			_, err := gen.NewRunServiceClient(h.client.channel).Signal(ctx, request)

@@ -9,6 +9,7 @@ from urllib.parse import urlencode
 from typing_extensions import TypedDict
 
 from ..app_events.declaration import StartOptions, read_entry
+from ..duration import Duration
 from ..errors import BatonError, refuse, shown
 from ..gen.options import JobOptions
 from ..json_text import tagged_json, to_json
@@ -21,6 +22,7 @@ from .api import Api, Payload, body_of, new_id, segment
 from .guards import refuse_in_function
 from .http.driver import BlockingDriver
 from .http.transport import Request
+from .management import DeletedEvents, Deletions, read_conditions
 from .outbox_entry import entry_of
 from .remote import OUTBOX_PREFIX
 from .submissions import ENTRY_NAME, Submission, take_detour, workflow_name
@@ -113,7 +115,13 @@ class _Identity(TypedDict, total=False):
     id: Annotated[str, 1, 255]
 
 
-def event_of(name: str, payload: Any, id: str | None, tags: Sequence[str] | None) -> Submission:
+def event_of(
+    name: str,
+    payload: Any,
+    id: str | None,
+    tags: Sequence[str] | None,
+    retention: Duration | None = None,
+) -> Submission:
     """In the form of the outbox. It always has an id, so it is safe to repeat."""
     refuse_in_function()
     if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z0-9][\w.:/-]*", name, re.A):
@@ -126,15 +134,21 @@ def event_of(name: str, payload: Any, id: str | None, tags: Sequence[str] | None
         "idempotencyKey": id or new_id(),
         # Entries with one name and debounce key are relayed in order.
         "debounce": {"key": "order", "delayMs": 1},
-        **read_options(JobOptions, {"tags": tags or None}),
+        **read_options(JobOptions, {"tags": tags or None, "retention": retention}),
     }
     return Submission(ENTRY_NAME, Payload("payload", text, is_compared=True), options)
 
 
 async def emit(
-    api: Api, name: str, payload: Any, id: str | None, tags: Sequence[str] | None, tx: Any
+    api: Api,
+    name: str,
+    payload: Any,
+    id: str | None,
+    tags: Sequence[str] | None,
+    retention: Duration | None,
+    tx: Any,
 ) -> EmittedAppEvent:
-    event = event_of(name, payload, id, tags)
+    event = event_of(name, payload, id, tags, retention)
     event_id = event.options["idempotencyKey"]
     if tx is not ...:
         transaction = Transaction(tx, is_async=not isinstance(api.transport.driver, BlockingDriver))
@@ -143,8 +157,8 @@ async def emit(
     if ids := take_detour(api.settings, "run", [event]):
         return EmittedAppEvent(event_id, outbox_id=ids[0].removeprefix(OUTBOX_PREFIX))
     [sealed] = await api.seal(event.input)
-    tagged = {"tags": event.options["tags"]} if tags else {}
-    body = body_of({"name": name, "id": event_id, **tagged}, payload=sealed)
+    own = {key: value for key, value in event.options.items() if key in ("tags", "retentionMs")}
+    body = body_of({"name": name, "id": event_id, **own}, payload=sealed)
     emitted = view_of(EmittedAppEvent, await api.call(Request("POST", "/app-events", body)))
     # A new id can only meet an earlier try of this call.
     return emitted._replace(is_duplicate=False) if id is None else emitted
@@ -174,6 +188,21 @@ async def repair(
     query = "?untaken=true" if untaken else ""
     request = Request("POST", f"{_path(name, id)}/{verb}{query}", headers="content-length: 0\r\n")
     return view_of(AppEvent, await api.call(request))
+
+
+async def delete(api: Api, name: str, id: str) -> None:
+    await api.call(Request("DELETE", _path(name, id)))
+
+
+async def delete_many(api: Api, filter: DeletedEvents, dry_run: bool) -> Deletions:
+    fields = {**read_conditions(DeletedEvents, filter), "isDryRun": dry_run}
+    deleted = kept = 0
+    while True:
+        page = await api.call(Request("POST", "/app-events/deletions", body_of(fields)))
+        deleted, kept = deleted + page["deletedCount"], kept + page["keptCount"]
+        if not page.get("nextCursor"):
+            return Deletions(deleted, kept)
+        fields["cursor"] = page["nextCursor"]
 
 
 async def subscriptions(api: Api) -> list[AppSubscription]:

@@ -11,7 +11,15 @@ from . import app_events, jobs, management, repairs, runs, schedules
 from .api import Api
 from .app_events import AppEvent, AppSubscription, EmittedAppEvent, SubscribeOptions
 from .explanation import Explanation, Risk
-from .management import BulkChange, JobChange, JobFilter, JobKey
+from .management import (
+    BulkChange,
+    DeletedEvents,
+    DeletedRuns,
+    Deletions,
+    JobChange,
+    JobFilter,
+    JobKey,
+)
 from .remote import Handle
 from .repairs import Decision, RetryPlan
 from .views import Job, LogLine, Run, Schedule, SentMessage, StreamEvent
@@ -70,13 +78,14 @@ class AsyncClient:
         *,
         id: str | None = None,
         tags: Sequence[str] | None = None,
+        retention: Duration | None = None,
         tx: Any = ...,
     ) -> EmittedAppEvent:
         """Emits an app event, and returns when it is stored. A name takes one event of each `id`.
 
         With `tx`, it writes to the outbox in that transaction.
         """
-        return await app_events.emit(self._api, name, payload, id, tags, tx)
+        return await app_events.emit(self._api, name, payload, id, tags, retention, tx)
 
     async def risks(self) -> list[Risk]:
         """Returns the work that needs a person, the most severe first, with its repairs."""
@@ -192,6 +201,17 @@ class AsyncBulkChanges:
         """Starts to delete all finished jobs that match."""
         return await management.begin(self._api, "delete", filter, reason)
 
+    async def erase(
+        self,
+        tag: str,
+        *,
+        dry_run: bool = False,
+        cancel_unfinished: bool = False,
+        reason: str | None = None,
+    ) -> BulkChange:
+        """Starts to erase all work that has the tag, and all that it has started."""
+        return await management.erase(self._api, tag, dry_run, cancel_unfinished, reason)
+
     async def get(self, id: str) -> BulkChange:
         """Returns its progress and its jobs. Raises `bulk_change_not_found`."""
         return await management.get(self._api, id)
@@ -252,6 +272,14 @@ class AsyncRuns:
     async def state(self, to: Key | str, name: str) -> Any:
         """Returns a value that the run has published, or None."""
         return await runs.state(self._api, to, name)
+
+    async def delete(self, id: str) -> None:
+        """Deletes a finished run with its children and their jobs. Raises `change_refused`."""
+        await management.delete_run(self._api, id)
+
+    async def delete_many(self, filter: DeletedRuns, *, dry_run: bool = False) -> Deletions:
+        """Deletes the finished runs that match, except those that are still needed."""
+        return await management.delete_runs(self._api, filter, dry_run)
 
 
 class AsyncRunHandle(Handle, Generic[R]):
@@ -382,6 +410,14 @@ class AsyncAppEvents:
     async def dismiss(self, name: str, id: str) -> AppEvent:
         """Gives up the quarantined deliveries of an event."""
         return await app_events.repair(self._api, name, id, "dismiss")
+
+    async def delete(self, name: str, id: str) -> None:
+        """Deletes an event with its deliveries. Its id stays taken."""
+        await app_events.delete(self._api, name, id)
+
+    async def delete_many(self, filter: DeletedEvents, *, dry_run: bool = False) -> Deletions:
+        """Deletes the events that match, except those that are still needed."""
+        return await app_events.delete_many(self._api, filter, dry_run)
 
     async def subscriptions(self) -> Sequence[AppSubscription]:
         """Returns those of the namespace, by event."""

@@ -12,7 +12,15 @@ from .api import Api
 from .app_events import AppEvent, AppSubscription, EmittedAppEvent, SubscribeOptions
 from .explanation import Explanation, Risk
 from .http.driver import BlockingDriver, block, block_each
-from .management import BulkChange, JobChange, JobFilter, JobKey
+from .management import (
+    BulkChange,
+    DeletedEvents,
+    DeletedRuns,
+    Deletions,
+    JobChange,
+    JobFilter,
+    JobKey,
+)
 from .remote import Handle
 from .repairs import Decision, RetryPlan
 from .views import Job, LogLine, Run, Schedule, SentMessage, StreamEvent
@@ -68,13 +76,14 @@ class Client:
         *,
         id: str | None = None,
         tags: Sequence[str] | None = None,
+        retention: Duration | None = None,
         tx: Any = ...,
     ) -> EmittedAppEvent:
         """Emits an app event, and returns when it is stored. A name takes one event of each `id`.
 
         With `tx`, it writes to the outbox in that transaction.
         """
-        return block(app_events.emit(self._api, name, payload, id, tags, tx))
+        return block(app_events.emit(self._api, name, payload, id, tags, retention, tx))
 
     def risks(self) -> list[Risk]:
         """Returns the work that needs a person, the most severe first, with its repairs."""
@@ -188,6 +197,17 @@ class BulkChanges:
         """Starts to delete all finished jobs that match."""
         return block(management.begin(self._api, "delete", filter, reason))
 
+    def erase(
+        self,
+        tag: str,
+        *,
+        dry_run: bool = False,
+        cancel_unfinished: bool = False,
+        reason: str | None = None,
+    ) -> BulkChange:
+        """Starts to erase all work that has the tag, and all that it has started."""
+        return block(management.erase(self._api, tag, dry_run, cancel_unfinished, reason))
+
     def get(self, id: str) -> BulkChange:
         """Returns its progress and its jobs. Raises `bulk_change_not_found`."""
         return block(management.get(self._api, id))
@@ -246,6 +266,14 @@ class Runs:
     def state(self, to: Key | str, name: str) -> Any:
         """Returns a value that the run has published, or None."""
         return block(runs.state(self._api, to, name))
+
+    def delete(self, id: str) -> None:
+        """Deletes a finished run with its children and their jobs. Raises `change_refused`."""
+        block(management.delete_run(self._api, id))
+
+    def delete_many(self, filter: DeletedRuns, *, dry_run: bool = False) -> Deletions:
+        """Deletes the finished runs that match, except those that are still needed."""
+        return block(management.delete_runs(self._api, filter, dry_run))
 
 
 class RunHandle(Handle, Generic[R]):
@@ -376,6 +404,14 @@ class AppEvents:
     def dismiss(self, name: str, id: str) -> AppEvent:
         """Gives up the quarantined deliveries of an event."""
         return block(app_events.repair(self._api, name, id, "dismiss"))
+
+    def delete(self, name: str, id: str) -> None:
+        """Deletes an event with its deliveries. Its id stays taken."""
+        block(app_events.delete(self._api, name, id))
+
+    def delete_many(self, filter: DeletedEvents, *, dry_run: bool = False) -> Deletions:
+        """Deletes the events that match, except those that are still needed."""
+        return block(app_events.delete_many(self._api, filter, dry_run))
 
     def subscriptions(self) -> Sequence[AppSubscription]:
         """Returns those of the namespace, by event."""

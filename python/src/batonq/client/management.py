@@ -60,14 +60,18 @@ class SkippedJob(NamedTuple):
     """A job that matched a bulk change, and why it was left as it is."""
 
     job_id: str
+    """With `kind`, the id of that run or app event."""
     reason: str
+    kind: Literal["run", "event"] | None = None
+    name: str | None = None
+    """Of an app event."""
 
 
 class BulkChange(NamedTuple):
     """A change of all jobs that match a filter. The lists have the first 1,000 jobs."""
 
     id: str
-    kind: Literal["cancel", "redrive", "change", "delete"]
+    kind: Literal["cancel", "redrive", "change", "delete", "erase"]
     state: Literal["running", "done", "stopped", "failed"]
     error: str | None
     matched_count: int
@@ -75,6 +79,34 @@ class BulkChange(NamedTuple):
     skipped_count: int
     changed_ids: list[str]
     skipped: list[SkippedJob]
+    out_of_reach: list[str] = []  # noqa: RUF012
+    """Of an erasure: where copies can remain."""
+
+
+class DeletedRuns(TypedDict, total=False):
+    """All given conditions must hold. It needs at least one."""
+
+    workflow: str
+    states: Sequence[Literal["succeeded", "failed", "cancelled"]]
+    tag: str
+    correlation_id: str
+    finished_before: datetime
+
+
+class DeletedEvents(TypedDict, total=False):
+    """All given conditions must hold. It needs at least one."""
+
+    name: str
+    tag: str
+    before: datetime
+    """Emitted before this instant."""
+
+
+class Deletions(NamedTuple):
+    """Of the runs or app events that matched. The kept ones are still needed."""
+
+    deleted_count: int
+    kept_count: int
 
 
 async def find(api: Api, task: Task[..., Any] | str, key: JobKey) -> RemoteJob | None:
@@ -108,14 +140,44 @@ async def begin(
     return view_of(BulkChange, await api.call(request))
 
 
-def _read_filter(kind: str, filter: object) -> dict[str, Any]:
+async def erase(
+    api: Api, tag: str, dry_run: bool, cancel_unfinished: bool, reason: str | None
+) -> BulkChange:
+    fields = {"kind": "erase", "filter": read_conditions(JobFilter, {"tag": tag}), "reason": reason}
+    body = body_of({**fields, "isDryRun": dry_run, "cancelUnfinished": cancel_unfinished})
+    return view_of(
+        BulkChange, await api.call(Request("POST", "/bulk-changes", body, is_repeatable=False))
+    )
+
+
+async def delete_run(api: Api, id: str) -> None:
+    await api.call(Request("DELETE", f"/runs/{segment('id', id)}", is_repeatable=False))
+
+
+async def delete_runs(api: Api, filter: DeletedRuns, dry_run: bool) -> Deletions:
+    fields = {"kind": "delete", "filter": read_conditions(DeletedRuns, filter), "isDryRun": dry_run}
+    kept: list[bool] = []
+    while True:
+        page = await api.call(Request("POST", "/runs/changes", body_of(fields)))
+        kept += (bool(run.get("refusal")) for run in page["items"])
+        if not page.get("nextCursor"):
+            return Deletions(kept.count(False), kept.count(True))
+        fields["cursor"] = page["nextCursor"]
+
+
+def read_conditions(kind: Any, filter: object) -> dict[str, Any]:
     """A condition whose variable is unset would widen the filter, so it is refused."""
     if not isinstance(filter, Mapping):
         refuse(f"a filter must be a dictionary, got {shown(filter)}")
-    conditions = read_options(JobFilter, filter, "filter.")
+    conditions = read_options(kind, filter, "filter.")
     for name, value in filter.items():
         if value in (None, "", [], ()):
             refuse(f"filter.{name} must not be empty; give it a value, or omit it")
+    return conditions
+
+
+def _read_filter(kind: str, filter: object) -> dict[str, Any]:
+    conditions = read_conditions(JobFilter, filter)
     if not conditions.get("all") and conditions.keys() <= {"all"}:
         refuse(f'filter has no condition. To {kind} every job, pass {{"all": True}}.')
     return conditions

@@ -44,6 +44,10 @@ class _DefinitionOptions(TypedDict, total=False):
     on_failure: str
     pin: bool
     """A run stays on the code version that began it, until it is moved."""
+    retention: Duration
+    """Deletes a run this long after its end, if the server's retention is not over earlier."""
+    failed_retention: Duration
+    """The retention of a failed run. Default: `retention`."""
 
 
 class DurableOptions(_DefinitionOptions, FunctionJobOptions, total=False):

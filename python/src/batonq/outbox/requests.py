@@ -102,7 +102,8 @@ def _run(entry: Entry, options: Mapping[str, Any], seal: Seal) -> wire.StartRunR
 
 
 def _event(entry: Entry, options: Mapping[str, Any], seal: Seal) -> wire.EmitRequest:
-    _check_names(options, {"correlationId", "idempotencyKey", "debounce", "traceParent", "tags"})
+    known = {"correlationId", "idempotencyKey", "debounce", "traceParent", "tags"}
+    _check_names(options, {*known, "startedBy", "retentionMs"})
     tags = wire.AppEventTags()
     _fill(tags, {"tags": options.get("tags", [])})
     return wire.EmitRequest(
@@ -110,6 +111,8 @@ def _event(entry: Entry, options: Mapping[str, Any], seal: Seal) -> wire.EmitReq
         id=options.get("idempotencyKey") or entry.id,
         payload=seal(Payload("payload", entry.input.encode(), is_compared=True)),
         trace_parent=options.get("traceParent"),
+        started_by=options.get("startedBy"),
+        retention_ms=options.get("retentionMs"),
         tag_list=tags,
         written_at_ms=entry.written_at_ms,
         is_overtaken=entry.is_overtaken,
@@ -117,14 +120,19 @@ def _event(entry: Entry, options: Mapping[str, Any], seal: Seal) -> wire.EmitReq
 
 
 def _signal(entry: Entry, options: Mapping[str, Any], seal: Seal) -> Rpc:
-    _check_names(options, {"name", "id", "to", "startInput", "debounce"})
+    _check_names(options, {"name", "id", "to", "startInput", "debounce", "startedBy"})
+    started_by = options.get("startedBy")
     name, id, to = options.get("name", ""), options.get("id", entry.id), options.get("to")
     payload = entry.input.encode()
     if not name.startswith("approval:"):  # The server reads decisions.
         payload = seal(Payload("payload", payload, is_compared=True))
     if to is None:
         signal = wire.SignalRunRequest(
-            run_id=entry.name, name=name, payload=payload.decode(), signal_id=id
+            run_id=entry.name,
+            name=name,
+            payload=payload.decode(),
+            signal_id=id,
+            started_by=started_by,
         )
         return Rpc("RunService/Signal", signal)
     if isinstance(to, str):
@@ -135,7 +143,9 @@ def _signal(entry: Entry, options: Mapping[str, Any], seal: Seal) -> Rpc:
         if "start" in to:
             start = entry._replace(name=address.workflow, input=options.get("startInput", "null"))
             address.start.CopyFrom(_run(start, to["start"], seal))
-    message = wire.SendMessageRequest(to=address, name=name, payload=payload, id=id)
+    message = wire.SendMessageRequest(
+        to=address, name=name, payload=payload, id=id, started_by=started_by
+    )
     return Rpc("RunService/Send", message)
 
 

@@ -53,6 +53,10 @@ class _Whole(Attempt):
     def _follow_ups(self) -> None:
         """A retry can have other items, so a call cannot be matched with an earlier one."""
 
+    @property
+    def _started_by(self) -> str:
+        return f"batch:{self.job.job_id}"
+
     def stream(self, name: str) -> StreamWriter:
         refuse("a batch has no streams; use item.job.stream(name)")
 
