@@ -12,7 +12,7 @@ import type { RunFilter } from "./run/run-address.ts";
 export type BulkQuestion = JobsQuestion | RunsQuestion | DismissQuestion;
 
 export interface RunsQuestion {
-  readonly kind: "retry" | "cancel" | "pause" | "resume";
+  readonly kind: "retry" | "cancel" | "pause" | "resume" | "delete";
   readonly runs: RunFilter;
 }
 

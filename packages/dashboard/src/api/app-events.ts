@@ -1,8 +1,8 @@
 /** App events and their subscriptions. */
 import { queryOptions } from "@tanstack/react-query";
 
-import type { AppEvent, AppSubscription } from "../gen/api.ts";
-import { call, get, isGone, parse } from "./client.ts";
+import type { AppEvent, AppEventDeletions, AppSubscription } from "../gen/api.ts";
+import { serverNow, call, get, isGone, parse } from "./client.ts";
 import { pagesOf, SLOW_POLL_MS, type ItemPage } from "./pages.ts";
 import { list, OFTEN } from "./queries.ts";
 import { rawMembers } from "./raw-members.ts";
@@ -50,3 +50,17 @@ export const dismissAppEvent = (event: EventAddress) => call("POST", `${pathOf(e
 
 export const appSubscriptions = { ...list<AppSubscription>("app-subscriptions"), ...OFTEN };
 export const deleteAppSubscription = (id: string) => call("DELETE", `app-subscriptions/${id}`);
+
+export const deleteAppEvent = (event: EventAddress) => call("DELETE", pathOf(event));
+
+/** Deletes the events of a name that nothing needs any more. Those that are emitted meanwhile stay. */
+export async function deleteAppEvents(name: string): Promise<void> {
+  const before = new Date(serverNow()).toISOString();
+  let cursor: string | null = null;
+  do {
+    const body: string = JSON.stringify({ name, before, cursor });
+    cursor = parse<AppEventDeletions>(
+      await call("POST", "app-events/deletions", { body }),
+    ).nextCursor;
+  } while (cursor !== null);
+}

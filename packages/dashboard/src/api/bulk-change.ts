@@ -101,3 +101,16 @@ export function jobFilterOf({ filter }: Pick<BulkChange, "filter">): JobFilter {
     ...(jobIds && { jobId: jobIds }),
   };
 }
+
+/** Begins to erase all work that has a tag, or only to report what an erasure would do. */
+export async function beginErasure(
+  tag: string,
+  options: {
+    readonly isDryRun: boolean;
+    readonly cancelUnfinished: boolean;
+    readonly reason: string | undefined;
+  },
+): Promise<BulkChange> {
+  const body = JSON.stringify({ kind: "erase", filter: { tag }, ...options });
+  return parse<BulkChange>(await call("POST", "bulk-changes", { body }));
+}

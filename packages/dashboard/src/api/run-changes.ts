@@ -187,3 +187,5 @@ export async function dismissSteps(
     await call("POST", "runs/dismissals", { body: JSON.stringify({ steps, answer }) }),
   );
 }
+
+export const deleteRun = (id: string) => call("DELETE", `runs/${encodeURIComponent(id)}`);

@@ -1,8 +1,14 @@
 import { useQuery } from "@tanstack/react-query";
-import { Link, useSearch } from "@tanstack/react-router";
+import { Link, useNavigate, useSearch } from "@tanstack/react-router";
 import { RotateCw } from "lucide-react";
 
-import { appEvent, dismissAppEvent, replayAppEvent, retryAppEvent } from "../../api/app-events.ts";
+import {
+  appEvent,
+  deleteAppEvent,
+  dismissAppEvent,
+  replayAppEvent,
+  retryAppEvent,
+} from "../../api/app-events.ts";
 import { isGone } from "../../api/client.ts";
 import { useLacks } from "../../api/identity.ts";
 import { useChange } from "../../api/use-change.ts";
@@ -28,6 +34,7 @@ export function AppEventScreen() {
   const { name = "", id = "" } = useSearch({ from: "/app-events/event" });
   const { data, error } = useQuery(appEvent({ name, id }));
   const isHidden = useLacks("payloads:read");
+  const navigate = useNavigate();
   const above = <Link to="/app-events">App events</Link>;
   if (isGone(error)) {
     return (
@@ -52,7 +59,19 @@ export function AppEventScreen() {
     Blocks: blocked.length > 0 && <Link to="/limits">{visibleText(blocked.join(", "))}</Link>,
   };
   return (
-    <Page title={visibleText(event.name)} above={above} beside={<EventMark event={event} />}>
+    <Page
+      title={visibleText(event.name)}
+      above={above}
+      beside={<EventMark event={event} />}
+      actions={
+        <DeleteButton
+          name="this event"
+          needs="jobs:delete"
+          consequence="Its payload and deliveries are deleted. The jobs and runs that it has started stay."
+          onDelete={() => deleteAppEvent(event).then(() => navigate({ to: "/app-events" }))}
+        />
+      }
+    >
       {event.subscriberCount === 0 && <Untaken key={`${name} ${id}`} event={event} />}
       {event.quarantinedCount > 0 && <Quarantine key={`${name} ${id}`} event={event} />}
       <FactList facts={facts} />

@@ -2,7 +2,7 @@ import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useSearch } from "@tanstack/react-router";
 import { type SubmitEvent, useEffect, useState } from "react";
 
-import { appEvents, deliveriesOf } from "../../api/app-events.ts";
+import { appEvents, deleteAppEvents, deliveriesOf } from "../../api/app-events.ts";
 import { MANUAL } from "../../api/client.ts";
 import type { AppEvent } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
@@ -19,6 +19,7 @@ import jobs from "../jobs/jobs.module.css";
 import search from "../search/search.module.css";
 import { actionText } from "./action-text.ts";
 import { EventMark } from "./event-mark.tsx";
+import { DeleteButton } from "../../parts/form-dialog.tsx";
 
 const SELECTIONS = ["untaken", "quarantined", "pending"] as const;
 const SHOWN_EFFECTS = 3;
@@ -34,7 +35,21 @@ export function AppEvents() {
   if (events === undefined && query.error !== null && !isFiltered)
     return <Unread title="App events" error={query.error} />;
   return (
-    <Page title="App events">
+    <Page
+      title="App events"
+      actions={
+        name !== undefined &&
+        only === undefined &&
+        Boolean(events?.length) && (
+          <DeleteButton
+            name={`all events named ${name}`}
+            needs="jobs:delete"
+            consequence="Events that a delivery or unfinished work still needs stay in the list. The jobs and runs that the events have started stay too."
+            onDelete={() => deleteAppEvents(name)}
+          />
+        )
+      }
+    >
       <Filters name={name ?? ""} only={only ?? ""} />
       {events === undefined ? (
         query.error !== null && <Fault error={query.error} title="This could not be read" />

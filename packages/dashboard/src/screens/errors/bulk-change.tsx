@@ -21,6 +21,7 @@ import { BULK_DONE, BULK_TITLES } from "./bulk-words.ts";
 import styles from "./bulk-change.module.css";
 import { FilterWords } from "../jobs/filter-words.tsx";
 import { JobTable } from "../jobs/job-table.tsx";
+import { EraseButton } from "./erase-button.tsx";
 
 /** One change of many jobs: what was chosen, how far it is, and what became of the jobs. */
 export function BulkChangeScreen() {
@@ -33,10 +34,16 @@ export function BulkChangeScreen() {
   if (data === undefined) return <Unread title="Bulk change" error={error} />;
   return (
     <Page
-      title={BULK_TITLES[data.kind]}
+      title={`${BULK_TITLES[data.kind]}${data.isDryRun === true ? " (dry run)" : ""}`}
       above={<Link to="/bulk">Bulk changes</Link>}
       beside={<StateMark state={data.state} />}
-      actions={data.state === "running" && <StopButton id={id} />}
+      actions={
+        data.state === "running" ? (
+          <StopButton id={id} />
+        ) : (
+          data.isDryRun === true && <EraseButton checkedTag={data.filter.tag ?? ""} />
+        )
+      }
     >
       {data.error !== null && (
         <Note look="bad" title="The change has stopped with an error">
@@ -49,7 +56,17 @@ export function BulkChangeScreen() {
         <FilterWords filter={jobFilterOf(data)} />
       </Section>
       <Skipped change={data} />
-      <Changed change={data} />
+      {data.kind === "erase" ? (
+        <Section title="Where copies can remain">
+          <ul>
+            {data.outOfReach.map((place) => (
+              <li key={place}>{place}</li>
+            ))}
+          </ul>
+        </Section>
+      ) : (
+        <Changed change={data} />
+      )}
     </Page>
   );
 }
@@ -83,7 +100,8 @@ function Progress({ change }: { readonly change: BulkChangeWithJobs }) {
   return (
     <div role="status" className={styles.progress}>
       <p>
-        <strong>{numberText(changedCount)}</strong> {BULK_DONE[kind]}
+        <strong>{numberText(changedCount)}</strong> {change.isDryRun === true && "would be "}
+        {BULK_DONE[kind]}
         {isRunning &&
           ` of ${numberText(Math.max(matchedCount, looked))}${isPartial ? " or more" : ""}`}
         {skippedCount > 0 && (
@@ -132,6 +150,11 @@ const SKIP_WORDS: Readonly<Record<BulkChangeWithJobs["skipped"][number]["reason"
   blocks_key: "The job blocks an ordered key. Redrive or skip the job first",
   hook_unfinished:
     "The job's failure hook has not finished. Delete the job when the hook has ended",
+  unfinished: "It has not finished. Cancel it, or wait for its end",
+  unresolved: "The run has unresolved steps. Undo or dismiss them first",
+  shared: "It also serves others. Check it, then use its own page",
+  event_needed: "A delivery, or work that has not succeeded, still needs the event",
+  needs_erasure: "Only an erasure of the tag deletes it",
   set_aside: "Changing the job failed, and baton doctor shows the error",
 };
 
@@ -140,12 +163,19 @@ function Skipped({ change }: { readonly change: BulkChangeWithJobs }) {
   if (shown.length === 0) return null;
   return (
     <Section title="Skipped" beside={<More shown={shown.length} all={change.skippedCount} />}>
-      <Table heads={["Job", "Why"]}>
-        {shown.map(({ jobId, reason }) => (
-          <tr key={jobId} className={table.row}>
+      <Table heads={[shown.some(({ kind }) => kind !== null) ? "Work" : "Job", "Why"]}>
+        {shown.map(({ jobId, kind, name, reason }) => (
+          <tr key={`${name} ${jobId}`} className={table.row}>
             <td>
-              <Link to="/jobs/$id" params={{ id: jobId }} className={table.rowLink} data-row>
-                <code>{jobId}</code>
+              <Link
+                {...(kind === "event"
+                  ? { to: "/app-events/event", search: { name: name ?? "", id: jobId } }
+                  : { to: kind === "run" ? "/runs/$id" : "/jobs/$id", params: { id: jobId } })}
+                className={table.rowLink}
+                data-row
+              >
+                {kind !== null && `${kind} `}
+                <code>{visibleText(name === null ? jobId : `${name} ${jobId}`)}</code>
               </Link>
             </td>
             <td className={table.soft}>{SKIP_WORDS[reason] ?? reason}</td>

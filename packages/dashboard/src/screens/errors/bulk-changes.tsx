@@ -13,13 +13,14 @@ import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
 import { BULK_TITLES } from "./bulk-words.ts";
 import { FilterWords } from "../jobs/filter-words.tsx";
+import { EraseButton } from "./erase-button.tsx";
 
 /** The latest changes of many jobs: who changed what. */
 export function BulkChanges() {
   const { data, error } = useQuery(bulkChanges);
   if (data === undefined) return <Unread title="Bulk changes" error={error} />;
   return (
-    <Page title="Bulk changes" above={<Link to="/jobs">Jobs</Link>}>
+    <Page title="Bulk changes" above={<Link to="/jobs">Jobs</Link>} actions={<EraseButton />}>
       {data.length === 0 ? (
         <Empty title="No bulk changes yet">
           <p>
@@ -65,6 +66,7 @@ function ChangeRow({ change }: { readonly change: BulkChange }) {
       <td className={table.noWrap}>
         <Link to="/bulk/$id" params={{ id }} className={table.rowLink} data-row>
           {BULK_TITLES[kind]}
+          {change.isDryRun === true && " (dry run)"}
         </Link>
       </td>
       <td className={table.wide}>

@@ -8,6 +8,7 @@ export const BULK_TITLES: Readonly<Record<Kind, string>> = {
   redrive: "Try jobs again",
   change: "Change jobs",
   delete: "Delete jobs",
+  erase: "Erase a tag",
 };
 /** Behind a number of jobs. */
 export const BULK_DONE: Readonly<Record<Kind, string>> = {
@@ -15,4 +16,5 @@ export const BULK_DONE: Readonly<Record<Kind, string>> = {
   redrive: "back in their queues",
   change: "changed",
   delete: "deleted",
+  erase: "erased",
 };

@@ -1,7 +1,7 @@
-import { Link } from "@tanstack/react-router";
+import { Link, useNavigate } from "@tanstack/react-router";
 import { Ban, Pause, Pencil, Play, RotateCcw, RotateCw } from "lucide-react";
 import { useState } from "react";
-import type { RunChange } from "../../api/run-changes.ts";
+import { deleteRun, type RunChange } from "../../api/run-changes.ts";
 import type { RunDetails } from "../../api/runs.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { buttonClass, Guarded } from "../../parts/button.tsx";
@@ -11,12 +11,14 @@ import { useChangeRun } from "../../run/use-change-run.ts";
 import { isMismatchPause, isQuestionPause } from "../queues/mismatch-pause.ts";
 import { changeButtons } from "./change-button.tsx";
 import { RepairDialog } from "./repair-dialog.tsx";
+import { DeleteButton } from "../../parts/form-dialog.tsx";
 
 /** What can be done to a run as a whole. */
 export function RunActions({ details: { run, input } }: { readonly details: RunDetails }) {
   const [asked, setAsked] = useState<"pause" | "cancel" | "restart" | "retry" | "answer">();
   const { mutate, isPending, error } = useChangeRun(run.id);
   const button = changeButtons(isPending);
+  const navigate = useNavigate();
   const close = () => setAsked(undefined);
   const name = visibleText(run.workflow);
   const isOver = run.state !== "running";
@@ -47,6 +49,14 @@ export function RunActions({ details: { run, input } }: { readonly details: RunD
         </Guarded>
       )}
       {!isOver && button(Ban, "Cancel", () => setAsked("cancel"), "danger")}
+      {isOver && (
+        <DeleteButton
+          name="this run"
+          needs="jobs:delete"
+          consequence="Its children and all their jobs are deleted too. This cannot be undone."
+          onDelete={() => deleteRun(run.id).then(() => navigate({ to: "/runs" }))}
+        />
+      )}
       {asked === "pause" && (
         <ReasonDialog
           title={`Pause this run of ${name}?`}

@@ -57,6 +57,7 @@ function Definition({ webhook }: { readonly webhook: Webhook }) {
     Filter: code(webhook.filter),
     "Run id": code(webhook.runId),
     "Correlation id": code(webhook.correlationId),
+    Tag: code(webhook.tag),
     "Idempotency key": code(webhook.idempotencyKey),
   };
   return (

@@ -25,6 +25,7 @@ const WORDS = {
   ],
   pause: ["Pause", "Running steps continue. No other step starts."],
   resume: ["Resume", "Paused runs continue."],
+  delete: ["Delete", "Their children and jobs are deleted too. This cannot be undone."],
 } as const;
 
 /** The filter of the API, without the runs that come, or fail again, after now. */
@@ -33,7 +34,7 @@ function frozen({
   runs: { state, createdAfter, finishedAfter, hasUnresolved, ...others },
 }: RunsQuestion): object {
   const nowMs = serverNow();
-  const hasEnded = kind === "retry" && state !== "running";
+  const hasEnded = kind === "delete" || (kind === "retry" && state !== "running");
   return {
     ...others,
     hasUnresolved: hasUnresolved && hasUnresolved === "true",
@@ -139,7 +140,7 @@ function Question({ kind, preview: { items, matchedCount }, onClose, onConfirm }
       {typed.field}
       <Confirm
         action={`${verb} them`}
-        isDanger={kind === "cancel"}
+        isDanger={kind === "cancel" || kind === "delete"}
         disabled={!typed.isRight}
         onClick={() => onConfirm(reason.trim() || undefined)}
         onBack={onClose}

@@ -174,7 +174,7 @@ function BulkButtons({ filter, found }: { readonly filter: RunFilter; readonly f
   const offered = CHANGES.filter(
     ([kind, state]) => kind !== "retry" || state === "failed" || activity === "paused",
   );
-  return offered
+  const buttons = offered
     .filter(([, state]) => counts[state] > 0 && state === (filter.state ?? state))
     .map(([kind, state, words]) => (
       <Button
@@ -186,6 +186,21 @@ function BulkButtons({ filter, found }: { readonly filter: RunFilter; readonly f
         {words}
       </Button>
     ));
+  const { succeeded, failed, cancelled } = found.counts;
+  if (activity || filter.state === "running" || succeeded + failed + cancelled === 0)
+    return buttons;
+  return (
+    <>
+      {buttons}
+      <Button
+        needs="jobs:delete"
+        look="quiet"
+        onClick={() => askBulk({ kind: "delete", runs: filter })}
+      >
+        Delete all finished ones
+      </Button>
+    </>
+  );
 }
 
 function List({ filter }: { readonly filter: RunFilter }) {
