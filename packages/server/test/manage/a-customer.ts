@@ -120,7 +120,12 @@ export async function aShop({ client, pool, url, worker }: Shop, receiver: strin
   return async (tag: string, marker: string): Promise<void> => {
     const tags = [tag];
     await client.enqueue(busy, marker, { tags, uniqueKey: marker, idempotencyKey: marker });
-    await client.enqueue(echo, marker, { tags, debounce: { key: marker, delayMs: 1 } });
+    // With a short delay, the key could be pruned before the test looks for it.
+    const debounced = await client.enqueue(echo, marker, {
+      tags,
+      debounce: { key: marker, delay: "1h" },
+    });
+    await debounced.change({ delay: 0 });
     await client.emit("user.seen", marker, { tags, id: marker });
     const run = await client.runs.start(billing, marker, {
       tags,
