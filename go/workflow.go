@@ -227,7 +227,7 @@ func (h *RunHandle[Out]) Signal(ctx context.Context, signal Signal) error {
 		if err != nil {
 			return nil, err
 		}
-		request := &batonpb.SignalRunRequest{RunId: h.ID, Name: signal.Name, Payload: string(sealed), SignalId: signal.ID}
+		request := &batonpb.SignalRunRequest{RunId: h.ID, Name: signal.Name, Payload: string(sealed), SignalId: signal.ID, StartedBy: startedBy(ctx)}
 		// The receipt of a signal has the form of that of a start.
 		send := func(ctx context.Context) (*batonpb.StartRunResponse, error) {
 			_, err := batonpb.NewRunServiceClient(h.client.channel).Signal(ctx, request)

@@ -26,16 +26,20 @@ const (
 
 type BeginBulkChangeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// cancel, redrive, change or delete.
+	// cancel, redrive, change, delete or erase.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// It needs a condition, or all.
 	Filter *JobFilter `protobuf:"bytes,2,opt,name=filter,proto3" json:"filter,omitempty"`
 	// At most 1,000 characters.
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Required for the kind change, and refused for the others.
-	Change        *JobChange `protobuf:"bytes,4,opt,name=change,proto3" json:"change,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Change *JobChange `protobuf:"bytes,4,opt,name=change,proto3" json:"change,omitempty"`
+	// Only for the kind erase, whose filter has a tag and nothing else: counts and reports, and erases nothing.
+	IsDryRun *bool `protobuf:"varint,5,opt,name=is_dry_run,json=isDryRun,proto3,oneof" json:"is_dry_run,omitempty"`
+	// Only for the kind erase.
+	CancelUnfinished *bool `protobuf:"varint,6,opt,name=cancel_unfinished,json=cancelUnfinished,proto3,oneof" json:"cancel_unfinished,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *BeginBulkChangeRequest) Reset() {
@@ -94,6 +98,20 @@ func (x *BeginBulkChangeRequest) GetChange() *JobChange {
 		return x.Change
 	}
 	return nil
+}
+
+func (x *BeginBulkChangeRequest) GetIsDryRun() bool {
+	if x != nil && x.IsDryRun != nil {
+		return *x.IsDryRun
+	}
+	return false
+}
+
+func (x *BeginBulkChangeRequest) GetCancelUnfinished() bool {
+	if x != nil && x.CancelUnfinished != nil {
+		return *x.CancelUnfinished
+	}
+	return false
 }
 
 type ListBulkChangesRequest struct {
@@ -267,7 +285,7 @@ func (x *StopBulkChangeRequest) GetId() string {
 type BulkChange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// cancel, redrive, change or delete.
+	// cancel, redrive, change, delete or erase.
 	Kind   string     `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	Filter *JobFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
 	Reason *string    `protobuf:"bytes,4,opt,name=reason,proto3,oneof" json:"reason,omitempty"`
@@ -292,7 +310,12 @@ type BulkChange struct {
 	// The first of the skipped jobs. Empty in lists.
 	Skipped []*SkippedJob `protobuf:"bytes,15,rep,name=skipped,proto3" json:"skipped,omitempty"`
 	// Of the kind change.
-	Change        *JobChange `protobuf:"bytes,16,opt,name=change,proto3" json:"change,omitempty"`
+	Change *JobChange `protobuf:"bytes,16,opt,name=change,proto3" json:"change,omitempty"`
+	// These three are of the kind erase.
+	IsDryRun         *bool `protobuf:"varint,17,opt,name=is_dry_run,json=isDryRun,proto3,oneof" json:"is_dry_run,omitempty"`
+	CancelUnfinished *bool `protobuf:"varint,18,opt,name=cancel_unfinished,json=cancelUnfinished,proto3,oneof" json:"cancel_unfinished,omitempty"`
+	// Where copies can remain.
+	OutOfReach    []string `protobuf:"bytes,19,rep,name=out_of_reach,json=outOfReach,proto3" json:"out_of_reach,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -439,11 +462,36 @@ func (x *BulkChange) GetChange() *JobChange {
 	return nil
 }
 
+func (x *BulkChange) GetIsDryRun() bool {
+	if x != nil && x.IsDryRun != nil {
+		return *x.IsDryRun
+	}
+	return false
+}
+
+func (x *BulkChange) GetCancelUnfinished() bool {
+	if x != nil && x.CancelUnfinished != nil {
+		return *x.CancelUnfinished
+	}
+	return false
+}
+
+func (x *BulkChange) GetOutOfReach() []string {
+	if x != nil {
+		return x.OutOfReach
+	}
+	return nil
+}
+
 type SkippedJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	JobId string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// Listed in docs/managing-jobs.md.
-	Reason        string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	// run or event: job_id is the id of that run or app event. Absent: a job.
+	Kind *string `protobuf:"bytes,3,opt,name=kind,proto3,oneof" json:"kind,omitempty"`
+	// Of an app event.
+	Name          *string `protobuf:"bytes,4,opt,name=name,proto3,oneof" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -492,23 +540,42 @@ func (x *SkippedJob) GetReason() string {
 	return ""
 }
 
+func (x *SkippedJob) GetKind() string {
+	if x != nil && x.Kind != nil {
+		return *x.Kind
+	}
+	return ""
+}
+
+func (x *SkippedJob) GetName() string {
+	if x != nil && x.Name != nil {
+		return *x.Name
+	}
+	return ""
+}
+
 var File_baton_v1_bulk_change_proto protoreflect.FileDescriptor
 
 const file_baton_v1_bulk_change_proto_rawDesc = "" +
 	"\n" +
-	"\x1abaton/v1/bulk_change.proto\x12\bbaton.v1\x1a\x12baton/v1/job.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9e\x01\n" +
+	"\x1abaton/v1/bulk_change.proto\x12\bbaton.v1\x1a\x12baton/v1/job.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x98\x02\n" +
 	"\x16BeginBulkChangeRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12+\n" +
 	"\x06filter\x18\x02 \x01(\v2\x13.baton.v1.JobFilterR\x06filter\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12+\n" +
-	"\x06change\x18\x04 \x01(\v2\x13.baton.v1.JobChangeR\x06change\"\x18\n" +
+	"\x06change\x18\x04 \x01(\v2\x13.baton.v1.JobChangeR\x06change\x12!\n" +
+	"\n" +
+	"is_dry_run\x18\x05 \x01(\bH\x00R\bisDryRun\x88\x01\x01\x120\n" +
+	"\x11cancel_unfinished\x18\x06 \x01(\bH\x01R\x10cancelUnfinished\x88\x01\x01B\r\n" +
+	"\v_is_dry_runB\x14\n" +
+	"\x12_cancel_unfinished\"\x18\n" +
 	"\x16ListBulkChangesRequest\"I\n" +
 	"\x17ListBulkChangesResponse\x12.\n" +
 	"\achanges\x18\x01 \x03(\v2\x14.baton.v1.BulkChangeR\achanges\"&\n" +
 	"\x14GetBulkChangeRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"'\n" +
 	"\x15StopBulkChangeRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\xd4\x04\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\xf0\x05\n" +
 	"\n" +
 	"BulkChange\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
@@ -531,13 +598,24 @@ const file_baton_v1_bulk_change_proto_rawDesc = "" +
 	"\vchanged_ids\x18\x0e \x03(\tR\n" +
 	"changedIds\x12.\n" +
 	"\askipped\x18\x0f \x03(\v2\x14.baton.v1.SkippedJobR\askipped\x12+\n" +
-	"\x06change\x18\x10 \x01(\v2\x13.baton.v1.JobChangeR\x06changeB\t\n" +
+	"\x06change\x18\x10 \x01(\v2\x13.baton.v1.JobChangeR\x06change\x12!\n" +
+	"\n" +
+	"is_dry_run\x18\x11 \x01(\bH\x02R\bisDryRun\x88\x01\x01\x120\n" +
+	"\x11cancel_unfinished\x18\x12 \x01(\bH\x03R\x10cancelUnfinished\x88\x01\x01\x12 \n" +
+	"\fout_of_reach\x18\x13 \x03(\tR\n" +
+	"outOfReachB\t\n" +
 	"\a_reasonB\b\n" +
-	"\x06_error\";\n" +
+	"\x06_errorB\r\n" +
+	"\v_is_dry_runB\x14\n" +
+	"\x12_cancel_unfinished\"\x7f\n" +
 	"\n" +
 	"SkippedJob\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason2\x9d\x02\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x17\n" +
+	"\x04kind\x18\x03 \x01(\tH\x00R\x04kind\x88\x01\x01\x12\x17\n" +
+	"\x04name\x18\x04 \x01(\tH\x01R\x04name\x88\x01\x01B\a\n" +
+	"\x05_kindB\a\n" +
+	"\x05_name2\x9d\x02\n" +
 	"\x11BulkChangeService\x12?\n" +
 	"\x05Begin\x12 .baton.v1.BeginBulkChangeRequest\x1a\x14.baton.v1.BulkChange\x12K\n" +
 	"\x04List\x12 .baton.v1.ListBulkChangesRequest\x1a!.baton.v1.ListBulkChangesResponse\x12;\n" +
@@ -599,7 +677,9 @@ func file_baton_v1_bulk_change_proto_init() {
 		return
 	}
 	file_baton_v1_job_proto_init()
+	file_baton_v1_bulk_change_proto_msgTypes[0].OneofWrappers = []any{}
 	file_baton_v1_bulk_change_proto_msgTypes[5].OneofWrappers = []any{}
+	file_baton_v1_bulk_change_proto_msgTypes[6].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -62,7 +62,9 @@ type Webhook struct {
 	// Waits this long for the run's reply to the signal, which is then the body of the response.
 	ReplyTimeoutMs *int32 `protobuf:"varint,18,opt,name=reply_timeout_ms,json=replyTimeoutMs,proto3,oneof" json:"reply_timeout_ms,omitempty"`
 	// Emits the app event of this name, with the input as its payload.
-	Emit          *string `protobuf:"bytes,19,opt,name=emit,proto3,oneof" json:"emit,omitempty"`
+	Emit *string `protobuf:"bytes,19,opt,name=emit,proto3,oneof" json:"emit,omitempty"`
+	// Template of a tag for the job, the app event, or the run that a delivery starts.
+	Tag           *string `protobuf:"bytes,20,opt,name=tag,proto3,oneof" json:"tag,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -226,6 +228,13 @@ func (x *Webhook) GetReplyTimeoutMs() int32 {
 func (x *Webhook) GetEmit() string {
 	if x != nil && x.Emit != nil {
 		return *x.Emit
+	}
+	return ""
+}
+
+func (x *Webhook) GetTag() string {
+	if x != nil && x.Tag != nil {
+		return *x.Tag
 	}
 	return ""
 }
@@ -665,7 +674,7 @@ var File_baton_v1_webhook_proto protoreflect.FileDescriptor
 
 const file_baton_v1_webhook_proto_rawDesc = "" +
 	"\n" +
-	"\x16baton/v1/webhook.proto\x12\bbaton.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9d\x05\n" +
+	"\x16baton/v1/webhook.proto\x12\bbaton.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xbc\x05\n" +
 	"\aWebhook\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06scheme\x18\x02 \x01(\tR\x06scheme\x12\x18\n" +
@@ -690,11 +699,13 @@ const file_baton_v1_webhook_proto_rawDesc = "" +
 	"\vstart_input\x18\x11 \x01(\fH\x01R\n" +
 	"startInput\x88\x01\x01\x12-\n" +
 	"\x10reply_timeout_ms\x18\x12 \x01(\x05H\x02R\x0ereplyTimeoutMs\x88\x01\x01\x12\x17\n" +
-	"\x04emit\x18\x13 \x01(\tH\x03R\x04emit\x88\x01\x01B\r\n" +
+	"\x04emit\x18\x13 \x01(\tH\x03R\x04emit\x88\x01\x01\x12\x15\n" +
+	"\x03tag\x18\x14 \x01(\tH\x04R\x03tag\x88\x01\x01B\r\n" +
 	"\v_unique_keyB\x0e\n" +
 	"\f_start_inputB\x13\n" +
 	"\x11_reply_timeout_msB\a\n" +
-	"\x05_emit\"\x15\n" +
+	"\x05_emitB\x06\n" +
+	"\x04_tag\"\x15\n" +
 	"\x13ListWebhooksRequest\"E\n" +
 	"\x14ListWebhooksResponse\x12-\n" +
 	"\bwebhooks\x18\x01 \x03(\v2\x11.baton.v1.WebhookR\bwebhooks\"'\n" +

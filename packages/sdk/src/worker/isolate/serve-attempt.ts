@@ -56,7 +56,7 @@ async function run(attempt: Attempt, told: RunMessage): Promise<void> {
         fatal = tasks.get(job.task)?.fatal;
         attempt.largeIntegers = tasks.get(job.task)?.largeIntegers;
         return holdingSecrets(attempt, () =>
-          withOutageWaits(attempt, () => execute(tasks, job, context)),
+          withOutageWaits(attempt, () => execute(tasks, job, context), job.jobId),
         );
       })
       .then(resolve, reject);
