@@ -108,6 +108,6 @@ func (c *followUpCall) takeKey(kind string, lasting proto.Message) (string, erro
 	}
 	c.taken[numbers] = append(c.taken[numbers], number)
 	suffix, _ := all.attempt.KeySuffix.Load().(string)
-	// The server knows the prefix, and does not compare the options of such requests.
-	return fmt.Sprintf("baton:follow-up:%x:%d%s", hash, number, suffix), nil
+	// The server knows the prefix, and does not compare the options of such requests. It keeps the key while this job can run again.
+	return fmt.Sprintf("baton:follow-up:%x:%d%s/%s", hash, number, suffix, all.attempt.Job.JobId), nil
 }

@@ -190,12 +190,12 @@ func WithAtMostOnce() TaskOrJobOption {
 	return option(func(o *jobOptions) { o.spec.Idempotent = proto.Bool(false) })
 }
 
-// WithRetention deletes a job this long after its end, at least a minute, unless the server's retention ends earlier.
+// WithRetention deletes a job this long after it has succeeded or was cancelled, at least a minute, unless the server's retention ends earlier.
 func WithRetention(retention time.Duration) TaskOrJobOption {
 	return option(func(o *jobOptions) { o.spec.RetentionMs = proto.Int64(milliseconds(retention)) })
 }
 
-// WithDeadRetention replaces [WithRetention] for a job that ends as dead.
+// WithDeadRetention deletes a dead job this long after its end. Without it, the job stays until it is redriven or dismissed.
 func WithDeadRetention(retention time.Duration) TaskOrJobOption {
 	return option(func(o *jobOptions) { o.spec.DeadRetentionMs = proto.Int64(milliseconds(retention)) })
 }

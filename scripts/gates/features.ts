@@ -13,11 +13,12 @@ export const FEATURES = {
     ["risks", "the list of work that needs a person, and the incidents that feed it"],
     [
       "background",
-      "what background loops share: batches of due items, quarantine, retention and vacuum",
+      "what background loops share: batches of due items, quarantine, pruning and vacuum",
     ],
     ["secrets", "encrypted secrets and the rotation of their keys"],
     ["lease", "the statements that give a job to a worker, and poison jobs"],
     ["ordering", "the tickets that keep the jobs of an ordered key in sequence"],
+    ["retention", "how long jobs and runs live, and what outlasts its daily partition"],
     ["limits", "concurrency limits, rate limits and fair shares"],
     ["queues", "queues, tasks and lanes, and each server's cache of them"],
     ["workers", "the connected workers, their slots and their running attempts"],

@@ -271,7 +271,8 @@ export interface Client {
   /**
    * Removes past trouble from that list, such as a failed run that you will not retry. It changes no job or run.
    *
-   * @param options `name` is the last operand of the subject's `dismissal`; without it, all subjects of the kind are dismissed
+   * @param options `name` is the last operand of the subject's `dismissal`, or the task or workflow of dead jobs or failed runs;
+   *   without it, all subjects of the kind are dismissed
    * @throws BatonError invalid_argument for a kind that ends with its cause
    */
   dismissRisk(

@@ -122,7 +122,7 @@ export const JOB_OPTIONS = {
     ...KEY,
     about:
       "The same key with the same job returns the first one; with another job it is refused as " +
-      "idempotency_conflict. Kept for 24 hours by default.",
+      "idempotency_conflict. It lasts until 24 hours after the job has ended, by default.",
   },
   uniqueKey: { ...KEY, about: "At most one unfinished job holds this key." },
   onConflict: {
@@ -173,11 +173,11 @@ export const JOB_OPTIONS = {
   retentionMs: {
     ...RETENTION,
     about:
-      "Deletes the job this long after its end, if the server's retention is not over earlier.",
+      "Deletes the job this long after it has succeeded or was cancelled, if the server's retention is not over earlier.",
   },
   deadRetentionMs: {
     ...RETENTION,
-    about: "The retention of a dead job, if it differs from that of other finished jobs.",
+    about: "Deletes a dead job this long after its end, even if it was not dismissed.",
   },
   fillSecrets: {
     kind: "boolean",

@@ -48,7 +48,7 @@ export function enqueueNext(client: () => BatonClient): ReportSink["enqueue"] {
 
 /**
  * The same key for the same call in each attempt of a job. Equal calls within one attempt are numbered, so each creates a job. The server
- * knows the prefix, and does not compare the options of jobs with such a key.
+ * knows the prefix, and does not compare the options of jobs with such a key. It keeps the key while the job whose id ends it can run again.
  */
 function takeKey(attempt: Attempt, spec: JobSpec): { key: string; giveBack: () => void } {
   const lasting = {
@@ -66,7 +66,7 @@ function takeKey(attempt: Attempt, spec: JobSpec): { key: string; giveBack: () =
   callNumbers.set(attempt, byHash.set(hash, numbers));
   const number = numbers.free.shift() ?? (numbers.highest += 1);
   return {
-    key: `baton:follow-up:${hash}:${number}${attempt.keySuffix ?? ""}`,
+    key: `baton:follow-up:${hash}:${number}${attempt.keySuffix ?? ""}/${attempt.job.jobId}`,
     giveBack: () => {
       numbers.free.push(number);
       numbers.free.sort((a, b) => a - b);

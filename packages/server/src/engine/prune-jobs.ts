@@ -2,7 +2,7 @@
  * The retention of the engine's tables: one named step for each, which background/dispatch/pruner.ts runs. Large tables lose whole daily
  * partitions. The others are deleted from in bounded batches (`untilDone`).
  */
-import { blockerRenew } from "./ordering/store/dead-ticket.ts";
+import { expireWork } from "./retention/dispatch/expire-work.ts";
 import { incidentPrune } from "./risks/store/risk.ts";
 import { quarantinePrune } from "./background/store/quarantine.ts";
 import { PARTITION_DAYS_AHEAD, SWEEP_BATCH_MAX } from "../base/limits.ts";
@@ -25,7 +25,6 @@ import { undeliveredPrune } from "./background/store/undelivered.ts";
 import { workerPrune } from "./workers/store/worker.ts";
 import { forgetUnusedKeys } from "./limits/transactions/wake-keys.ts";
 import {
-  dropPartitions,
   historyDays,
   untilDone,
   type Prune,
@@ -38,26 +37,21 @@ import { dismissalPrune } from "./risks/store/dismissal.ts";
 /** The engine's retention steps. The first also creates the partitions of the coming days, for all modules. */
 export const pruneJobs: Prune = (db, retention) => {
   const days = historyDays(retention);
+  const isLimited = retention.isDeadDaysSet === true;
   return {
     "new partitions": () => partitionEnsure(db, PARTITION_DAYS_AHEAD),
-    ...dropPartitions(db, retention.finishedDays, "job_ended"),
+    // This comes first, because it reads when jobs and runs have ended.
+    idempotency: () => untilDone((limit) => idempotencyPrune(db, limit)),
+    ...expireWork(db, retention),
     // Events outlive the retention while a plugin's listener has not read them. Otherwise a listener that is behind would miss some.
     event: async () =>
       partitionDrop(db, "event", Math.max(retention.finishedDays, await readerUnsentDays(db))),
-    // A dead job that blocks an ordered key must outlive the retention, so that an operator can still redrive it. `blockerRenew` saves such
-    // jobs from the drop. Both are one step, so that the drop does not happen if the renewal fails.
-    job_dead: async () => {
-      await untilDone((limit) => blockerRenew(db, retention.deadDays, limit));
-      await partitionDrop(db, "job_dead", retention.deadDays);
-    },
-    ...dropPartitions(db, days, "attempt", "log_line"),
     job_checkpoint: async () => {
       let afterId: string | undefined;
       do afterId = await checkpointPrune(db, afterId, SWEEP_BATCH_MAX);
       while (afterId !== undefined);
     },
     batch_history: () => untilDone((limit) => batchHistoryPrune(db, days, limit)),
-    idempotency: () => untilDone((limit) => idempotencyPrune(db, limit)),
     debounce: () => untilDone((limit) => debouncePrune(db, limit)),
     receipt: () => untilDone((limit) => receiptPrune(db, limit)),
     worker: () => untilDone((limit) => workerPrune(db, days, limit)),
@@ -77,7 +71,7 @@ export const pruneJobs: Prune = (db, retention) => {
       await untilDone((limit) => deletedPrune(db, limit));
     },
     set_aside: () => quarantinePrune(db, days),
-    undelivered: () => undeliveredPrune(db, days),
-    incident: () => incidentPrune(db, days).then(() => dismissalPrune(db, days)),
+    undelivered: () => undeliveredPrune(db, days, isLimited),
+    incident: () => incidentPrune(db, days, isLimited).then(() => dismissalPrune(db, days)),
   };
 };

@@ -3,11 +3,15 @@ import { atStart } from "../engine/core.ts";
 import { untilDone } from "../engine/background/dispatch/pruner.ts";
 import { incidentSource } from "../engine/risks/dispatch/incident-source.ts";
 import type { Engine } from "../engine/module.ts";
-import { provide, type Module } from "../engine/server-module.ts";
+import { provide, unlessIdle, type Module } from "../engine/server-module.ts";
 import { linkKey } from "../workflows/approvals/store/link-key.ts";
+import { resendLateSignals } from "./dispatch/late-signals.ts";
 import { Receiver, type ReceiverParts } from "./dispatch/receiver.ts";
 import { WEBHOOKS } from "./operations/webhooks.ts";
 import { deliveryPrune } from "./store/delivery.ts";
+
+/** How often a server looks for late signals that an operator wants resent. */
+const RESEND_POLL_MS = 2_000;
 
 export interface WebhookOptions extends Pick<ReceiverParts, "enterAs"> {
   /** Address at which senders reach this server, ending with a slash. @default that of its HTTP port */
@@ -26,6 +30,9 @@ export async function webhookModule(
       receiver: new Receiver({ db, secretKeys, payloadBytesMax, enterAs, idKey }),
       baseUrl: () => publicUrl ?? `${lease.httpAddress ?? ""}/`,
     }),
+    loops: {
+      webhook_signals: unlessIdle(RESEND_POLL_MS, () => resendLateSignals({ db, payloadBytesMax, enterAs })),
+    },
     risks: [
       incidentSource({
         webhook_failed: (subject) => {

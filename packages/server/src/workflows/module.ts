@@ -2,8 +2,7 @@
  * Connects the features of workflows to the server. It creates their caches and batchers, and hands over their operations, background
  * loops, risks and retention. It also registers runs as the owners of jobs: see run-owner.ts.
  */
-import { partitionDrop } from "../engine/jobs/store/event.ts";
-import { RATE_MS_MAX, SWEEP_BATCH_MAX } from "../base/limits.ts";
+import { RATE_MS_MAX, } from "../base/limits.ts";
 import { atStart } from "../engine/core.ts";
 import { Hint } from "../engine/background/dispatch/hint-listeners.ts";
 import { historyDays, untilDone, type Prune } from "../engine/background/dispatch/pruner.ts";
@@ -22,9 +21,6 @@ import { RUN_MOVES } from "./functions/operations/run-moves.ts";
 import {
   orphanPrune,
   recordPrune,
-  runChildrenRenew,
-  runHistoryRenew,
-  runUnresolvedRenew,
 } from "./runs/store/run-retention.ts";
 import { unresolvedPrune } from "./runs/store/run-unresolved.ts";
 import { LargeHistories } from "./runs/dispatch/large-histories.ts";
@@ -187,30 +183,10 @@ const ROLLOUT_POLL_MS = 5_000;
 /** How often the leader looks for runs that wait for each other's ordered keys. */
 const DEADLOCK_POLL_MS = 5_000;
 
-/** Runs whose history one statement renews. Small, because each run can have thousands of changes. */
-const RENEWED_RUNS_MAX = 100;
-
-/**
- * The retention of runs. Finished runs and their step history are dropped by partition. Rows that are still needed are first renewed, which
- * moves them to a newer partition. The other tables are deleted in batches.
- *
- * Failed runs can be retried as long as dead jobs can be redriven.
- */
+/** Deletes what expired runs have left in other tables. engine/retention deletes the runs themselves, and their step history. */
 export const pruneRuns: Prune = (db, retention) => {
   const days = historyDays(retention);
   return {
-    // Renewing and dropping are one step, so that nothing is dropped if a renewal fails. Otherwise a parent could lose the children that a
-    // retry must continue.
-    runs: async () => {
-      await untilDone((limit) => runUnresolvedRenew(db, days, limit));
-      // Each round renews the children of the runs that the previous round has renewed.
-      while ((await runChildrenRenew(db, days, SWEEP_BATCH_MAX)) > 0);
-      let afterId: string | undefined;
-      do afterId = await runHistoryRenew(db, days, { afterId, limit: RENEWED_RUNS_MAX });
-      while (afterId !== undefined);
-      for (const table of ["run_finished", "run_step"] as const)
-        await partitionDrop(db, table, days);
-    },
     run_unresolved: () => unresolvedPrune(db),
     run_value: () => untilDone((limit) => orphanPrune(db, "run_value", limit)),
     run_command: () => untilDone((limit) => orphanPrune(db, "run_command", limit)),

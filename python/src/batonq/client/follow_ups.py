@@ -22,7 +22,8 @@ class FollowUps:
     key_suffix = ""
     """From the server, once the handler has loaded the checkpoint of an earlier attempt."""
 
-    def __init__(self, parent_key: str) -> None:
+    def __init__(self, parent_key: str, parent_id: str) -> None:
+        self._parent_id = parent_id
         self._parent_key = parent_key
         self._highest = Counter[str]()
         self._free = defaultdict[str, list[int]](list)
@@ -41,7 +42,8 @@ class FollowUps:
             else:
                 number = self._highest[digest] = self._highest[digest] + 1
         on_failure.callback(self._give_back, digest, number)
-        key = f"baton:follow-up:{digest}:{number}{self.key_suffix}"
+        # The server keeps the key while the job with this id can run again.
+        key = f"baton:follow-up:{digest}:{number}{self.key_suffix}/{self._parent_id}"
         return one._replace(options={**one.options, "idempotencyKey": key})
 
     def _give_back(self, digest: str, number: int) -> None:

@@ -248,7 +248,7 @@ class Attempt(JobState):
 
     @cached_property
     def _follow_ups(self) -> FollowUps | None:
-        return FollowUps(self.idempotency_key)
+        return FollowUps(self.idempotency_key, self.id)
 
     def enter(self) -> None:
         """Makes it the job of the current context."""

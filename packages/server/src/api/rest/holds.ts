@@ -49,7 +49,7 @@ export function holdRoutes(app: HttpApp): void {
       name: optional(
         Type.String({
           description:
-            "The last operand of the subject's dismissal. Absent: all subjects of the kind.",
+            "The last operand of the subject's dismissal, or the task or workflow of dead jobs or failed runs. Absent: all subjects of the kind.",
         }),
       ),
       before: optional(

@@ -29,12 +29,12 @@ function listCommand(): Command {
 function dismissCommand(): Command {
   return clientCommand(
     "dismiss",
-    "Removes past trouble that you have dealt with from the list. It changes no job or run.",
+    "Removes past trouble that you have dealt with from the list. Its jobs and runs stay until their retention is over.",
   )
     .argument("<kind>", "the kind of risk, such as runs_failed")
     .argument(
       "[name]",
-      "the subject, as the list prints it in this command; without it, all subjects of the kind",
+      "the subject, as the list prints it in this command, or the task or workflow of dead jobs or failed runs; without it, all subjects of the kind",
     )
     .option(
       "--before <time>",

@@ -8,6 +8,7 @@ import { auditWriter } from "../../access/dispatch/audit-writer.ts";
 import { auditInsert } from "../../access/store/audit.ts";
 import type { Config } from "../../config/config.ts";
 import { settingDocs } from "../../config/settings.ts";
+import type { Retention } from "../../engine/background/dispatch/pruner.ts";
 import { readShared, type SharedConfig, type Stated } from "../../config/shared-settings.ts";
 import type { Database, Db } from "../../db/db.ts";
 import { RISKS } from "../../engine/risks/domain/risks.ts";
@@ -108,10 +109,12 @@ export class SharedSettings {
   }
 
   /** For a pass that deletes. It is read anew, because another server may just have raised it. */
-  async retention(): Promise<SharedConfig["retention"]> {
+  async retention(): Promise<Retention> {
     const { db, serverName } = this.#options;
     await settingSettle(db, serverName);
-    return readShared(settingsInForce(this.#stated, await settingList(db))).retention;
+    const texts = settingsInForce(this.#stated, await settingList(db));
+    const isDeadDaysSet = Boolean(texts["BATON_RETENTION_DEAD_DAYS"]);
+    return { ...readShared(texts).retention, isDeadDaysSet };
   }
 
   #apply(texts: Stated): void {

@@ -17,6 +17,8 @@ import type { StartedRun } from "../../workflows/runs/domain/run-view.ts";
 import { runFull } from "../../workflows/runs/store/run-read.ts";
 import { inputOf, runKeysOf, type Delivery, type RunKeys } from "../domain/delivery.ts";
 import { callerNameOf, type WebhookDefinition } from "../domain/webhook.ts";
+import { deliveryCommitted } from "../store/delivery.ts";
+import { keepLateSignal } from "./late-signals.ts";
 import { runsCorrelated } from "../store/webhook.ts";
 import type { Asked, AskOptions, Message, Sent } from "../../workflows/runs/domain/message.ts";
 
@@ -175,7 +177,13 @@ export async function callTarget(
       error.code === "run_finished" &&
       error.details["state"] !== "failed";
     if (!isOver || replyTimeoutMs !== undefined) throw error;
-    return { outcome: "discarded", runId: String(error.details["runId"]), reason: error.message };
+    const runId = String(error.details["runId"]);
+    const address = typeof to === "string" ? undefined : { workflow: to.workflow, key: to.key };
+    const late = { webhook: webhook.name, runId, address, name: signal, payload: input, requestId };
+    // A concurrent repeat may have delivered the signal, and so have ended the run.
+    if ((await withRetry(db, () => deliveryCommitted(db, namespaceId, requestId))) === undefined)
+      await keepLateSignal(parts, namespaceId, late, error);
+    return { outcome: "discarded", runId, reason: error.message };
   }
 }
 
@@ -219,6 +227,6 @@ async function findRun(
     "run_not_found",
     idempotencyKey === undefined
       ? `No ${run} has the id ${show(id)}.`
-      : `No ${run} has the idempotency key ${show(idempotencyKey)}. Keys expire after BATON_IDEMPOTENCY_MS.`,
+      : `No ${run} has the idempotency key ${show(idempotencyKey)}. A key expires BATON_IDEMPOTENCY_MS after its run has ended.`,
   );
 }

@@ -1,4 +1,4 @@
-/** Keeps history bounded: partitions are made ahead and dropped when their retention is over, never emptied row by row. */
+/** What the passes that keep history bounded share. engine/retention has the rule of how long jobs and runs live. */
 import type { Steps } from "./run-apart.ts";
 import { SWEEP_BATCH_MAX } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
@@ -9,6 +9,8 @@ export interface Retention {
   readonly finishedDays: number;
   /** Dead jobs, attempts and logs, in days. */
   readonly deadDays: number;
+  /** The user has set `deadDays`, so it also ends what still waits in the list of risks. @default false */
+  readonly isDeadDaysSet?: boolean;
   /** The audit log, in days. @default AUDIT_DAYS_DEFAULT */
   readonly auditDays?: number | undefined;
 }

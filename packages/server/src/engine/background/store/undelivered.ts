@@ -1,5 +1,5 @@
 /**
- * Statements about undelivered items: the notifications, events and broker messages that a loop gave up. The loop moves on, and the row
+ * Statements about undelivered items: the notifications, events, broker messages and webhook signals that a loop gave up. The loop moves on, and the row
  * keeps what an operator's resend needs.
  *
  * `resend_at` is the item's state. Null: no resend is requested. In the past: any server may resend it. In the future: a server has leased
@@ -189,10 +189,14 @@ export async function undeliveredFail(db: Db, id: string, error: unknown): Promi
      where id = ${id}`);
 }
 
-export async function undeliveredPrune(db: Db, daysKept: number): Promise<void> {
+const isOpen = isUndismissed(sql`undelivered`, sql`'undelivered'`, sql`undelivered.id::text`);
+
+/** Deletes the old items that were dismissed. @param isLimited the user has set the retention, so it ends the other old items too */
+export async function undeliveredPrune(db: Db, daysKept: number, isLimited: boolean): Promise<void> {
   await db.query(sql`
     delete from baton.undelivered
-     where coalesce(resend_at, at) < baton.clock() - ${daysKept}::integer * interval '1 day'`);
+     where coalesce(resend_at, at) < baton.clock() - ${daysKept}::integer * interval '1 day'
+       and (${isLimited}::boolean or not ${isOpen})`);
 }
 
 function shown(text: string): string {
@@ -209,7 +213,7 @@ export function undeliveredRecent(
   return db.query(sql`
     select ${namespaceName}, id, item as name, loop, reason as detail, at as since, resend_at is not null as "isResending"
       from baton.undelivered
-     where (resend_at is not null or ${isUndismissed(sql`undelivered`, sql`'undelivered'`, sql`undelivered.id::text`)}) and ${isAsked(query)}
+     where (resend_at is not null or ${isOpen}) and ${isAsked(query)}
      order by at desc
      limit ${FOUND_MAX}`);
 }

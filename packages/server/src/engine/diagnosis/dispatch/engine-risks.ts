@@ -23,6 +23,7 @@ import type { Workers } from "../../workers/dispatch/workers.ts";
 import { incidentSource } from "../../risks/dispatch/incident-source.ts";
 import { BLOCKED_KEYS, DEAD_JOBS, waitingJobs } from "./job-risks.ts";
 import type { RiskSource } from "../../risks/dispatch/risk-reader.ts";
+import { PILES } from "../../retention/dispatch/expire-work.ts";
 import { progressRisks } from "./progress-risks.ts";
 
 export function engineRisks(
@@ -42,6 +43,7 @@ export function engineRisks(
       NAMESAKES,
       OPEN_SECRETS,
       UNDELIVERED,
+      PILES,
       QUARANTINED,
       LOST_VALUES,
       loops(loopReports),

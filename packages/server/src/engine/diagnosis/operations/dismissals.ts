@@ -1,4 +1,5 @@
 /** The operation that removes past trouble from the list of risks. */
+import { isUuid } from "../../../base/job-id.ts";
 import { checkText, show } from "../../../base/names.ts";
 import { IN_NAMESPACE, itself, operation } from "../../../base/operation.ts";
 import { refuse } from "../../../base/pages.ts";
@@ -7,11 +8,11 @@ import type { EngineContext } from "../../context.ts";
 import { isFingerprint } from "../../jobs/domain/error-fingerprint.ts";
 import { maySeeInstallation } from "../../risks/domain/risk-list.ts";
 import { KEPT_KINDS, RISKS, type RiskKind } from "../../risks/domain/risks.ts";
-import { dismissalPut } from "../../risks/store/dismissal.ts";
+import { dismissalPut, dismissalPutRuns } from "../../risks/store/dismissal.ts";
 import { SUBJECT_CHARACTERS_MAX } from "../../risks/store/risk.ts";
 import { knownErrorPut } from "../store/error-group.ts";
 
-/** Dead jobs are dismissed by marking their error group as known, so that both ways hide the same jobs. */
+/** An error group is dismissed by marking it as known, so that both ways hide the same jobs. */
 const ERROR_GROUP_KINDS: ReadonlySet<RiskKind> = new Set(["jobs_dead", "jobs_in_doubt"]);
 
 export const DISMISSALS = {
@@ -43,23 +44,15 @@ export const DISMISSALS = {
           field: "name",
           message: "name must not be empty. Leave it out to dismiss all subjects.",
         });
-      if (!ERROR_GROUP_KINDS.has(kind)) {
-        const namespaceIds = maySeeInstallation(caller) ? [0, namespaceId] : [namespaceId];
-        return withRetry(db, () => dismissalPut(db, namespaceIds, { kind, name, before }));
+      const dismissal = { kind, name, before };
+      if (ERROR_GROUP_KINDS.has(kind) && name !== undefined && isFingerprint(name)) {
+        const known = { fingerprint: name, by: caller.name, note: undefined, before };
+        return withRetry(db, () => knownErrorPut(db, namespaceId, known));
       }
-      if (name === undefined || !isFingerprint(name))
-        return refuse({
-          field: "name",
-          message: `${kind} is dismissed for one error group at a time: give its fingerprint as the name.`,
-        });
-      return withRetry(db, () =>
-        knownErrorPut(db, namespaceId, {
-          fingerprint: name,
-          by: caller.name,
-          note: undefined,
-          before,
-        }),
-      );
+      if (kind === "runs_failed" && name !== undefined && !isUuid(name))
+        return withRetry(db, () => dismissalPutRuns(db, namespaceId, dismissal));
+      const namespaceIds = maySeeInstallation(caller) ? [0, namespaceId] : [namespaceId];
+      return withRetry(db, () => dismissalPut(db, namespaceIds, dismissal));
     },
   }),
 };

@@ -7,8 +7,10 @@ import { FUNCTION_TASK_PREFIX, type JobError } from "../../jobs/domain/job.ts";
 import { GROUPS_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
 import type { JobFilter } from "../../jobs/domain/job-filter.ts";
 import type { ErrorGroups, ErrorGroupView } from "../../jobs/domain/job-statistics.ts";
+import { dismissedAt } from "../../risks/store/dismissal.ts";
 import { isAsked, isAskedTask, namespaceName } from "../../risks/store/risk.ts";
 import {
+  dismissalNameOf,
   errorMember,
   errorMessageStart,
   fingerprintOf,
@@ -48,6 +50,12 @@ export async function errorGroups(
   const doubt = options.isInDoubt
     ? isOwnDoubt
     : sql`case when job.error::text like '%isInDoubt%' then ${isOwnDoubt} end is not true`;
+  // In the list of risks, the dismissal of a whole task counts like a mark on each of its groups.
+  const kind = sql`${options.isInDoubt ? "jobs_in_doubt" : "jobs_dead"}::text`;
+  const dismissed =
+    options.isInDoubt === undefined
+      ? sql`null::timestamptz`
+      : dismissedAt(sql`${namespaceId}`, kind, dismissalNameOf(sql`task`));
   const rows = await db.query<GroupRow>(sql`
     with latest as materialized (
       select job.id, job.lane_id, job.finished_at, job.run_id,
@@ -60,7 +68,8 @@ export async function errorGroups(
     ),
     -- Most messages repeat, and a fingerprint costs more than finding that out.
     printed as materialized (
-      select lane_id, task, code, message, ${fingerprintOf(sql`task`, sql`code`, sql`message`)} as fingerprint
+      select lane_id, task, code, message, ${fingerprintOf(sql`task`, sql`code`, sql`message`)} as fingerprint,
+             ${dismissed} as dismissed_at
         from (select distinct lane_id, code, message from latest) as said
         join baton.lane on lane.id = said.lane_id
     ),
@@ -70,14 +79,14 @@ export async function errorGroups(
              (array_agg(id order by finished_at desc))[1] as job_id,
              array_agg(floor(date_part('epoch', baton.clock() - finished_at) / 3600)::integer)
                filter (where finished_at > baton.clock() - ${TREND_HOURS}::integer * interval '1 hour') as hours_ago,
-             known.at as known_at, known.by as known_by, known.note as known_note,
-             count(*) filter (where finished_at > known.at) as since_count,
+             greatest(known.at, dismissed_at) as known_at, known.by as known_by, known.note as known_note,
+             count(*) filter (where finished_at > greatest(known.at, dismissed_at)) as since_count,
              sum(count(*)) over ()::bigint as total
         from latest
         join printed using (lane_id, code, message)
         left join (select fingerprint, at, by, note from baton.known_error where namespace_id = ${namespaceId}) as known
              using (fingerprint)
-       group by task, fingerprint, known.at, known.by, known.note
+       group by task, fingerprint, dismissed_at, known.at, known.by, known.note
        order by count desc, last_at desc
        limit ${options.limit}
     )

@@ -4,6 +4,8 @@
  * The numbers of equal calls start at 1 in each attempt. An attempt that continues from a checkpoint may therefore give a new call the key
  * of a call before that checkpoint, and the new job would never be created. So the SDK appends the time of the loaded checkpoint to its
  * keys, and a key that was taken before that time is a conflict. The suffix is not stored. Both times come from the database's clock.
+ *
+ * The SDK also appends `/<id>` of the handler's job, which is not part of the key either. The key then lasts while that job can run again.
  */
 import { AppError } from "../../../base/errors.ts";
 
@@ -11,6 +13,8 @@ export interface GivenKey {
   readonly key: string;
   /** Only for follow-up keys: when the loaded checkpoint was saved, in microseconds since 1970, or 0 if none was loaded. */
   readonly checkpointAtUs?: number;
+  /** Only for follow-up keys: the handler's job. */
+  readonly parentId?: string | undefined;
 }
 
 export function isFollowUpKey(key: string | undefined): boolean {
@@ -22,11 +26,12 @@ export function keySuffixOf(checkpointAtUs: string): string {
   return `@${checkpointAtUs}`;
 }
 
-/** Separates a follow-up key from its suffix. Other keys stay as they are. */
+/** Separates a follow-up key from its suffixes. Other keys stay as they are. */
 export function readKey(given: string): GivenKey {
   if (!isFollowUpKey(given)) return { key: given };
-  const suffix = /@(\d+)$/.exec(given);
-  return { key: given.slice(0, suffix?.index), checkpointAtUs: Number(suffix?.[1] ?? 0) };
+  const suffix = /(?:@(\d+))?(?:\/([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}))?$/.exec(given);
+  const [, atUs = 0, parentId] = suffix ?? [];
+  return { key: given.slice(0, suffix?.index), checkpointAtUs: Number(atUs), parentId };
 }
 
 /**

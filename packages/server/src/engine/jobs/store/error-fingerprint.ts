@@ -119,3 +119,8 @@ export function isInErrorGroup(fingerprint: string): Statement {
 export function hasCode(error: Statement, ...codes: readonly string[]): Statement {
   return sql`coalesce(${error}::text ~ ${`"code":"(${codes.join("|")})"`}, false)`;
 }
+
+/** The name by which the dead jobs of a task are dismissed: the task, or the durable function that it runs. */
+export function dismissalNameOf(task: Statement): Statement {
+  return sql`case when starts_with(${task}, ${FUNCTION_TASK_PREFIX}::text) then substr(${task}, ${FUNCTION_TASK_PREFIX.length + 1}::integer) else ${task} end`;
+}

@@ -26,6 +26,22 @@ export function jobOfDebounceKey(
      where id = (select holder_id from baton.debounce where namespace_id = ${namespaceId} and key = ${key})`);
 }
 
+/**
+ * When the work of a row of `baton.idempotency` has ended: its job or run, and the parent of a follow-up. It is the present while either is
+ * unfinished, dead or failed. A repeat could otherwise create new work, and a later repair of the old work would do the same again.
+ */
+export const keyWorkEndedAt = sql`greatest(idempotency.claimed_at, ${endOf(sql`job_id`)}, ${endOf(sql`parent_id`)})`;
+export const keyWindow = sql`idempotency.keep_ms * interval '1 ms'`;
+
+/** The condition that a row of `baton.idempotency` has expired. Before its `expires_at`, this reads nothing else. */
+export const isKeyExpired = sql`case when idempotency.expires_at > baton.clock() then false
+                                     else (${keyWorkEndedAt} + ${keyWindow} > baton.clock()) is not true end`;
+
+/** A handler can outlive its job, so the parent of a follow-up may have ended shortly before the claim. */
+function endOf(column: Statement): Statement {
+  return sql`baton.work_ended_at(idempotency.${column}, coalesce(idempotency.claimed_at - interval '1 day', '-infinity'))`;
+}
+
 /** The job of an idempotency key that has not expired, live or finished. */
 export function jobOfIdempotencyKey(
   db: Db,
@@ -36,7 +52,7 @@ export function jobOfIdempotencyKey(
   const isIt: Statement = sql`id = (select job_id from holder) and (select task from baton.lane where lane.id = lane_id) = ${task}`;
   return db.query(sql`
     with holder as (
-      select job_id from baton.idempotency where namespace_id = ${namespaceId} and key = ${key} and expires_at > baton.clock()
+      select job_id from baton.idempotency where namespace_id = ${namespaceId} and key = ${key} and not ${isKeyExpired}
     )
     select id as "jobId", state from baton.job where ${isIt}
     union all

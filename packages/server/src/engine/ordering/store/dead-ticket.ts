@@ -6,7 +6,7 @@
  * run has the failure (`holder_id`, `holder_step`), and which run's jobs may pass the dead job (`passed_by`). All other jobs wait until the
  * ticket is deleted. workflows/limits/transactions/dead-tickets.ts decides when each of these happens.
  *
- * The end of the file has the statements that keep blocking jobs from retention, and that show them to operators.
+ * The end of the file has the statements that show blocking jobs to operators.
  */
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
@@ -14,7 +14,6 @@ import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { Blocker } from "../domain/blocker.ts";
 import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
-import { expiryOf } from "../../jobs/store/event.ts";
 import { repairCountOf } from "../../jobs/store/repair-count.ts";
 import { errorMember } from "../../jobs/store/error-fingerprint.ts";
 import {
@@ -240,28 +239,6 @@ export async function deadTicketReclaim(db: Db): Promise<readonly string[]> {
     returning key`);
   return rows.map(({ key }) => key);
 }
-
-/**
- * Renews the end time of dead jobs that block a key, which moves them to today's partition. Otherwise retention would drop such a job, and
- * an operator could only skip it, and no longer redrive it.
- *
- * @returns how many of at most `limit`
- */
-export async function blockerRenew(db: Db, daysKept: number, limit: number): Promise<number> {
-  const isOld = sql`finished_at < ${expiryOf(daysKept)}`;
-  const rows = await db.query(sql`
-    update baton.job_dead set finished_at = baton.clock()
-     where ${isOld} and id = any(array(
-             select id from baton.job_dead
-              where ${isOld} and id = any(array(select job_id from baton.job_turn where is_dead))
-              limit ${limit}))
-    returning id`);
-  return rows.length;
-}
-
-/** Selects `run_id`: the runs whose repair would free a key. Retention keeps them. */
-export const blockingRuns = sql`
-  select coalesce(holder_id, (select run_id from baton.job_dead where id = job_id)) as run_id from baton.job_turn where is_dead`;
 
 /** An expression for the first job of an ordered key, as a `Blocker` in JSON. It is null if the outer row named `job` is that job. */
 export function blockerOf(key: Statement): Statement {

@@ -26,7 +26,7 @@ export type Harm = (typeof HARMS)[number];
 
 interface RiskRule {
   readonly harm: Harm;
-  /** It reports a past event, and stays until that is repaired, dismissed or deleted by retention. Other past events end after a day. */
+  /** It reports a past event, and stays until that is repaired or dismissed, as do its jobs and runs. Other past events end after a day. */
   readonly isKept?: true;
   readonly what: string;
   /** What cannot go on. */
@@ -57,7 +57,7 @@ const RULES = {
   undelivered: {
     harm: "failures",
     isKept: true,
-    what: "Notifications, events or broker messages were not delivered",
+    what: "Notifications, events, broker messages or webhook signals were not delivered",
     remedy:
       "Fix the cause, and resend the items. If an item stays marked as (resending), no server is running the loop that sends it.",
     needs: ["channels:read", "jobs:read"],
@@ -458,6 +458,13 @@ const RULES = {
     remedy:
       "Fix the cause, and retry the runs. If the runs need not finish, dismiss the entry: they then stay failed.",
     needs: ["runs:read"],
+  },
+  failures_piling_up: {
+    harm: "housekeeping",
+    what: "Many dead jobs and failed runs have waited for over 30 days, and Baton keeps them until they are repaired or dismissed",
+    remedy:
+      "Repair or dismiss them: `baton risks dismiss --help` shows how to dismiss many at once. To let them expire unseen, set BATON_RETENTION_DEAD_DAYS.",
+    needs: ["jobs:read", "runs:read"],
   },
   schedule_failing: {
     harm: "failures",

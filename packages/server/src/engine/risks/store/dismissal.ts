@@ -27,17 +27,40 @@ export async function dismissalPut(
     on conflict (kind, namespace_id, name) do update set at = greatest(known.at, excluded.at)`);
 }
 
-/** The condition that no dismissal covers a subject. @param row has the columns `namespace_id` and `at` */
-export function isUndismissed(row: Statement, kind: Statement, name: Statement): Statement {
-  return sql`not exists (
-    select from baton.risk_dismissal as dismissal
-     where dismissal.kind = ${kind} and dismissal.namespace_id = coalesce(${row}.namespace_id, 0)
-       and dismissal.name in ('', ${name}) and dismissal.at >= ${row}.at)`;
+/** Dismisses the failed runs of a workflow, each under its id. */
+export async function dismissalPutRuns(
+  db: Db,
+  namespaceId: number,
+  { name, before }: Dismissal,
+): Promise<void> {
+  await db.query(sql`
+    insert into baton.risk_dismissal as known (namespace_id, kind, name, at)
+    select namespace_id, kind, subject, at
+      from baton.incident
+     where kind = 'runs_failed' and namespace_id = ${namespaceId} and at <= coalesce(${before ?? null}::timestamptz, 'infinity')
+       and case when kind = 'runs_failed' then (select workflow from baton.run_finished where id = subject::uuid limit 1) = ${name} end
+     order by subject
+    on conflict (kind, namespace_id, name) do update set at = greatest(known.at, excluded.at)`);
 }
 
-/** Call it after the subjects that are as old have been deleted. Otherwise they would return to the list. */
+/** The instant up to which a subject is dismissed, or null. */
+export function dismissedAt(namespaceId: Statement, kind: Statement, name: Statement): Statement {
+  return sql`(
+    select max(dismissal.at) from baton.risk_dismissal as dismissal
+     where dismissal.kind = ${kind} and dismissal.namespace_id = ${namespaceId} and dismissal.name in ('', ${name}))`;
+}
+
+/** The condition that no dismissal covers a subject. @param row has the columns `namespace_id` and `at` */
+export function isUndismissed(row: Statement, kind: Statement, name: Statement): Statement {
+  return sql`(${dismissedAt(sql`coalesce(${row}.namespace_id, 0)`, kind, name)} >= ${row}.at) is not true`;
+}
+
+/**
+ * Call it after the dismissed subjects that are as old have been deleted. Otherwise they would return to the list. Dead jobs outlast their
+ * dismissal by the retention, so their dismissals stay, of which there is one for each task.
+ */
 export async function dismissalPrune(db: Db, daysKept: number): Promise<void> {
-  await db.query(
-    sql`delete from baton.risk_dismissal where at < baton.clock() - ${daysKept + 1}::integer * interval '1 day'`,
-  );
+  await db.query(sql`
+    delete from baton.risk_dismissal
+     where at < baton.clock() - ${daysKept + 1}::integer * interval '1 day' and kind not in ('jobs_dead', 'jobs_in_doubt')`);
 }

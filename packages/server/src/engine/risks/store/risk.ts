@@ -85,12 +85,30 @@ export async function incidentClear(
      where kind = ${kind} and namespace_id = ${namespaceId} and subject = any(${subjects.map(stored)}::text[])`);
 }
 
-/** @param daysKept for the kinds that stay until they are dismissed */
-export async function incidentPrune(db: Db, daysKept: number): Promise<void> {
+const isOpen = isUndismissed(sql`incident`, sql`incident.kind`, sql`incident.subject`);
+/** The id of the job or run that an incident is about, or null. */
+const workId = sql`case when kind in ('runs_failed', 'messages_unread', 'repair_warned', 'cancelled_in_doubt')
+                         and subject ~ '^[0-9a-f-]{36}$' then subject::uuid end`;
+
+/** Selects the `id`, `namespace_id` and `at` of the jobs and runs that are in the list of risks through an incident. */
+export const listedWork = sql`select ${workId} as id, namespace_id, at from baton.incident where ${workId} is not null and ${isOpen}`;
+
+/**
+ * An incident of a kept kind stays for `daysKept`, and after that until it is dismissed or its job or run is gone.
+ *
+ * @param isLimited the user has set the retention, so such an incident ends with it
+ */
+export async function incidentPrune(db: Db, daysKept: number, isLimited: boolean): Promise<void> {
   await db.query(sql`
     delete from baton.incident
      where at < ${dayAgo} and ${isMismatched} is not true
-       and (not ${isKept} or at < baton.clock() - ${daysKept}::integer * interval '1 day')`);
+       and case when not ${isKept} then true
+                when at >= baton.clock() - ${daysKept}::integer * interval '1 day' then false
+                when ${isLimited}::boolean or not ${isOpen} then true
+                else ${workId} is not null
+                     and not exists (select from baton.run where id = ${workId} offset 0)
+                     and not exists (select from baton.run_finished where id = ${workId} offset 0)
+                     and not exists (select from baton.job_finished where id = ${workId} offset 0) end`);
 }
 
 /** What the statements of sources select: these texts, {@link namespaceName}, and since when. */
@@ -151,7 +169,7 @@ export function incidentList(
   const lasts = kinds.reduce(
     (others, kind) =>
       LASTS[kind] ? sql`${others} and (kind <> ${kind} or ${LASTS[kind]})` : others,
-    sql`(at > ${dayAgo} or kind = 'template_mismatch' or ${isKept}) and ${isUndismissed(sql`incident`, sql`incident.kind`, sql`incident.subject`)}`,
+    sql`(at > ${dayAgo} or kind = 'template_mismatch' or ${isKept}) and ${isOpen}`,
   );
   return db.query(sql`
     select known.kind, ${namespaceName}, subject as name, at as since

@@ -1,6 +1,6 @@
 /**
  * Statements about the ids, idempotency keys and unique keys of new jobs. A key's holder is the job that has taken it. An idempotency key
- * is a row of `baton.idempotency`, which lasts until it expires, whatever becomes of its job. A unique key is a column of `baton.job`, so
+ * is a row of `baton.idempotency`, which lasts until a while after its job has ended. A unique key is a column of `baton.job`, so
  * it is free as soon as the job ends. transactions/job-keys.ts combines these statements.
  *
  * Starts of runs use the same table of idempotency keys (workflows/starts). Their keys begin with `run `, and `job_id` then has a run's id.
@@ -11,6 +11,7 @@ import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { JobState } from "../../jobs/domain/job.ts";
 import type { GivenKey } from "../../jobs/domain/follow-up-key.ts";
+import { isKeyExpired, keyWindow, keyWorkEndedAt } from "../../jobs/store/job-by-key.ts";
 import { microsecondsOf } from "../../jobs/store/job-checkpoint.ts";
 
 export interface PresentJob {
@@ -64,10 +65,11 @@ export interface IdempotencyClaim extends Fingerprints, GivenKey {
 
 export interface TakenKey {
   readonly key: string;
-  /** A follow-up key needs only the unordered fingerprint. It has the time of its claim here, in microseconds since 1970. */
   readonly fingerprint: string;
   readonly unordered_fingerprint: string | null;
   readonly job_id: string;
+  /** In microseconds since 1970. Null in the keys of earlier releases. */
+  readonly claimed_at_us: string | null;
 }
 
 /**
@@ -81,11 +83,14 @@ export function isTakenFor(
   holder: TakenKey,
   { fingerprint, unordered, checkpointAtUs = 0 }: Fingerprints & Partial<GivenKey>,
 ): boolean {
-  if (checkpointAtUs > 0 && !(Number(holder.fingerprint) > checkpointAtUs)) return false;
+  if (checkpointAtUs > 0 && !(Number(holder.claimed_at_us) > checkpointAtUs)) return false;
   return (
     holder.fingerprint === fingerprint || holder.unordered_fingerprint === unordered + holder.job_id
   );
 }
+
+/** The work of a key is looked at within a day. Every job leaves a trace for that long, so a long window still counts from the job's end. */
+const RECHECK_MS_MAX = 86_400_000;
 
 /**
  * Claims keys for new jobs; waits for transactions that claim the same. Keys that expired are claimed anew.
@@ -103,17 +108,18 @@ export async function idempotencyClaim(
   const [row] = await tx.query<{ readonly won: readonly string[] | null }>(
     sql`
     with claimed as (
-      insert into baton.idempotency (namespace_id, key, fingerprint, unordered_fingerprint, job_id, expires_at)
-      select ${namespaceId}::integer, key, coalesce(fingerprint, ${microsecondsOf(sql`baton.clock()`)}), unordered, job_id,
-             (select baton.clock() + ${keepMs}::bigint * interval '1 ms')
+      insert into baton.idempotency (namespace_id, key, fingerprint, unordered_fingerprint, job_id, parent_id, claimed_at, keep_ms, expires_at)
+      select ${namespaceId}::integer, key, fingerprint, unordered, job_id, parent_id::uuid, baton.clock(), ${keepMs}::bigint,
+             (select baton.clock() + ${Math.min(keepMs, RECHECK_MS_MAX)}::bigint * interval '1 ms')
         from (select ${column.text(({ key }) => key)} as key,
-                     ${column.text((claim) => (claim.checkpointAtUs === undefined ? claim.fingerprint : undefined))} as fingerprint,
+                     ${column.text(({ fingerprint }) => fingerprint)} as fingerprint,
                      ${column.text(({ unordered, jobId }) => unordered + jobId)} as unordered,
-                     ${column.uuid(({ jobId }) => jobId)} as job_id) as claim
+                     ${column.uuid(({ jobId }) => jobId)} as job_id,
+                     ${column.text(({ parentId }) => parentId)} as parent_id) as claim
       on conflict (namespace_id, key) do update
-         set fingerprint = excluded.fingerprint, unordered_fingerprint = excluded.unordered_fingerprint,
-             job_id = excluded.job_id, expires_at = excluded.expires_at
-       where idempotency.expires_at <= baton.clock()
+         set fingerprint = excluded.fingerprint, unordered_fingerprint = excluded.unordered_fingerprint, job_id = excluded.job_id,
+             parent_id = excluded.parent_id, claimed_at = excluded.claimed_at, keep_ms = excluded.keep_ms, expires_at = excluded.expires_at
+       where ${isKeyExpired}
       returning job_id
     )
     -- No row in the usual case, that all are won.
@@ -132,7 +138,7 @@ export function idempotencyTaken(
   keys: readonly string[],
 ): Promise<readonly TakenKey[]> {
   return tx.query<TakenKey>(sql`
-    select key, fingerprint, unordered_fingerprint, job_id
+    select key, fingerprint, unordered_fingerprint, job_id, ${microsecondsOf(sql`claimed_at`)} as claimed_at_us
       from baton.idempotency
      where namespace_id = ${namespaceId} and key = any(${keys}::text[])`);
 }
@@ -150,16 +156,25 @@ export async function idempotencyRelease(
        and job_id = any(${claims.map((claim) => claim.jobId)}::uuid[])`);
 }
 
-/** Forgets keys that expired. @returns how many of at most `limit` */
+/** Forgets keys that have expired, and notes when to look at the others again. @returns how many it has looked at, of at most `limit` */
 export async function idempotencyPrune(db: Db, limit: number): Promise<number> {
   const rows = await db.query(sql`
-    delete from baton.idempotency
-     where ctid = any(array(
-             select ctid from baton.idempotency
-              where expires_at <= baton.clock()
-              order by expires_at
-              limit ${limit}
-                for update skip locked))
-    returning key`);
+    with due as materialized (
+      select ctid as place, ${keyWorkEndedAt} as ended_at, ${keyWindow} as lasts
+        from baton.idempotency
+       where expires_at <= baton.clock()
+       order by expires_at
+       limit ${limit}
+         for update skip locked
+    ), deleted as (
+      delete from baton.idempotency where ctid = any(array(select place from due where (ended_at + lasts > baton.clock()) is not true))
+    ), postponed as (
+      update baton.idempotency
+         set expires_at = ended_at + case when ended_at < baton.clock() then lasts
+                                          else least(lasts, ${RECHECK_MS_MAX}::integer * interval '1 ms') end
+        from due
+       where ctid = any(array(select place from due where ended_at + lasts > baton.clock())) and ctid = place
+    )
+    select from due`);
   return rows.length;
 }

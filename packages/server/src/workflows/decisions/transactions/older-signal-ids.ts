@@ -1,6 +1,6 @@
 /**
  * The ids of signals that no longer fit into a run's state, which has only the latest ones because each decision writes it whole. They are
- * kept as idempotency keys, and expire like those. Without them, a late duplicate would count as a new signal in a busy run.
+ * kept as idempotency keys, so they last while the run is unfinished. Without them, a late duplicate would count as a new signal in a busy run.
  */
 import { hashText } from "../../../base/hash-text.ts";
 import type { Db } from "../../../db/db.ts";

@@ -1,0 +1,62 @@
+/** Applies the rule of store/kept.ts to the partitioned tables of jobs and runs. */
+import { LOWEST_ID } from "../../../base/job-id.ts";
+import { RETENTION_DEAD_DAYS_DEFAULT, SWEEP_BATCH_MAX } from "../../../base/limits.ts";
+import type { Db } from "../../../db/db.ts";
+import { historyDays, untilDone, type Prune } from "../../background/dispatch/pruner.ts";
+import type { RiskSource } from "../../risks/dispatch/risk-reader.ts";
+import {
+  dayGet,
+  expiredDelete,
+  expiredPartitions,
+  partitionRetire,
+  type Expiry,
+} from "../store/expired.ts";
+import * as kept from "../store/kept.ts";
+
+/** One step for each table. All wait for one review, so nothing is deleted if that fails. */
+export const expireWork: Prune = (db, retention) => {
+  const days = historyDays(retention);
+  const keepsListed = retention.isDeadDaysSet !== true;
+  let reviewed: Promise<string> | undefined;
+  const expire = (table: Expiry["table"], daysKept: number) => async () => {
+    const expiry = { table, daysKept, keepsListed, day: await (reviewed ??= review(db, days)) };
+    for (const name of await expiredPartitions(db, expiry)) await partitionRetire(db, expiry, name);
+    await inPages((page) => expiredDelete(db, expiry, page));
+  };
+  return {
+    job_ended: expire("job_ended", retention.finishedDays),
+    job_dead: expire("job_dead", retention.deadDays),
+    attempt: expire("attempt", days),
+    log_line: expire("log_line", days),
+    run_finished: expire("run_finished", days),
+    run_step: expire("run_step", days),
+    kept: () => untilDone((limit) => kept.keptPrune(db, days, limit)),
+  };
+};
+
+/** Marks the work that must stay. @returns the day on which it has begun */
+async function review(db: Db, daysKept: number): Promise<string> {
+  const day = await dayGet(db);
+  const isReviewed = await kept.keptIsReviewed(db);
+  for (const source of [...(isReviewed ? [] : kept.DAILY_SOURCES), ...kept.neededSources(daysKept)])
+    await inPages((page) => kept.keptMark(db, source, page));
+  if (!isReviewed) await kept.keptNoteReview(db, day);
+  return day;
+}
+
+async function inPages(
+  step: (page: { afterId: string; limit: number }) => Promise<string | undefined>,
+): Promise<void> {
+  for (let afterId: string | undefined = LOWEST_ID; afterId !== undefined; )
+    afterId = await step({ afterId, limit: SWEEP_BATCH_MAX });
+}
+
+export const PILES: RiskSource = {
+  kinds: ["failures_piling_up"],
+  find: async (db, query) =>
+    (await kept.keptPiles(db, query, RETENTION_DEAD_DAYS_DEFAULT)).map((row) => ({
+      kind: "failures_piling_up",
+      ...row,
+      name: row.namespace ?? "",
+    })),
+};
