@@ -152,7 +152,8 @@ CREATE OR REPLACE FUNCTION baton.job_expiry_note()
  LANGUAGE plpgsql
 AS $function$
 declare
-  retention_ms bigint := coalesce(case when new.state = 'dead' then new.options->>'deadRetentionMs' end, new.options->>'retentionMs');
+  needs_person boolean := new.state = 'dead' or new.state = 'cancelled' and new.error::text like '%"isInDoubt":true%';
+  retention_ms bigint := new.options->>(case when needs_person then 'deadRetentionMs' else 'retentionMs' end);
 begin
   -- A redriven job still has the row of its death, which must not decide about its new end.
   delete from baton.job_expiry where job_id = new.id;
@@ -182,6 +183,14 @@ begin
   new.mark := pg_sequence_last_value('baton.ticket_mark');
   return new;
 end $function$;
+
+CREATE OR REPLACE FUNCTION baton.kept_ids(first_day date, keeps_listed boolean)
+ RETURNS TABLE(id uuid)
+ LANGUAGE sql
+ STABLE
+AS $function$
+  select id from baton.kept where needed_on >= first_day and (keeps_listed or not is_listed)
+$function$;
 
 CREATE OR REPLACE FUNCTION baton.lane_id_set()
  RETURNS trigger
@@ -560,6 +569,41 @@ begin
   end loop;
 end $function$;
 
+CREATE OR REPLACE FUNCTION baton.partition_retire(parent text, child text, owner text, first_day date, keeps_listed boolean)
+ RETURNS void
+ LANGUAGE plpgsql
+ SET lock_timeout TO '2s'
+AS $function$
+declare
+  ids   uuid[];
+  bytes bigint;
+begin
+  -- Two servers that drop the same day would be in each other's way.
+  perform pg_advisory_xact_lock(hashtext('baton.partition_drop'));
+  if to_regclass(format('baton.%I', child)) is null then
+    return;
+  end if;
+  -- The block is rolled back to release the partition's lock. Statements lock the table before its partitions, so holding that lock while
+  -- waiting for the table could deadlock.
+  begin
+    execute format(
+      'select array_agg(distinct id), sum(size + 500) '
+      'from (select %I as id, pg_column_size(old) as size from baton.%I as old where %1$I in (select id from baton.kept_ids($1, $2)) limit 70000) as kept',
+      owner, child) into ids, bytes using first_day, keeps_listed;
+    raise sqlstate 'BK001';
+  exception when sqlstate 'BK001' then
+    null;
+  end;
+  if bytes > 32 * 1024 * 1024 then
+    return;
+  end if;
+  if ids is not null then
+    execute format('alter table baton.%I detach partition baton.%I', parent, child);
+    execute format('insert into baton.%I overriding system value select * from baton.%I where %I = any($1)', parent, child, owner) using ids;
+  end if;
+  execute format('drop table baton.%I', child);
+end $function$;
+
 CREATE OR REPLACE FUNCTION baton.run_note_pin()
  RETURNS trigger
  LANGUAGE plpgsql
@@ -645,6 +689,26 @@ begin
      order by position, job_id
      limit 1);
 end $function$;
+
+CREATE OR REPLACE FUNCTION baton.work_ended_at(work_id uuid, since timestamp with time zone)
+ RETURNS timestamp with time zone
+ LANGUAGE plpgsql
+ STABLE STRICT
+AS $function$
+declare
+  until timestamptz := baton.clock() + interval '1 day';
+begin
+  -- One statement, because the work can move between these tables at any time.
+  return coalesce(
+    (select baton.clock() from baton.job where id = work_id),
+    (select case when state = 'dead' then baton.clock() else finished_at end
+       from baton.job_finished where id = work_id and finished_at between since and until limit 1),
+    (select baton.clock() from baton.run where id = work_id),
+    (select case when outcome = 'failed' then baton.clock() else finished_at end
+       from baton.run_finished where id = work_id and finished_at between since and until limit 1),
+    (select deleted_at from baton.job_deleted where id = work_id));
+end
+$function$;
 
 create sequence baton.ticket_mark as bigint increment 1 minvalue 0 maxvalue 9223372036854775807 start 0 cache 1 no cycle;
 
@@ -1019,6 +1083,9 @@ create table baton.idempotency (
   job_id uuid not null,
   expires_at timestamp with time zone not null,
   unordered_fingerprint text,
+  claimed_at timestamp with time zone,
+  keep_ms bigint default 86400000 not null,
+  parent_id uuid,
   constraint idempotency_pkey PRIMARY KEY (namespace_id, key)
 );
 CREATE INDEX idempotency_expiring ON baton.idempotency USING btree (expires_at);
@@ -1194,6 +1261,7 @@ create table baton.job_expiry (
   job_id uuid not null,
   delete_at timestamp with time zone not null,
   lane_id integer not null,
+  is_bulk_over boolean default false not null,
   constraint job_expiry_pkey PRIMARY KEY (job_id)
 );
 CREATE INDEX job_expiry_due ON baton.job_expiry USING btree (delete_at);
@@ -1307,6 +1375,13 @@ create table baton.kafka_topic (
   first_id text not null,
   jobs_group text,
   constraint kafka_topic_pkey PRIMARY KEY (name)
+);
+
+create table baton.kept (
+  id uuid not null,
+  is_listed boolean not null,
+  needed_on date not null,
+  constraint kept_pkey PRIMARY KEY (id, is_listed)
 );
 
 create table baton.known_error (

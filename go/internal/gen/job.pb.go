@@ -78,7 +78,7 @@ type JobSpec struct {
 	UniqueScope *string `protobuf:"bytes,25,opt,name=unique_scope,json=uniqueScope,proto3,oneof" json:"unique_scope,omitempty"`
 	// Deletes the job this long after its end; at least a minute.
 	RetentionMs *int64 `protobuf:"varint,26,opt,name=retention_ms,json=retentionMs,proto3,oneof" json:"retention_ms,omitempty"`
-	// Takes the place of retention_ms if the job ends as dead.
+	// The same for a job that ends as dead, to which retention_ms does not apply.
 	DeadRetentionMs *int64 `protobuf:"varint,27,opt,name=dead_retention_ms,json=deadRetentionMs,proto3,oneof" json:"dead_retention_ms,omitempty"`
 	// The text ${secret.name} in the input refers to that secret, and $${secret.name} is its escape. Without this, all text is plain text.
 	// A call with the header baton-values counts as having set it.

@@ -262,4 +262,19 @@ describe("a day with troubles", { skip: whyNoBrowser() }, () => {
       !subjects.includes("jobs_dead send-invoice") && subjects.includes("jobs_dead checkout"),
     );
   });
+
+  it("dismisses dead jobs by a filter", async (test) => {
+    const page = await site.visit(test, "");
+    const entry = page.getByRole("listitem").filter({ hasText: "dead-letter queue" });
+    const dismiss = entry.getByRole("button", { name: "Dismiss checkout" });
+    await dismiss.waitFor();
+
+    await entry.getByRole("button", { name: "What to do" }).click();
+    await entry.getByRole("button", { name: "Dismiss by a filter" }).click();
+    await page.getByLabel("Only of this task").fill("checkout");
+    await checkScreen(page, "dismiss-many");
+    await page.getByRole("dialog").getByRole("button", { name: "Dismiss" }).click();
+
+    await dismiss.waitFor({ state: "detached" });
+  });
 });

@@ -2,6 +2,8 @@
 
 from types import SimpleNamespace
 
+from datetime import UTC, datetime
+
 import pytest
 
 from batonq import BatonError, Fatal, task
@@ -62,3 +64,19 @@ def test_a_client_lists_what_needs_a_person(baton):
     subject = risk.subjects[0]
     assert (risk.severity, subject.task, subject.count) == ("warning", "book", 1)
     assert subject.repairs[1].command.startswith(f"baton dlq skip {dead.id} --namespace ")
+
+
+def test_a_client_dismisses_the_dead_jobs_of_a_task(baton):
+    baton.worker([book])
+    with pytest.raises(BatonError):
+        book.enqueue("C").result()
+
+    def is_listed():
+        return any(one.kind == "jobs_dead" for one in baton.client.risks())
+
+    with pytest.raises(BatonError, match="must not be None"):
+        baton.client.dismiss_risk("jobs_dead", name=None)
+    baton.client.dismiss_risk("jobs_dead", name="book", before=datetime(2020, 1, 1, tzinfo=UTC))
+    assert is_listed()
+    baton.client.dismiss_risk("jobs_dead", name="book")
+    assert not is_listed()

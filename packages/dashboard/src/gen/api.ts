@@ -676,7 +676,7 @@ export type JobBody = {
   readonly cancelGraceMs?: number | null;
   /** Tags to find the job by. Takes up to 16 tags of 1 to 128 characters. */
   readonly tags?: readonly (string)[] | null;
-  /** The same key with the same job returns the first one; with another job it is refused as idempotency_conflict. Kept for 24 hours by default. Takes 1 to 255 characters. */
+  /** The same key with the same job returns the first one; with another job it is refused as idempotency_conflict. It lasts until 24 hours after the job has ended, by default. Takes 1 to 255 characters. */
   readonly idempotencyKey?: string | null;
   /** At most one unfinished job holds this key. Takes 1 to 255 characters. */
   readonly uniqueKey?: string | null;
@@ -703,9 +703,9 @@ export type JobBody = {
   readonly slots?: number | null;
   /** If false, here or in the task, an attempt that may have had its effect is the last. Takes true or false. */
   readonly idempotent?: boolean | null;
-  /** Deletes the job this long after its end, if the server's retention is not over earlier. Takes 60000 ms to 365 d. */
+  /** Deletes the job this long after it has succeeded or was cancelled, if the server's retention is not over earlier. Takes 60000 ms to 365 d. */
   readonly retentionMs?: number | null;
-  /** The retention of a dead job, if it differs from that of other finished jobs. Takes 60000 ms to 365 d. */
+  /** Deletes a dead job this long after its end, even if it was not dismissed. Takes 60000 ms to 365 d. */
   readonly deadRetentionMs?: number | null;
   /** Replaces the text ${secret.name} in the input by that secret, even if a user has typed it. In an SDK, secret(name) needs no option. Takes true or false. */
   readonly fillSecrets?: boolean | null;
@@ -1842,7 +1842,7 @@ export type Settings = {
   readonly version: string;
   /** Retention of succeeded and cancelled jobs, in days. */
   readonly finishedDays: number;
-  /** Retention of dead jobs, in days. */
+  /** Retention of dead jobs, in days. By default it counts from their dismissal. */
   readonly deadDays: number;
   /** Maximum size of an input or a result that is stored in place. */
   readonly payloadBytesMax: number;
@@ -1967,9 +1967,9 @@ export type Task = {
   readonly slots: number | null;
   /** If false, here or in the task, an attempt that may have had its effect is the last. Takes true or false. */
   readonly idempotent: boolean | null;
-  /** Deletes the job this long after its end, if the server's retention is not over earlier. Takes 60000 ms to 365 d. */
+  /** Deletes the job this long after it has succeeded or was cancelled, if the server's retention is not over earlier. Takes 60000 ms to 365 d. */
   readonly retentionMs: number | null;
-  /** The retention of a dead job, if it differs from that of other finished jobs. Takes 60000 ms to 365 d. */
+  /** Deletes a dead job this long after its end, even if it was not dismissed. Takes 60000 ms to 365 d. */
   readonly deadRetentionMs: number | null;
   /** Channels to notify of dead jobs, or notification rules to apply. */
   readonly notify: readonly (string)[];

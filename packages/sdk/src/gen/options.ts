@@ -69,7 +69,7 @@ export interface JobOptions {
   readonly cancelGrace?: Duration | undefined;
   /** Tags to find the job by. Takes up to 16 tags of 1 to 128 characters. */
   readonly tags?: readonly string[] | undefined;
-  /** The same key with the same job returns the first one; with another job it is refused as idempotency_conflict. Kept for 24 hours by default. Takes 1 to 255 characters. */
+  /** The same key with the same job returns the first one; with another job it is refused as idempotency_conflict. It lasts until 24 hours after the job has ended, by default. Takes 1 to 255 characters. */
   readonly idempotencyKey?: string | undefined;
   /** At most one unfinished job holds this key. Takes 1 to 255 characters. */
   readonly uniqueKey?: string | undefined;
@@ -89,13 +89,13 @@ export interface JobOptions {
   readonly slots?: number | undefined;
   /** If false, here or in the task, an attempt that may have had its effect is the last. Takes true or false. */
   readonly idempotent?: boolean | undefined;
-  /** Deletes the job this long after its end, if the server's retention is not over earlier. Takes 60000 ms to 365 d. */
+  /** Deletes the job this long after it has succeeded or was cancelled, if the server's retention is not over earlier. Takes 60000 ms to 365 d. */
   readonly retentionMs?: number | undefined;
-  /** Deletes the job this long after its end, if the server's retention is not over earlier. Takes 60000 ms to 365 d. */
+  /** Deletes the job this long after it has succeeded or was cancelled, if the server's retention is not over earlier. Takes 60000 ms to 365 d. */
   readonly retention?: Duration | undefined;
-  /** The retention of a dead job, if it differs from that of other finished jobs. Takes 60000 ms to 365 d. */
+  /** Deletes a dead job this long after its end, even if it was not dismissed. Takes 60000 ms to 365 d. */
   readonly deadRetentionMs?: number | undefined;
-  /** The retention of a dead job, if it differs from that of other finished jobs. Takes 60000 ms to 365 d. */
+  /** Deletes a dead job this long after its end, even if it was not dismissed. Takes 60000 ms to 365 d. */
   readonly deadRetention?: Duration | undefined;
   /** Replaces the text ${secret.name} in the input by that secret, even if a user has typed it. In an SDK, secret(name) needs no option. Takes true or false. */
   readonly fillSecrets?: boolean | undefined;

@@ -452,13 +452,17 @@ const SETTINGS = {
     }),
   BATON_IDEMPOTENCY_MS: whole(60_000, 365 * DAY_MS)
     .default(IDEMPOTENCY_MS_DEFAULT)
-    .describe("How long an idempotency key lasts after the end of its job or run, in milliseconds."),
+    .describe(
+      "How long an idempotency key lasts after the end of its job or run, in milliseconds.",
+    ),
   BATON_RETENTION_FINISHED_DAYS: days
     .default(RETENTION_FINISHED_DAYS_DEFAULT)
     .describe("Number of days to keep succeeded and cancelled jobs with their results."),
   BATON_RETENTION_DEAD_DAYS: days
     .default(RETENTION_DEAD_DAYS_DEFAULT)
-    .describe("Number of days to keep dead jobs and failed runs after their dismissal. If you set it, even to 30, the days count from their end, dismissed or not."),
+    .describe(
+      "Number of days to keep dead jobs and failed runs after their dismissal. If you set it, even to 30, the days count from their end, dismissed or not.",
+    ),
   BATON_CHANNEL_ADDRESSES: z
     .enum(CHANNEL_ADDRESSES)
     .optional()

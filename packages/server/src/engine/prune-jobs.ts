@@ -24,11 +24,7 @@ import { serverPrune } from "./cluster/store/server.ts";
 import { undeliveredPrune } from "./background/store/undelivered.ts";
 import { workerPrune } from "./workers/store/worker.ts";
 import { forgetUnusedKeys } from "./limits/transactions/wake-keys.ts";
-import {
-  historyDays,
-  untilDone,
-  type Prune,
-} from "./background/dispatch/pruner.ts";
+import { historyDays, untilDone, type Prune } from "./background/dispatch/pruner.ts";
 import { inactiveDeclarationPrune } from "./limits/store/inactive-declaration.ts";
 import { manifestPrune } from "./deployments/store/manifest.ts";
 import { batchHistoryPrune } from "./lease/store/batch-history.ts";

@@ -2,7 +2,7 @@
  * Connects the features of workflows to the server. It creates their caches and batchers, and hands over their operations, background
  * loops, risks and retention. It also registers runs as the owners of jobs: see run-owner.ts.
  */
-import { RATE_MS_MAX, } from "../base/limits.ts";
+import { RATE_MS_MAX } from "../base/limits.ts";
 import { atStart } from "../engine/core.ts";
 import { Hint } from "../engine/background/dispatch/hint-listeners.ts";
 import { historyDays, untilDone, type Prune } from "../engine/background/dispatch/pruner.ts";
@@ -18,10 +18,7 @@ import { STEP_READS } from "./runs/operations/step-reads.ts";
 import { RUN_JOURNALS } from "./interpreters/operations/run-journals.ts";
 import { RUN_LISTS } from "./runs/operations/run-lists.ts";
 import { RUN_MOVES } from "./functions/operations/run-moves.ts";
-import {
-  orphanPrune,
-  recordPrune,
-} from "./runs/store/run-retention.ts";
+import { orphanPrune, recordPrune } from "./runs/store/run-retention.ts";
 import { unresolvedPrune } from "./runs/store/run-unresolved.ts";
 import { LargeHistories } from "./runs/dispatch/large-histories.ts";
 import { StepQueues } from "./limits/dispatch/step-queues.ts";

@@ -9,7 +9,6 @@ import { pruneJobs } from "../../src/engine/prune-jobs.ts";
 import type { JobDelivery } from "../../src/engine/workers/dispatch/worker-session.ts";
 import type { JobSpec } from "../../src/engine/jobs/domain/job-spec.ts";
 import type { JobLimit } from "../../src/engine/limits/domain/limit-view.ts";
-import { pruneRuns } from "../../src/workflows/module.ts";
 import {
   anEngine,
   aPlayedWorker,
@@ -172,8 +171,7 @@ describe("an ordered limit", () => {
       sql`create table baton.job_dead_20200101 partition of baton.job_dead for values from ('2020-01-01Z') to ('2020-01-02Z')`,
     );
     await db.query(sql`update baton.job_dead set finished_at = '2020-01-01Z' where id = ${dead}`);
-    await pruneJobs(db, { finishedDays: 1, deadDays: 1 })["job_dead"]?.();
-    await pruneRuns(db, { finishedDays: 1, deadDays: 1 })["runs"]?.();
+    await pruneJobs(db, { finishedDays: 1, deadDays: 1, isDeadDaysSet: true })["job_dead"]?.();
     await operations.redrive(dead);
     assert.deepEqual(await work(played, 3), [dead, ...later]);
   });

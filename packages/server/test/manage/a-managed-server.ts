@@ -8,8 +8,11 @@ import { until } from "../until.ts";
 
 export type ManagedServer = Awaited<ReturnType<typeof aManagedServer>>;
 
-export async function aManagedServer(cleanup: ReturnType<typeof suiteCleanup>) {
-  const baton = await aTappedServer(cleanup);
+export async function aManagedServer(
+  cleanup: ReturnType<typeof suiteCleanup>,
+  settings: Record<string, string> = {},
+) {
+  const baton = await aTappedServer(cleanup, settings);
   const address = `127.0.0.1:${baton.server.grpcPort}`;
   const url = `http://127.0.0.1:${baton.server.httpPort}`;
   const warnings: string[] = [];

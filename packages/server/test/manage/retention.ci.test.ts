@@ -48,11 +48,11 @@ describe("jobs with a retention of their own", () => {
     const { name: plain } = await aServedTask({ run });
     const { name: ordered } = await aServedTask({
       run,
-      retention: "1h",
+      deadRetention: "1h",
       limits: [{ ordered: true }],
     });
     const { name: once } = await aServedTask({
-      retention: "1h",
+      deadRetention: "1h",
       idempotent: false,
       run: () => Promise.reject(new Error("timeout")),
     });
@@ -63,7 +63,8 @@ describe("jobs with a retention of their own", () => {
     const jobs = {
       succeeded: await ended(brief, 1, "succeeded"),
       cancelled: await ended(brief, 1, "cancelled", { delay: "1h" }),
-      ownOption: await ended(plain, "die", "dead", { retention: "1h" }),
+      ownOption: await ended(plain, "die", "dead", { deadRetention: "1h" }),
+      unhandled: await ended(plain, "die", "dead", { retention: "1h" }),
       dead: await ended(brief, "die", "dead"),
       longer: await ended(brief, 1, "succeeded", { retention: "3h" }),
       plain: await ended(plain, 1, "succeeded"),
@@ -75,14 +76,14 @@ describe("jobs with a retention of their own", () => {
     const needed = ["plain", "waiting", "blocking", "inDoubt", "step"];
 
     await pass("2 hours");
-    assert.deepEqual(await kept(jobs), ["dead", "longer", ...needed]);
+    assert.deepEqual(await kept(jobs), ["unhandled", "dead", "longer", ...needed]);
 
     await baton.client.limits.skip(jobs.blocking.id);
     await pass("2 hours");
-    assert.deepEqual(
-      await kept(jobs),
-      needed.filter((name) => name !== "blocking"),
-    );
+    assert.deepEqual(await kept(jobs), [
+      "unhandled",
+      ...needed.filter((name) => name !== "blocking"),
+    ]);
   });
 
   it("count from the new end after a redrive, and pass the retention on to the job of a failure hook", async () => {
@@ -93,6 +94,7 @@ describe("jobs with a retention of their own", () => {
     const { name: hooked } = await aServedTask({
       run,
       retention: "1h",
+      deadRetention: "1h",
       onFailure: () => undefined,
     });
     const redriven = await ended(second, 1, "dead");
@@ -117,7 +119,7 @@ describe("jobs with a retention of their own", () => {
     const lengths: number[] = [];
     const { name } = await aServedTask({
       run: () => run("die"),
-      retention: "1h",
+      deadRetention: "1h",
       onFailure: ({ input }: { input: string }) => void lengths.push(input.length),
     });
     // Until this trigger is dropped, the hook stays pending, as it does during a rollback to release 0.4.
@@ -136,6 +138,26 @@ describe("jobs with a retention of their own", () => {
     assert.deepEqual(lengths, [photo.length]);
     await pass("10 minutes");
     assert.deepEqual(await kept({ dead }), []);
+  });
+
+  it("are kept until a minute after all jobs of their bulk have ended", async () => {
+    const slow = Promise.withResolvers<number>();
+    const task = await aServedTask({
+      retention: "1m",
+      run: (input: number) => input || slow.promise,
+    });
+    const bulk = await baton.client.enqueueMany(task, [1, 0]);
+    const quick = { id: bulk[0]?.id ?? "" };
+    await baton.reaches(quick.id, "succeeded");
+
+    await pass("2 hours");
+    slow.resolve(2);
+    await bulk[1]?.result();
+    await pass("2 hours");
+
+    assert.deepEqual(await bulk.results(), [1, 2]);
+    await pass("1 minute");
+    assert.deepEqual(await kept({ quick }), []);
   });
 
   it("show every attempt the same time of creation", async () => {

@@ -265,7 +265,9 @@ describe("an undelivered item", () => {
 
       assert.deepEqual(await oldest(), [{ item: "2" }]);
       assert.ok((await incidentList(db, ["undelivered_dropped"], {})).length > 0);
-      await undeliveredPrune(db, 1);
+      await undeliveredPrune(db, 1, false);
+      assert.deepEqual(await oldest(), [{ item: "2" }]);
+      await undeliveredPrune(db, 1, true);
       assert.deepEqual(await oldest(), [{ item: "i" }]);
     });
   }

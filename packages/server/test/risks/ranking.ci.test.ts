@@ -93,13 +93,8 @@ describe("the list of risks", () => {
     );
   });
 
-  it("refuses to dismiss what ends with its cause, or all dead jobs at once", async () => {
-    for (const [kind, name] of [
-      ["worker_missing"],
-      ["jobs_dead"],
-      ["jobs_dead", "x"],
-      ["runs_failed", ""],
-    ])
+  it("refuses to dismiss what ends with its cause, or an empty name", async () => {
+    for (const [kind, name] of [["worker_missing"], ["runs_failed", ""]])
       await assert.rejects(baton.client.dismissRisk(kind ?? "", { name }), {
         code: "invalid_argument",
       });

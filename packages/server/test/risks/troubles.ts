@@ -127,6 +127,14 @@ export const TROUBLES: Readonly<Record<RiskKind, readonly Trouble[]>> = {
       return { runId, workflow: "w", fix };
     }),
   ],
+  failures_piling_up: [
+    trouble([], async ({ client, query }) => {
+      await query(`
+        insert into baton.incident (kind, namespace_id, subject, at)
+        select 'runs_failed', OWN, gen_random_uuid(), now() - interval '31 days' from generate_series(1, 1000)`);
+      return { fix: () => client.dismissRisk("runs_failed") };
+    }),
+  ],
   key_blocked: [
     BLOCKED_KEY,
     trouble(["runs retry", "dlq skip"], async (place) => {

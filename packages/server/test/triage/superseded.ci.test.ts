@@ -4,7 +4,7 @@ import { before, describe, it } from "node:test";
 import { durable, Fatal, task } from "@baton/sdk";
 
 import { openDatabase } from "../../src/db/db.ts";
-import { runChildrenRenew } from "../../src/workflows/runs/store/run-retention.ts";
+import { expireWork } from "../../src/engine/retention/dispatch/expire-work.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
 
 describe("a child run whose work its parent has repeated or skipped", () => {
@@ -74,7 +74,7 @@ describe("a child run whose work its parent has repeated or skipped", () => {
     }
   }
 
-  it("is not retried after retention has moved it to a later day", async (t) => {
+  it("is not retried after retention has kept it beyond its day", async (t) => {
     const { runs } = baton.client;
     const { id, childId } = await aFailedRun("graph", "renewed");
     await runs.skip(id, "pay");
@@ -91,7 +91,7 @@ describe("a child run whose work its parent has repeated or skipped", () => {
     });
     t.after(() => db.close());
 
-    await runChildrenRenew(db, 7, 100);
+    await expireWork(db, { finishedDays: 7, deadDays: 7 })["run_finished"]?.();
 
     await assert.rejects(runs.retry(childId), /superseded/);
   });

@@ -5,7 +5,7 @@ import { describe, it } from "node:test";
 import { runApart } from "../../src/engine/background/dispatch/run-apart.ts";
 import { clockSkip } from "../../src/db/clock.ts";
 import { sql } from "../../src/db/sql.ts";
-import { pruneRuns } from "../../src/workflows/module.ts";
+import { expireWork } from "../../src/engine/retention/dispatch/expire-work.ts";
 import { until } from "../until.ts";
 import { AGAIN, deciding, job, RunBench } from "./a-run-bench.ts";
 
@@ -171,7 +171,7 @@ describe("a run that is repaired", () => {
     await runApart(
       bench.database,
       "prune",
-      pruneRuns(bench.database, { finishedDays: 7, deadDays: 30 }),
+      expireWork(bench.database, { finishedDays: 7, deadDays: 30 }),
     );
     assert.notDeepEqual(await tables(), before);
     assert.deepEqual(await timesOf(), times);

@@ -6,7 +6,7 @@ import { durable, task } from "@baton/sdk";
 
 import { openDatabase } from "../../src/db/db.ts";
 import { runApart } from "../../src/engine/background/dispatch/run-apart.ts";
-import { pruneRuns } from "../../src/workflows/module.ts";
+import { expireWork } from "../../src/engine/retention/dispatch/expire-work.ts";
 import { unresolvedStepCount } from "../../src/workflows/runs/store/run-unresolved.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
 import { aReceiver } from "../notifications/a-receiver.ts";
@@ -207,7 +207,11 @@ for (const [kind, target] of Object.entries(WORKFLOWS)) {
       t.after(() => db.close());
       await baton.server.skipTime(33 * 86_400_000);
 
-      await runApart(db, "prune", pruneRuns(db, { finishedDays: 7, deadDays: 30 }));
+      await runApart(
+        db,
+        "prune",
+        expireWork(db, { finishedDays: 7, deadDays: 30, isDeadDaysSet: true }),
+      );
 
       await assert.rejects(runs.get(dismissed), { code: "run_not_found" });
       assert.equal(await unresolvedStepCount(db, 10), 1);

@@ -82,6 +82,10 @@ class AsyncClient:
         """Returns the work that needs a person, the most severe first, with its repairs."""
         return await jobs.risks(self._api)
 
+    async def dismiss_risk(self, kind: str, **filter: Unpack[management.RiskFilter]) -> None:
+        """Removes past trouble from that list. The retention of its jobs and runs then counts."""
+        await management.dismiss_risk(self._api, kind, filter)
+
     def job(self, id: str, task: Task[..., R] | None = None) -> AsyncJobHandle[R]:
         """Returns the handle of a known id. With its task, the result has that task's type."""
         return AsyncJobHandle(jobs.RemoteJob(self._api, id, task.signature if task else None))

@@ -80,6 +80,10 @@ class Client:
         """Returns the work that needs a person, the most severe first, with its repairs."""
         return block(jobs.risks(self._api))
 
+    def dismiss_risk(self, kind: str, **filter: Unpack[management.RiskFilter]) -> None:
+        """Removes past trouble from that list. The retention of its jobs and runs then counts."""
+        block(management.dismiss_risk(self._api, kind, filter))
+
     def job(self, id: str, task: Task[..., R] | None = None) -> JobHandle[R]:
         """Returns the handle of a known id. With its task, the result has that task's type."""
         return JobHandle(jobs.RemoteJob(self._api, id, task.signature if task else None))

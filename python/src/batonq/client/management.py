@@ -56,6 +56,14 @@ class JobFilter(TypedDict, total=False):
     all: bool
 
 
+class RiskFilter(TypedDict, total=False):
+    """Which subjects of a kind of risk to dismiss. Without conditions, all."""
+
+    name: str
+    """The last operand of a subject's dismissal, or the task or workflow of failed work."""
+    before: datetime
+
+
 class SkippedJob(NamedTuple):
     """A job that matched a bulk change, and why it was left as it is."""
 
@@ -96,6 +104,15 @@ async def change(job: RemoteJob, given: JobChange, reason: str | None) -> None:
 async def delete(job: RemoteJob) -> None:
     await job.locate()
     await job.api.call(Request("DELETE", job.path))
+
+
+async def dismiss_risk(api: Api, kind: str, filter: RiskFilter) -> None:
+    for name, value in filter.items():
+        # An unset variable would dismiss everything.
+        if value is None:
+            refuse(f"{name} must not be None; give it a value, or omit it")
+    body = body_of({"kind": kind, **read_options(RiskFilter, filter)})
+    await api.call(Request("POST", "/risks/dismiss", body))
 
 
 async def begin(

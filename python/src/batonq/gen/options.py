@@ -61,7 +61,7 @@ class JobOptions(TypedDict, total=False):
     tags: Annotated[Sequence[str], 0, 16]
     """Tags to find the job by."""
     idempotency_key: Annotated[str, 1, 255]
-    """The same key with the same job returns the first one; with another job it is refused as idempotency_conflict. Kept for 24 hours by default."""
+    """The same key with the same job returns the first one; with another job it is refused as idempotency_conflict. It lasts until 24 hours after the job has ended, by default."""
     unique_key: Annotated[str, 1, 255]
     """At most one unfinished job holds this key."""
     on_conflict: Literal["return_existing", "reject"]
@@ -81,9 +81,9 @@ class JobOptions(TypedDict, total=False):
     idempotent: bool
     """If false, here or in the task, an attempt that may have had its effect is the last."""
     retention: Annotated[Duration, 60000, 31536000000]
-    """Deletes the job this long after its end, if the server's retention is not over earlier."""
+    """Deletes the job this long after it has succeeded or was cancelled, if the server's retention is not over earlier."""
     dead_retention: Annotated[Duration, 60000, 31536000000]
-    """The retention of a dead job, if it differs from that of other finished jobs."""
+    """Deletes a dead job this long after its end, even if it was not dismissed."""
     fill_secrets: bool
     """Replaces the text ${secret.name} in the input by that secret, even if a user has typed it. In an SDK, secret(name) needs no option."""
 
@@ -139,9 +139,9 @@ class TaskJobOptions(TypedDict, total=False):
     idempotent: bool
     """If false, here or in the task, an attempt that may have had its effect is the last."""
     retention: Annotated[Duration, 60000, 31536000000]
-    """Deletes the job this long after its end, if the server's retention is not over earlier."""
+    """Deletes the job this long after it has succeeded or was cancelled, if the server's retention is not over earlier."""
     dead_retention: Annotated[Duration, 60000, 31536000000]
-    """The retention of a dead job, if it differs from that of other finished jobs."""
+    """Deletes a dead job this long after its end, even if it was not dismissed."""
 
 
 class ScheduleJobOptions(TypedDict, total=False):

@@ -115,7 +115,9 @@ function Server() {
       <dl className={styles.card}>
         <Fact name="Version">{data.version}</Fact>
         <Fact name="Succeeded and cancelled jobs are kept for">{data.finishedDays} days</Fact>
-        <Fact name="Dead jobs are kept for">{data.deadDays} days</Fact>
+        <Fact name="Dead jobs are kept for">
+          {data.deadDays} days, by default from their dismissal
+        </Fact>
         <Fact name="Largest input or result">
           {numberText(Math.floor(Math.max(data.payloadBytesMax, data.valueBytesMax) / KIBIBYTE))}{" "}
           KiB

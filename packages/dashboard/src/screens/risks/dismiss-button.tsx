@@ -52,8 +52,9 @@ export function DismissButton({ kind, cause, isEffect, subject: latest }: Dismis
             <strong>{cause}.</strong> {visibleText(subject.detail ?? subject.message ?? "")}
           </p>
           <p>
-            Dismissing removes this entry from the list. It does not retry, undo or delete anything.
-            If the same trouble happens again, the entry returns.
+            Dismissing removes this entry from the list. It does not retry or undo anything. The job
+            or run is deleted when its retention is over. If the same trouble happens again, the
+            entry returns.
           </p>
           {subject.fingerprint !== null && (
             <p>

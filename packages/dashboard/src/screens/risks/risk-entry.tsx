@@ -8,6 +8,7 @@ import { numberText } from "../../parts/count-text.ts";
 import { Time } from "../../parts/time.tsx";
 import { ResumeButton } from "../queues/pause-button.tsx";
 import { DismissButton } from "./dismiss-button.tsx";
+import { DismissManyButton } from "./dismiss-many-button.tsx";
 import { SubjectLink, type Subject } from "./subject-link.tsx";
 import styles from "./risk-list.module.css";
 
@@ -56,6 +57,7 @@ export function RiskEntry({ risk, canDismiss }: RiskEntryProps) {
           <p className={styles.soft}>and {amountText(restCount, risk.isCountExact)} more</p>
         )}
         {isExpanded && <Repairs repairs={repairs} />}
+        {isExpanded && canDismiss && <DismissManyButton risk={risk} />}
       </div>
     </li>
   );

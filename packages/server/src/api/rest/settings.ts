@@ -16,7 +16,9 @@ export const Settings = Type.Object(
     finishedDays: Type.Integer({
       description: "Retention of succeeded and cancelled jobs, in days.",
     }),
-    deadDays: Type.Integer({ description: "Retention of dead jobs, in days. By default it counts from their dismissal." }),
+    deadDays: Type.Integer({
+      description: "Retention of dead jobs, in days. By default it counts from their dismissal.",
+    }),
     payloadBytesMax: Type.Integer({
       description: "Maximum size of an input or a result that is stored in place.",
     }),

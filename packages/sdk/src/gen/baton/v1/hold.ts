@@ -23,7 +23,7 @@ import { Hold } from "./job.ts";
 
 export interface DismissRiskRequest {
   kind: string;
-  /** The last operand of the subject's dismissal. Absent: all subjects of the kind. */
+  /** The last operand of the subject's dismissal, or the task or workflow of dead jobs or failed runs. Absent: all subjects of the kind. */
   name?:
     | string
     | undefined;

@@ -109,7 +109,7 @@ export interface JobSpec {
   retentionMs?:
     | number
     | undefined;
-  /** Takes the place of retention_ms if the job ends as dead. */
+  /** The same for a job that ends as dead, to which retention_ms does not apply. */
   deadRetentionMs?:
     | number
     | undefined;

@@ -192,7 +192,11 @@ export async function undeliveredFail(db: Db, id: string, error: unknown): Promi
 const isOpen = isUndismissed(sql`undelivered`, sql`'undelivered'`, sql`undelivered.id::text`);
 
 /** Deletes the old items that were dismissed. @param isLimited the user has set the retention, so it ends the other old items too */
-export async function undeliveredPrune(db: Db, daysKept: number, isLimited: boolean): Promise<void> {
+export async function undeliveredPrune(
+  db: Db,
+  daysKept: number,
+  isLimited: boolean,
+): Promise<void> {
   await db.query(sql`
     delete from baton.undelivered
      where coalesce(resend_at, at) < baton.clock() - ${daysKept}::integer * interval '1 day'

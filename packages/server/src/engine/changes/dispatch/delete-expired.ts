@@ -3,7 +3,13 @@ import { BULK_DELETE_STEP_JOBS } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import type { DueWork } from "../../background/dispatch/due-batches.ts";
 import { mergeEffects, type Effects } from "../../jobs/transactions/effects.ts";
-import { expiryAwaitBulks, expiryDelete, expiryLockDue, expiryNext, expiryPostpone } from "../store/job-expiry.ts";
+import {
+  expiryAwaitBulks,
+  expiryDelete,
+  expiryLockDue,
+  expiryNext,
+  expiryPostpone,
+} from "../store/job-expiry.ts";
 import { deleteJobs } from "../transactions/delete-jobs.ts";
 
 /** How long until the next look at a job that had to be kept, because it is in doubt, blocks an ordered key, has a pending hook, or waits for its bulk. */

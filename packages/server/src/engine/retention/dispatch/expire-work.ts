@@ -47,7 +47,7 @@ async function review(db: Db, daysKept: number): Promise<string> {
 async function inPages(
   step: (page: { afterId: string; limit: number }) => Promise<string | undefined>,
 ): Promise<void> {
-  for (let afterId: string | undefined = LOWEST_ID; afterId !== undefined; )
+  for (let afterId: string | undefined = LOWEST_ID; afterId !== undefined;)
     afterId = await step({ afterId, limit: SWEEP_BATCH_MAX });
 }
 

@@ -23,7 +23,9 @@ export interface Expiry {
 }
 
 export async function dayGet(db: Db): Promise<string> {
-  const [row] = await db.query<{ readonly day: string }>(sql`select to_char(${today}, 'YYYY-MM-DD') as day`);
+  const [row] = await db.query<{ readonly day: string }>(
+    sql`select to_char(${today}, 'YYYY-MM-DD') as day`,
+  );
   return row?.day ?? "";
 }
 

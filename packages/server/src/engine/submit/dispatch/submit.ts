@@ -108,7 +108,9 @@ export class Submissions {
     return withDeadline(async (caller) => {
       const checked = await check.admit(scope.namespaceId, specs, unread);
       const jobs =
-        checked.length > 1 ? withBulk(checked) : checked.map((job) => (id === undefined ? job : { ...job, id }));
+        checked.length > 1
+          ? withBulk(checked)
+          : checked.map((job) => (id === undefined ? job : { ...job, id }));
       requireOrder(specs, jobs);
       if (refersToValues(jobs)) {
         await requireValues(

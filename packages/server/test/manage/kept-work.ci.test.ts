@@ -1,0 +1,288 @@
+/** How long jobs, runs and keys live, with a real server whose clock is moved ahead. */
+import assert from "node:assert/strict";
+import { describe, it, type TestContext } from "node:test";
+
+import { durable, Fatal, task, type HandlerContext } from "@baton/sdk";
+
+import { clockSkip } from "../../src/db/clock.ts";
+import { openDatabase } from "../../src/db/db.ts";
+import { pruneJobs } from "../../src/engine/prune-jobs.ts";
+import { pruneRuns } from "../../src/workflows/module.ts";
+import { testCleanup } from "../suite.ts";
+import { until } from "../until.ts";
+import { aSigningKey, signed } from "../webhooks/senders.ts";
+import { aManagedServer } from "./a-managed-server.ts";
+
+const HOUR_MS = 3_600_000;
+
+async function aServer(t: TestContext) {
+  const cleanup = testCleanup(t);
+  const baton = await aManagedServer(cleanup, { BATON_SECRETS_KEY: "ab".repeat(32) });
+  const db = openDatabase({
+    connection: { connectionString: baton.server.databaseUrl },
+    connectionsMax: 1,
+    applicationName: "test",
+    onError: assert.ifError,
+  });
+  cleanup.after(() => db.close());
+  const prune = async (isDeadDaysSet = false) => {
+    const retention = { finishedDays: 7, deadDays: 30, isDeadDaysSet };
+    const steps = { ...pruneJobs(db, retention), ...pruneRuns(db, retention) };
+    for (const step of Object.values(steps)) await step();
+  };
+  const skip = (hours: number) => clockSkip(db, hours * HOUR_MS);
+  const valuesOf = async (text: string) =>
+    (await baton.pool.query({ text, rowMode: "array" })).rows.flat();
+  return {
+    ...baton,
+    ...{ prune, skip, valuesOf },
+    passDays: (days: number, isDeadDaysSet = false) =>
+      skip(days * 24).then(() => prune(isDeadDaysSet)),
+    kinds: async () => (await baton.client.risks()).map(({ kind }) => kind),
+    async stored(work: Record<string, { id: string }>) {
+      const ids = await valuesOf(
+        "select id from baton.job_finished union all select id from baton.run_finished",
+      );
+      return Object.keys(work).filter((name) => ids.includes(work[name]?.id));
+    },
+  };
+}
+
+const fail = (): never => {
+  throw new Fatal("no");
+};
+
+async function someFailures(baton: Awaited<ReturnType<typeof aServer>>) {
+  const { client } = baton;
+  const invoice = task({
+    name: "invoice",
+    maxAttempts: 2,
+    retry: { baseMs: 1 },
+    async run(_input, ctx) {
+      ctx.log.info("trying");
+      await ctx.saveCheckpoint("half");
+      if (ctx.job.attempt < 3) throw new Error("no");
+    },
+  });
+  const payout = task({
+    name: "payout",
+    idempotent: false,
+    run: () => Promise.reject(new Error("timeout")),
+  });
+  const charge = durable({ name: "charge", run: (_input, ctx) => ctx.step("card", () => 1) });
+  const order = durable({
+    name: "order",
+    async run(_input, ctx) {
+      await ctx.call("pay", charge, null);
+      await ctx.step("ship", fail);
+    },
+  });
+  const fine = task({ name: "fine", run: () => null });
+  await baton.worker({ tasks: [invoice, payout, fine], workflows: [order, charge] });
+  const steps = { end: { end: { state: "failed", reason: "r" } } } as const;
+  const handles = {
+    dead: await client.enqueue("invoice", null),
+    inDoubt: await client.enqueue("payout", null),
+    run: await client.runs.start("order", null),
+    graph: await client.runs.start({ definition: { name: "graph", steps } }, null),
+    fine: await client.enqueue("fine", null),
+  };
+  await Promise.allSettled(Object.values(handles).map((one) => one.result()));
+  await until(async () => (await baton.valuesOf("select 1 from baton.log_line")).length === 2);
+  const [id] = await baton.valuesOf("select id from baton.run_finished where workflow = 'charge'");
+  return { ...handles, child: { id: String(id) } };
+}
+
+describe("work that needs a person", () => {
+  it("outlasts its partitions unchanged, and can still be repaired", async (t) => {
+    const baton = await aServer(t);
+    const work = await someFailures(baton);
+    const views = async () => [
+      await work.dead.get(),
+      await Array.fromAsync(work.dead.logs()),
+      await baton.valuesOf(
+        "select to_json(step) from baton.run_step as step order by run_id, revision",
+      ),
+      await baton.valuesOf("select finished_at from baton.run_finished order by id"),
+    ];
+    const before = await views();
+
+    await baton.passDays(32);
+    await baton.passDays(32);
+
+    assert.deepEqual(await baton.stored(work), ["dead", "inDoubt", "run", "graph", "child"]);
+    assert.deepEqual(await views(), before);
+    assert.deepEqual(
+      await baton.valuesOf(`
+        select distinct tableoid::regclass::text from baton.job_finished
+        union select tableoid::regclass::text from baton.log_line order by 1`),
+      ["job_dead_default", "log_line_default"],
+    );
+    for (const kind of ["jobs_dead", "jobs_in_doubt", "runs_failed"])
+      assert.ok((await baton.kinds()).includes(kind), kind);
+    await baton.client.redrive(work.dead.id);
+    await work.dead.result();
+  });
+
+  it("expires a retention after its dismissal by task, workflow or kind", async (t) => {
+    const baton = await aServer(t);
+    const work = await someFailures(baton);
+    await baton.passDays(20);
+
+    await baton.client.dismissRisk("jobs_dead", { name: "order" });
+    await baton.client.dismissRisk("runs_failed", { name: "graph" });
+    await baton.passDays(20);
+    assert.deepEqual(await baton.stored(work), ["dead", "inDoubt", "run", "graph", "child"]);
+    await baton.client.dismissRisk("jobs_dead");
+    assert.ok(!(await baton.kinds()).some((kind) => ["jobs_dead", "runs_failed"].includes(kind)));
+
+    await baton.passDays(12);
+    assert.deepEqual(await baton.stored(work), ["dead", "inDoubt"]);
+    await baton.passDays(20);
+    assert.deepEqual(await baton.stored(work), ["inDoubt"]);
+    const left = "select 1 from baton.log_line union all select 1 from baton.run_step";
+    assert.deepEqual(await baton.valuesOf(left), []);
+  });
+
+  it("expires if the user has set the retention", async (t) => {
+    const baton = await aServer(t);
+    const work = await someFailures(baton);
+    await baton.passDays(32);
+
+    await baton.prune(true);
+
+    assert.deepEqual(await baton.stored(work), []);
+  });
+
+  it("expires if it is an execution of Conductor", async (t) => {
+    const baton = await aServer(t);
+    const inputParameters = { terminationStatus: "FAILED" };
+    const tasks = [{ name: "a", taskReferenceName: "a", type: "TERMINATE", inputParameters }];
+    const response = await fetch(`${baton.url}/api/workflow`, {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify({ name: "one", workflowDef: { name: "one", tasks } }),
+    });
+    const run = await baton.client.runs.wait(await response.text());
+
+    await baton.passDays(32);
+
+    assert.deepEqual([run.state, await baton.stored({ run })], ["failed", []]);
+    assert.deepEqual(
+      await baton.valuesOf("select 1 from baton.incident where kind = 'runs_failed'"),
+      [],
+    );
+  });
+
+  it("stays in its partition if it is too large to move, while the rest of that day is deleted", async (t) => {
+    const baton = await aServer(t);
+    const work = await someFailures(baton);
+    await baton.pool.query(
+      `insert into baton.log_line (job_id, at, attempt, level, message)
+       select case when n = 1 then $2::uuid else $1 end, now(), 1, 'info', 'x' from generate_series(1, 65000) as n`,
+      [work.dead.id, work.fine.id],
+    );
+
+    await baton.passDays(32);
+
+    assert.deepEqual(
+      await baton.valuesOf("select count(*)::integer from baton.log_line group by job_id"),
+      [65_001],
+    );
+    assert.deepEqual(await baton.valuesOf("select 1 from baton.log_line_default"), []);
+  });
+});
+
+describe("an idempotency key", () => {
+  it("lasts while its work is unfinished or dead, and for a day after its end", async (t) => {
+    const baton = await aServer(t);
+    const { client } = baton;
+    await baton.worker({ tasks: [task({ name: "dies", run: fail })] });
+    const idle = await baton.aTask({ retention: "1m" });
+    await client.workflows.put({ name: "w", steps: { a: { wait: { signal: "go" } } } });
+    const submit = async () =>
+      [
+        await client.enqueue(idle, 1, { idempotencyKey: "waits" }),
+        await client.runs.start("w", 1, { idempotencyKey: "waits" }),
+        await client.enqueue("dies", 1, { idempotencyKey: "dies" }),
+      ] as const;
+    const duplicates = async () => (await submit()).map(({ isDuplicate }) => isDuplicate);
+    const [job, run, dead] = await submit();
+    await baton.reaches(dead.id, "dead");
+
+    await baton.skip(25);
+    assert.deepEqual(await duplicates(), [true, true, true]);
+    await baton.prune();
+    await baton.skip(20);
+    await Promise.all([job.cancel(), run.cancel()]);
+    await job.delete();
+    await baton.skip(23);
+    assert.deepEqual(await duplicates(), [true, true, true]);
+    await baton.prune();
+    assert.deepEqual(await duplicates(), [true, true, true]);
+    await baton.skip(2);
+    assert.deepEqual(await duplicates(), [false, false, true]);
+  });
+
+  it("of a follow-up job lasts while its parent can be redriven", async (t) => {
+    const baton = await aServer(t);
+    const child = task({ name: "child", run: () => null });
+    const ids: string[] = [];
+    const run = async (_input: unknown, ctx: HandlerContext) => {
+      const next = await ctx.enqueue(child, undefined);
+      ids.push(next.id);
+      await baton.reaches(next.id, "succeeded");
+      if (ctx.job.attempt === 1) fail();
+    };
+    await baton.worker({ tasks: [child, task({ name: "parent", run })] });
+    const parent = await baton.client.enqueue("parent", null);
+    await baton.reaches(parent.id, "dead");
+    await baton.passDays(3);
+
+    await baton.client.redrive(parent.id);
+    await parent.result();
+
+    assert.deepEqual(ids, [ids[0], ids[0]]);
+    await baton.passDays(2);
+    assert.deepEqual(await baton.valuesOf("select key from baton.idempotency"), []);
+  });
+});
+
+describe("a webhook's signal for a run that has ended", () => {
+  it("is listed until it is resent, and then has one effect", async (t) => {
+    const baton = await aServer(t);
+    const { client } = baton;
+    const key = aSigningKey("key");
+    await client.secrets.set("key", key, { tasks: ["webhook:pay"] });
+    await client.webhooks.put({
+      name: "pay",
+      scheme: "github",
+      secrets: ["key"],
+      signal: "paid",
+      runId: "${body.run}",
+    });
+    await client.workflows.put({ name: "w", steps: { a: { wait: { signal: "paid" } } } });
+    const run = await client.runs.start("w", null);
+    await run.cancel();
+    const text = JSON.stringify({ run: run.id, cents: 900 });
+    const deliver = async () =>
+      (
+        await fetch(`${baton.url}/webhooks/default/pay`, {
+          method: "POST",
+          ...(await signed("github", key, { id: "1", text })),
+        })
+      ).text();
+    const items = () => Array.fromAsync(client.undelivered.list());
+
+    for (let count = 0; count < 2; count += 1) assert.match(await deliver(), /"discarded"/);
+    const [item, ...others] = await items();
+    assert.deepEqual([item?.preview, others, await baton.kinds()], [text, [], ["undelivered"]]);
+
+    await client.runs.retry(run.id);
+    await client.undelivered.resend([item?.id ?? ""]);
+
+    assert.equal((await client.runs.wait(run.id)).state, "succeeded");
+    await until(async () => (await items()).length === 0);
+    assert.match(await deliver(), /"duplicate"/);
+  });
+});
