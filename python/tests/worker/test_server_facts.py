@@ -1,8 +1,7 @@
 """The SDK reads what a server means from fields, and not from the text of messages."""
 
-from types import SimpleNamespace
-
 from datetime import UTC, datetime
+from types import SimpleNamespace
 
 import pytest
 

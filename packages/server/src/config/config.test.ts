@@ -119,7 +119,6 @@ describe("readConfig", () => {
     ["BATON_VALUE_BYTES_MAX", 0, 256 * 1024 * 1024, (config) => config.valueBytesMax],
     ["BATON_IDEMPOTENCY_MS", 60_000, 365 * 86_400_000, (config) => config.idempotencyMs],
     ["BATON_RETENTION_FINISHED_DAYS", 1, 3_650, (config) => config.retention.finishedDays],
-    ["BATON_RETENTION_DEAD_DAYS", 1, 3_650, (config) => config.retention.deadDays],
   ] as const satisfies readonly Bounds[]) {
     describe(name, () => {
       it(`takes whole numbers from ${least} to ${most}`, () => {

@@ -458,10 +458,10 @@ const SETTINGS = {
   BATON_RETENTION_FINISHED_DAYS: days
     .default(RETENTION_FINISHED_DAYS_DEFAULT)
     .describe("Number of days to keep succeeded and cancelled jobs with their results."),
-  BATON_RETENTION_DEAD_DAYS: days
+  BATON_RETENTION_DEAD_DAYS: whole(0, RETENTION_DAYS_MAX)
     .default(RETENTION_DEAD_DAYS_DEFAULT)
     .describe(
-      "Number of days to keep dead jobs and failed runs after their dismissal. If you set it, even to 30, the days count from their end, dismissed or not.",
+      "Number of days to keep dead jobs and failed runs after their dismissal. If you set it, even to 30, the days count from their end, dismissed or not. 0 counts as not set.",
     ),
   BATON_CHANNEL_ADDRESSES: z
     .enum(CHANNEL_ADDRESSES)

@@ -1,4 +1,5 @@
 /** The settings that all servers of a database share (ADR 28). */
+import { RETENTION_DEAD_DAYS_DEFAULT } from "../base/limits.ts";
 import type { ChannelAddresses } from "../notifications/domain/channel-addresses.ts";
 import type { BucketSettings } from "../values/dispatch/bucket.ts";
 import { Settings, SHARED_SETTINGS, type Values } from "./settings.ts";
@@ -37,7 +38,7 @@ export function sharedConfigOf(settings: Values, awsRegion: string | undefined):
     channelAddresses: settings.BATON_CHANNEL_ADDRESSES,
     retention: {
       finishedDays: settings.BATON_RETENTION_FINISHED_DAYS,
-      deadDays: settings.BATON_RETENTION_DEAD_DAYS,
+      deadDays: settings.BATON_RETENTION_DEAD_DAYS || RETENTION_DEAD_DAYS_DEFAULT,
       auditDays: settings.BATON_AUDIT_DAYS,
     },
   };

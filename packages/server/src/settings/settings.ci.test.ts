@@ -139,9 +139,14 @@ describe("the settings of an installation", () => {
       await db.query(new Statement([readFileSync(migration, "utf8")], []));
       const { settings } = await start(db, "script", {});
 
-      assert.deepEqual(Object.values(await settings.retention()), [3_650, 3_650, 3_650]);
+      assert.deepEqual(Object.values(await settings.retention()), [3_650, 3_650, 3_650, true]);
       await clockSkip(db, DAY_MS);
-      assert.deepEqual(Object.values(await settings.retention()), [isLonger ? 3_650 : 7, 30, 90]);
+      assert.deepEqual(Object.values(await settings.retention()), [
+        isLonger ? 3_650 : 7,
+        30,
+        90,
+        false,
+      ]);
       assert.deepEqual(
         (await settingUnsettled(db)).map(({ name }) => name),
         isLonger ? [DAYS] : [],
@@ -152,6 +157,14 @@ describe("the settings of an installation", () => {
         [(await settings.retention()).finishedDays, await settingUnsettled(db)],
         [365, []],
       );
+      for (const days of ["30", "0"]) {
+        const other = await start(db, `dead-${days}`, { BATON_RETENTION_DEAD_DAYS: days });
+        await db.query(
+          sql`update baton.server set stopped_at = now() where name = ${`dead-${days}`}`,
+        );
+        assert.equal((await settings.retention()).isDeadDaysSet, days === "30");
+        assert.equal(other.settings.config.retention.deadDays, 30);
+      }
     });
   }
 });

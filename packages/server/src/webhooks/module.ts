@@ -31,9 +31,7 @@ export async function webhookModule(
       baseUrl: () => publicUrl ?? `${lease.httpAddress ?? ""}/`,
     }),
     loops: {
-      webhook_signals: unlessIdle(RESEND_POLL_MS, () =>
-        resendLateSignals({ db, payloadBytesMax, enterAs }),
-      ),
+      webhook_signals: unlessIdle(RESEND_POLL_MS, () => resendLateSignals(db, enterAs)),
     },
     risks: [
       incidentSource({

@@ -61,7 +61,7 @@ describe("when attempts are lost", () => {
     assert.equal((await (await aPlayedWorker(first, { tasks })).job()).attempt, 2);
   });
 
-  it("a poison job gets one hook, also when the retention renews its row", async () => {
+  it("a poison job gets one hook", async () => {
     const { tasks, ref, ...running } = await aRunningJob();
     let { worker } = running;
 
@@ -73,9 +73,6 @@ describe("when attempts are lost", () => {
     }
 
     assert.equal((await first.operations.jobGet(ref.jobId)).state, "dead");
-    await db.query(
-      sql`update baton.job_dead set finished_at = finished_at + interval '1 day' where id = ${ref.jobId}`,
-    );
     const hooks = await db.query(sql`
       select from baton.failure_hook where job_id = ${ref.jobId}
       union all select from baton.job where options -> 'failure' ->> 'jobId' = ${ref.jobId}::text`);

@@ -18,12 +18,12 @@ import { runFull } from "../../workflows/runs/store/run-read.ts";
 import { inputOf, runKeysOf, type Delivery, type RunKeys } from "../domain/delivery.ts";
 import { callerNameOf, type WebhookDefinition } from "../domain/webhook.ts";
 import { deliveryCommitted } from "../store/delivery.ts";
-import { keepLateSignal } from "./late-signals.ts";
+import { keepLateSignal, type Signals } from "./late-signals.ts";
 import { runsCorrelated } from "../store/webhook.ts";
-import type { Asked, AskOptions, Message, Sent } from "../../workflows/runs/domain/message.ts";
+import type { Asked, AskOptions, Message } from "../../workflows/runs/domain/message.ts";
 
 /** The operations that webhooks call. */
-interface Targets {
+interface Targets extends Signals {
   appEventEmit(
     event: { name: string; payload: string; id: string },
     requestId: string,
@@ -34,13 +34,7 @@ interface Targets {
     requestId: string,
   ): Promise<readonly SubmitResult[]>;
   runStart(request: RunRequest, requestId: string): Promise<StartedRun>;
-  messageSend(message: Message, requestId: string): Promise<Sent>;
   messageAsk(message: Message, options: AskOptions): Promise<Asked>;
-  runSignal(
-    runId: string,
-    signal: { name: string; payload: string },
-    requestId: string,
-  ): Promise<void>;
 }
 
 export interface TargetParts {
@@ -182,7 +176,7 @@ export async function callTarget(
     const late = { webhook: webhook.name, runId, address, name: signal, payload: input, requestId };
     // A concurrent repeat may have delivered the signal, and so have ended the run.
     if ((await withRetry(db, () => deliveryCommitted(db, namespaceId, requestId))) === undefined)
-      await keepLateSignal(parts, namespaceId, late, error);
+      await keepLateSignal(db, namespaceId, late, error);
     return { outcome: "discarded", runId, reason: error.message };
   }
 }

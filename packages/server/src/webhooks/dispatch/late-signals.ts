@@ -2,6 +2,8 @@
  * A signal that arrives after its run has ended gets a 200, so its sender never repeats it. It may report a payment, so it is kept as an
  * undelivered item, which an operator can resend or dismiss.
  */
+import type { Caller } from "../../base/scope.ts";
+import type { Database } from "../../db/db.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { AppError } from "../../base/errors.ts";
 import { resendOnce } from "../../engine/background/dispatch/resend.ts";
@@ -9,9 +11,19 @@ import { undeliveredKeep } from "../../engine/background/store/undelivered.ts";
 import { signalNeeds } from "../../workflows/definitions/domain/approval-signal.ts";
 import { callerNameOf } from "../domain/webhook.ts";
 import { deliveryCommitted } from "../store/delivery.ts";
-import type { TargetParts } from "./call-target.ts";
+import type { Message, Sent } from "../../workflows/runs/domain/message.ts";
 
 const LOOP = "webhook_signals";
+
+/** The operations that send a webhook's signal. */
+export interface Signals {
+  messageSend(message: Message, requestId: string): Promise<Sent>;
+  runSignal(
+    runId: string,
+    signal: { name: string; payload: string },
+    requestId: string,
+  ): Promise<void>;
+}
 
 interface LateSignal {
   readonly webhook: string;
@@ -26,7 +38,7 @@ interface LateSignal {
 }
 
 export function keepLateSignal(
-  { db }: TargetParts,
+  db: Database,
   namespaceId: number,
   content: LateSignal,
   error: AppError,
@@ -36,7 +48,10 @@ export function keepLateSignal(
   return withRetry(db, () => undeliveredKeep(db, { ...kept, preview: content.payload }));
 }
 
-export function resendLateSignals({ db, enterAs }: TargetParts): Promise<void> {
+export function resendLateSignals(
+  db: Database,
+  enterAs: (caller: Caller, namespace: string) => Signals | Promise<Signals>,
+): Promise<void> {
   return resendOnce<LateSignal>({ db, loop: LOOP }, async ({ namespace, namespaceId, content }) => {
     const { webhook, runId, address, name, payload, requestId: id } = content;
     if ((await deliveryCommitted(db, namespaceId, id)) !== undefined) return;

@@ -87,11 +87,11 @@ export async function incidentClear(
 
 const isOpen = isUndismissed(sql`incident`, sql`incident.kind`, sql`incident.subject`);
 /** The id of the job or run that an incident is about, or null. */
-const workId = sql`case when kind in ('runs_failed', 'messages_unread', 'repair_warned', 'cancelled_in_doubt')
+const subjectId = sql`case when kind in ('runs_failed', 'messages_unread', 'repair_warned', 'cancelled_in_doubt')
                          and subject ~ '^[0-9a-f-]{36}$' then subject::uuid end`;
 
 /** Selects the `id`, `namespace_id` and `at` of the jobs and runs that are in the list of risks through an incident. */
-export const listedWork = sql`select ${workId} as id, namespace_id, at from baton.incident where ${workId} is not null and ${isOpen}`;
+export const listedWork = sql`select ${subjectId} as id, namespace_id, at from baton.incident where ${subjectId} is not null and ${isOpen}`;
 
 /**
  * An incident of a kept kind stays for `daysKept`, and after that until it is dismissed or its job or run is gone.
@@ -105,10 +105,10 @@ export async function incidentPrune(db: Db, daysKept: number, isLimited: boolean
        and case when not ${isKept} then true
                 when at >= baton.clock() - ${daysKept}::integer * interval '1 day' then false
                 when ${isLimited}::boolean or not ${isOpen} then true
-                else ${workId} is not null
-                     and not exists (select from baton.run where id = ${workId} offset 0)
-                     and not exists (select from baton.run_finished where id = ${workId} offset 0)
-                     and not exists (select from baton.job_finished where id = ${workId} offset 0) end`);
+                else ${subjectId} is not null
+                     and not exists (select from baton.run where id = ${subjectId} offset 0)
+                     and not exists (select from baton.run_finished where id = ${subjectId} offset 0)
+                     and not exists (select from baton.job_finished where id = ${subjectId} offset 0) end`);
 }
 
 /** What the statements of sources select: these texts, {@link namespaceName}, and since when. */
