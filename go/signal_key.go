@@ -17,6 +17,7 @@ func (w *Workflow[In, Out]) SignalKey(ctx context.Context, client *Client, key s
 	if err != nil {
 		return nil, err
 	}
+	request.StartedBy = startedBy(ctx)
 	ctx, cancel := transport.Bounded(ctx)
 	defer cancel()
 	response, err := withSealing(ctx, client, "payload", func(sealing values.Sealing) (*batonpb.SendMessageResponse, error) {

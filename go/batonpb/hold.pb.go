@@ -27,7 +27,7 @@ const (
 type DismissRiskRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Kind  string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	// The last operand of the subject's dismissal. Absent: all subjects of the kind.
+	// The last operand of the subject's dismissal, or the task or workflow of dead jobs or failed runs. Absent: all subjects of the kind.
 	Name *string `protobuf:"bytes,2,opt,name=name,proto3,oneof" json:"name,omitempty"`
 	// Only trouble from before this instant. Absent: now.
 	Before        *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=before,proto3" json:"before,omitempty"`

@@ -249,7 +249,7 @@ class Attempt(JobState):
 
     @cached_property
     def _follow_ups(self) -> FollowUps | None:
-        return FollowUps(self.idempotency_key)
+        return FollowUps(self.idempotency_key, self.id)
 
     @property
     def _started_by(self) -> str:
