@@ -22,7 +22,7 @@ export interface WorkflowDefinition extends Durations<"timeout" | "retention" | 
   readonly timeoutMs?: number | undefined;
   /** Deletes a run this long after its end, if the server's retention is not over earlier. */
   readonly retentionMs?: number | undefined;
-  /** The retention of a failed run. @default retentionMs */
+  /** The retention of a failed run. Without it, the run stays until it is repaired or dismissed. */
   readonly failedRetentionMs?: number | undefined;
   /** The first failure stops all other steps. @default false: what does not depend on the failed step runs */
   readonly failFast?: boolean | undefined;

@@ -74,7 +74,10 @@ export async function aShop({ client, pool, url, worker }: Shop, receiver: strin
   });
   const child = durable({
     name: "child",
-    run: (marker: string, ctx) => ctx.call("busy", busy, marker),
+    run: async ([marker, isLast]: readonly [string, boolean], ctx) => {
+      await ctx.call("work", isLast ? echo : busy, marker);
+      return isLast ? marker : ctx.continueAsNew([marker, true]);
+    },
   });
   const billing = durable({
     name: "billing",
@@ -85,7 +88,7 @@ export async function aShop({ client, pool, url, worker }: Shop, receiver: strin
         await client.enqueue(echo, marker);
         return marker;
       });
-      await ctx.call("child", child, marker);
+      await ctx.call("child", child, [marker, false]);
       return [await ctx.waitFor("paid"), await ctx.receive("mail")];
     },
   });

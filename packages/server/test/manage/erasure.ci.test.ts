@@ -25,7 +25,7 @@ import { forgetUnusedKeys } from "../../src/engine/limits/transactions/wake-keys
 /** The tables in which the customer's work must have left the marker. Otherwise their absence after the erasure would prove nothing. */
 const FILLED =
   `app_event attempt debounce function_record idempotency job_checkpoint job_finished known_error log_line notification
-  run_command run_finished run_message run_published run_value search_segment set_aside stream_entry undelivered value_part
+  run_command run_finished run_generation run_message run_published run_value search_segment set_aside stream_entry undelivered value_part
   webhook_delivery`.split(/\s+/);
 
 describe("an erasure", () => {

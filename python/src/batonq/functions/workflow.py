@@ -47,7 +47,7 @@ class _DefinitionOptions(TypedDict, total=False):
     retention: Duration
     """Deletes a run this long after its end, if the server's retention is not over earlier."""
     failed_retention: Duration
-    """The retention of a failed run. Default: `retention`."""
+    """The retention of a failed run. Without it, the run stays until it is handled."""
 
 
 class DurableOptions(_DefinitionOptions, FunctionJobOptions, total=False):

@@ -240,6 +240,10 @@ export async function deadTicketReclaim(db: Db): Promise<readonly string[]> {
   return rows.map(({ key }) => key);
 }
 
+/** Selects `run_id`: the runs whose repair would free a key. A deletion keeps them. */
+export const blockingRuns = sql`
+  select coalesce(holder_id, (select run_id from baton.job_dead where id = job_id)) as run_id from baton.job_turn where is_dead`;
+
 /** An expression for the first job of an ordered key, as a `Blocker` in JSON. It is null if the outer row named `job` is that job. */
 export function blockerOf(key: Statement): Statement {
   return blockerJson(firstOf(key), sql`first.id <> job.id and ${whenDeadOf(key)} is not null`);

@@ -259,10 +259,10 @@ export const WORKFLOW_FIELDS = {
     .list(fields({ ...EVENT_RULE, signal: text }), EVENT_RULES_MAX)
     .describe("App events that signal the runs with their key."),
   retentionMs: RETENTION.describe(
-    "Deletes a run this long after its end, if the server's retention is not over earlier.",
+    "Deletes a succeeded or cancelled run this long after its end, if the server's retention is not over earlier.",
   ),
   failedRetentionMs: RETENTION.describe(
-    "The retention of a failed run, if it differs from that of other finished runs.",
+    "The retention of a failed run. Without it, the run stays until it is repaired or dismissed.",
   ),
 };
 
