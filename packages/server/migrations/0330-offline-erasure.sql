@@ -17,26 +17,22 @@ create index work_link_tag on baton.work_link (namespace_id, tag);
 create function baton.work_link_add(in_namespace integer, work_id uuid, started_by text, is_work_shared boolean) returns void
 language plpgsql as $$
 declare
-  is_batch constant boolean := started_by like 'batch:%';
-  parent_ids uuid[] := array[right(started_by, 36)::uuid];
+  started_id constant uuid := right(started_by, 36)::uuid;
 begin
-  if is_batch then
-    parent_ids := parent_ids || array(
-      select unnest(job_ids) from baton.batch_history
-       where leased_at = (select leased_at from baton.job where id = parent_ids[1]
-                           union all
-                          select leased_at from baton.job_finished where id = parent_ids[1] limit 1)
-         and parent_ids[1] = any(job_ids));
+  -- With the tags of all its jobs, a batch that starts a job for each item would write the square of its size. An erasure resolves this link.
+  if started_by like 'batch:%' then
+    insert into baton.work_link (id, namespace_id, is_shared, tag) values (work_id, in_namespace, true, started_by) on conflict do nothing;
+    return;
   end if;
   insert into baton.work_link (id, namespace_id, depth, is_shared, tag)
   with jobs as materialized (
     select run_id, tags
-      from (select lane_id, run_id, tags from baton.job where id = any(parent_ids)
+      from (select lane_id, run_id, tags from baton.job where id = started_id
              union all
-            select lane_id, run_id, tags from baton.job_finished where id = any(parent_ids)) as job
+            select lane_id, run_id, tags from baton.job_finished where id = started_id) as job
      where (select namespace_id from baton.lane where lane.id = lane_id) = in_namespace
   ), parents as materialized (
-    select unnest(parent_ids) as id union select run_id from jobs where run_id is not null
+    select started_id as id union select run_id from jobs where run_id is not null
   ), found as (
     select unnest(tags) as tag, 0 as depth from jobs
      union all
@@ -52,13 +48,13 @@ begin
              select tag, depth + 1 from baton.work_link where id = parents.id and namespace_id = in_namespace and not is_shared
              offset 0) as given
   )
-  select work_id, in_namespace, max(depth), is_work_shared or is_batch, tag
+  select work_id, in_namespace, max(depth), is_work_shared, tag
     from found
    where tag not like 'batonq:%' and tag not like 'failure-of:%'
    group by tag
    -- An endless chain of jobs can bring a new tag with each job. The tags nearest to its entrance stay.
    order by max(depth) desc, tag
-   limit case when not is_batch then 256 end
+   limit 256
       on conflict do nothing;
 end $$;
 

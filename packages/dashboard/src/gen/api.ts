@@ -250,10 +250,10 @@ export type BulkChangeWithJobs = {
     /** With kind, the id of that run or app event. */
     readonly jobId: string;
     /** Absent: a job. */
-    readonly kind: "job" | "run" | "event" | null;
+    readonly kind: "job" | "run" | "event" | "schedule" | "undelivered" | null;
     /** Of an app event. */
     readonly name: string | null;
-    readonly reason: "changed_meanwhile" | "step_of_run" | "unique_key_in_use" | "set_aside" | "in_doubt" | "past_deadline" | "ordered" | "limit_reached" | "system_queue" | "blocks_key" | "hook_unfinished" | "unfinished" | "unresolved" | "shared" | "event_needed" | "needs_erasure";
+    readonly reason: "changed_meanwhile" | "step_of_run" | "unique_key_in_use" | "set_aside" | "in_doubt" | "past_deadline" | "ordered" | "limit_reached" | "system_queue" | "blocks_key" | "hook_unfinished" | "unfinished" | "unresolved" | "shared" | "event_needed" | "needs_erasure" | "starter_kept";
   })[];
 };
 

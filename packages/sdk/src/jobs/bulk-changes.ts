@@ -13,7 +13,7 @@ import { checkOptionNames } from "../base/option-names.ts";
 
 /** A change of all jobs that match a filter. */
 export interface BulkChange extends Omit<View<wire.BulkChange>, "filter" | "skipped"> {
-  /** The first 1,000 skipped jobs. For a run or an app event, `kind` is `run` or `event`, and `jobId` is its id. `name` is that of an event. */
+  /** The first 1,000 skipped jobs. For other work, `kind` is `run`, `event`, `schedule` or `undelivered`, and `jobId` is its id. `name` is that of an event. */
   readonly skipped: readonly Readonly<wire.SkippedJob>[];
   /** The conditions that were given, and the states that the change applies to. */
   readonly filter: Partial<View<Omit<wire.JobFilter, "all">>>;

@@ -21,7 +21,7 @@ export interface CallingAttempt {
 
 interface Calling {
   readonly attempt?: CallingAttempt;
-  readonly startedBy: string | undefined;
+  readonly startedBy: () => string | undefined;
 }
 
 /** Registered, because a task's bundle can have its own copy of this package beside the worker's. */
@@ -35,17 +35,19 @@ export function withOutageWaits<Result>(
   handler: () => Result,
   startedBy = callingJob(),
 ): Result {
-  return callingAttempt.run({ attempt, startedBy }, handler);
+  // A timer that a handler has started can later work for other customers, and an erasure must not take that work.
+  const whileRunning = (): string | undefined => (attempt.isRunning ? startedBy : undefined);
+  return callingAttempt.run({ attempt, startedBy: whileRunning }, handler);
 }
 
 /** Makes calls for a job, whatever the async context is. */
 export function asCallingJob<Result>(jobId: string, calls: () => Result): Result {
-  return callingAttempt.run({ ...callingAttempt.getStore(), startedBy: jobId }, calls);
+  return callingAttempt.run({ ...callingAttempt.getStore(), startedBy: () => jobId }, calls);
 }
 
 /** The `startedBy` of the requests that begin now: the job or batch of the calling handler. An erasure follows this link. */
 export function callingJob(): string | undefined {
-  return callingAttempt.getStore()?.startedBy;
+  return callingAttempt.getStore()?.startedBy();
 }
 
 /** The wait for a call that begins now, or undefined outside such a handler. The warning also reveals a client with a wrong address. */

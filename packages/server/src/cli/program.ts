@@ -34,7 +34,6 @@ const GROUPS: Readonly<Record<string, Commands>> = {
     cancel: () => import("./commands/jobs/cancel.ts"),
     dlq: () => import("./commands/jobs/dlq.ts"),
     "bulk-changes": () => import("./commands/jobs/bulk-changes.ts"),
-    erase: () => import("./commands/erase.ts"),
   },
   Workflows: {
     workflows: () => import("./commands/workflows.ts"),
@@ -97,6 +96,7 @@ const GROUPS: Readonly<Record<string, Commands>> = {
   Tenants: {
     namespaces: () => import("./commands/access/namespaces.ts"),
     quota: () => import("./commands/access/quota.ts"),
+    erase: () => import("./commands/erase.ts"),
   },
   Tests: {
     "test-server": () => import("./commands/test-server.ts"),

@@ -123,7 +123,7 @@ describe("an erasure", () => {
     const dryRun = await erase("customer:4", { isDryRun: true });
     assert.deepEqual(await tablesWith(baton.pool, ada), filled);
 
-    const report = await erase("customer:4");
+    const report = await erase("customer:4", { cancelUnfinished: true });
     await baton.pool.query(
       "update baton.stored_value set written_at = written_at - interval '2 hours'",
     );
@@ -136,7 +136,10 @@ describe("an erasure", () => {
     );
     assert.deepEqual([await tablesWith(baton.pool, ada), report.skipped], [[], []]);
     assert.deepEqual([await tablesOfBob(), await rowsOfBob()], ofBob);
-    assert.deepEqual(dryRun.skipped, []);
+    assert.deepEqual(
+      dryRun.skipped.map(({ kind }) => kind),
+      ["undelivered"],
+    );
     assert.ok(dryRun.changedCount >= report.changedCount && report.changedCount > 10);
     assert.match(report.outOfReach.join(), /Backups.*Kafka.*Notifications/);
   });
@@ -284,6 +287,47 @@ describe("an erasure", () => {
       [{ ...kept, [unique.id]: "shared" }, 2],
     );
     await unique.cancel();
+  });
+
+  it("keeps the follow-up of a job that will run again, which then creates no second one", async () => {
+    const refund = await aServedTask();
+    const ids: string[] = [];
+    const parent = await aServedTask({
+      retry: { baseMs: 3_600_000, jitter: "none" },
+      run: async (_: unknown, ctx: HandlerContext) => {
+        const next = await ctx.enqueue(refund, null);
+        await next.result();
+        if (ids.push(next.id) === 1) throw new Error("Down.");
+      },
+    });
+    const job = await baton.client.enqueue(parent, null, { tags: ["user:again"] });
+    await until(async () => ids.length === 1 && (await job.get()).state === "scheduled");
+
+    const report = await erase("user:again");
+
+    await job.change({ delay: 0 });
+    await job.result();
+    assert.deepEqual(reasonsOf(report), { [job.id]: "unfinished", [ids[0] ?? ""]: "starter_kept" });
+    assert.deepEqual(ids, [ids[0], ids[0]]);
+  });
+
+  it("cancels no onFailure run, and reports a schedule", async () => {
+    const { workflows, runs, schedules } = baton.client;
+    const tags = ["user:refunded"];
+    await workflows.put({ name: "refund", steps: { only: { wait: { signal: "go" } } } });
+    const steps = { end: { end: { state: "failed", reason: "r" } } } as const;
+    await workflows.put({ name: "declined", onFailure: "refund", steps });
+    await runs.wait((await runs.start("declined", null, { tags })).id);
+    const [refund = assert.fail()] = await Array.fromAsync(runs.list({ workflow: "refund" }));
+    await schedules.put({ name: "yearly", cron: "0 0 1 1 *", task: "echo", tags });
+
+    const { skipped } = await erase("user:refunded", { cancelUnfinished: true });
+
+    assert.deepEqual(
+      [skipped.map(({ kind }) => kind), (await runs.get(refund.id)).state],
+      [["run", "run", "schedule"], "running"],
+    );
+    await runs.cancel(refund.id);
   });
 
   it("deletes a large run in several steps, and continues after one has failed", async () => {

@@ -10,7 +10,7 @@ from ..duration import Duration
 from ..errors import BatonError, refuse
 from ..json_text import to_json
 from ..secret_text import without_escapes
-from ..started_by import STARTED_BY
+from ..started_by import started_by
 from ..tasks import Call, Task
 from ..tracing import trace_parent
 from ..warn_once import warn_once
@@ -97,7 +97,7 @@ async def _submit(api: Api, task: Task[..., Any] | str, job: Submission) -> Remo
     item, request_id = body_of({"task": job.name, **job.options}, input=sealed), new_id()
     # A token function may answer each caller differently, and a request has one trace and origin.
     has_function = callable(api.settings.credential) or callable(api.settings.gateway)
-    is_personal = has_function or trace_parent() or STARTED_BY.get() or SUBSTITUTES
+    is_personal = has_function or trace_parent() or started_by() or SUBSTITUTES
     may_share = not is_personal and _KEYS.isdisjoint(job.options)
 
     async def send() -> Any:

@@ -70,7 +70,7 @@ class SkippedJob(NamedTuple):
     job_id: str
     """With `kind`, the id of that run or app event."""
     reason: str
-    kind: Literal["run", "event"] | None = None
+    kind: Literal["run", "event", "schedule", "undelivered"] | None = None
     name: str | None = None
     """Of an app event."""
 

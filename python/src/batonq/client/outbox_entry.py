@@ -4,7 +4,7 @@ from base64 import b64encode
 from typing import Any, Literal, NamedTuple
 
 from ..errors import BatonError
-from ..started_by import STARTED_BY
+from ..started_by import started_by
 from ..tracing import trace_parent
 from ..values.opaque import Opaque
 from ..values.sealing import without_secret_escapes
@@ -34,8 +34,8 @@ def entry_of(
     options = one.options
     if kind != "signal" and (parent := trace_parent()):
         options = {**options, "traceParent": parent}
-    if started_by := STARTED_BY.get():
-        options = {**options, "startedBy": started_by}
+    if starter := started_by():
+        options = {**options, "startedBy": starter}
     return NewEntry(new_id(), settings.namespace, kind, one.name, text, options)
 
 

@@ -19,7 +19,7 @@ from ..errors import Fatal, LeaseLost, RetryAfter, TimedOut
 from ..fatal_errors import is_fatal
 from ..gen.wire import NewStepRecord, Outcome
 from ..job_error import error_of, job_error, message_of
-from ..started_by import STARTED_BY
+from ..started_by import STARTER
 from ..worker.activation import Activation
 from ..worker.chunks import Chunks, StreamWriter
 from ..worker.outcome import LEASE_EXPIRED, OVERDUE_S_MAX, outcome_of_error
@@ -175,7 +175,7 @@ class Attempt:
 
     async def _attempt(self) -> tuple[Any, ...]:
         current_attempt.set(self)
-        STARTED_BY.set(self.run_id)
+        STARTER.set((self.run_id, self._is_running))
         IS_CALLER_RUNNING.set(self._is_running if self._activation.waits_out_outages else None)
         LOG_TARGET.set(self._write_log)
         result: tuple[Any, ...] = ()

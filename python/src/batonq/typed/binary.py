@@ -41,6 +41,6 @@ def with_base64(value: object, plain: Any, *, can_mark: bool) -> Any:
 
 
 def _has_own_form(leaf: Leaf) -> bool:
-    """A class that asks for text or hex would misread Base64 that has lost its mark in a template."""
+    """A class that asks for text or hex would misread Base64 whose mark a template has lost."""
     forms = {leaf.config.get("ser_json_bytes"), leaf.config.get("val_json_bytes")}
     return not forms.isdisjoint(("utf8", "hex"))

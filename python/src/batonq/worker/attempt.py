@@ -21,7 +21,7 @@ from ..gen import wire
 from ..job_error import error_of
 from ..pipe import now
 from ..secret_text import GIVEN_SECRETS
-from ..started_by import STARTED_BY
+from ..started_by import STARTER
 from ..typed.shape import OWN_TAGS
 from ..values import escape
 from .chunks import PROGRESS_INTERVAL_S, Chunks, StreamWriter, progress_json
@@ -259,7 +259,7 @@ class Attempt(JobState):
         """Makes it the job of the current context."""
         CURRENT_JOB.set(self)
         FOLLOW_UPS.set(self._follow_ups)
-        STARTED_BY.set(self._started_by)
+        STARTER.set((self._started_by, self.is_running))
         GIVEN_SECRETS.set((self.host.namespace, self.redactor.input) if self.redactor else None)
         IS_CALLER_RUNNING.set(self.is_running if self.outlasts_lease else None)
         WAITER.set(self.host.waiter_of(self.serial))

@@ -154,6 +154,7 @@ const SKIP_WORDS: Readonly<Record<BulkChangeWithJobs["skipped"][number]["reason"
   unresolved: "The run has unresolved steps. Undo or dismiss them first",
   shared: "It also serves others. Check it, then use its own page",
   event_needed: "A delivery, or work that has not succeeded, still needs the event",
+  starter_kept: "The job or run that has started it can still run again, and would start it twice",
   needs_erasure: "Only an erasure of the tag deletes it",
   set_aside: "Changing the job failed, and baton doctor shows the error",
 };
@@ -170,7 +171,9 @@ function Skipped({ change }: { readonly change: BulkChangeWithJobs }) {
               <Link
                 {...(kind === "event"
                   ? { to: "/app-events/event", search: { name: name ?? "", id: jobId } }
-                  : { to: kind === "run" ? "/runs/$id" : "/jobs/$id", params: { id: jobId } })}
+                  : kind === "schedule" || kind === "undelivered"
+                    ? { to: kind === "schedule" ? "/schedules" : "/" }
+                    : { to: kind === "run" ? "/runs/$id" : "/jobs/$id", params: { id: jobId } })}
                 className={table.rowLink}
                 data-row
               >

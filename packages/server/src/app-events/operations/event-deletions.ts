@@ -15,7 +15,7 @@ import { checkAddress, refuseEvent } from "./app-events.ts";
 
 const DELETES = { ...IN_NAMESPACE, permission: "jobs:delete", payloads: "none" } as const;
 
-interface ManyOptions extends DeletedEvents {
+export interface ManyOptions extends DeletedEvents {
   readonly isDryRun?: boolean | undefined;
   readonly cursor?: string | undefined;
 }

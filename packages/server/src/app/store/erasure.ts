@@ -19,6 +19,8 @@ export interface TaggedWork {
   /** It also serves others than the tag. */
   readonly isShared: boolean;
   readonly hasTag: boolean;
+  /** The job or run that has started it is unfinished, or has failed and can be repaired. Null: it has ended for good, or there is none. */
+  readonly starter: "live" | "failed" | null;
   /** It is a step or a child of a run that the erasure finds too, and which decides about it. */
   readonly isCovered: boolean;
   readonly runId: string | null;
@@ -40,8 +42,8 @@ export function taggedWorkFind(
   const hasName = sql`(one = ${tag} or (${prefix !== tag}::boolean and starts_with(one, ${prefix})))`;
   const hasTag = sql`tags @> array[${tag}::text]`;
   const isOwn = sql`namespace_id = ${namespaceId}`;
-  const ofJob = sql`tags, run_id, unique_key is not null or options ? 'isDebounced'`;
-  const ofRun = sql`tags, parent_id, ${readableJson(sql`state`)}::jsonb ?| '{uniqueKey,isDebounced}'`;
+  const ofJob = sql`tags, run_id, unique_key is not null or options ? 'isDebounced', options ->> 'startedBy'`;
+  const ofRun = sql`tags, parent_id, ${readableJson(sql`state`)}::jsonb ?| '{uniqueKey,isDebounced}', ${readableJson(sql`state`)} ->> 'startedBy'`;
   return tx.query(sql`
     with tagged as materialized (
       select id from (select id, lane_id from baton.job where ${hasTag} offset 0) as job where ${isOfNamespace(namespaceId)}
@@ -59,6 +61,10 @@ export function taggedWorkFind(
     )
     select next.id, kind, is_live as "isLive", is_keyed is true as "isKeyed", (${hasTag}) is true as "hasTag", run_id as "runId",
            (run_id in (select id from tagged)) is true and owner.is_kept as "isCovered",
+           case when started_by is null then null
+                when exists (select from baton.job where id = right(started_by, 36)::uuid offset 0)
+                  or exists (select from baton.run where id = right(started_by, 36)::uuid offset 0) then 'live'
+                when baton.work_ended_at(right(started_by, 36)::uuid, '-infinity') >= baton.clock() then 'failed' end as starter,
            coalesce((select bool_or(one <> ${tag}) from unnest(tags) as one where ${hasName}),
                     (select bool_or(case when one = ${tag} then is_shared else not is_shared end)
                        from (select tag as one, is_shared from baton.work_link where id = next.id) as link
@@ -73,9 +79,9 @@ export function taggedWorkFind(
               union all
              select 'run', false, ${ofRun} from baton.run_finished where id = next.id and ${isOwn}
               union all
-             select 'event', false, array(select json_array_elements_text(tags)), null, false
+             select 'event', false, array(select json_array_elements_text(tags)), null, false, null
                from baton.app_event where uuid = next.id and ${isOwn}
-              limit 1) as work(kind, is_live, tags, run_id, is_keyed)
+              limit 1) as work(kind, is_live, tags, run_id, is_keyed, started_by)
      cross join lateral (
              select exists (select from baton.run where id = work.run_id offset 0)
                  or exists (select from baton.run_finished where id = work.run_id offset 0) as is_kept) as owner
@@ -85,7 +91,7 @@ export function taggedWorkFind(
 
 /**
  * Links the work that has copies of the data of these jobs and runs, although they have not started it: the app events that were delivered
- * to them, and the other jobs of their batches, if those have log lines. The links let each later erasure report that work too.
+ * to them, what their batch handlers have started, and the other jobs of their batches, if those have log lines. The links let each later erasure report that work too.
  */
 export async function neighboursLink(
   tx: Db,
@@ -95,18 +101,25 @@ export async function neighboursLink(
   const ids = sql`${uuidArray(workIds)}::uuid[]`;
   await tx.query(sql`
     insert into baton.work_link (id, namespace_id, is_shared, tag)
+    with mates as materialized (
+      select distinct mate.id
+        from (select job_id, leased_at from baton.attempt where job_id = any(${ids})
+               union all
+              select id, leased_at from baton.job_finished where id = any(${ids})) as own
+       cross join lateral (select unnest(job_ids) as id from baton.batch_history
+                            where leased_at = own.leased_at and own.job_id = any(job_ids)) as mate
+    )
     select id, ${namespaceId}, true, ${tag}
       from (select (select uuid from baton.app_event where number = event_number) as id
               from baton.app_delivery
              where coalesce(job_id, run_id) = any(${ids})
              union
-            select other.id
-              from (select job_id, leased_at from baton.attempt where job_id = any(${ids})
-                     union all
-                    select id, leased_at from baton.job_finished where id = any(${ids})) as own
-             cross join lateral (select unnest(job_ids) as id from baton.batch_history
-                                  where leased_at = own.leased_at and own.job_id = any(job_ids)) as other
-             where other.id <> all(${ids}) and exists (select from baton.log_line where job_id = other.id offset 0)) as neighbour
+            select id from mates where id <> all(${ids}) and exists (select from baton.log_line where job_id = mates.id offset 0)
+             union
+            select link.id
+              from mates
+             cross join lateral (select id from baton.work_link where namespace_id = ${namespaceId} and tag = 'batch:' || mates.id offset 0) as link
+           ) as neighbour
      where id is not null
         on conflict do nothing`);
 }
@@ -125,6 +138,31 @@ export async function keysErase(tx: Db, workIds: readonly string[]): Promise<voi
     delete from baton.webhook_delivery where coalesce(job_id, run_id) = any(${ids})`);
 }
 
+const isNotification = sql`content like '{"kind":"message","notification":%'`;
+const isResendable = sql`not ${isNotification} and content not like '{"kind":"row",%'`;
+
+/** The condition that a text has the tag as a JSON string, also inside another JSON string. */
+function quotes(text: Statement, tag: string): Statement {
+  const quoted = JSON.stringify(tag);
+  return sql`(strpos(${text}, ${quoted}) > 0 or strpos(${text}, ${JSON.stringify(quoted).slice(1, -1)}) > 0)`;
+}
+
+function hasTagInMessage(tag: string): Statement {
+  const brokerMessage = sql`decode(substring(content from '"base64":"([A-Za-z0-9+/=]*)"}$'), 'base64')`;
+  return sql`(${quotes(sql`content`, tag)} or position(convert_to(${JSON.stringify(tag)}, 'UTF8') in ${brokerMessage}) > 0)`;
+}
+
+/** The schedules and the undelivered items that have the tag in quotes. Both stand for work that has yet to start. */
+export function futureWorkFind(
+  tx: Db,
+  { namespaceId, tag }: Tagged,
+): Promise<readonly { readonly id: string; readonly kind: WorkKind }[]> {
+  return tx.query(sql`
+    select id, 'schedule' as kind from baton.schedule where namespace_id = ${namespaceId} and ${quotes(sql`target::text`, tag)}
+     union all
+    select id, 'undelivered' from baton.undelivered where namespace_id = ${namespaceId} and ${isResendable} and ${hasTagInMessage(tag)}`);
+}
+
 /**
  * Clears the records for operators that name erased work, or have the tag in quotes. These tables are bounded, and have no index by work.
  *
@@ -134,19 +172,21 @@ export async function keysErase(tx: Db, workIds: readonly string[]): Promise<voi
 export async function recordsErase(
   tx: Db,
   { namespaceId, tag }: Tagged,
-  workIds: readonly string[],
+  {
+    workIds,
+    cancelUnfinished,
+  }: { readonly workIds: readonly string[]; readonly cancelUnfinished: boolean },
 ): Promise<void> {
-  const quoted = JSON.stringify(tag);
-  const mentions = (text: Statement): Statement => sql`(
-    strpos(${text}, ${quoted}) > 0 or strpos(${text}, ${JSON.stringify(quoted).slice(1, -1)}) > 0
-    or exists (select from regexp_matches(${text}, '[0-9a-f]{8}-[0-9a-f-]{27}', 'g') as named
-                where named[1] in (select unnest(${uuidArray(workIds)}::uuid[])::text)))`;
+  const namesWork = (text: Statement): Statement => sql`exists (
+    select from regexp_matches(${text}, '[0-9a-f]{8}-[0-9a-f-]{27}', 'g') as named
+     where named[1] in (select unnest(${uuidArray(workIds)}::uuid[])::text))`;
+  const mentions = (text: Statement): Statement =>
+    sql`(${quotes(text, tag)} or ${namesWork(text)})`;
+  const quarantined = sql`concat(item, ' ', reason, ' ', content)`;
   const withoutDetails = (message: Statement): Statement => sql`${message} || jsonb_build_object(
     'title', concat_ws(' ', ${message} ->> 'event', ${message} ->> 'subject'), 'text', 'An erasure has removed the details.',
     'jobs', '[]'::jsonb, 'runs', '[]'::jsonb)`;
   const stored = sql`${readableJson(sql`content::json`)}::jsonb`;
-  const brokerMessage = sql`decode(substring(content from '"base64":"([A-Za-z0-9+/=]*)"}$'), 'base64')`;
-  const isNotification = sql`content like '{"kind":"message","notification":%'`;
   const isOwn = sql`namespace_id = ${namespaceId}`;
   await tx.query(sql`
     with pending as (
@@ -160,10 +200,10 @@ export async function recordsErase(
        where ${isOwn} and ${isNotification} and ${mentions(sql`content`)}
     ), given_up as (
       delete from baton.undelivered
-       where ${isOwn} and not ${isNotification} and content not like '{"kind":"row",%'
-         and (${mentions(sql`content`)} or position(convert_to(${quoted}, 'UTF8') in ${brokerMessage}) > 0)
+       where ${isOwn} and ${isResendable} and (${namesWork(sql`content`)} or (${cancelUnfinished}::boolean and ${hasTagInMessage(tag)}))
     ), quarantined as (
-      delete from baton.set_aside where (${isOwn} or namespace_id is null) and ${mentions(sql`concat(item, ' ', reason, ' ', content)`)}
+      -- Another namespace can have the same tag, so a record without a namespace must name the work.
+      delete from baton.set_aside where case when namespace_id is null then ${namesWork(quarantined)} else ${isOwn} and ${mentions(quarantined)} end
     )
     update baton.known_error set note = '' where ${isOwn} and ${mentions(sql`note`)}`);
 }

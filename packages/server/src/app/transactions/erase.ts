@@ -64,15 +64,19 @@ async function step(
   runs: RunDependencies,
   erasure: RunningChange,
 ): ReturnType<Eraser["step"]> {
-  const { namespaceId, filter, isDryRun, isSecondPass } = erasure;
+  const { namespaceId, filter, isDryRun, isSecondPass, cancelUnfinished } = erasure;
   const tagged = { namespaceId, tag: filter.tag ?? "" };
   await lookUpByIndex(tx);
-  const found = await store.taggedWorkFind(tx, tagged, {
+  const stored = await store.taggedWorkFind(tx, tagged, {
     after: erasure.after,
     limit: BULK_DELETE_STEP_JOBS,
   });
+  // A dry run deletes no failed starter, which the erasure would do first.
+  const found = stored.map((work) =>
+    isDryRun && work.starter === "failed" ? { ...work, starter: null } : work,
+  );
   const ownIds = found.flatMap(({ id, isShared }) => (isShared ? [] : id));
-  await store.neighboursLink(tx, tagged, ownIds);
+  if (!isDryRun) await store.neighboursLink(tx, tagged, ownIds);
 
   const { steps, handled } =
     isDryRun && !isSecondPass
@@ -81,18 +85,23 @@ async function step(
   if (!isDryRun) {
     const erasedIds = steps.flatMap((one) => one.erasedIds ?? []);
     await store.keysErase(tx, erasedIds);
-    await store.recordsErase(tx, tagged, erasedIds);
+    await store.recordsErase(tx, tagged, { workIds: erasedIds, cancelUnfinished });
   }
 
   const isPassOver = handled.length === found.length && found.length < BULK_DELETE_STEP_JOBS;
   const kinds = new Map(found.map(({ id, kind }) => [id, kind]));
   const skipped = isSecondPass ? steps.flatMap((one) => one.skipped) : [];
+  const isLast = isSecondPass && isPassOver;
+  const future = isLast ? await store.futureWorkFind(tx, tagged) : [];
   return {
     after: isPassOver ? LOWEST_ID : (handled.at(-1)?.id ?? erasure.after),
     isSecondPass: isSecondPass || isPassOver,
-    isLast: isSecondPass && isPassOver,
+    isLast,
     changedIds: steps.flatMap((one) => one.changedIds),
-    skipped: skipped.map((one) => ({ ...one, kind: kinds.get(one.jobId) })),
+    skipped: [
+      ...skipped.map((one) => ({ ...one, kind: kinds.get(one.jobId) })),
+      ...future.map(({ id, kind }): SkippedJob => ({ jobId: id, kind, reason: "unfinished" })),
+    ],
     effects: mergeEffects(steps.map((one) => one.effects)),
   };
 }
@@ -144,7 +153,10 @@ async function eraseSome(
   const kept = handled.filter((work) => !work.isCovered && !isDeletable(work));
   steps.push(stepOf(kept, [], NO_EFFECTS, (work) => reasonToKeep(work, erasure)));
   if (erasure.cancelUnfinished && !isDryRun && !erasure.isSecondPass) {
-    const live = kept.filter((work) => reasonToKeep(work, erasure) === "unfinished");
+    // What a failure has started, such as a failure hook or an `onFailure` run, may be a refund. So it is left to finish.
+    const live = kept.filter(
+      (work) => work.starter !== "failed" && reasonToKeep(work, erasure) === "unfinished",
+    );
     const cancelEach = async (savepoint: Transaction, some: readonly Work[]): Promise<Step> =>
       stepOf([], [], await cancel(savepoint, runs, erasure, some), () => "unfinished");
     steps.push(...(await changeEach(tx, erasure, live, cancelEach)));
@@ -168,16 +180,18 @@ async function eraseSome(
   return { steps, handled };
 }
 
-function isDeletable({ isCovered, isShared, isLive }: Work): boolean {
-  return !isCovered && !isShared && !isLive;
+/** An erasure deletes idempotency keys too. So if the starter can run again, it would create an erased refund a second time. */
+function isDeletable({ isCovered, isShared, isLive, starter }: Work): boolean {
+  return !isCovered && !isShared && !isLive && starter === null;
 }
 
 function reasonToKeep(
-  { isShared, isKeyed, runId }: Work,
+  { isShared, isKeyed, isLive, runId }: Work,
   { cancelUnfinished }: RunningChange,
 ): SkipReason {
   // A unique or debounced job can stand for the calls of other customers too, and a cancel would lose those.
-  if (isShared || (isKeyed && cancelUnfinished)) return "shared";
+  if (isShared || (isLive && isKeyed && cancelUnfinished)) return "shared";
+  if (!isLive) return "starter_kept";
   return runId === null ? "unfinished" : "step_of_run";
 }
 

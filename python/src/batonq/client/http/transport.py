@@ -10,7 +10,7 @@ from typing import Literal, NamedTuple
 from ...errors import BatonError
 from ...gateway import current_headers, gateway_cause, with_credential
 from ...network import RANDOM, Routes
-from ...started_by import STARTED_BY
+from ...started_by import started_by
 from ...tracing import trace_parent
 from ..guards import refuse_in_function
 from ..settings import Settings
@@ -135,8 +135,8 @@ class Transport:
         head += "".join(f"{name}: {value}\r\n" for name, value in (await self.identity()).items())
         if request.method == "POST" and (parent := trace_parent()):
             head += f"traceparent: {parent}\r\n"
-        if request.method == "POST" and (started_by := STARTED_BY.get()):
-            head += f"baton-started-by: {started_by}\r\n"
+        if request.method == "POST" and (starter := started_by()):
+            head += f"baton-started-by: {starter}\r\n"
         if request.body:
             head += f"content-type: {request.content_type}\r\n"
             head += f"content-length: {len(request.body)}\r\n"

@@ -44,10 +44,11 @@ export const SKIP_REASONS = [
   "shared",
   "event_needed",
   "needs_erasure",
+  "starter_kept",
 ] as const;
 export type SkipReason = (typeof SKIP_REASONS)[number];
 
-const WORK_KINDS = ["job", "run", "event"] as const;
+const WORK_KINDS = ["job", "run", "event", "schedule", "undelivered"] as const;
 export type WorkKind = (typeof WORK_KINDS)[number];
 
 /** Every erasure reports these, because Baton cannot see whether they have a copy. */
@@ -56,7 +57,7 @@ export const OUT_OF_REACH = [
   "Events that the Kafka export or a plugin has received.",
   "Notifications that were sent, their titles in the list of deliveries, and notes that operators have typed.",
   "The logs and traces of workers and servers, and whatever handlers have written elsewhere.",
-  "Outbox entries, broker messages that are unread or undelivered without the tag, and other namespaces.",
+  "Outbox entries, the stored results of transactions, unread broker messages and their quarantine records, and other namespaces.",
   "Work that Baton cannot connect to the tag, such as jobs that a handler has submitted without an SDK.",
   "The bytes of large values and the keys of limits, until the next sweeps. The values are unreadable already.",
   "The tag and the reason of this erasure, in this report and in the audit log.",

@@ -74,7 +74,7 @@ export function finishedUses(tx: Db, jobIds: readonly string[]): Promise<readonl
            case when job.state <> 'dead' then false
                 else exists (select from baton.job_turn where job_id = job.id)
                   or exists (select from baton.inactive_limit_state where job_id = job.id) end as is_blocking,
-           (job.state = 'dead' and ${isInDoubt}) is true as is_in_doubt,
+           (job.state <> 'succeeded' and ${isInDoubt}) is true as is_in_doubt,
            exists (select from baton.failure_hook where job_id = job.id) as has_pending_hook
       from baton.job_finished as job
      where id = any(${uuidArray(jobIds)}::uuid[])`);
