@@ -210,6 +210,7 @@ describe("client.enqueue", () => {
       traceParent: "",
       wants: undefined,
       waitedMs: undefined,
+      startedBy: undefined,
       uniqueScope: "task",
       fillSecrets: undefined,
       isInOrder: undefined,

@@ -63,7 +63,7 @@ def seen_in_replays(annotation, given):
 
 
 def test_computed_defaults_and_types_stay():
-    rest = ["card", [1], {"1": "YQ=="}, "/a", "https://example.com/", [1]]
+    rest = ["card", [1], {"1": "a"}, "/a", "https://example.com/", [1]]
     given = {"euros": 5, "lines": [{"price": "1.10"}], "rest": rest, "$class": 1}
 
     run, seen = seen_in_replays(Payment, given)

@@ -159,7 +159,8 @@ describe("the wrappers", () => {
     const refund = tool({ inputSchema: Dollars, execute: () => "paid" });
     const photo = {
       role: "user",
-      content: [{ type: "file", mediaType: "image/png", data: new Uint8Array([1, 2]) }],
+      // This is how release 0.5 has stored a Uint8Array.
+      content: [{ type: "file", mediaType: "image/png", data: { 0: 1, 1: 2 } }],
     };
     const chat = durable({
       name: "chat",

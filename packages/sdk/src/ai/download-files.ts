@@ -21,7 +21,7 @@ export const downloadLinks: Experimental_DownloadFunction = async (links) => {
   return createDownload()(links);
 };
 
-/** JSON, as in `continueAsNew`, turns a `Uint8Array` into an object, which the library takes for the references of providers. */
+/** Inputs that release 0.5 has stored, as for `continueAsNew`, have a `Uint8Array` as an object, which the library takes for the references of providers. */
 export function restoreBytes(prompt: Prompt): void {
   for (const file of filesOf(prompt)) {
     const bytes: unknown[] =

@@ -47,7 +47,7 @@ export async function validatedInput(
   const problem =
     functionTask && integerProblem("input", input, { largeIntegers, owner: "the function" });
   if (problem !== undefined) throw new BatonError("invalid_input", problem, { task: workflow });
-  const check = async (json: string): Promise<Validation<unknown>> => {
+  const check = async (json: string): Promise<Validation> => {
     const exact = await validate(validator, readValue(json, largeIntegers));
     // The steps of a graph get all digits, so a validator that wants a number may check the rounded one, as the JSON Schema does.
     const mayRound = exact.kind === "invalid" && functionTask === undefined;

@@ -208,7 +208,9 @@ describe("messages", () => {
     await runs.restart(run.id);
     assert.equal(await run.state("texts"), undefined);
     await run.send({ name: "other" });
-    await runs.restart(run.id, undefined, { decisions: [{ step: "*", answer: "again" }] });
+    const { repairCount } = await runs.planRestart(run.id);
+    const decisions = [{ step: "*", answer: "again" }] as const;
+    await runs.restart(run.id, undefined, { decisions, repairCount });
     await runs.ask(at("rerun"), add("c", "end"));
     assert.match((await runs.wait(run.id)).warnings.join(), /1, named "other"/);
   });

@@ -116,9 +116,9 @@ describe("the repairs of graphs", () => {
       const { held } = judge(story, bench.calls);
       const asked = plan.steps.filter(({ action }) => action === "decide");
       const decisions = asked.map((one) => answerTo(one.step, held));
-      if (kind === "retry") await operations.runRetry(id, decisions);
-      else if (kind === "skip") await operations.runSkip(id, step, decisions);
-      else await operations.runRerun(id, step, undefined, decisions);
+      if (kind === "retry") await operations.runRetry(id, decisions, plan.repairCount);
+      else if (kind === "skip") await operations.runSkip(id, step, decisions, plan.repairCount);
+      else await operations.runRerun(id, step, undefined, decisions, plan.repairCount);
     }
     const run = await bench.over(id);
     const report = `${JSON.stringify({ ...story, graph }, null, 1)}\ncalls: ${bench.ran.join(" ")}`;

@@ -650,6 +650,7 @@ describe("the OpenAPI document", () => {
       "/api/v1/channels",
       "/api/v1/runs/x",
       "/api/v1/runs/x/events",
+      "/api/v1/runs/x/steps/x",
       "/api/v1/app-events/x/x/retry",
     ]);
     for (const [path] of withQuery.filter(([one]) => !open.has(one))) {

@@ -33,6 +33,8 @@ export interface ModelJob {
   readonly maxAttempts: number;
   readonly uniqueKey: string | undefined;
   state: JobState;
+  /** When it has succeeded or was cancelled. */
+  endedAt?: number;
   attempt: number;
   failureCount: number;
   lostCount: number;
@@ -69,7 +71,7 @@ export class JobModel {
   readonly recorded = new Map<string, Outcome>();
   readonly paused = new Set<number>();
   readonly workers: readonly ModelWorker[];
-  readonly #keys = new Map<string, { fingerprint: string; jobId: string; expiresAt: number }>();
+  readonly #keys = new Map<string, { fingerprint: string; jobId: string; keepMs: number }>();
   #lastPosition = 0;
 
   constructor(nowMs: number, workerCount: number) {
@@ -142,11 +144,10 @@ export class JobModel {
     for (const wish of accepted) {
       kept.submit(wish);
       if (wish.idempotency !== undefined) {
-        const expiresAt = this.nowMs + keepMs;
         kept.#keys.set(wish.idempotency.key, {
           fingerprint: wish.idempotency.fingerprint,
           jobId: wish.id,
-          expiresAt,
+          keepMs,
         });
       }
     }
@@ -199,6 +200,7 @@ export class JobModel {
       job.state = delayMs > 0 ? "scheduled" : "queued";
       job.runAt = delayMs > 0 ? this.nowMs + delayMs : undefined;
     }
+    if (job.state === "succeeded" || job.state === "cancelled") job.endedAt = this.nowMs;
   }
 
   /** @returns whether its worker must be told */
@@ -208,6 +210,7 @@ export class JobModel {
       return true;
     }
     job.state = "cancelled";
+    job.endedAt = this.nowMs;
     return false;
   }
 
@@ -272,9 +275,14 @@ export class JobModel {
     return this.in("running").filter((job) => job.worker === worker);
   }
 
+  /** A key lasts while its job is unfinished or dead, and its window counts from the end. */
+  #endOf(jobId: string): number {
+    return this.jobs.get(jobId)?.endedAt ?? this.nowMs;
+  }
+
   #conflictOf({ idempotency, uniqueKey, onConflict }: KeyedWish): KeyedAnswer | undefined {
     const held = idempotency && this.#keys.get(idempotency.key);
-    if (held !== undefined && held.expiresAt > this.nowMs) {
+    if (held !== undefined && this.#endOf(held.jobId) + held.keepMs > this.nowMs) {
       const state = this.jobs.get(held.jobId)?.state ?? "waiting";
       return held.fingerprint === idempotency?.fingerprint
         ? { kind: "duplicate", jobId: held.jobId, state }
