@@ -529,7 +529,7 @@ begin
   end loop;
 end $function$;
 
-CREATE OR REPLACE FUNCTION baton.partition_ensure(days_ahead integer)
+CREATE OR REPLACE FUNCTION baton.partition_ensure(days_ahead integer, only_parent text DEFAULT NULL::text)
  RETURNS void
  LANGUAGE plpgsql
  SET lock_timeout TO '2s'
@@ -547,21 +547,21 @@ begin
       from pg_partitioned_table as partitioned
       join pg_class as relation on relation.oid = partitioned.partrelid
      where relation.relnamespace = 'baton'::regnamespace and partitioned.partstrat = 'r'
+       and relation.relname = coalesce(only_parent, relation.relname)
      order by relation.relname
   loop
     for day in select (baton.clock() at time zone 'UTC')::date + n from generate_series(0, days_ahead) as n loop
       child := parent || '_' || to_char(day, 'YYYYMMDD');
       if to_regclass(format('baton.%I', child)) is null then
         begin
-          -- Statistics and vacuum each time it has doubled: rows come and never change. Vacuum at leisure, though twice
-          -- as fast as it can grow: behind a long snapshot all that came meanwhile waits for it.
+          -- Rows are inserted and never changed, so a partition is analyzed and vacuumed each time that it has doubled.
           execute format(
             'create table baton.%I partition of baton.%I for values from (%L) to (%L) '
             'with (autovacuum_analyze_scale_factor = 1, autovacuum_analyze_threshold = 10000, '
             'autovacuum_vacuum_insert_scale_factor = 1, '
             'autovacuum_vacuum_cost_delay = 2, autovacuum_vacuum_cost_limit = 100)',
             child, parent, day::text || ' 00:00:00+00', (day + 1)::text || ' 00:00:00+00');
-          -- A partition does not take these over by itself.
+          -- A partition does not inherit these settings.
           if (select relreplident = 'f' from pg_class where oid = format('baton.%I', parent)::regclass) then
             execute format('alter table baton.%I replica identity full', child);
           end if;
@@ -711,7 +711,10 @@ begin
   -- One statement, because the work can move between these tables at any time.
   return coalesce(
     (select baton.clock() from baton.job where id = work_id),
-    (select case when state = 'dead' then baton.clock() else finished_at end
+    (select case when state = 'dead' then baton.clock()
+                 -- A retry of its run starts a cancelled step again, under the same key.
+                 when state = 'cancelled' and run_id is not null then greatest(finished_at, baton.work_ended_at(run_id, finished_at - interval '1 day'))
+                 else finished_at end
        from baton.job_finished where id = work_id and finished_at between since and until limit 1),
     (select baton.clock() from baton.run where id = work_id),
     (select case when outcome = 'failed' then baton.clock() else finished_at end
@@ -725,26 +728,22 @@ CREATE OR REPLACE FUNCTION baton.work_link_add(in_namespace integer, work_id uui
  LANGUAGE plpgsql
 AS $function$
 declare
-  is_batch constant boolean := started_by like 'batch:%';
-  parent_ids uuid[] := array[right(started_by, 36)::uuid];
+  started_id constant uuid := right(started_by, 36)::uuid;
 begin
-  if is_batch then
-    parent_ids := parent_ids || array(
-      select unnest(job_ids) from baton.batch_history
-       where leased_at = (select leased_at from baton.job where id = parent_ids[1]
-                           union all
-                          select leased_at from baton.job_finished where id = parent_ids[1] limit 1)
-         and parent_ids[1] = any(job_ids));
+  -- With the tags of all its jobs, a batch that starts a job for each item would write the square of its size. An erasure resolves this link.
+  if started_by like 'batch:%' then
+    insert into baton.work_link (id, namespace_id, is_shared, tag) values (work_id, in_namespace, true, started_by) on conflict do nothing;
+    return;
   end if;
   insert into baton.work_link (id, namespace_id, depth, is_shared, tag)
   with jobs as materialized (
     select run_id, tags
-      from (select lane_id, run_id, tags from baton.job where id = any(parent_ids)
+      from (select lane_id, run_id, tags from baton.job where id = started_id
              union all
-            select lane_id, run_id, tags from baton.job_finished where id = any(parent_ids)) as job
+            select lane_id, run_id, tags from baton.job_finished where id = started_id) as job
      where (select namespace_id from baton.lane where lane.id = lane_id) = in_namespace
   ), parents as materialized (
-    select unnest(parent_ids) as id union select run_id from jobs where run_id is not null
+    select started_id as id union select run_id from jobs where run_id is not null
   ), found as (
     select unnest(tags) as tag, 0 as depth from jobs
      union all
@@ -760,13 +759,13 @@ begin
              select tag, depth + 1 from baton.work_link where id = parents.id and namespace_id = in_namespace and not is_shared
              offset 0) as given
   )
-  select work_id, in_namespace, max(depth), is_work_shared or is_batch, tag
+  select work_id, in_namespace, max(depth), is_work_shared, tag
     from found
    where tag not like 'batonq:%' and tag not like 'failure-of:%'
    group by tag
    -- An endless chain of jobs can bring a new tag with each job. The tags nearest to its entrance stay.
    order by max(depth) desc, tag
-   limit case when not is_batch then 256 end
+   limit 256
       on conflict do nothing;
 end $function$;
 

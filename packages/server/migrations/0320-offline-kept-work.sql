@@ -65,3 +65,55 @@ begin
   end if;
   execute format('drop table baton.%I', child);
 end $$;
+
+-- A new partition makes PostgreSQL scan the default one, which has the kept work. Servers therefore do one table in each transaction.
+-- Otherwise the table of events would stay locked during the scans of the others, and every submit would wait.
+drop function baton.partition_ensure(integer);
+create function baton.partition_ensure(days_ahead integer, only_parent text default null) returns void
+  language plpgsql
+  -- DDL that waits for a long query would block all other statements on its table, so it gives up and is tried again later.
+  set lock_timeout = '2s' as $$
+declare
+  parent      text;
+  child       text;
+  day         date;
+  column_name text;
+begin
+  -- Two servers that start together would both find the day missing.
+  perform pg_advisory_xact_lock(hashtext('baton.partition_ensure'));
+  for parent in
+    select relation.relname
+      from pg_partitioned_table as partitioned
+      join pg_class as relation on relation.oid = partitioned.partrelid
+     where relation.relnamespace = 'baton'::regnamespace and partitioned.partstrat = 'r'
+       and relation.relname = coalesce(only_parent, relation.relname)
+     order by relation.relname
+  loop
+    for day in select (baton.clock() at time zone 'UTC')::date + n from generate_series(0, days_ahead) as n loop
+      child := parent || '_' || to_char(day, 'YYYYMMDD');
+      if to_regclass(format('baton.%I', child)) is null then
+        begin
+          -- Rows are inserted and never changed, so a partition is analyzed and vacuumed each time that it has doubled.
+          execute format(
+            'create table baton.%I partition of baton.%I for values from (%L) to (%L) '
+            'with (autovacuum_analyze_scale_factor = 1, autovacuum_analyze_threshold = 10000, '
+            'autovacuum_vacuum_insert_scale_factor = 1, '
+            'autovacuum_vacuum_cost_delay = 2, autovacuum_vacuum_cost_limit = 100)',
+            child, parent, day::text || ' 00:00:00+00', (day + 1)::text || ' 00:00:00+00');
+          -- A partition does not inherit these settings.
+          if (select relreplident = 'f' from pg_class where oid = format('baton.%I', parent)::regclass) then
+            execute format('alter table baton.%I replica identity full', child);
+          end if;
+          for column_name in
+            select attname from pg_attribute
+             where attrelid = format('baton.%I', parent)::regclass and attnum > 0 and attstattarget = 0 and not attisdropped
+          loop
+            execute format('alter table baton.%I alter column %I set statistics 0', child, column_name);
+          end loop;
+        exception when check_violation then
+          raise warning 'baton.% keeps its rows of % in its default partition', parent, day;
+        end;
+      end if;
+    end loop;
+  end loop;
+end $$;

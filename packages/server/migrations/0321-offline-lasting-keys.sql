@@ -16,7 +16,10 @@ begin
   -- One statement, because the work can move between these tables at any time.
   return coalesce(
     (select baton.clock() from baton.job where id = work_id),
-    (select case when state = 'dead' then baton.clock() else finished_at end
+    (select case when state = 'dead' then baton.clock()
+                 -- A retry of its run starts a cancelled step again, under the same key.
+                 when state = 'cancelled' and run_id is not null then greatest(finished_at, baton.work_ended_at(run_id, finished_at - interval '1 day'))
+                 else finished_at end
        from baton.job_finished where id = work_id and finished_at between since and until limit 1),
     (select baton.clock() from baton.run where id = work_id),
     (select case when outcome = 'failed' then baton.clock() else finished_at end

@@ -23,8 +23,8 @@ const FEW_PARTITIONS = sql`
       execute format('drop table %s', partition);
     end loop;
     alter function baton.partition_ensure rename to partition_ensure_all;
-    create function baton.partition_ensure(days_ahead integer) returns void
-      language sql as 'select baton.partition_ensure_all(least(days_ahead, 1))';
+    create function baton.partition_ensure(days_ahead integer, only_parent text default null) returns void
+      language sql as 'select baton.partition_ensure_all(least(days_ahead, 1), only_parent)';
   end $$`;
 
 /** Dead rows of the catalog would be copied with each clone, and read by each new connection. */

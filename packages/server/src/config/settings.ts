@@ -20,7 +20,6 @@ import {
   LEASE_MS_MIN,
   PAYLOAD_BYTES_MAX_DEFAULT,
   RETENTION_DAYS_MAX,
-  RETENTION_DEAD_DAYS_DEFAULT,
   RETENTION_FINISHED_DAYS_DEFAULT,
   TIMEOUT_MS_MAX,
   VALUE_BYTES_MAX_DEFAULT,
@@ -459,9 +458,9 @@ const SETTINGS = {
     .default(RETENTION_FINISHED_DAYS_DEFAULT)
     .describe("Number of days to keep succeeded and cancelled jobs with their results."),
   BATON_RETENTION_DEAD_DAYS: whole(0, RETENTION_DAYS_MAX)
-    .default(RETENTION_DEAD_DAYS_DEFAULT)
+    .default(0)
     .describe(
-      "Number of days to keep dead jobs and failed runs after their dismissal. If you set it, even to 30, the days count from their end, dismissed or not. 0 counts as not set.",
+      "Number of days after which dead jobs and failed runs are deleted, even if no one has looked at them. With 0, they stay until 30 days after their repair or dismissal.",
     ),
   BATON_CHANNEL_ADDRESSES: z
     .enum(CHANNEL_ADDRESSES)

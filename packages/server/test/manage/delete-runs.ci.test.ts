@@ -156,4 +156,19 @@ describe("a deletion of runs and app events", () => {
 
     assert.deepEqual([afterTwoHours, await left()], [[failed.id, "later", "plain"], ["plain"]]);
   });
+
+  it("waits with a retention while the list of risks has the run", async () => {
+    const { runs, workflows } = baton.client;
+    const steps = { only: { wait: { signal: "go" } } };
+    await workflows.put({ name: "deaf", retentionMs: 60_000, steps });
+    const [plain, listed] = [await runs.start("deaf", null), await runs.start("deaf", null)];
+    await runs.send(listed.id, { name: "paid", payload: 900 });
+    for (const { id } of [plain, listed]) await runs.signal(id, { name: "go" });
+    await Promise.all([plain.result(), listed.result()]);
+
+    await pass("2 hours");
+
+    const left = await Array.fromAsync(runs.list({ workflow: "deaf" }), ({ id }) => id);
+    assert.deepEqual(left, [listed.id]);
+  });
 });

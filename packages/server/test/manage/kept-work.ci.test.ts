@@ -1,5 +1,6 @@
 /** How long jobs, runs and keys live, with a real server whose clock is moved ahead. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { describe, it, type TestContext } from "node:test";
 
 import { durable, Fatal, task, type HandlerContext } from "@baton/sdk";
@@ -193,6 +194,22 @@ describe("work that needs a person", () => {
   });
 });
 
+describe("the log lines of a tagged job", () => {
+  it("expire with their job, because an erasure could not find them afterwards", async (t) => {
+    const baton = await aServer(t);
+    await baton.worker({
+      tasks: [task({ name: "mail", run: (to: string, ctx) => ctx.log.info(to) })],
+    });
+    await (await baton.client.enqueue("mail", "ada", { tags: ["customer:1"] })).result();
+    const messages = () => baton.valuesOf("select message from baton.log_line");
+    await until(async () => (await messages()).length === 1);
+
+    await baton.passDays(9);
+
+    assert.deepEqual(await messages(), []);
+  });
+});
+
 describe("an idempotency key", () => {
   it("lasts while its work is unfinished or dead, and for a day after its end", async (t) => {
     const baton = await aServer(t);
@@ -222,6 +239,65 @@ describe("an idempotency key", () => {
     assert.deepEqual(await duplicates(), [true, true, true]);
     await baton.skip(2);
     assert.deepEqual(await duplicates(), [false, false, true]);
+  });
+
+  it("of a deleted run lasts for its window", async (t) => {
+    const baton = await aServer(t);
+    const { runs, workflows } = baton.client;
+    await workflows.put({ name: "w", steps: { a: { wait: { signal: "go" } } } });
+    const start = () => runs.start("w", 1, { idempotencyKey: "once" });
+    const run = await start();
+    await baton.skip(23);
+    await run.cancel();
+    await runs.delete(run.id);
+
+    await baton.skip(2);
+
+    assert.equal((await start()).isDuplicate, true);
+  });
+
+  it("that the server has made up does not last as long as an endless run", async (t) => {
+    const baton = await aServer(t);
+    await baton.client.workflows.put({ name: "w", steps: { a: { wait: { signal: "go" } } } });
+    for (const input of [1, 2]) await baton.client.runs.start("w", input, { uniqueKey: "one" });
+
+    await baton.passDays(2);
+
+    assert.deepEqual(await baton.valuesOf("select key from baton.idempotency"), []);
+  });
+
+  it("of a cancelled step's follow-up lasts while its run can be retried", async (t) => {
+    const baton = await aServer(t);
+    const payout = task({ name: "payout", run: () => null });
+    const ids: string[] = [];
+    const settle = task({
+      name: "settle",
+      async run(_input, ctx) {
+        const { id } = await ctx.enqueue(payout, undefined);
+        await baton.reaches(id, "succeeded");
+        if (ids.push(id) === 1) throw (await once(ctx.signal, "abort"), ctx.signal.reason);
+      },
+    });
+    const check = task({
+      name: "check",
+      run: () => until(() => ids.length > 0).then(() => isDown && fail()),
+    });
+    let isDown = true;
+    await baton.worker({ tasks: [payout, settle, check] });
+    const { runs, workflows } = baton.client;
+    await workflows.put({
+      name: "w",
+      failFast: true,
+      steps: { a: { task: "settle" }, b: { task: "check" } },
+    });
+    const { id } = await runs.start("w", null);
+    await runs.wait(id);
+    await baton.passDays(3);
+    isDown = false;
+
+    await runs.retry(id);
+
+    assert.deepEqual([(await runs.wait(id)).state, ids], ["succeeded", [ids[0], ids[0]]]);
   });
 
   it("of a follow-up job lasts while its parent can be redriven", async (t) => {

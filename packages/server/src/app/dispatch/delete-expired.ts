@@ -10,7 +10,12 @@ import {
   workExpiryPut,
   type ExpiringWork,
 } from "../../engine/changes/store/work-expiry.ts";
+import { keptIsListed } from "../../engine/retention/store/kept.ts";
+import { runTreeIds } from "../../workflows/runs/store/run-remove.ts";
 import { DELETED_MAX, deleteRun } from "../../workflows/runs/transactions/delete-run.ts";
+
+/** Listed runs can pile up, and frequent looks at them would delay the runs that are due. */
+const LISTED_RECHECK_MS = 86_400_000;
 
 export function expiredWork(db: Database, kind: "run" | "event"): DueWork {
   return {
@@ -39,6 +44,10 @@ async function ofRuns(tx: Db, due: readonly ExpiringWork[]): Promise<Expired> {
   const handled: ExpiringWork[] = [];
   const deletedIds: string[] = [];
   for (const run of due) {
+    if (await keptIsListed(tx, run.id, await runTreeIds(tx, run.id))) {
+      handled.push({ ...run, retentionMs: LISTED_RECHECK_MS });
+      continue;
+    }
     // A run that was retried meanwhile is absent. Its next end inserts a new row.
     const { outcome, ids } = await deleteRun(tx, run.id, { ...run, deletesInDoubt: false });
     if (outcome !== "partly")

@@ -22,7 +22,9 @@ export function settingsInForce(own: Texts, { values, running }: Stored): Texts 
   const stored = Object.entries(values).map(([name, value]) => [name, value ?? ""] as const);
   const longest = RETENTIONS.map((name) => {
     if (values[name] === null && !own[name]) return [name, String(RETENTION_DAYS_MAX)] as const;
-    const days = [own, values, ...Object.values(running)].map((one) => Number(one[name] ?? 0));
+    const texts = [own, values, ...Object.values(running)].map((one) => one[name]);
+    // 0 keeps unhandled failures without a limit, so it is the longest.
+    const days = texts.includes("0") ? [0] : texts.map((text) => Number(text ?? 0));
     return [name, String(Math.max(...days) || "")] as const;
   });
   return Object.fromEntries([...stored, ...Object.entries(own), ...longest]);

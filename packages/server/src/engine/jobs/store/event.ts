@@ -107,9 +107,10 @@ export function eventList(
   );
 }
 
-/** Makes the partitions of today and the next days. */
+/** Makes the partitions of today and the next days. Each table has a transaction of its own, so that no lock waits for another table. */
 export async function partitionEnsure(db: Db, daysAhead: number): Promise<void> {
-  await db.query(sql`select baton.partition_ensure(${daysAhead})`);
+  for (const table of PARTITIONED)
+    await db.query(sql`select baton.partition_ensure(${daysAhead}, ${table})`);
 }
 
 export const PARTITIONED = [

@@ -29,8 +29,12 @@ export function jobOfDebounceKey(
 /**
  * When the work of a row of `baton.idempotency` has ended: its job or run, and the parent of a follow-up. It is the present while either is
  * unfinished, dead or failed. A repeat could otherwise create new work, and a later repair of the old work would do the same again.
+ *
+ * A key with a newline is one that the server has made up for a single call. Each start of an endless run's unique key leaves one, so it
+ * must not last as long as that run.
  */
-export const keyWorkEndedAt = sql`greatest(idempotency.claimed_at, ${endOf(sql`job_id`)}, ${endOf(sql`parent_id`)})`;
+export const keyWorkEndedAt = sql`case when strpos(idempotency.key, chr(10)) > 0 then idempotency.claimed_at
+                                       else greatest(idempotency.claimed_at, ${endOf(sql`job_id`)}, ${endOf(sql`parent_id`)}) end`;
 export const keyWindow = sql`idempotency.keep_ms * interval '1 ms'`;
 
 /** The condition that a row of `baton.idempotency` has expired. Before its `expires_at`, this reads nothing else. */

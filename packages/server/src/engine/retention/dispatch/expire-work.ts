@@ -8,6 +8,7 @@ import {
   dayGet,
   expiredDelete,
   expiredPartitions,
+  expiredTracesDelete,
   partitionRetire,
   type Expiry,
 } from "../store/expired.ts";
@@ -20,6 +21,8 @@ export const expireWork: Prune = (db, retention) => {
   let reviewed: Promise<string> | undefined;
   const expire = (table: Expiry["table"], daysKept: number) => async () => {
     const expiry = { table, daysKept, keepsListed, day: await (reviewed ??= review(db, days)) };
+    // Only jobs can have a shorter retention than the attempts and log lines.
+    if (daysKept < days) await inPages((page) => expiredTracesDelete(db, expiry, page));
     for (const name of await expiredPartitions(db, expiry)) await partitionRetire(db, expiry, name);
     await inPages((page) => expiredDelete(db, expiry, page));
   };

@@ -73,6 +73,42 @@ export async function expiredDelete(
   return last?.id;
 }
 
+/**
+ * Deletes the attempts and log lines of one page of expired jobs, if an erasure may look for them. It finds them through their jobs, so
+ * it would miss those that outlive their job. The lines of other jobs go with their partitions.
+ *
+ * @returns the last id of the page; undefined after the last page
+ */
+export async function expiredTracesDelete(
+  db: Db,
+  expiry: Expiry,
+  { afterId, limit }: { readonly afterId: string; readonly limit: number },
+): Promise<string | undefined> {
+  const [table] = TABLES[expiry.table];
+  const end = sql`(${firstDay(expiry)})::timestamp at time zone 'UTC'`;
+  const isTrace = (time: Statement): Statement => sql`
+    job_id = any(array(select id from erasable))
+    and ${time} between (select min(created_at) - interval '1 day' from erasable) and ${end} + interval '1 day'`;
+  const [last] = await db.query<{ readonly id: string }>(sql`
+    with page as materialized (
+      select id, created_at, tags is not null or run_id is not null or options ? 'startedBy' as is_erasable
+        from ${table}
+       where finished_at < ${end} and id > ${afterId}::uuid
+       order by id
+       limit ${limit}
+    ), erasable as materialized (
+      select id, created_at from page
+       where is_erasable
+         and not exists (select from baton.kept_ids(${firstDay(expiry)}, ${expiry.keepsListed}) as kept where kept.id = page.id offset 0)
+    ), attempts as (
+      delete from baton.attempt where ${isTrace(sql`finished_at`)}
+    ), lines as (
+      delete from baton.log_line where ${isTrace(sql`stored_at`)}
+    )
+    select id from page order by id offset ${limit - 1} limit 1`);
+  return last?.id;
+}
+
 /** The first day whose rows are still within the retention. */
 function firstDay({ day, daysKept }: Expiry): Statement {
   return sql`${day}::date - ${daysKept}::integer`;

@@ -3,6 +3,7 @@
  * last day on which that was so.** The sources below find such work, and {@link keptMark} records that day in `baton.kept`.
  */
 import { LOWEST_ID } from "../../../base/job-id.ts";
+import { uuidArray } from "../../../db/array-parameter.ts";
 import { readableJson, sql, type Db, type Statement } from "../../../db/sql.ts";
 import { isInDoubt } from "../../jobs/store/job-change.ts";
 import {
@@ -167,6 +168,21 @@ export async function keptPrune(db: Db, daysKept: number, limit: number): Promis
        and id = any(array(select id from baton.kept where needed_on < ${today} - ${daysKept}::integer limit ${limit}))
     returning id`);
   return Math.min(rows.length, limit);
+}
+
+/** Whether a run that has not failed needs a person all the same: the list of risks has a run or a dead job of its tree. */
+export async function keptIsListed(
+  db: Db,
+  topId: string,
+  treeIds: readonly string[],
+): Promise<boolean> {
+  const ids = sql`${uuidArray(treeIds)}::uuid[]`;
+  const rows = await db.query(sql`
+    select from baton.run_finished
+     where id = ${topId} and outcome <> 'failed'
+       and (exists (select from (${listedWork}) as work where id = any(${ids}))
+            or exists (select from baton.job_dead as job where run_id = any(${ids}) and ${isListedDead}))`);
+  return rows.length > 0;
 }
 
 /** The most dead jobs that {@link keptPiles} examines, because each costs a fingerprint. */

@@ -357,7 +357,8 @@ function descendantsOf(runs: readonly DecidedRun[]): ReadonlyMap<string, number>
 /** A retried run still has the expiry of its failure, which must not decide about its new end. So each end replaces or clears it. */
 function expiryOf({ row, program, end }: DecidedRun): readonly ExpiringWork[] {
   const { retentionMs, failedRetentionMs } = program;
-  if ((retentionMs ?? failedRetentionMs) === undefined) return [];
+  // A child run is deleted with its parent.
+  if ((retentionMs ?? failedRetentionMs) === undefined || row.parent_id !== null) return [];
   const own = end?.state === "failed" ? failedRetentionMs : retentionMs;
   return [{ id: row.id, namespaceId: row.namespace_id, retentionMs: own }];
 }

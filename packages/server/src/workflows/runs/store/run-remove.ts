@@ -1,6 +1,7 @@
 /** Statements that delete finished runs before their retention is over. A table that keeps data of a run belongs in {@link runRemove}. */
 import { uuidArray } from "../../../db/array-parameter.ts";
 import { readableJson, sql, type Db } from "../../../db/sql.ts";
+import { keyWindow } from "../../../engine/jobs/store/job-by-key.ts";
 import { isInDoubt } from "../../../engine/jobs/store/job-change.ts";
 import { blockingRuns } from "../../../engine/ordering/store/dead-ticket.ts";
 
@@ -55,7 +56,11 @@ export async function runTreeUse(
                   or exists (select from baton.run_finished where id = top.parent_id) then parent_id end as parent_id,
            exists (select from baton.run_unresolved where run_id = any(${ids})) as is_unresolved,
            exists (select from baton.run where id = any(${ids}) or parent_id = any(${ids}))
-             or exists (select from baton.job where run_id = any(${ids})) as has_live_work,
+             or exists (select from baton.job where run_id = any(${ids}))
+             -- Without the failed run, an erasure could not tell that its onFailure run must not be cancelled.
+             or exists (select from baton.run where id = any(array(
+                          select (${readableJson(sql`state`)} ->> 'followerId')::uuid
+                            from baton.run_finished where id = any(${ids}) and outcome = 'failed'))) as has_live_work,
            exists (select from (${blockingRuns}) as blocking where run_id = any(${ids}))
              or exists (select from baton.run
                          where top.outcome <> 'succeeded'
@@ -96,6 +101,10 @@ export async function runRemove(
     commands as (delete from baton.run_command where run_id = any(${ids})),
     subscriptions as (delete from baton.run_subscription where run_id = any(${ids})),
     values_left as (delete from baton.run_value where run_id = any(${ids})),
+    keys as (
+      -- A key lasts for its window after the end of its run, and that time is gone with the run.
+      update baton.idempotency set expires_at = greatest(expires_at, baton.clock() + ${keyWindow}) where job_id = any(${ids})
+    ),
     incidents as (
       delete from baton.incident
        where kind in ('runs_failed', 'messages_unread') and namespace_id = ${namespaceId} and subject = any(${ids}::text[])
