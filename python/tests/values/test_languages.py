@@ -9,7 +9,7 @@ from typing import Annotated, Any
 from zoneinfo import ZoneInfo
 
 import pytest
-from pydantic import Base64UrlBytes, BaseModel, BeforeValidator, SecretBytes
+from pydantic import AliasPath, Base64UrlBytes, BaseModel, BeforeValidator, Field, SecretBytes
 
 from batonq import BatonError, current_job, durable, task
 from batonq.functions.results import result_type
@@ -74,9 +74,16 @@ def test_bytes_keep_a_form_that_their_class_has_chosen(value, text):
     assert json.loads(result) == {"data": text}
 
 
-def test_secret_bytes_do_not_take_base64_for_text():
+class Nested(BaseModel):
+    data: bytes = Field(validation_alias=AliasPath("files", 0))
+
+
+@pytest.mark.parametrize("kind", [Hidden, Nested])
+def test_secret_and_nested_bytes_do_not_take_base64_for_text(kind):
+    given = {"data": "UEFJRA=="} if kind is Hidden else {"files": ["UEFJRA=="]}
+
     with pytest.raises(BatonError, match=r"data: cannot tell"):
-        shape_of(Hidden).read("input", b'{"data":"UEFJRA=="}')
+        shape_of(kind).read("input", json.dumps(given).encode())
 
 
 def test_a_decimal_refuses_a_number_that_it_would_round():

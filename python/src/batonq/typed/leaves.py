@@ -2,6 +2,7 @@
 
 from collections import deque
 from collections.abc import Container, Iterable, Iterator, Mapping, Set
+from contextlib import suppress
 from typing import Any, NamedTuple
 
 from ..marks import MARK
@@ -48,6 +49,23 @@ def _leaves(at: Leaf) -> Iterator[Leaf]:
         for key, one in _members(value, plain):
             if key in plain:
                 yield from _leaves(Leaf(one, plain, key, f"{at.path}.{key}", config, (one,)))
+        for name, holder, key in _nested_aliases(value, plain):
+            one = getattr(value, name)
+            yield from _leaves(Leaf(one, holder, key, f"{at.path}.{name}", config, (one,)))
+
+
+def _nested_aliases(value: Any, plain: dict[str, Any]) -> Iterator[tuple[str, Any, Any]]:
+    """The fields that a model reads by an `AliasPath`, each with its holder and key in the JSON."""
+    for name, info in (type(value).model_fields if is_model(value) else {}).items():
+        alias = info.validation_alias
+        for path in (getattr(one, "path", []) for one in getattr(alias, "choices", [alias])):
+            with suppress(LookupError, TypeError):
+                holder: Any = plain
+                for step in path[:-1]:
+                    holder = holder[step]
+                if holder[path[-1]] is not None:
+                    yield name, holder, path[-1]
+                    break
 
 
 def _members(value: Any, plain: dict[str, Any]) -> list[tuple[str, Any]]:
