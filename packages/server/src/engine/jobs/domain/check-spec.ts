@@ -45,8 +45,9 @@ export interface JobOptions extends Pick<
   readonly failure?: JobSpec["failure"];
   /** The W3C trace context of the span that submitted the job. */
   readonly traceParent?: string | undefined;
-  /** The trigger `note_link` reads these two. */
+  /** The work that has started the job. The trigger `note_link` links the job to that work's tags, so that an erasure finds it. */
   readonly startedBy?: string | undefined;
+  /** A debounced job can stand for the calls of several customers, so the trigger `note_link` marks its links as shared. */
   readonly isDebounced?: true | undefined;
   /** The `idempotencyKey` that its handler gets. Absent: its id. */
   readonly effectKey?: string | undefined;

@@ -143,7 +143,8 @@ export const RUN_CHANGES = {
       const { db, namespaceId, caller: by } = context;
       const send = async (): Promise<void> => {
         await requireValues(db, context, [payload]);
-        // The link comes first. After a crash between the two, an erasure reports a run too many, instead of one too few.
+        // The link is written before the signal. If the server crashes between them, an erasure reports a run that has got no signal. In the
+        // other order, it would miss a run that has the customer's data.
         if (startedBy !== undefined && isUuid(runId))
           await withRetry(db, async () =>
             workLinkAdd(db, [{ id: runId, namespaceId, startedBy, isShared: true }]),

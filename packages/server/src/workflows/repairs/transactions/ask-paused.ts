@@ -78,7 +78,7 @@ export async function askPaused(
         if (isGraph) await endOwnPause(tx, id);
         const answered = { kind: "retried", isAnswer: true, decisions } as const;
         const events = isGraph ? ([answered, { kind: "resumed" }] as const) : [answered];
-        // The end of the pause and the answers of the runs before this one can have changed its row, so it is read again.
+        // Ending the pause changes the run's row, and so can the answers for the runs before it. So the row is read again.
         effects.push(await advanceRuns(tx, dependencies, await runLock(tx, [id]), () => events));
       }
       return mergeEffects(effects);

@@ -23,7 +23,7 @@ export async function recordRepair(
   { given, repairCount }: { readonly given: RepairOptions; readonly repairCount: number },
 ): Promise<void> {
   const isUnbound = (given.repairCount ?? given.questionsId) === undefined;
-  // The `happened` of a named step may come twice, for example to correct its result.
+  // An operator may answer `happened` for one named step twice, as when correcting its result. That repeats no effect, so it is allowed.
   const isRisky = given.decisions?.some(
     ({ step, answer }) => repeats(answer) || step.endsWith("*"),
   );
