@@ -30,7 +30,7 @@ import { resumeEventsOrRefuse } from "../../subscriptions/transactions/missed-ev
 import { subscribeRuns } from "../../subscriptions/transactions/subscribe-runs.ts";
 import { guardRepair, guardRestart } from "./guard-repair.ts";
 
-interface AdmittedRepair extends LockedRun {
+export interface AdmittedRepair extends LockedRun {
   readonly repair: Repair | Command;
   readonly startsAgain: boolean;
   readonly wasOver: boolean;

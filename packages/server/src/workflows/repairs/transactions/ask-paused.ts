@@ -2,7 +2,6 @@
 import type { Transaction } from "../../../db/transaction.ts";
 import { advanceRuns } from "../../decisions/transactions/advance-runs.ts";
 import { endOwnPause } from "../../decisions/transactions/own-pause.ts";
-import { repairCountRead } from "../../../engine/jobs/store/repair-count.ts";
 import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/effects.ts";
 import { askedSteps, canReuse } from "../../graphs/domain/held-steps.ts";
 import {
@@ -36,6 +35,7 @@ export async function askPaused(
   dependencies: RunDependencies,
   top: RunRow,
   retry: Retry,
+  repairCount: number,
 ): Promise<PausedQuestions | undefined> {
   const ids = await runsPausedInTree(tx, top.id, PAUSED_RUNS_MAX);
   const find = decisionFinder(retry.decisions ?? []);
@@ -61,7 +61,7 @@ export async function askPaused(
   if (questions.length === 0) return undefined;
 
   const shown = questions.map(({ step, danger }) => [withoutRunId(step), danger]);
-  const questionsId = checkedQuestionsId(retry, shown, await repairCountRead(tx, top.id));
+  const questionsId = checkedQuestionsId(retry, shown, repairCount);
   const steps = questions.map(({ step, danger, answer }): PlannedStep => {
     if (answer === undefined)
       return { step, action: "decide", isNewKey: false, danger, hasSucceeded: true };

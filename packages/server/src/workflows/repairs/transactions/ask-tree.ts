@@ -1,6 +1,5 @@
 /** Asks the questions of a repair, and gives each run of the tree its instructions. */
 import type { Transaction } from "../../../db/transaction.ts";
-import { repairCountRead } from "../../../engine/jobs/store/repair-count.ts";
 import { valuesOwn } from "../../../engine/jobs/store/value-owner.ts";
 import { checkedQuestionsId } from "../../repair-rules/domain/decisions.ts";
 import { instructionsOf } from "../../repair-rules/domain/instructions.ts";
@@ -54,6 +53,7 @@ export async function askTree(
   dependencies: RunDependencies,
   id: string,
   repair: Repair | (AskedRepair & { readonly kind: "restarted" }),
+  repairCount: number,
 ): Promise<Asked> {
   const tree = await readTree(
     tx,
@@ -68,7 +68,7 @@ export async function askTree(
     );
   }
   const asked = questionsOf(tree, repair);
-  const questionsId = checkedQuestionsId(repair, asked.shown, await repairCountRead(tx, id));
+  const questionsId = checkedQuestionsId(repair, asked.shown, repairCount);
   const orders = instructionsOf(asked);
   const locked = new Set([tree.top, ...tree.above]);
   const store = async (run: ReadRun): Promise<void> => {

@@ -34,7 +34,7 @@ import { runCommandSupersede, type NewRunCommand } from "../../runs/store/run-co
 import { runFull } from "../../runs/store/run-read.ts";
 import * as store from "../../runs/store/run.ts";
 import type { RunDependencies } from "../../runs/transactions/run-dependencies.ts";
-import { admitRepair } from "./admit-repair.ts";
+import { admitRepair, type AdmittedRepair } from "./admit-repair.ts";
 import { askPaused, type PausedQuestions } from "./ask-paused.ts";
 import { askTree, NOTHING_ASKED, type Asked, type Shown } from "./ask-tree.ts";
 import { recordRepair } from "./record-repair.ts";
@@ -84,7 +84,8 @@ async function repairIn(
   planned?: Asked,
 ): Promise<Effects> {
   const { dependencies, namespaceId, runId } = run;
-  const { program, repair, ...admitted } = await admitRepair(tx, run, repairOf, by);
+  const admitted = await admitRepair(tx, run, repairOf, by);
+  const { program, repair } = admitted;
   // A bulk retry takes no repair count, so its refusal must not suggest one.
   const repairCount = repair.kind === "retried" && repair.isBulk ? undefined : admitted.repairCount;
   const record = (): Promise<void> =>
@@ -92,14 +93,14 @@ async function repairIn(
       given: repair.kind === "commanded" ? {} : repair,
       repairCount: admitted.repairCount,
     });
-  const paused = await pausedOf(tx, dependencies, admitted, repair);
+  const paused = await pausedOf(tx, dependencies, admitted);
   if (paused !== undefined) {
     if (paused.undecided.length > 0) throw new UndecidedRepair(paused.undecided, repairCount);
     await record();
     return mergeEffects([await paused.answer(), await keepTimeout(tx, admitted.row)]);
   }
 
-  const { asked, event } = await ask(tx, run, { row: admitted.row, program }, repair, planned);
+  const { asked, event } = await ask(tx, run, admitted, planned);
   if (asked.undecided.length > 0) {
     // An operator is not asked about a repair that would be refused anyway, or that has nothing to do.
     await decideRun(tx, dependencies, { row: admitted.row, program }, [event], batchBudget());
@@ -127,11 +128,10 @@ async function repairIn(
 function pausedOf(
   tx: Transaction,
   dependencies: RunDependencies,
-  { row, wasOver }: { readonly row: store.RunRow; readonly wasOver: boolean },
-  repair: Repair | Command,
+  { row, repair, repairCount, wasOver }: AdmittedRepair,
 ): Promise<PausedQuestions | undefined> | undefined {
   return repair.kind === "retried" && !wasOver
-    ? askPaused(tx, dependencies, row, repair)
+    ? askPaused(tx, dependencies, row, repair, repairCount)
     : undefined;
 }
 
@@ -147,8 +147,7 @@ async function keepTimeout(tx: Transaction, { id, state }: store.RunRow): Promis
 async function ask(
   tx: Transaction,
   { dependencies, runId }: ChangedRun,
-  { row, program }: LockedRun,
-  repair: Repair | Command,
+  { row, program, repair, repairCount }: AdmittedRepair,
   planned: Asked | undefined,
 ): Promise<{ readonly asked: Asked; readonly event: Repair | Command }> {
   // The retry of a function that has not ended changes no step. It only ends a pause.
@@ -157,7 +156,7 @@ async function ask(
     return { asked: NOTHING_ASKED, event: repair };
   const asked = planned?.instructions.has(runId)
     ? planned
-    : await askTree(tx, dependencies, runId, repair);
+    : await askTree(tx, dependencies, runId, repair, repairCount);
   // The plan of a parent's repair is over once an operator repairs the child itself.
   delete row.state.plan;
   return { asked, event: { ...repair, instructions: asked.instructions.get(runId) } };
@@ -188,14 +187,14 @@ export async function planRepair(
   await refusable(run, async (tx) => {
     const admitted = await admitRepair(tx, run, repairOf, by);
     const { row, program, repair, repairCount } = admitted;
-    const paused = await pausedOf(tx, dependencies, admitted, repair);
+    const paused = await pausedOf(tx, dependencies, admitted);
     found = { ...found, ...paused, repairCount };
     // This rolls the transaction back.
     if (paused !== undefined) throw new UnchangedRun();
 
     // The plan shows only the warnings that this repair adds.
     row.state.warnings = [];
-    const { asked, event } = await ask(tx, run, { row, program }, repair, undefined);
+    const { asked, event } = await ask(tx, run, admitted, undefined);
     const { plan, state } = await decideRun(
       tx,
       dependencies,

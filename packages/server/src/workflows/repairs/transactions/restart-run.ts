@@ -156,7 +156,13 @@ async function admitRestart(
     { tx, programs: dependencies.programs, row, by },
     input !== undefined || isLatest,
   );
-  const asked = await askTree(tx, dependencies, runId, { ...restart, kind: "restarted" });
+  const asked = await askTree(
+    tx,
+    dependencies,
+    runId,
+    { ...restart, kind: "restarted" },
+    repairCount,
+  );
   return { row, wasOver, ended: wasOver ? ended : undefined, asked, repairCount };
 }
 
