@@ -70,7 +70,7 @@ export class HeldKeys {
     const { id, kind, name, position, isQuarantined = false } = entry;
     if (isQuarantined && errorCode === DUPLICATE) return;
     // A quarantined deposit blocks its account as a dead job would. Its other keys, such as those of runs, are free.
-    const holds = isQuarantined ? orderedKeysOf(entry) : entry.holds;
+    const holds = isQuarantined ? entry.holds.filter(isOrderedKey) : entry.holds;
     const first = { id, position };
     if (this.#first.size >= KEYS_MAX) return this.close(first);
     const code = errorCode ?? PARKED;
@@ -107,12 +107,7 @@ export class HeldKeys {
   }
 }
 
-/**
- * Jobs that a plugin makes ordered await `j <task>` and `j*`. Every quarantined job keeps these two keys, because the plugin may give it
- * the same ordered key.
- */
-function orderedKeysOf({ name, holds, isOrdered }: Holder): readonly string[] {
-  return holds.filter((key) =>
-    isOrdered ? key.startsWith("j") : key === `j ${name}` || key === ACROSS_TASKS,
-  );
+/** The keys of an order across tasks, and of one within a task. */
+function isOrderedKey(key: string): boolean {
+  return key.startsWith(ACROSS_TASKS) || key.startsWith("j ");
 }

@@ -209,15 +209,14 @@ function remember(name: string, text: string): void {
   cache.texts.set(name, text);
 }
 
-/** A plugin can move a job into an order. Such a job follows all earlier jobs that may be ordered. */
+/** A plugin can move a job into an order. Such a job follows all earlier jobs, and the events that start ordered jobs. */
 function keyed<Entry extends Omit<Head, "isParked" | "isQuarantined">>(
   entry: Entry,
   keys: OrderKeys,
 ): KeyedEntry<Entry> {
   const { kind, name, errorCode } = entry;
-  if (kind !== "job") return { ...entry, ...keys };
-  // A job that its limit refuses has not got as far as its order.
-  const own = errorCode === "job_limit_reached" ? [`j ${name}`] : [`j ${name}`, ACROSS_TASKS];
+  if (kind !== "job" && !keys.isOrdered) return { ...entry, ...keys };
+  const own = [`j ${name}`, ACROSS_TASKS];
   const isUnforeseen = errorCode === ORDER_REQUIRED && !keys.isOrdered;
   return {
     ...entry,

@@ -13,6 +13,7 @@ import type { SharedReads } from "./background/dispatch/shared-reads.ts";
 import type { ChangeTurns } from "./changes/dispatch/change-turns.ts";
 import type { Quotas } from "./submit/dispatch/quotas.ts";
 import type { Submissions } from "./submit/dispatch/submit.ts";
+import type { OutboxHooks } from "./submit/domain/outbox-hooks.ts";
 import type { QueueHealthList, WorkHealthList } from "./diagnosis/domain/work-health.ts";
 import type { Summaries } from "./diagnosis/dispatch/summaries.ts";
 import type { Watchers } from "./watching/dispatch/watchers.ts";
@@ -38,6 +39,7 @@ export interface EngineDependencies {
   readonly manifests: Manifests;
   readonly submissions: Submissions;
   readonly aroundSubmit: AroundSubmit | undefined;
+  readonly outbox: OutboxHooks;
   readonly quotas: Quotas;
   readonly changeTurns: ChangeTurns;
   readonly watchers: Watchers;

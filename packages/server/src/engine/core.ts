@@ -10,6 +10,7 @@ import type { Logger } from "pino";
 import type { Finding } from "../base/finding.ts";
 import type { ReadReplica } from "../db/replica/read-replica.ts";
 import type { AroundSubmit } from "./jobs/domain/job-spec.ts";
+import type { OutboxHooks } from "./submit/domain/outbox-hooks.ts";
 import { logFailure } from "./background/dispatch/log-failure.ts";
 import { DueService } from "../base/due-service.ts";
 import { AppError } from "../base/errors.ts";
@@ -108,8 +109,7 @@ export interface Core extends EngineOptions {
   readonly loops: LoopTally;
   readonly idleness: Idleness;
   readonly stopping: AbortController;
-  /** Wakes the loop that takes outbox entries. The outbox module sets `wake`, because the engine may not import it. */
-  readonly outbox: { wake?: (namespaces: readonly string[]) => void };
+  readonly outbox: OutboxHooks;
   /** Resolved when this server must not go on. */
   readonly failed: PromiseWithResolvers<AppError>;
   readonly now: () => number;

@@ -128,6 +128,7 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     manifests: dispatch.manifests,
     leaseRenewals: dispatch.leaseRenewals,
     aroundSubmit: options.aroundSubmit,
+    outbox: core.outbox,
     databaseConnections: core.databaseConnections,
     connectionCount: core.connectionCount,
     checkSetup: core.checkSetup,

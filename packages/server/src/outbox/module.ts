@@ -11,7 +11,7 @@ import { historyDays, untilDone } from "../engine/background/dispatch/pruner.ts"
 import type { Engine } from "../engine/module.ts";
 import { every, provide, type Module } from "../engine/server-module.ts";
 import { Barrier } from "./dispatch/barrier.ts";
-import { behindEntries, type Place } from "./dispatch/direct-calls.ts";
+import { behindEntries, submitHolder, type Place } from "./dispatch/direct-calls.ts";
 import { followEntries, type Entries } from "./dispatch/follow-entries.ts";
 import { foreignEntries } from "./dispatch/foreign-entries.ts";
 import { linesOf } from "./dispatch/lines.ts";
@@ -92,6 +92,7 @@ export async function outboxModule(
     signal,
   });
   core.outbox.wake = taker.wake;
+  core.outbox.holdSubmit = submitHolder(barrier, lanes);
   const entries: Entries = {
     locate: (scope, id) => withRetry(db, () => outboxLocate(db, scope, id)),
     isTaking: () => taker.isTaking,

@@ -47,3 +47,39 @@ it("spares direct calls the look at the line if no quarantined entry can block",
 
   assert.equal(await lines(), 0);
 });
+
+it("keeps the order behind a quarantined entry if middleware orders a job or changes its key", async (t) => {
+  const { client, outbox, pool, inTransaction } = await aSharedOutbox(testCleanup(t), {
+    BATON_PLUGINS: `${import.meta.dirname}/rekeying-plugin.ts`,
+  });
+  await client.tasks.put({ name: "credit" });
+  await client.tasks.put({
+    name: "book",
+    inputSchema: { type: "object", properties: { cents: { type: "integer" } } },
+    limits: [{ key: "${input.account}", ordered: true }],
+  });
+  const withdrawal = { account: "A", cents: -200 };
+
+  for (const [earlier, account, later] of [
+    ["book", "a", "book"],
+    ["credit", "A", "book"],
+    ["book", "A", "credit"],
+  ] as const) {
+    await inTransaction((tx) => client.enqueue(earlier, { account, cents: "500" }, { tx }));
+    await until(async () => (await outbox.list({ state: "set_aside" })).length === 1);
+
+    await assert.rejects(client.enqueue(later, withdrawal), { code: "order_required" });
+    await client.enqueue("echo", "not ordered");
+    await inTransaction(async (tx) => {
+      await client.enqueue(later, withdrawal, { tx });
+      await client.enqueue("echo", "not ordered", { tx });
+    });
+    await until(async () => {
+      const [first, ...others] = await outbox.list({ state: "pending" });
+      return others.length === 0 && /waits for the earlier entry/.test(first?.error?.message ?? "");
+    });
+
+    await pool.query("delete from baton_outbox.entry where due_at is null");
+    await until(async () => (await outbox.list()).length === 0);
+  }
+});

@@ -67,7 +67,7 @@ class HeldKeys:
             if error_code == "unique_conflict":
                 return
             # It blocks its ordered key as a dead job would. Its other keys are free.
-            keys = keys._replace(holds=_ordered_keys(entry, keys))
+            keys = keys._replace(holds=_ordered_keys(keys))
         if len(self._first) >= _KEYS_MAX:
             self.close(entry)
             return
@@ -211,26 +211,19 @@ class Line:
         return True
 
 
-def _ordered_keys(entry: Entry | Head, keys: Keys) -> tuple[str, ...]:
-    """Jobs that a plugin makes ordered await `j <task>` and `j*`.
-
-    Every quarantined job keeps these two keys, because the plugin may give it the same ordered key.
-    """
-    if keys.is_ordered:
-        return tuple(key for key in keys.holds if key.startswith("j"))
-    return tuple(key for key in keys.holds if key in (f"j {entry.name}", _ACROSS_TASKS))
+def _ordered_keys(keys: Keys) -> tuple[str, ...]:
+    """The held keys of orders across tasks, and of those within a task."""
+    return tuple(key for key in keys.holds if key.startswith((_ACROSS_TASKS, "j ")))
 
 
 def _completed(entry: Entry | Head, keys: Keys) -> Keys:
     """A plugin can move a job into an order for which the server has given no keys.
 
-    Such a job follows all earlier jobs that may be ordered.
+    Such a job follows all earlier jobs, and the events that start ordered jobs.
     """
-    if entry.kind != "job":
+    if entry.kind != "job" and not keys.is_ordered:
         return keys
-    # A job that its limit refuses has not got as far as its order.
-    is_limited = entry.error_code == "job_limit_reached"
-    own = (f"j {entry.name}",) if is_limited else (f"j {entry.name}", _ACROSS_TASKS)
+    own = (f"j {entry.name}", _ACROSS_TASKS)
     if entry.error_code == ORDER_REQUIRED and not keys.is_ordered:
         return Keys(keys.holds + own, keys.awaits + own, is_ordered=True)
     return keys._replace(holds=keys.holds + own)

@@ -104,10 +104,9 @@ export async function readOrder(
   // Jobs under a new order would not wait for those that have got their keys already.
   if (limitsVersion(lanes, namespaceId) !== ofLimits)
     throw new AppError("unavailable", "The limits have just changed. Try again.");
-  return {
-    entries,
-    version: hashText(`${namespaceId} ${ofEvents.version} ${ofLimits}`).slice(0, 12),
-  };
+  // A relay's cache of keys outlasts the restart by which a server gets middleware.
+  const version = `${namespaceId} ${ofEvents.version} ${ofLimits} ${facts.hasMiddleware}`;
+  return { entries, version: hashText(version).slice(0, 12) };
 }
 
 /** Whether it is a job that waits for no entry. It takes no statement, and does not read the input. */

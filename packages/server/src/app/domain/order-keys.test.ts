@@ -3,13 +3,13 @@ import { it } from "node:test";
 
 import { orderKeysOf, type OrderFacts } from "./order-keys.ts";
 
-/** Whether a job of account A waits for an earlier job that lacks its account, even if that job is refused. */
-function waitsForKeyless(hasMiddleware: boolean): boolean {
-  const keysOf = (permits: ReturnType<OrderFacts["permitsOf"]>) =>
+/** Whether an entry for account A waits for an earlier entry with these ordered keys, even if that one is refused. */
+function waitsFor(earlierKeys: string[] | undefined, hasMiddleware: boolean): boolean {
+  const keysOf = (orderedKeys: string[] | undefined) =>
     orderKeysOf(
-      { kind: "job", task: "book", input: "{}" },
+      { kind: "job", entryId: "entry", task: "book", input: "{}" },
       {
-        permitsOf: () => permits,
+        permitsOf: () => (orderedKeys === undefined ? {} : { orderedKeys }),
         runOf: () => undefined,
         findsRun: () => false,
         subscriptions: [],
@@ -19,13 +19,13 @@ function waitsForKeyless(hasMiddleware: boolean): boolean {
         payloadBytesMax: 1_000,
       },
     );
-  const problem = { field: "input", message: "the key is missing" };
-  const { holds } = keysOf({ orderedKeys: ["placeholder"], problem });
-  const { awaits } = keysOf({ orderedKeys: ["A"] });
-  return awaits.some((key) => !key.startsWith("~") && holds.includes(key));
+  const { holds } = keysOf(earlierKeys);
+  return keysOf(["A"]).awaits.some((key) => !key.startsWith("~") && holds.includes(key));
 }
 
-it("lets a job that lacks its ordered key block all keys only if a plugin can fill that key in", () => {
-  assert.equal(waitsForKeyless(true), true);
-  assert.equal(waitsForKeyless(false), false);
+it("lets a job with another key, or none, block an ordered job only if a plugin can change keys", () => {
+  for (const earlierKeys of [["B"], undefined]) {
+    assert.equal(waitsFor(earlierKeys, true), true);
+    assert.equal(waitsFor(earlierKeys, false), false);
+  }
 });

@@ -94,16 +94,15 @@ function addJob(keys: Keys, job: IntentOf<"job">, facts: OrderFacts): void {
   const permits = facts.permitsOf(job);
   for (const { key, whenFull } of permits?.caps ?? [])
     if (picksByArrival(whenFull)) keys.takeTurns(`~job limit ${key}`);
-  // An ordered job that lacks its key has a placeholder and a problem. A plugin can fill in any key, so the key counts as unknown.
-  const isUnknown =
-    permits === undefined ||
-    (facts.hasMiddleware && permits.orderedKeys !== undefined && permits.problem !== undefined);
-  for (const key of isUnknown ? [undefined] : (permits.orderedKeys ?? [])) {
-    // The job of an unknown or forbidden task gives up the first role.
-    const roles = [ACROSS_TASKS, `job ${job.task}`];
-    keys.at(["order", key], roles, roles);
+  // The job of an unknown or forbidden task gives up the first role. A quarantined entry keeps only the keys that begin like these two.
+  const roles = [ACROSS_TASKS, `j ${job.task}`];
+  // Middleware has yet to see the job of an entry, and can give it any ordered key, even if it has none. The key of a direct call is final,
+  // because that call waits after the middleware. So is the key of an event's job, which passes no middleware.
+  const mayChange = facts.hasMiddleware && job.entryId !== undefined;
+  if (mayChange) keys.at(["order", undefined], roles, []);
+  for (const key of permits === undefined ? [undefined] : (permits.orderedKeys ?? [])) {
+    keys.at(["order", mayChange ? undefined : key], roles, roles);
     keys.isOrdered = true;
-    if (facts.hasMiddleware) keys.takeTurns("~job ordered");
   }
 }
 

@@ -10,6 +10,7 @@ import type { JobSpec } from "../../engine/jobs/domain/job-spec.ts";
 import { queueOf } from "../../engine/jobs/domain/new-job.ts";
 import type { Call, Wrapped } from "../../engine/server-module.ts";
 import { isDeferred } from "../../engine/jobs/store/receipt.ts";
+import type { OutboxHooks } from "../../engine/submit/domain/outbox-hooks.ts";
 import type { Barrier } from "./barrier.ts";
 import { holdCall } from "./hold-call.ts";
 
@@ -27,8 +28,11 @@ type Reader<Given extends readonly unknown[]> = (given: Given, place: Place) => 
 type First<Name extends OperationName> = Parameters<Operations[Name]>[0];
 
 const INTENTS: { readonly [Name in OperationName]?: Reader<Parameters<Operations[Name]>> } = {
-  submit: ([specs, , requestId], place) => (isRelayed(requestId) ? [] : orderedJobs(specs, place)),
-  submitGroup: ([specs], place) => orderedJobs(specs, place),
+  submitGroup: ([specs], place) =>
+    orderedJobs(
+      specs.filter(({ task }) => place.scope.caller.tasks?.has(task) !== false),
+      place,
+    ),
   cancelMany: ([{ task }], { scope }) =>
     [...(scope.caller.tasks ?? [task])]
       .filter((name) => name === (task ?? name))
@@ -76,14 +80,29 @@ export function behindEntries(
   };
 }
 
+/** A submit waits inside its operation, because only there are its jobs known as the plugins' middleware has left them. */
+export function submitHolder(
+  barrier: Barrier,
+  lanes: Lanes,
+): NonNullable<OutboxHooks["holdSubmit"]> {
+  return (scope, specs, requestId) => {
+    if (!barrier.isNeeded || isRelayed(requestId)) return undefined;
+    const intents = orderedJobs(specs, { lanes, scope });
+    return intents.length === 0 ? undefined : holdCall(barrier, scope, intents, [specs]);
+  };
+}
+
 /** An entry would wait for itself. */
 function isRelayed(requestId: RequestId | undefined): boolean {
   return typeof requestId === "string" && isDeferred(requestId);
 }
 
 /** Also those that an older entry would replace if it came after them. */
-function orderedJobs(specs: readonly JobSpec[], { lanes, scope }: Place): readonly Intent[] {
-  const { namespaceId, caller } = scope;
+function orderedJobs(
+  specs: readonly JobSpec[],
+  { lanes, scope }: Pick<Place, "lanes" | "scope">,
+): readonly Intent[] {
+  const { namespaceId } = scope;
   // A batch that its stream sends ahead is refused if it has ordered jobs, and comes again.
   if (specs[0]?.isInOrder === false) return [];
   const hasLimits = lanes.limits.has(namespaceId);
@@ -96,13 +115,11 @@ function orderedJobs(specs: readonly JobSpec[], { lanes, scope }: Place): readon
         (queue === undefined || queue === queueOf(spec, lanes.task(namespaceId, task))),
     ) ||
     (hasLimits && mayBeOrdered(lanes, namespaceId, spec));
-  return specs
-    .filter((spec) => caller.tasks?.has(spec.task) !== false && dependsOnOrder(spec))
-    .map((spec) => ({
-      ...spec,
-      kind: "job",
-      debounceId: spec.debounce && debounceIdOf("job", spec.task, spec.debounce.key),
-    }));
+  return specs.filter(dependsOnOrder).map((spec) => ({
+    ...spec,
+    kind: "job",
+    debounceId: spec.debounce && debounceIdOf("job", spec.task, spec.debounce.key),
+  }));
 }
 
 /** Those that an older entry would replace, or be dropped for, if it came after them. */

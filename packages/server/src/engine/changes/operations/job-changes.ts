@@ -273,6 +273,9 @@ async function submitJobs(
   entryId: string | undefined,
 ): Promise<readonly SubmitResult[]> {
   const { db, namespaceId, submissions, quotas, spans, holds: waitReasons } = context;
+  // The wait comes after the plugins' middleware, which can make a job ordered or change its key.
+  const held = context.outbox.holdSubmit?.(context, given, requestId);
+  if (held !== undefined) await held;
   const specs: readonly JobSpec[] = given.map(withStoredInput);
   const id = entryId ?? (await entryIdOf(context, requestId));
   const submit = (traced = specs): Promise<readonly SubmitResult[]> =>
