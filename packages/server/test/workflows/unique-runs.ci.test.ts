@@ -3,10 +3,9 @@ import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
 import type { Database } from "../../src/db/db.ts";
-import { runLock } from "../../src/workflows/runs/store/run.ts";
+import { sql } from "../../src/db/sql.ts";
 import { anEngine, type StartedEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
-import { untilLockWaits } from "../lock-waits.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
 
@@ -48,16 +47,6 @@ describe("a start whose unique key is taken", () => {
     await until(async () => (await stateOf(next)) === "succeeded");
   });
 
-  it("fails with start_after while the old run has an unread message with start", async () => {
-    const old = await hold("d");
-    const to = { workflow: "plan", key: "d", start: { input: "null" } };
-    await operations.messageSend({ to, name: "deposit", payload: "1" });
-
-    await assert.rejects(startAfter("d"), { code: "unique_conflict", message: /unread message/ });
-
-    assert.equal(await hold("d"), old);
-  });
-
   it("gives the key back if the waiting run is cancelled", async () => {
     const old = await hold("c");
     const next = await startAfter("c");
@@ -73,36 +62,63 @@ describe("a start whose unique key is taken", () => {
     return (await operations.runStart({ ...request, onConflict: "start_after" })).runId;
   };
   /** No run of `gate` reads this message. */
-  const deposit = (key: string) =>
+  const deposit = (key: string, payload = "1") =>
     operations.messageSend({
       to: { workflow: "gate", key, start: { input: "null" } },
       name: "deposit",
-      payload: "1",
+      payload,
     });
   const finishGate = async (runId: string) => {
     await operations.messageSend({ to: runId, name: "go", payload: "null" });
     await until(async () => (await stateOf(runId)) === "succeeded");
   };
 
-  it("gives the new run a message with start that was waiting for the old run's lock", async () => {
+  /** The unread messages of a run, in the order in which it would read them. */
+  const unreadOf = async (runId: string) =>
+    (
+      await database.query<{ payload: string }>(
+        sql`select payload from baton.run_message where run_id = ${runId} and read_in is null order by arrival`,
+      )
+    ).map(({ payload }) => payload);
+
+  it("moves an unread message with start to the next waiting run, ahead of its own", async () => {
     const old = await startGate("e");
+    await deposit("e", "1");
+    const next = await startGate("e");
+    await deposit("e", "2");
+    const last = await startGate("e");
 
-    const { sending, next } = await database.transaction(async (tx) => {
-      await runLock(tx, [old]);
-      const blocked = deposit("e");
-      await untilLockWaits(database);
-      return { sending: blocked, next: await startGate("e") };
-    });
-
-    assert.equal((await sending).runId, next);
-  });
-
-  it("fails with start_after while a successor has not read the messages that moved to it", async () => {
-    const old = await startGate("f");
-    await deposit("f");
     await finishGate(old);
 
-    await assert.rejects(startGate("f"), { code: "unique_conflict", message: /unread message/ });
+    assert.deepEqual(await unreadOf(old), []);
+    assert.deepEqual(await unreadOf(next), ["1", "2"]);
+    assert.deepEqual(await unreadOf(last), []);
+  });
+
+  it("lets the waiting run read a message that has moved to it", async () => {
+    const old = await startGate("f");
+    const to = { workflow: "gate", key: "f", start: { input: "null" } };
+    await operations.workflowPut({ name: "gate", steps: { only: { wait: { signal: "pay" } } } });
+    await operations.messageSend({ to, name: "pay", payload: "1" });
+    const next = await startGate("f");
+    await operations.workflowPut({ name: "gate", steps: { only: { wait: { signal: "go" } } } });
+
+    await finishGate(old);
+
+    await until(async () => (await stateOf(next)) === "succeeded");
+  });
+
+  it("starts a successor for an unread message if the waiting run was cancelled", async () => {
+    const old = await startGate("h");
+    await deposit("h");
+    const cancelled = await startGate("h");
+    await operations.runCancel(cancelled, undefined);
+    await until(async () => (await stateOf(cancelled)) === "cancelled");
+
+    await finishGate(old);
+
+    const { runId } = await deposit("h", "2");
+    assert.deepEqual(await unreadOf(runId), ["1", "2"]);
   });
 
   it("lets a run that has got its key back pass an unread message to a successor", async () => {

@@ -27,5 +27,6 @@ export function workLinkAdd(tx: Db, given: readonly LinkedWork[]): Promise<unkno
 export async function workLinkShare(tx: Db, runId: string, successorId: string): Promise<void> {
   await tx.query(sql`
     insert into baton.work_link (id, namespace_id, is_shared, tag)
-    select ${successorId}, namespace_id, true, tag from baton.work_link where id = ${runId} and is_shared`);
+    select ${successorId}, namespace_id, true, tag from baton.work_link where id = ${runId} and is_shared
+        on conflict do nothing`);
 }

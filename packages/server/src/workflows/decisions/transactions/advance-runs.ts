@@ -93,6 +93,16 @@ export async function advanceRuns(
   eventsOf: (row: store.RunRow) => readonly RunEvent[],
 ): Promise<Effects> {
   if (rows.length === 0) return NO_EFFECTS;
+  // A run that ends can move its unread messages to a run that waits for its key. If both are in this batch, the waiting run is written
+  // first. Otherwise its state, which was read before the move, would overwrite the new mailbox.
+  const ids = new Set(rows.map(({ id }) => id));
+  const isBehind = ({ state }: store.RunRow): boolean =>
+    state.uniqueKey !== undefined && state.delay?.afterIds?.some((id) => ids.has(id)) === true;
+  if (rows.some(isBehind)) {
+    const ahead = rows.filter((row) => !isBehind(row));
+    const first = await advanceRuns(tx, dependencies, rows.filter(isBehind), eventsOf);
+    return mergeEffects([first, await advanceRuns(tx, dependencies, ahead, eventsOf)]);
+  }
   // A child inherits pauses and stops from the runs above it, unless its parent does not wait for it (`is_parent_told`). `inherit` applies
   // that rule, so the test here only saves a read.
   const parentIds = new Set(

@@ -2,7 +2,7 @@
  * Statements about unique keys. A row of `baton.run_key` names the latest run of a key, and the key is taken while that run is live.
  *
  * A run that passes its key on, or claims it again, locks the key after its own row. So a transaction that has locked a key must not wait
- * for a run's lock, or the two could deadlock.
+ * for a run's lock, or the two could deadlock. The feature's README names the exception.
  */
 import { textArray, uuidArray } from "../../../db/array-parameter.ts";
 import { readableJson, sql, type Db, type Statement } from "../../../db/sql.ts";
@@ -84,14 +84,13 @@ export async function keyRunsAhead(db: Db, runId: string): Promise<readonly stri
   return rows.map(({ id }) => id);
 }
 
-/** Passes a key from a run to its successor. The caller has locked that run, or the key. @returns false if the run no longer has the key */
+/** Passes a locked key from the run that has it to a new run. */
 export async function keyPass(
   tx: Db,
   keyHash: string,
   fromId: string,
   toId: string,
-): Promise<boolean> {
-  const rows = await tx.query(sql`
-    update baton.run_key set run_id = ${toId} where key_hash = ${keyHash} and run_id = ${fromId} returning run_id`);
-  return rows.length > 0;
+): Promise<void> {
+  await tx.query(sql`
+    update baton.run_key set run_id = ${toId} where key_hash = ${keyHash} and run_id = ${fromId}`);
 }

@@ -202,25 +202,36 @@ export async function messageNextStart(tx: Db, runId: string): Promise<KeyedStar
   return row?.start;
 }
 
-/** Whether a run has an unread message that may need a successor. A forwarded message counts too, because the run can still read another. */
-export async function messageHasUnreadStart(tx: Db, runId: string): Promise<boolean> {
-  const rows = await tx.query(sql`
-    select from baton.run_message
-     where run_id = ${runId} and read_in is null and reply is null and start is not null
-     limit 1`);
-  return rows.length > 0;
-}
-
 /**
- * Moves the unread messages that were sent to the key to a successor. Those sent to the run's id stay, and so do those that have a reply.
+ * Moves the unread messages that were sent to the key to a successor. Those sent to the run's id stay, and so do those that have a reply,
+ * or whose id the successor has accepted for another message.
  *
- * @returns the arrivals of the moved messages
+ * A successor that has waited for the key can have later messages and signals. If needed, the moved messages get lower arrivals, so that
+ * they come first and share no arrival with those.
+ *
+ * @param createdMs when such a successor was created
+ * @returns the arrivals that the moved messages had in the old run
  */
-export async function messageForward(tx: Db, fromId: string, toId: string): Promise<Set<number>> {
+export async function messageForward(
+  tx: Db,
+  fromId: string,
+  toId: string,
+  createdMs: number | undefined,
+): Promise<Set<number>> {
   const rows = await tx.query<{ arrival: number; payload: string; start: KeyedStart | null }>(sql`
-    update baton.run_message set run_id = ${toId}, is_forwarded = true
-     where run_id = ${fromId} and read_in is null and reply is null and key_hash is not null
-    returning arrival, payload, start::json`);
+    with later as (select id, arrival from baton.run_message where run_id = ${toId}),
+         moved as (
+           select arrival,
+                  greatest(0, max(arrival) over () + 1
+                              - least(floor(${createdMs ?? null}::float8)::bigint, (select min(arrival) from later))) as shift
+             from baton.run_message
+            where run_id = ${fromId} and read_in is null and reply is null and key_hash is not null
+              and id not in (select id from later))
+    update baton.run_message as message
+       set run_id = ${toId}, is_forwarded = true, arrival = moved.arrival - moved.shift
+      from moved
+     where message.run_id = ${fromId} and message.arrival = moved.arrival
+    returning moved.arrival, payload, start::json`);
   const inputs = rows.flatMap(({ payload, start }) => [payload, start?.input]);
   await valuesOwn(
     tx,

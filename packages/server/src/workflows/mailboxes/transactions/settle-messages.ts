@@ -8,8 +8,8 @@ import type { Transaction } from "../../../db/transaction.ts";
 import { incidentClear, incidentNote } from "../../../engine/risks/store/risk.ts";
 import { NO_EFFECTS, type Effects } from "../../../engine/jobs/transactions/effects.ts";
 import type { FunctionDraft } from "../../functions/domain/function-draft.ts";
-import { replyHint } from "../../functions/domain/mailbox.ts";
-import { keyHashOf } from "../../runs/domain/message.ts";
+import { replyHint, type Mailbox } from "../../functions/domain/mailbox.ts";
+import { keyHashOf, type KeyedStart } from "../../runs/domain/message.ts";
 import { warn, withdrawWarnings } from "../../runs/domain/unresolved.ts";
 import { initialState, writeState, type RunState } from "../../runs/domain/run-state.ts";
 import { recordListForDecider } from "../../functions/store/function-record.ts";
@@ -19,7 +19,7 @@ import { outgoingWake } from "../store/run-outgoing.ts";
 import type { RunRow } from "../../runs/store/run.ts";
 import type { DecidedRun, RunDependencies } from "../../runs/transactions/run-dependencies.ts";
 import { restoreMessages } from "./read-messages.ts";
-import { prepareStart } from "./unique-keys.ts";
+import { lockNextRun, prepareStart } from "./unique-keys.ts";
 import { workLinkShare } from "../../../engine/jobs/store/work-link.ts";
 
 type EndedRun = Pick<DecidedRun, "row" | "state" | "children" | "end">;
@@ -94,7 +94,7 @@ export async function closeMailbox(
   // A retried run may have read the messages that its earlier end has warned about.
   if (withdrawWarnings(state, UNREAD)) await incidentClear(tx.unawaited(), unread);
   if (state.mailbox?.count) {
-    if (end?.state === "succeeded") await startSuccessor(tx, dependencies, run);
+    if (end?.state === "succeeded") await passMessages(tx, dependencies, run);
     const { count, bytes, names } = await store.messagesUnread(tx, row.id);
     state.mailbox = { ...state.mailbox, count, bytes };
     if (count > 0) {
@@ -110,17 +110,54 @@ export async function closeMailbox(
 }
 
 /**
- * Starts a new run for the key if an unread message came with `start`: its sender was promised a run that reads it. The key and the
- * messages move in the transaction that ends the old run. Otherwise a later message could start the new run, and overtake them.
+ * Gives the unread messages to the next run of the key if one of them came with `start`: its sender was promised a run that reads it. That
+ * is the first run that waits for the key (`start_after`), or else a new one. The messages move in the transaction that ends the old run.
+ * Otherwise a later message could overtake them.
  */
+async function passMessages(
+  tx: Transaction,
+  dependencies: RunDependencies,
+  run: EndedRun,
+): Promise<void> {
+  const { row, state } = run;
+  const given = await store.messageNextStart(tx, row.id);
+  if (given === undefined || state.uniqueKey === undefined) return;
+  const next = await lockNextRun(tx, row, state.uniqueKey);
+  if (next === undefined) return startSuccessor(tx, dependencies, run, state.uniqueKey, given);
+  // The run has not started, so it needs no wake-up.
+  const unread = await moveMessages(tx, run, next.id, next.started_ms);
+  await store.mailboxSet(tx, next, { ...next.state.mailbox, ...unread });
+}
+
+/** @returns the number and the size of the successor's unread messages afterwards */
+async function moveMessages(
+  tx: Transaction,
+  { row, state }: EndedRun,
+  toId: string,
+  createdMs?: number,
+): Promise<Pick<Mailbox, "count" | "bytes">> {
+  await workLinkShare(tx, row.id, toId);
+  const moved = await store.messageForward(tx, row.id, toId, createdMs);
+  // The old run's history has copies of the moved messages that had reached its waits. They are noted as forwarded, so that a repair of
+  // the old run does not deliver them a second time.
+  const forwarded = new Set(state.mailbox?.forwarded);
+  for (const { arrival = 0 } of await recordListForDecider(tx, row.id))
+    if (moved.has(arrival)) forwarded.add(arrival);
+  state.mailbox &&= { ...state.mailbox, forwarded: [...forwarded] };
+  const { count, bytes } = await store.messagesUnread(tx, toId);
+  return { count, bytes };
+}
+
+/** Starts a new run with the locked key and the unread messages of a run that ends. */
 async function startSuccessor(
   tx: Transaction,
   dependencies: RunDependencies,
-  { row, state, children }: EndedRun,
+  run: EndedRun,
+  key: string,
+  given: KeyedStart,
 ): Promise<void> {
-  const given = await store.messageNextStart(tx, row.id);
-  if (given === undefined || state.uniqueKey === undefined) return;
-  const to = { namespaceId: row.namespace_id, workflow: row.workflow, key: state.uniqueKey };
+  const { row, state, children } = run;
+  const to = { namespaceId: row.namespace_id, workflow: row.workflow, key };
   // If the successor is refused, as when its workflow was deleted, the old run still succeeds, with a warning. Otherwise the error would
   // abort the decision that ends a run whose own work is done. `unavailable` and unexpected errors are no refusals, and do abort it.
   const prepared = await prepareStart(tx, dependencies, to, given).catch((error: unknown) => {
@@ -130,17 +167,9 @@ async function startSuccessor(
   if (prepared === undefined) return;
   const { start } = prepared;
   const { id, correlationId, tags, limit } = start;
-  if (!(await keyPass(tx, keyHashOf(to.namespaceId, to), row.id, id))) return;
-  await workLinkShare(tx, row.id, id);
-  const moved = await store.messageForward(tx, row.id, id);
-  // The old run's history has copies of the moved messages that had reached its waits. They are noted as forwarded, so that a repair of
-  // the old run does not deliver them a second time.
-  const forwarded = new Set(state.mailbox?.forwarded);
-  for (const { arrival = 0 } of await recordListForDecider(tx, row.id))
-    if (moved.has(arrival)) forwarded.add(arrival);
-  state.mailbox &&= { ...state.mailbox, forwarded: [...forwarded] };
-  const { count, bytes } = await store.messagesUnread(tx, id);
-  const mailbox = { count, bytes, lastArrival: state.mailbox?.lastArrival ?? 0 };
+  await keyPass(tx, keyHashOf(to.namespaceId, to), row.id, id);
+  const unread = await moveMessages(tx, run, id);
+  const mailbox = { ...unread, lastArrival: state.mailbox?.lastArrival ?? 0 };
   const program = await dependencies.programs.get(tx, start.programId);
   children.started.push({
     ...{ ...start, correlationId, tags, parent: undefined, depth: 0 },

@@ -11,9 +11,8 @@ import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";
 import { keyHashOf, type KeyAddress, type KeyedStart } from "../../runs/domain/message.ts";
 import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
-import { keyClaim, keyPass, keyRunsAhead } from "../store/run-key.ts";
-import { messageHasUnreadStart } from "../store/run-message.ts";
-import type { RunRow } from "../../runs/store/run.ts";
+import { keyClaim, keyPass, keyRunsAhead, runIdFind } from "../store/run-key.ts";
+import { runLock, type RunRow } from "../../runs/store/run.ts";
 import { workflowProgram } from "../../definitions/store/workflow.ts";
 import type { RunDependencies, RunStart } from "../../runs/transactions/run-dependencies.ts";
 
@@ -59,12 +58,6 @@ export async function queueBehindHolders(
   const queues = new Map<string, readonly string[]>();
   for (const { start, holderId } of conflicts) {
     const { id, namespaceId, workflow, uniqueKey: key = "", delay = { forMs: 0 } } = start;
-    // Only a run that has its key passes messages to a successor. Moving them to the new run later would need the locks of both runs.
-    if (!queues.has(holderId) && (await messageHasUnreadStart(tx, holderId)))
-      throw uniqueConflict(
-        { start, holderId },
-        "It has an unread message that was sent with start. Try again when it has read that message, or has ended.",
-      );
     const afterIds = queues.get(holderId) ?? [...(await keyRunsAhead(tx, holderId)), holderId];
     if (afterIds.length > RUNS_AHEAD_MAX)
       throw uniqueConflict(
@@ -78,6 +71,26 @@ export async function queueBehindHolders(
     delays.set(id, { forMs: Math.max(1, forMs), afterIds });
   }
   return delays;
+}
+
+/**
+ * Locks the first live run that waits behind a locked run for its key.
+ *
+ * @returns undefined if no run waits. The given run then has the key, which is locked, so that no start can come in between
+ */
+export async function lockNextRun(tx: Db, row: RunRow, key: string): Promise<RunRow | undefined> {
+  const { id, namespace_id: namespaceId, workflow } = row;
+  // The key is read without its lock first, because a sender that has locked the next run may be waiting for that lock.
+  let holderId: string | undefined = (await runIdFind(tx, namespaceId, { workflow, key })) ?? id;
+  while (holderId !== undefined) {
+    const line: readonly string[] = [...(await keyRunsAhead(tx, holderId)), holderId];
+    for (const nextId of line.slice(line.indexOf(id) + 1)) {
+      const [next] = await runLock(tx, [nextId]);
+      if (next !== undefined) return next;
+    }
+    holderId = (await claimUniqueKeys(tx, [{ id, namespaceId, workflow, uniqueKey: key }])).get(id);
+  }
+  return undefined;
 }
 
 /** The refusal of a start whose key is taken. */

@@ -114,15 +114,7 @@ export async function sendMessage(
     await requireReplicated(tx);
     return { message: first, effects: NO_EFFECTS };
   }
-  if (row !== undefined) {
-    // A start with `start_after` takes the key without locking this run, which can then pass no message to a successor. The key's lock
-    // orders the two calls: either that start sees this message and is refused, or this message goes to the new run.
-    if (typeof to !== "string" && to.start !== undefined) {
-      const claim = { id: row.id, namespaceId, workflow: to.workflow, uniqueKey: to.key };
-      if ((await claimUniqueKeys(tx, [claim])).size > 0) throw new AddressChanged();
-    }
-    return deliver(tx, dependencies, row, { ...delivery, isStart: false });
-  }
+  if (row !== undefined) return deliver(tx, dependencies, row, { ...delivery, isStart: false });
   // There is no live run, and none may be started. These reads choose the error, or find a run that has become live since the lock.
   if (typeof to === "string" || to.start === undefined) {
     const runId = await runIdFind(tx, namespaceId, to);
