@@ -126,6 +126,7 @@ export {
   OUTLINE_BYTES_MAX,
   entryClaim,
   entryDelete,
+  outdatedWarning,
   type ClaimedEntry,
   type OutboxPool,
 } from "./outbox/store.ts";

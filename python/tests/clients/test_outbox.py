@@ -235,3 +235,14 @@ def test_either_relay_delivers_entries_of_both_languages(
         == [([], at, "AP8=")] * 2 + [(["a"], at, {"order": 7})] * 2
     )
     assert baton.client.runs.ask(Key("account", "A1"), "deposit", 0) == 1550
+
+
+@pytest.mark.parametrize(("option", "count"), [("unknown", 1), ("fillSecrets", 0)])
+def test_a_relay_warns_only_about_an_outbox_from_before_0_6(db, database, caplog, option, count):
+    db.execute(OUTBOX_SQL.replace("fillSecrets", option))
+    db.execute("select baton_outbox.enqueue('job', 'echo', 1)")
+
+    with Relay(database):
+        drained(db)
+
+    assert caplog.text.count("baton outbox install") == count

@@ -9,7 +9,7 @@ import { messageOf } from "../worker/job-error.ts";
 import { deliverDue, type Route } from "./delivery.ts";
 import type { EntryOutline } from "./line-store.ts";
 import { Line, type VersionedKeys } from "./line.ts";
-import { entryClaim, entryDelete, isGivenUp, type OutboxPool } from "./store.ts";
+import { entryClaim, entryDelete, isGivenUp, outdatedWarning, type OutboxPool } from "./store.ts";
 
 export interface Relay {
   readonly pool: OutboxPool;
@@ -37,10 +37,14 @@ export async function runRelay(relay: Relay): Promise<void> {
   };
   const route = routeOf(relay);
   let outage: string | undefined;
+  let isChecked = false;
   const isStopped = (): boolean => signal?.aborted === true;
   while (!isStopped()) {
     try {
       await release();
+      const warning: string | undefined = isChecked ? undefined : await outdatedWarning(relay.pool);
+      if (warning !== undefined) logger.warn(warning, {});
+      isChecked = true;
       unreleased = await deliverDue(route);
       if (outage !== undefined) logger.info("outbox relay resumed");
       outage = undefined;

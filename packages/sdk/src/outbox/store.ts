@@ -299,6 +299,23 @@ export async function installedState(
   return row?.state ?? "outdated";
 }
 
+/**
+ * Says what to do about an outbox whose function `enqueue` is from before release 0.6, if it is. Needs no privilege. It does not compare
+ * the whole function, because that of a later release is no fault.
+ */
+export async function outdatedWarning(pool: OutboxPool): Promise<string | undefined> {
+  const { rows } = await pool.query(
+    `select 1 from pg_proc
+      where pronamespace = to_regnamespace('baton_outbox') and proname = 'enqueue'
+     having not bool_or(strpos(prosrc, 'fillSecrets') > 0)`,
+    [],
+  );
+  return rows.length === 0
+    ? undefined
+    : "The outbox is from before release 0.6. Its SQL function takes text in a job's input for a reference to a secret, and shares " +
+        "unique keys between tasks. Upgrade the SDKs that write to it, and then run as its owner: baton outbox install";
+}
+
 export async function rowsOf<Row>(
   pool: OutboxPool,
   text: string,

@@ -1,5 +1,8 @@
+import { outdatedWarning } from "@baton/sdk/internal";
+
 import type { RiskSource } from "../engine/risks/dispatch/risk-reader.ts";
 import type { Repair } from "../engine/risks/domain/risk-list.ts";
+import { poolOf } from "./store/outbox.ts";
 import { entriesStuck, outboxIsReadable } from "./store/stuck-entry.ts";
 import { outboxProblem } from "../db/application/outbox-proof.ts";
 
@@ -24,6 +27,17 @@ export const CLOSED_RISK: RiskSource = {
     const message = await outboxProblem(db);
     return message
       ? [{ kind: "outbox_closed", namespace: null, name: "baton_outbox", message }]
+      : [];
+  },
+};
+
+/** Such an outbox delivers its entries, so nothing else shows that it writes some of them wrongly. */
+export const OUTDATED_RISK: RiskSource = {
+  kinds: ["outbox_outdated"],
+  find: async (db) => {
+    const message = await outdatedWarning(poolOf(db));
+    return message
+      ? [{ kind: "outbox_outdated", namespace: null, name: "baton_outbox", message }]
       : [];
   },
 };

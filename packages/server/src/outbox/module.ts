@@ -17,7 +17,7 @@ import { foreignEntries } from "./dispatch/foreign-entries.ts";
 import { linesOf } from "./dispatch/lines.ts";
 import { routeOf } from "./dispatch/route.ts";
 import { POLL_MS_MAX, Taker } from "./dispatch/taker.ts";
-import { CLOSED_RISK, ENTRY_RISKS } from "./entry-risks.ts";
+import { CLOSED_RISK, ENTRY_RISKS, OUTDATED_RISK } from "./entry-risks.ts";
 import {
   aliasPrune,
   outboxLast,
@@ -113,7 +113,7 @@ export async function outboxModule(
         rest: () => taker.rest(),
       },
     },
-    risks: [ENTRY_RISKS, CLOSED_RISK],
+    risks: [ENTRY_RISKS, CLOSED_RISK, OUTDATED_RISK],
     prune: (pool, retention) => ({
       outbox_alias: () =>
         untilDone((limit) => aliasPrune(pool, Date.now() - historyDays(retention) * DAY_MS, limit)),

@@ -136,6 +136,12 @@ export const INSTALLATION_TROUBLES = {
       return { fix: () => run("baton outbox install") };
     }),
   ],
+  outbox_outdated: [
+    trouble([], async ({ query, run }) => {
+      await query(OUTBOX_SQL.replaceAll("fillSecrets", "unknown"));
+      return { fix: () => run("baton outbox install") };
+    }),
+  ],
   secrets_key_missing: [
     trouble([], async ({ query, run, namespace }) => {
       await query(

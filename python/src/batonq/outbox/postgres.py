@@ -69,6 +69,10 @@ _FAIL = _DURABLY.format("""
        set error_code = %s, error = %s, due_at = now() + %s::float8 * interval '1 s',
            request_id = %s::uuid
      where id = %s::uuid and request_id = %s::uuid""")
+_OUTDATED = """
+    select 1 from pg_proc
+     where pronamespace = to_regnamespace('baton_outbox') and proname = 'enqueue'
+    having not bool_or(strpos(prosrc, 'fillSecrets') > 0)"""
 # Without these, a database that vanishes stalls the relay for hours.
 _TIMEOUTS = {
     "connect_timeout": 10,
@@ -94,6 +98,9 @@ class PostgresStore(Store):
 
     def claim(self, namespace: str) -> list[Entry]:
         return [Entry(*row) for row in self._run(_CLAIM, namespace)]
+
+    def is_outdated(self) -> bool:
+        return bool(self._run(_OUTDATED))
 
     def delete(self, ids: Sequence[str]) -> None:
         self._run(_DELETE, list(ids))

@@ -26,6 +26,11 @@ if TYPE_CHECKING:
 _POLL_SECONDS = 0.1
 _OUTAGE_PAUSE_SECONDS = 1
 _CONCURRENT_CALLS_MAX = 32
+_OUTDATED = (
+    "The outbox is from before release 0.6. Its SQL function takes text in a job's input for a "
+    "reference to a secret, and shares unique keys between tasks. Upgrade the SDKs that write to "
+    "it, and then run as its owner: baton outbox install (with Django: manage.py migrate)"
+)
 
 _log = logging.getLogger("batonq.outbox")
 
@@ -61,6 +66,7 @@ class Relay:
         self._thread = Thread(target=self.run, name="baton-relay", daemon=True)
         self._unreleased: list[str] = []
         self._outage: str | None = None
+        self._is_checked = False
         RELAYS.add(self)
 
     def run(self) -> None:
@@ -99,6 +105,9 @@ class Relay:
         # Even an empty release shows that Baton is there: until then, no claim delays an entry.
         sender.release(self._unreleased)
         self._routes.keep(self._routes.current)
+        if not self._is_checked and self._store.is_outdated():
+            _log.warning(_OUTDATED)
+        self._is_checked = True
         line = Line(self._store, self._endpoint.namespace, sender.keys_of)
         while not self._stopping.is_set():
             self._unreleased = []

@@ -158,6 +158,10 @@ class Store(ABC):
         the last get their full delay, so that a backlog still becomes one job.
         """
 
+    def is_outdated(self) -> bool:
+        """Whether the outbox has an SQL function `enqueue` from before release 0.6."""
+        return False
+
     def heads(
         self, namespace: str, between: tuple[int, int], except_ids: Sequence[str], jobs: Jobs
     ) -> list[Head]:

@@ -84,6 +84,14 @@ const RULES = {
     blocks: "All work that transactions have written",
     check: "outbox",
   },
+  outbox_outdated: {
+    harm: "effects",
+    what: "The outbox is from before release 0.6, so its SQL function can drop a job or fill in a secret",
+    remedy:
+      "Upgrade the SDKs that write to the outbox. Then install it again as its owner, or apply Django's migrations.",
+    needs: ["servers:read"],
+    check: "outbox",
+  },
   outbox_set_aside: {
     harm: "stalled",
     what: "Outbox entries were refused, and are quarantined",
