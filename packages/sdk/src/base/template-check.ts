@@ -77,7 +77,7 @@ export class TemplateCheck {
     for (const found of this.converted) {
       if (this.#used.has(found)) continue;
       const message = `${found.slice(2, -1)} was converted to a string that no step uses; it has no value until the workflow runs`;
-      warn(this.#workflow, message);
+      emitWarning(`workflow "${this.#workflow}": ${message}`, "BATON_WORKFLOW");
     }
   }
 
@@ -100,11 +100,6 @@ export class TemplateCheck {
       `adds to a reference, which gives the string ${shown(text)}. Join strings with text\`…\`. ${COMPUTE}`,
     );
   }
-}
-
-/** Emits a process warning about the code of a workflow. */
-export function warn(workflow: string, message: string): void {
-  emitWarning(`workflow "${workflow}": ${message}`, "BATON_WORKFLOW");
 }
 
 function isJson(value: unknown): boolean {

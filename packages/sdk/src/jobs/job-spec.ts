@@ -66,7 +66,7 @@ export function toJobSpec(
   spec.traceParent = activeTraceParent() ?? "";
   spec.startedBy = callingJob();
   spec.wants = toWireWants(options);
-  if (!isTask(request.task) || !stepsOf(request.task).hasSchema) return spec;
+  if (!isTask(request.task) || stepsOf(request.task).schema === undefined) return spec;
   const arriving = isJson(options.inputContentType)
     ? arrivingInput(request.task, spec.input.toString("utf8"), details)
     : spec.input;

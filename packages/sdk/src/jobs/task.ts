@@ -133,7 +133,7 @@ export interface Task<in Input = never, out Output = unknown> extends TaskSettin
 
 /** The two steps of a task, apart, for producers and workers. */
 export interface TaskSteps {
-  readonly hasSchema: boolean;
+  readonly schema: StandardSchemaV1 | undefined;
   readonly validate: (input: unknown) => Validation | Promise<Validation>;
   /** Runs the handler on an input that `validate` has returned. */
   readonly handle: (input: unknown, ctx: TaskContext) => unknown;
@@ -198,14 +198,14 @@ export function defineTask(
   const steps: TaskSteps =
     schema === undefined
       ? {
-          hasSchema: false,
+          schema,
           validate: (input) => ({ kind: "valid", value: input }),
           handle,
           handleBatch,
           schedules,
         }
       : {
-          hasSchema: true,
+          schema,
           validate: watchingKeys(
             settings.name,
             (input) => validate(schema, input),

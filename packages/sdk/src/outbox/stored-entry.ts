@@ -43,7 +43,8 @@ export async function jobOfEntry(entry: StoredEntry): Promise<JobSpec> {
 
 /** @throws as {@link jobOfEntry} */
 export async function runOfEntry(entry: StoredEntry): Promise<StartRunRequest> {
-  const { traceParent = "", startedBy, ...options }: StartRunOptions & Traced = optionsOf(entry);
+  const given: StartRunOptions & Traced & { readonly isValidated?: unknown } = optionsOf(entry);
+  const { traceParent = "", startedBy, isValidated, ...options } = given;
   readEnqueueOptions({ tags: options.tags });
   checkText("correlationId", options.correlationId ?? "");
   checkText("whenFull", options.whenFull ?? "");
@@ -57,6 +58,7 @@ export async function runOfEntry(entry: StoredEntry): Promise<StartRunRequest> {
   return {
     ...request,
     input: entry.input,
+    isValidated: isValidated === true || undefined,
     eventsAfterMs: entry.isOvertaken ? entry.writtenAtMs : undefined,
     traceParent: traceOf(traceParent),
     startedBy: traceOf(startedBy) || undefined,

@@ -50,7 +50,7 @@ export async function enqueue<Output>(
   const bytes = isJson ? undefined : inputBytes(input);
   const json = bytes ? `"${toBase64(bytes)}"` : taggedJson("input", input ?? null);
   const validation =
-    own !== undefined && stepsOf(own).hasSchema
+    own !== undefined && stepsOf(own).schema !== undefined
       ? await stepsOf(own).validate(bytes ?? arrivingInput(own, json))
       : undefined;
   if (validation?.kind === "invalid") throw invalidInput(name, validation);

@@ -88,7 +88,7 @@ export function makeFetchRuns(http: Http): FetchRuns {
     handle: <Output>(id: string) => handle<Output>(id),
     start: async <Output>(target: Target, input?: unknown, options: StartRunOptions = {}) => {
       const fields = { ...fieldsOf(target), ...startOptions(options), requestId: newId() };
-      const body = bodyOf(fields, { input: await inputText(target, input) });
+      const body = bodyOf(fields, await inputTexts(target, input));
       const { runId, isDuplicate } = await withWorkflow(http, target, () =>
         http.call<{ runId: string; isDuplicate: boolean }>("POST", "/runs", { body }),
       );
@@ -174,19 +174,21 @@ function startOptions(given: StartRunOptions): object {
   return { ...options, ...times, debounce: toWireDebounce(options.debounce) };
 }
 
-async function inputText(target: Target, input: unknown): Promise<string> {
+/** The members of a start that carry its input, as JSON texts. */
+async function inputTexts(target: Target, input: unknown): Promise<Record<string, string>> {
   const json = jsonText("input", input ?? null);
-  if (!isWorkflow(target)) return json;
-  const { schema, function: code } = target[WORKFLOW];
-  return schema ? validatedInput(target.name, schema, json, code?.task) : json;
+  if (!isWorkflow(target)) return { input: json };
+  return {
+    input: await validatedInput(target, json),
+    ...(target.needsValidator === true && { isValidated: "true" }),
+  };
 }
 
 async function addressText(to: Address): Promise<string> {
   if (typeof to === "string") return JSON.stringify(to);
   const key = keyOf(to);
   const { input, ...options } = to.start ?? {};
-  const start =
-    to.start && bodyOf(startOptions(options), { input: await inputText(to.workflow, input) });
+  const start = to.start && bodyOf(startOptions(options), await inputTexts(to.workflow, input));
   return bodyOf(key, { start });
 }
 

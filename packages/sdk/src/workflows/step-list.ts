@@ -21,6 +21,8 @@ interface UntypedStep extends Omit<Step, "output" | "compensate"> {
 /** What all blocks of one workflow share while it is built. */
 export class Draft {
   readonly names = new Set<string>();
+  /** The tasks that steps and compensations were given as objects. */
+  readonly tasks = new Set<Task>();
   readonly templates: TemplateCheck;
   /** How many `each` surround the code that runs now. */
   #eachDepth = 0;
@@ -105,6 +107,7 @@ class StepList implements Flow {
   }
 
   task(name: string, task: Named, input?: unknown, options?: StepOptions): UntypedStep {
+    if (isTask(task)) this.#draft.tasks.add(task);
     return this.#add(name, { task: nameOf(task), input: inputOf(input, options) }, options);
   }
 
@@ -148,6 +151,7 @@ class StepList implements Flow {
       this.#draft.templates.check(`steps.${name}.input`, template);
       return template;
     });
+    if (isTask(task)) this.#draft.tasks.add(task);
     return this.#add(name, { each: items, task: nameOf(task) }, options, { input: filled });
   }
 
@@ -278,6 +282,7 @@ class StepList implements Flow {
         const message = `the compensation of "${name}" must be a task, a workflow or a definition, got ${shown(given)}`;
         throw new BatonError("invalid_argument", message);
       }
+      if (isTask(given)) this.#draft.tasks.add(given);
       const kind = isTask(given) ? "task" : "workflow";
       const compensate =
         "name" in given ? { [kind]: given.name, input: resultOf(input, done), ...options } : given;

@@ -27,6 +27,8 @@ export interface Workflow<in Input = never, out Output = unknown> extends Workfl
   schedule(schedule: WorkflowSchedule<Input>): Workflow<Input, Output>;
   readonly [WORKFLOW]: {
     readonly schema: StandardSchemaV1 | undefined;
+    /** Of a graph with a validator: the paths in the input that it reads without a task that has the same validator. */
+    readonly inputReads?: readonly (readonly string[])[] | undefined;
     /** Absent in a workflow that an older copy of this package made. */
     readonly schedules?: readonly WorkflowSchedule[];
     readonly declared?: Declared | undefined;

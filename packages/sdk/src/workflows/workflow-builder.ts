@@ -6,6 +6,7 @@ import { BatonError } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import type { JsonOf } from "../base/json-type.ts";
 import { parseTrusted } from "../jobs/from-wire.ts";
+import { stepsOf } from "../jobs/task.ts";
 import {
   addSchedule,
   checkWorkflowSchedule,
@@ -15,8 +16,9 @@ import type { Flow, Step } from "./flow.ts";
 import { referenceTo, withoutMarks, type Reference, type ReferenceTo } from "./reference.ts";
 import { Draft, refuseAsync } from "./step-list.ts";
 import { WORKFLOW, type Workflow } from "./typed-workflow.ts";
+import { validatorUse } from "./validator-use.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
-import { inputSchemaOf } from "./workflow-input.ts";
+import { stableSchemaOf, VALIDATE_IN_TASK } from "./workflow-input.ts";
 
 export type { Workflow };
 
@@ -44,7 +46,13 @@ interface WorkflowSettings<Input>
   extends
     Omit<
       WorkflowDefinition,
-      "steps" | "function" | "finally" | "output" | "inputSchema" | keyof EventSettings
+      | "steps"
+      | "function"
+      | "finally"
+      | "output"
+      | "inputSchema"
+      | "needsValidator"
+      | keyof EventSettings
     >,
     EventSettings {
   /** Steps that run at the end, whatever happened. */
@@ -104,7 +112,7 @@ function graphOf(options: LooseOptions): Workflow {
     ...settings
   } = options;
   const declared = readDeclared("workflow", { name: settings.name, on, cancelOn, signalOn });
-  const inputSchema = schema === undefined ? undefined : inputSchemaOf(settings.name, schema);
+  const inputSchema = schema === undefined ? undefined : stableSchemaOf(schema);
   const draft = new Draft(settings.name);
   const { converted } = draft.templates;
   const context = {
@@ -137,7 +145,24 @@ function graphOf(options: LooseOptions): Workflow {
     ...declared?.rules,
   };
   // References become texts.
-  return workflowOf(withoutMarks(jsonText("workflow", definition)), { schema, declared });
+  const written = withoutMarks(jsonText("workflow", definition));
+  if (schema === undefined) return workflowOf(written, { schema, declared });
+  const validating = [...draft.tasks].filter((one) => stepsOf(one).schema === schema);
+  const { inputReads, needsValidator } = validatorUse(
+    parseTrusted<WorkflowDefinition>(written, "workflow"),
+    schema,
+    new Set(validating.map((one) => one.name)),
+  );
+  const extras = { schema, declared, inputReads };
+  if (!needsValidator) return workflowOf(written, extras);
+  if ((declared?.starts.length ?? 0) > 0) refuseStartBy("an event", settings.name);
+  return workflowOf(withoutMarks(jsonText("workflow", { ...definition, needsValidator })), extras);
+}
+
+/** The server would refuse each such start, but only when the first one is due. */
+function refuseStartBy(starter: string, name: string): never {
+  const message = `${starter} cannot start workflow "${name}", because the server cannot run the validator of its input. ${VALIDATE_IN_TASK}`;
+  throw new BatonError("invalid_argument", message);
 }
 
 /** @param definition JSON */
@@ -148,11 +173,13 @@ export function workflowOf(definition: string, extras: Workflow[typeof WORKFLOW]
     ...plain,
     schedule: (schedule) => {
       checkWorkflowSchedule(schedule);
+      if (plain.needsValidator === true) refuseStartBy("a schedule", plain.name);
       addSchedule(schedules, schedule, { kind: "workflow", name: plain.name });
       return made;
     },
     [WORKFLOW]: {
       schema: extras.schema,
+      inputReads: extras.inputReads,
       function: extras.function,
       declared: extras.declared,
       schedules,

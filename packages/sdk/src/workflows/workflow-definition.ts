@@ -9,6 +9,8 @@ export interface WorkflowDefinition extends Durations<"timeout" | "retention" | 
   readonly description?: string | undefined;
   /** JSON Schema of the input. */
   readonly inputSchema?: unknown;
+  /** Only a client that has run the input's validator can start a run. `workflow()` sets it. */
+  readonly needsValidator?: boolean | undefined;
   /** Their values at the start. */
   readonly variables?: Readonly<Record<string, unknown>> | undefined;
   /** By name. A step starts when the steps that it needs or refers to have ended. */

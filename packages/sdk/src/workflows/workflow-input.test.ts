@@ -3,6 +3,7 @@ import { it } from "node:test";
 
 import { z } from "zod";
 
+import { workflow } from "./workflow-builder.ts";
 import { validatedInput } from "./workflow-input.ts";
 
 const INPUT = '{"id":9007199254740993}';
@@ -14,5 +15,7 @@ for (const [what, id, expected] of [
   ["the text of a number", z.number().transform(String).or(z.string()), INPUT],
 ] as const)
   it(`keeps all digits of a graph's input if its validator wants ${what}`, async () => {
-    assert.equal(await validatedInput("w", z.object({ id }), INPUT), expected);
+    const graph = workflow({ name: "w", input: z.object({ id }), steps: () => undefined });
+
+    assert.equal(await validatedInput(graph, INPUT), expected);
   });

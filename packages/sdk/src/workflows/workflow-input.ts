@@ -1,29 +1,17 @@
-/** The validator of a workflow's input. The server has only its JSON Schema, so what that cannot express is reported. */
+/** Runs the validator of a workflow's input in the process that starts a run. The server has only its JSON Schema. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import { BatonError } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
+import { memberAt } from "../base/member-at.ts";
 import { isDeepStrictEqual } from "../base/runtime.ts";
 import { invalidInput, jsonSchemaOf, validate, type Validation } from "../base/schema.ts";
-import { warn } from "../base/template-check.ts";
-import type { Task } from "../jobs/task.ts";
 import { integerProblem, readValue } from "../values/large-integers.ts";
+import { WORKFLOW, type Workflow } from "./typed-workflow.ts";
 
-const ONLY_HERE =
-  "only client.runs.start(workflow, …) runs the validator, not schedules, parent runs or starts by name. " +
-  "Use the validator as the input of the first task instead";
-
-/** The JSON Schema that the server checks inputs with. Warns when the validator does more. */
-export function inputSchemaOf(workflow: string, validator: StandardSchemaV1): unknown {
-  const [first, second] = [jsonSchemaOf(validator), jsonSchemaOf(validator)];
-  if (first === undefined) warn(workflow, `its input has no JSON Schema; ${ONLY_HERE}`);
-  else if (runsCode(validator, new Set())) {
-    warn(workflow, `its input has a refinement or a transform; ${ONLY_HERE}`);
-  }
-  if (isDeepStrictEqual(first, second)) return first;
-  warn(workflow, "its input has a computed default, which is not applied; compute it in a step");
-  return commonPart(first, second);
-}
+/** How to write a graph that does not depend on where its validator runs. */
+export const VALIDATE_IN_TASK =
+  "Give the input to a first task that has the same validator, and let the other steps read that task's output";
 
 /** The JSON Schema of a validator, without computed defaults. */
 export function stableSchemaOf(validator: StandardSchemaV1): unknown {
@@ -33,20 +21,19 @@ export function stableSchemaOf(validator: StandardSchemaV1): unknown {
 /**
  * The input of a run as JSON text, normalised by the validator, as by `trim()`. Steps may pass it to tasks with the same validator,
  * so a transform is applied only when a second application changes nothing.
+ * The worker of a durable function runs the validator itself, so that input stays as it is.
  *
- * @param functionTask of a durable function. Its worker runs the validator itself, so the input stays as it is
- * @throws BatonError invalid_input
+ * @throws BatonError invalid_input: the validator refuses the input, or a step would read another value than the validator gives
  */
-export async function validatedInput(
-  workflow: string,
-  validator: StandardSchemaV1,
-  input: string,
-  functionTask?: Pick<Task, "largeIntegers">,
-): Promise<string> {
+export async function validatedInput(workflow: Workflow, input: string): Promise<string> {
+  const { name, inputSchema, needsValidator = false } = workflow;
+  const { schema: validator, function: code, inputReads = [] } = workflow[WORKFLOW];
+  if (validator === undefined) return input;
+  const functionTask = code?.task;
   const { largeIntegers } = functionTask ?? {};
   const problem =
     functionTask && integerProblem("input", input, { largeIntegers, owner: "the function" });
-  if (problem !== undefined) throw new BatonError("invalid_input", problem, { task: workflow });
+  if (problem !== undefined) throw new BatonError("invalid_input", problem, { task: name });
   const check = async (json: string): Promise<Validation> => {
     const exact = await validate(validator, readValue(json, largeIntegers));
     // The steps of a graph get all digits, so a validator that wants a number may check the rounded one, as the JSON Schema does.
@@ -54,22 +41,35 @@ export async function validatedInput(
     return mayRound ? validate(validator, readValue(json, "round")) : exact;
   };
   const first = await check(input);
-  if (first.kind === "invalid") throw invalidInput(workflow, first);
-  const normalised = functionTask ? input : withChanges(input, first.value);
-  if (normalised === input) return input;
-  const second = await check(normalised);
-  if (second.kind === "valid" && withChanges(normalised, second.value) === normalised) {
-    return normalised;
-  }
-  // The warning of `inputSchemaOf` says that this call runs the validator.
-  if (!warned.has(validator)) {
-    warn(workflow, "its steps get the input as it was before the validator's transform");
-    warned.add(validator);
-  }
-  return input;
+  if (first.kind === "invalid") throw invalidInput(name, first);
+  if (functionTask !== undefined) return input;
+  const normalised = withChanges(input, first.value);
+  if (normalised === input && !needsValidator) return input;
+  const second = normalised === input ? first : await check(normalised);
+  const isStable = second.kind === "valid" && withChanges(normalised, second.value) === normalised;
+  const sent = isStable ? normalised : input;
+  const [sentValue, wanted] = [readValue(sent), readValue(normalised)];
+  const missed = inputReads.find((path) => {
+    const value = memberAt(sentValue, ...path);
+    if (value !== undefined) return !isDeepStrictEqual(value, memberAt(wanted, ...path));
+    return memberAt(first.value, ...path) !== undefined && !mayHaveDefault(inputSchema, path);
+  });
+  if (missed === undefined) return sent;
+  const field = ["input", ...missed].join(".");
+  throw new BatonError(
+    "invalid_input",
+    `workflow "${name}" reads ${field}, and would not get the value that its validator computes. ${VALIDATE_IN_TASK}`,
+    { task: name, field },
+  );
 }
 
-const warned = new WeakSet<StandardSchemaV1>();
+/** Whether the server may fill in a default at this path, or around it. */
+function mayHaveDefault(schema: unknown, [key, ...rest]: readonly string[]): boolean {
+  if (!isObject(schema)) return false;
+  if ("default" in schema || "$ref" in schema) return true;
+  if (key === undefined) return false;
+  return mayHaveDefault(memberAt(schema, "properties", key) ?? schema["items"], rest);
+}
 
 /** The input with the values that the validator changed. Unknown fields stay, and the server adds the defaults. */
 function withChanges(input: string, output: unknown): string {
@@ -93,25 +93,6 @@ function withChanges(input: string, output: unknown): string {
   // Unchanged text keeps all digits of its numbers.
   return isDeepStrictEqual(merged, given) ? input : jsonText("input", merged);
 }
-
-/** The kinds of zod's schemas and checks that run code. */
-const CODE_KINDS: readonly unknown[] = ["custom", "overwrite", "transform", "pipe", "catch"];
-
-/** Whether a zod schema does more than its JSON Schema says. Converters of other libraries throw in that case. */
-function runsCode(part: unknown, seen: Set<unknown>): boolean {
-  // A lazy schema may make new parts without end.
-  if (!isObject(part) || seen.has(part) || seen.size > PARTS_MAX) return false;
-  seen.add(part);
-  const { _zod: zod } = part;
-  if (!isObject(zod) || !isObject(zod["def"])) {
-    return Object.values(part).some((member) => runsCode(member, seen));
-  }
-  const { type, check, coerce, defaultValue: _, ...members } = zod["def"];
-  if (CODE_KINDS.includes(type) || CODE_KINDS.includes(check) || coerce === true) return true;
-  return runsCode(type === "lazy" ? zod["innerType"] : members, seen);
-}
-
-const PARTS_MAX = 2_000;
 
 /** A schema without the defaults that differ in another conversion of its validator. */
 function commonPart(first: unknown, second: unknown): unknown {

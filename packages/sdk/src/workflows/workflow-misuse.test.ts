@@ -215,44 +215,6 @@ describe("correct use of a reference", () => {
   });
 });
 
-describe("a validator that JSON Schema cannot express", () => {
-  const define = (input: z.ZodType) => workflow({ name: "w", input, steps: () => undefined });
-  for (const [what, input] of [
-    ["a refinement", z.object({ id: z.string().refine((id) => id !== "a") })],
-    ["trim", z.object({ ids: z.array(z.string().trim()).optional() })],
-    ["a transform", z.object({ id: z.string().transform(Number) })],
-    ["coercion", z.object({ n: z.coerce.number() })],
-    ["a lazy refinement", z.lazy(() => z.string().refine(Boolean))],
-    ["no JSON Schema", z.object({ at: z.date() })],
-  ] as const) {
-    it(`is reported: ${what}`, (t) => {
-      assert.match(
-        warningsOf(t, () => define(input)),
-        /workflow "w".*client.runs.start/,
-      );
-    });
-  }
-
-  it("is not reported for bounds, formats and defaults", (t) => {
-    const input = z.object({ to: z.email(), n: z.int().min(1).default(1), type: z.enum(["pipe"]) });
-
-    assert.equal(
-      warningsOf(t, () => define(input)),
-      "",
-    );
-  });
-
-  it("does not store one value of a computed default", (t) => {
-    const input = z.object({ id: z.string().default(() => crypto.randomUUID()) });
-
-    const warnings = warningsOf(t, () =>
-      assert.doesNotMatch(JSON.stringify(define(input)), /default/),
-    );
-
-    assert.match(warnings, /computed default/);
-  });
-});
-
 it("takes no reference for a database transaction, although it has every member", () => {
   for (const input of ["a.output", "{ tx: a.output }", "{ transaction: { query: input.id } }"])
     assert.match(JSON.stringify(inputOf(input)), /\$\{/);

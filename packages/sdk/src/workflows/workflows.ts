@@ -46,7 +46,7 @@ import {
 } from "./run-handle.ts";
 import { makeRunTriage } from "./run-triage.ts";
 import { toWireAnswers, type RetryOptions } from "./step-decisions.ts";
-import { extrasOf, isWorkflow, type Workflow } from "./workflow-builder.ts";
+import { isWorkflow, type Workflow } from "./workflow-builder.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
 import { validatedInput } from "./workflow-input.ts";
 import { toRun, toRunLogLine, toRunSummary, toWorkflowView } from "./workflow-message.ts";
@@ -120,11 +120,11 @@ export async function startRequest(
     traceParent: activeTraceParent() ?? "",
     startedBy: callingJob(),
   };
-  const { schema, function: code } = isWorkflow(workflow) ? extrasOf(workflow) : {};
-  if (schema === undefined) return request;
+  if (!isWorkflow(workflow)) return request;
   return {
     ...request,
-    input: await validatedInput(request.workflow, schema, request.input, code?.task),
+    input: await validatedInput(workflow, request.input),
+    isValidated: workflow.needsValidator,
   };
 }
 

@@ -23,6 +23,7 @@ export function addressOf(to: RunAddress | undefined, bytesMax: number): Address
     ...readOptions(RUN_OPTIONS, to.start, "message"),
     input: requireJson(checkJsonText(to.start.input || "null", { bytesMax }), "input").text,
     traceParent: presentText(to.start.traceParent),
+    isValidated: to.start.isValidated,
     eventsAfterMs: to.start.eventsAfterMs,
   };
   return oneAddress({ ...to, start });

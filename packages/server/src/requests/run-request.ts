@@ -22,6 +22,7 @@ export function runRequest(request: StartRunRequest, payloadBytesMax: number): R
     ...readOptions(RUN_OPTIONS, request, "message"),
     traceParent: presentText(traceParent),
     startedBy: request.startedBy,
+    isValidated: request.isValidated,
     waitedMs,
     eventsAfterMs,
   };

@@ -84,6 +84,7 @@ export const WORKFLOWS = [
     origin: 1,
     retentionMs: 60_000,
     failedRetentionMs: 60_000,
+    needsValidator: true,
   },
   {
     name: "w",

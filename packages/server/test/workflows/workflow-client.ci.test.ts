@@ -161,8 +161,7 @@ describe("a client", () => {
     assert.deepEqual([old.version, old.isNew], [2, false]);
   });
 
-  it("gives steps the input with its defaults, as its validator normalises it", async (t) => {
-    const { mock } = t.mock.method(process, "emitWarning", () => undefined);
+  it("gives steps the input with its defaults, as its validator normalises it", async () => {
     const input = z.object({
       id: z
         .string()
@@ -182,12 +181,51 @@ describe("a client", () => {
     });
 
     const tidied = await client.runs.start(tidy, { id: " A2 " });
-    const untouched = await client.runs.start(cents, 5);
 
     assert.deepEqual(await tidied.result(), { id: "A2", currency: "EUR" });
     await assert.rejects(client.runs.start(tidy, { id: " A1" }), { message: /not A1/ });
-    assert.equal(await untouched.result(), 5);
-    assert.match(String(mock.calls.at(-1)?.arguments[0]), /before the validator's transform/);
+    await assert.rejects(client.runs.start(cents, 5), { message: /its validator computes/ });
+  });
+
+  it("refuses the starts that would skip a validator", async () => {
+    const refined = workflow({
+      name: "refined",
+      input: z.string().refine((id) => id !== "A1"),
+      steps: (flow, run) => flow.pass("a", run.input).output,
+    });
+    const parent = workflow({
+      name: "parent-of-refined",
+      steps: (flow) => flow.workflow("child", refined, "A1").output,
+    });
+    const refusal = { code: "invalid_input", message: /validator that the server cannot run/ };
+
+    const accepted = await client.runs.start(refined, "A2");
+    const byParent = await client.runs.start(parent, null);
+
+    assert.equal(await accepted.result(), "A2");
+    await assert.rejects(client.runs.start("refined", "A1"), refusal);
+    await assert.rejects(
+      client.runs.send({ workflow: "refined", key: "k", start: { input: "A1" } }, { name: "m" }),
+      refusal,
+    );
+    await client.runs.send({ workflow: refined, key: "k", start: { input: "A2" } }, { name: "m" });
+    assert.equal((await client.runs.wait(byParent.id)).state, "failed");
+  });
+
+  it("starts a graph by name if its first task has the validator", async () => {
+    const input = z.number().transform((euros) => euros * 100);
+    const toCents = task({ name: "to-cents", input, run: (cents) => cents });
+    const checked = workflow({
+      name: "checked",
+      input,
+      steps: (flow, run) => flow.task("check", toCents, run.input).output,
+    });
+    await connect({ tasks: [toCents], workflows: [checked] });
+
+    const byObject = await client.runs.start(checked, 5);
+    const byName = await client.runs.start("checked", 5);
+
+    assert.deepEqual([await byObject.result(), await byName.result()], [500, 500]);
   });
 
   it("has the schedules of a worker's workflows", async () => {

@@ -15,6 +15,7 @@ import { payloadText, type WithPayloads } from "../values/body-payloads.ts";
 import { traceOf } from "./jobs/job-submit.ts";
 import { refusals } from "./refusals.ts";
 import { closed, routesOf } from "./route.ts";
+import { isValidated } from "./workflow-json.ts";
 
 const runId = Type.String({ format: "uuid" });
 const {
@@ -29,7 +30,7 @@ const KeyAddress = closed({
   workflow: Type.String(),
   key: Type.String(),
   start: optional(
-    closed({ input: Type.Optional(Type.Unknown()), ...optionSchemas(START_OPTIONS) }),
+    closed({ input: Type.Optional(Type.Unknown()), isValidated, ...optionSchemas(START_OPTIONS) }),
   ),
 });
 
@@ -120,6 +121,7 @@ function messageOf(
     ...readOptions(START_OPTIONS, to.start, "body"),
     ...trace,
     input: textAt("to", "start", "input"),
+    ...(to.start.isValidated === true && { isValidated: true }),
   };
   return { ...message, to: { ...to, start: start ?? undefined } };
 }

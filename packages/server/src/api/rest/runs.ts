@@ -35,6 +35,7 @@ import { traceOf } from "./jobs/job-submit.ts";
 import { changeOnce, requestId, writeOnce } from "./jobs/receipts.ts";
 import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
+import { isValidated } from "./workflow-json.ts";
 import { runJson } from "./run-json.ts";
 import { REPAIR_KINDS } from "../../workflows/runs/domain/retry-plan.ts";
 import { decisionFields, decisionsOf, fact, repairCount } from "./repairs/decisions.ts";
@@ -67,6 +68,7 @@ const RunBody = closed({
     Type.Unknown({ description: "Inline definition, used only for this run." }),
   ),
   input: Type.Optional(Type.Unknown()),
+  isValidated,
   ...optionSchemas(RUN_OPTIONS),
 });
 
@@ -85,6 +87,7 @@ function runRequestOf(
       definition: memberOf(exact, "definition") ?? undefined,
     }),
     input: payloadText(request, memberOf(exact, "input")),
+    ...(body.isValidated === true && { isValidated: true }),
     ...readOptions(RUN_OPTIONS, body, "body"),
   };
 }

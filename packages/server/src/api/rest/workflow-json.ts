@@ -4,11 +4,19 @@ import { optional } from "../../base/schema.ts";
 import { NotifyNames } from "./channels.ts";
 import { closed } from "./route.ts";
 
+/** A member of each request that starts a run. */
+export const isValidated = optional(
+  Type.Boolean({ description: "Set by SDKs: the caller has run the validator of the input." }),
+);
+
 /** Steps are checked by the operation, which tells everything that is wrong with them at once. */
 export const WorkflowBody = closed({
   name: optional(Type.String({ description: "Must equal the name in the path." })),
   description: optional(Type.String()),
   inputSchema: Type.Optional(Type.Unknown({ description: "JSON Schema of the input." })),
+  needsValidator: optional(
+    Type.Boolean({ description: "Set by SDKs: only a start with isValidated is accepted." }),
+  ),
   variables: Type.Optional(Type.Unknown({ description: "Initial values, by name." })),
   steps: Type.Unknown({ description: "By name. See docs/workflows.md." }),
   function: Type.Optional(

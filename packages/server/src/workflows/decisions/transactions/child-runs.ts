@@ -17,7 +17,7 @@ import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import { hasOnlyDoubts } from "../../graphs/domain/compensate.ts";
 import { trackKeys } from "../../graphs/domain/keys.ts";
 import type { Ended, RunEnd, StartedChild } from "../../runs/domain/decision.ts";
-import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
+import { inputRefusal } from "../../runs/domain/input-refusal.ts";
 import { impliedSchemaOf, type Program } from "../../definitions/domain/program.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
 import { initialState, writeState, type RunState } from "../../runs/domain/run-state.ts";
@@ -318,7 +318,7 @@ async function checkedInputs(
   found: readonly (readonly [StartedChild, Pick<FoundProgram, "name" | "program">])[],
 ): Promise<readonly (string | AppError)[]> {
   const refusals = found.map(([{ input }, { name, program }]) =>
-    opaqueRefusal(program, name, input),
+    inputRefusal(program, name, { input }),
   );
   if (
     found.every(([, { program }], at) => (refusals[at] ?? impliedSchemaOf(program)) === undefined)

@@ -191,6 +191,7 @@ class Compiler {
       ...(rulesOf(definition).length > 0 && { eventRules: rulesOf(definition) }),
       ...(definition.retentionMs && { retentionMs: definition.retentionMs }),
       ...(definition.failedRetentionMs && { failedRetentionMs: definition.failedRetentionMs }),
+      ...(definition.needsValidator === true && { needsValidator: true }),
     };
   }
 

@@ -264,6 +264,9 @@ export const WORKFLOW_FIELDS = {
   failedRetentionMs: RETENTION.describe(
     "The retention of a failed run. Without it, the run stays until it is repaired or dismissed.",
   ),
+  needsValidator: flag.describe(
+    "Only a client that has run the input's validator can start a run. The SDK writes it.",
+  ),
 };
 
 /** Marks a field that only translations from another system write. */

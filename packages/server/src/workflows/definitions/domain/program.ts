@@ -30,6 +30,8 @@ export interface Program {
   readonly finallyFrom: number;
   /** JSON Schema that the input must fit. */
   readonly inputSchema?: unknown;
+  /** Its steps rely on a validator that does more than `inputSchema`, and that only the author's code can run. */
+  readonly needsValidator?: boolean | undefined;
   /** Of a part: the `inputSchema` of the workflow around it, which says which fields of `input` are optional. */
   readonly outerInputSchema?: unknown;
   /** Variables at the start. */

@@ -9,7 +9,7 @@ import { validTraceParent } from "../../../base/trace-parent.ts";
 import type { Db } from "../../../db/sql.ts";
 import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";
 import { keyHashOf, type KeyAddress, type KeyedStart } from "../../runs/domain/message.ts";
-import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
+import { inputRefusal } from "../../runs/domain/input-refusal.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
 import { keyClaim, keyPass, keyRunsAhead } from "../store/run-key.ts";
 import { messageHasUnreadStart } from "../store/run-message.ts";
@@ -120,7 +120,7 @@ export async function prepareStart(
       version,
     });
   const program = await dependencies.programs.get(tx, found.program_id);
-  const refusal = opaqueRefusal(program, workflow, given.input);
+  const refusal = inputRefusal(program, workflow, given);
   if (refusal !== undefined) throw refusal;
   const [input = given.input] = await dependencies.checkInputs(namespaceId, [
     { workflow, schema: program.inputSchema, input: given.input },

@@ -3,7 +3,7 @@
  * still stand. It can change the run's input or version, and so move the run to another limit. Only Conductor's API asks for the latest version or another
  * correlation id.
  */
-import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
+import { inputRefusal } from "../../runs/domain/input-refusal.ts";
 import { runCommandSupersede } from "../../runs/store/run-command.ts";
 import { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
@@ -69,7 +69,9 @@ export function restartRun(run: ChangedRun, restart: Restart): Promise<Effects> 
         ? []
         : [{ workflow: row.workflow, schema: impliedSchemaOf(program), input: given }];
     const [checked] = await dependencies.checkInputs(namespaceId, inputs);
-    const input = opaqueRefusal(program, row.workflow, given ?? "") ?? checked;
+    const refusal =
+      given === undefined ? undefined : inputRefusal(program, row.workflow, { input: given });
+    const input = refusal ?? checked;
     if (input instanceof AppError) throw input;
     if (row.state.function !== undefined) await archiveGeneration(tx, row, ended);
     await store.runRestart(tx, runId, { input, correlationId });

@@ -29,6 +29,8 @@ export interface KeyAddress {
 export interface KeyedStart extends Omit<OptionValues<typeof RUN_OPTIONS>, "runAt"> {
   /** JSON text. */
   readonly input: string;
+  /** The caller has run the validator of the workflow's input. */
+  readonly isValidated?: boolean | undefined;
   /** Text once it has been stored. */
   readonly runAt?: Date | string | undefined;
   readonly traceParent?: string | undefined;

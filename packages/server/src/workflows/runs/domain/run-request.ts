@@ -13,6 +13,8 @@ export type RunRequest = RunTarget & RunStart;
 interface RunStart extends OptionValues<typeof RUN_OPTIONS> {
   /** JSON text. */
   readonly input: string;
+  /** The caller has run the validator of the workflow's input. */
+  readonly isValidated?: boolean | undefined;
   /** Reuses the idempotency key if the run that has taken it has ended. */
   readonly isKeyFreedAtEnd?: boolean | undefined;
   /** The id that the outbox entry gives to the run. The operation sets it. */

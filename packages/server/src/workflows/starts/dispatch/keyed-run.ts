@@ -9,7 +9,7 @@ import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
 import { checkRunOptions } from "../../../engine/jobs/domain/check-spec.ts";
 import { delayLeftMs } from "../../../engine/jobs/domain/new-job.ts";
-import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
+import { inputRefusal } from "../../runs/domain/input-refusal.ts";
 import { impliedSchemaOf, type Program } from "../../definitions/domain/program.ts";
 import { runFingerprints } from "../../runs/domain/run-fingerprints.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
@@ -117,7 +117,7 @@ export async function subscribedRun(
   const [filled = input] = await runs.checkInputs(namespaceId, [
     { workflow, schema: impliedSchemaOf(compiled), input },
   ]);
-  const checked = opaqueRefusal(compiled, workflow, input) ?? filled;
+  const checked = inputRefusal(compiled, workflow, { input }) ?? filled;
   if (checked instanceof AppError) throw checked;
   const { start, keys } = keyedRun(
     { namespaceId, idempotencyMs },

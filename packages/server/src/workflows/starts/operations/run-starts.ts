@@ -25,7 +25,7 @@ import { requireValues } from "../../../engine/jobs/dispatch/require-values.ts";
 import { keyedRun, refuseWorkflow, type RunProgram } from "../dispatch/keyed-run.ts";
 import { checkWorkflow } from "../../definitions/domain/check-workflow.ts";
 import type { WorkflowDefinition } from "../../definitions/domain/definition.ts";
-import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
+import { inputRefusal } from "../../runs/domain/input-refusal.ts";
 import { RULES_OF_0075 } from "../../definitions/domain/program.ts";
 import type { RunRequest } from "../../runs/domain/run-request.ts";
 import type { StartedRun } from "../../runs/domain/run-view.ts";
@@ -225,7 +225,7 @@ async function prepareRuns(
   const runs = found.flatMap((run, position) => {
     try {
       const checked =
-        opaqueRefusal(run.compiled, run.program.workflow, run.request.input) ??
+        inputRefusal(run.compiled, run.program.workflow, run.request) ??
         inputs[position] ??
         run.request.input;
       if (typeof checked !== "string") return note(run.index, checked);

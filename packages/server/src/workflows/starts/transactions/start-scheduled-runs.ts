@@ -7,7 +7,7 @@ import type { Transaction } from "../../../db/transaction.ts";
 import { workflowOf } from "../../../engine/jobs/domain/job-target.ts";
 import { mergeEffects } from "../../../engine/jobs/transactions/effects.ts";
 import type { OwnedJob, OwnedWork } from "../../../engine/jobs/transactions/job-owner.ts";
-import { opaqueRefusal } from "../../runs/domain/opaque-input.ts";
+import { inputRefusal } from "../../runs/domain/input-refusal.ts";
 import { impliedSchemaOf } from "../../definitions/domain/program.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
 import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
@@ -79,8 +79,7 @@ async function runsOf(
     );
     for (const [index, start] of own.entries()) {
       const program = programs.get(start.programId);
-      const input =
-        opaqueRefusal(program, start.workflow, start.input) ?? inputs[index] ?? start.input;
+      const input = inputRefusal(program, start.workflow, start) ?? inputs[index] ?? start.input;
       if (input instanceof AppError) runs.set(start.id, input);
       else {
         const { limit, whenFull = "wait" } =
