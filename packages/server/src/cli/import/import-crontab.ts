@@ -5,6 +5,7 @@ import path from "node:path";
 import type { AppliedSchedule, Client } from "@baton/sdk";
 
 import { useClient, type ClientFlags } from "../client.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 import { refuseProblems } from "../input/definitions.ts";
 import { ScheduleEntry } from "../../schedules/domain/schedules-file.ts";
 import { readText, STDIN } from "../input/input.ts";
@@ -32,7 +33,14 @@ export async function importCrontab(file: string, flags: CrontabFlags): Promise<
   checkSource(source);
   const absolute = path.resolve(file);
   const isSystem = flags.system ?? (/\/etc\/crontab$|\/cron\.d\//.test(absolute) || undefined);
-  const { lines, warnings, problems } = readCrontab(await readText(file), { isSystem, prefix });
+  const text = await readText(file);
+  // A failed `crontab -l` prints nothing, and `--prune` would then delete every schedule of the file.
+  if (flags.prune && text.trim() === "")
+    throw new CliError(
+      "invalid_file",
+      `${file} is empty. To delete all its schedules, import a file that has only a comment.`,
+    );
+  const { lines, warnings, problems } = readCrontab(text, { isSystem, prefix });
   for (const warning of warnings) warn(warning);
   // An import without such a line would look complete, and `--prune` would delete the line's schedule.
   refuseProblems(problems.map((problem) => ({ file, ...problem })));

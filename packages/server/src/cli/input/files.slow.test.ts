@@ -213,11 +213,23 @@ describe("files", () => {
 
     for (const file of ["a", "b", "a", "b"]) {
       await runCli(t, ["import", "crontab", file, "--prune", "--address", address], { cwd });
-      await writeFile(path.join(cwd, file), "");
+      await writeFile(path.join(cwd, file), "# no jobs\n");
       counts.push((await schedulesOf("shared")).length);
     }
 
     assert.deepEqual(counts, [1, 1, 1, 0]);
+  });
+
+  it("of cron keep their schedules when a failed export is imported with --prune", async (t) => {
+    const cwd = aDirectory(t, { exported: "0 3 29 2 * exported\n" });
+    const command = ["import", "crontab", "exported", "--prune", "--address", address];
+    await runCli(t, command, { cwd });
+    await writeFile(path.join(cwd, "exported"), "");
+
+    const { stderr } = await runCli(t, command, { cwd });
+
+    assert.match(stderr, /is empty/);
+    assert.equal((await schedulesOf("exported")).length, 1);
   });
 
   it("of cron run their commands at home", async (t) => {
