@@ -214,6 +214,7 @@ describe("client.enqueue", () => {
       uniqueScope: "task",
       fillSecrets: undefined,
       isInOrder: undefined,
+      followsAllJobs: undefined,
       idempotent: undefined,
       debounce: undefined,
     });

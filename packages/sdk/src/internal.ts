@@ -117,7 +117,13 @@ export {
 } from "./values/type-notes.ts";
 export { ClientValues } from "./values/client-values.ts";
 export type { EntryRequest, Route } from "./outbox/delivery.ts";
-export { ACROSS_TASKS, PARKED, type OrderKeys, type Stuck } from "./outbox/held-keys.ts";
+export {
+  ACROSS_TASKS,
+  CHANGED_ORDER,
+  PARKED,
+  type OrderKeys,
+  type Stuck,
+} from "./outbox/held-keys.ts";
 export { OUTLINES_MAX, type EntryOutline } from "./outbox/line-store.ts";
 export { Line, type VersionedKeys } from "./outbox/line.ts";
 export { setOutboxProof } from "./outbox/proof.ts";

@@ -24,6 +24,7 @@ import {
   entryFail,
   GIVEN_UP,
   isGivenUp,
+  REORDERED,
   type ClaimedEntry,
   type Failure,
   type OutboxPool,
@@ -132,7 +133,7 @@ async function deliverInOrder(
     for (const entry of rest) {
       const blocker = held.blockerOf(entry);
       if (blocker !== undefined && !isGivenUp(entry)) {
-        note(entry, parkingOf(entry, blocker));
+        note(entry, parkingOf(blocker));
         continue;
       }
       if (ahead.blockerOf(entry) === undefined) round.push(entry);
@@ -183,9 +184,9 @@ async function emitTogether<Entry extends ClaimedEntry>(
   }
 }
 
-function parkingOf({ errorCode }: ClaimedEntry, blockerId: string): Failure {
+function parkingOf(blockerId: string): Failure {
   return {
-    code: errorCode === ORDER_REQUIRED ? errorCode : PARKED,
+    code: PARKED,
     message: `It waits for the earlier entry ${blockerId}.`,
     retryInMs: RETRY_MS_MAX,
     isRequestVoid: false,
@@ -207,9 +208,12 @@ async function settle(route: Route, outcomes: Outcomes): Promise<string[]> {
   const accepted = [...outcomes].flatMap(([entry, failure]) =>
     failure === undefined ? entry : [],
   );
-  const failures = [...outcomes].flatMap(([{ id, requestId, name, errorCode }, failure]) =>
-    failure === undefined ? [] : [{ ...failure, id, requestId, name, errorCode }],
-  );
+  const failures = [...outcomes].flatMap(([entry, failure]) => {
+    if (failure === undefined) return [];
+    const { id, requestId, name, errorCode, isReordered } = entry;
+    const message = isReordered ? REORDERED + failure.message : failure.message;
+    return [{ ...failure, message, id, requestId, name, errorCode }];
+  });
   if (accepted.length > 0) {
     await route.finish(accepted.map(({ id }) => id));
   }

@@ -27,7 +27,7 @@ export interface Stuck extends First {
 
 /** The error code of a parked entry: one that waits for an earlier entry. */
 export const PARKED = "waiting";
-/** Parks a job that is ordered although its keys do not say so. */
+/** Parks a job that is ordered, but not by the keys of its entry. */
 export const ORDER_REQUIRED = "order_required";
 /** Another job does the work of an entry that is quarantined with this code, so the entry blocks nothing. */
 const DUPLICATE = "unique_conflict";
@@ -42,6 +42,8 @@ export const REFUSALS: readonly string[] = [
 ];
 /** Begins the keys of orders across tasks. */
 export const ACROSS_TASKS = "j*";
+/** Held by a job that a plugin has given ordered keys. They can be any, so on a server with middleware every ordered job awaits this. */
+export const CHANGED_ORDER = "j*changed";
 
 /** About 30 MiB. */
 const KEYS_MAX = 250_000;

@@ -15,7 +15,7 @@ import {
 
 export interface Head extends Pick<
   ClaimedEntry,
-  "id" | "kind" | "name" | "position" | "errorCode"
+  "id" | "kind" | "name" | "position" | "errorCode" | "isReordered"
 > {
   readonly isParked: boolean;
   readonly isQuarantined: boolean;

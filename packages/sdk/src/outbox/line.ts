@@ -8,9 +8,9 @@
 import { HEAP_BYTES } from "../base/memory/heap.ts";
 import {
   ACROSS_TASKS,
+  CHANGED_ORDER,
   HeldKeys,
   NO_KEYS,
-  ORDER_REQUIRED,
   type Holder,
   type OrderKeys,
   type Waiter,
@@ -83,7 +83,7 @@ export class Line {
     const { keysOf, isIndependent } = this.#options;
     const isPlain =
       isIndependent &&
-      claimed.every(({ errorCode }) => errorCode !== ORDER_REQUIRED) &&
+      claimed.every(({ isReordered }) => !isReordered) &&
       outlines.every(isIndependent);
     const { entries: keys, version } = isPlain
       ? { entries: outlines.map(() => NO_KEYS), version: "" }
@@ -209,18 +209,19 @@ function remember(name: string, text: string): void {
   cache.texts.set(name, text);
 }
 
-/** A plugin can move a job into an order. Such a job follows all earlier jobs, and the events that start ordered jobs. */
+/** A plugin can give a job other ordered keys than its entry has. Such a job follows all earlier jobs, and the events that start ordered jobs. */
 function keyed<Entry extends Omit<Head, "isParked" | "isQuarantined">>(
   entry: Entry,
   keys: OrderKeys,
 ): KeyedEntry<Entry> {
-  const { kind, name, errorCode } = entry;
+  const { kind, name, isReordered = false } = entry;
   if (kind !== "job" && !keys.isOrdered) return { ...entry, ...keys };
   const own = [`j ${name}`, ACROSS_TASKS];
-  const isUnforeseen = errorCode === ORDER_REQUIRED && !keys.isOrdered;
+  // Without middleware, only a new limit reorders a job, and its keys are right once they say that it is ordered.
+  const isUnforeseen = isReordered && (!keys.isOrdered || keys.awaits.includes(CHANGED_ORDER));
   return {
     ...entry,
-    holds: [...keys.holds, ...own],
+    holds: [...keys.holds, ...own, ...(isUnforeseen ? [CHANGED_ORDER] : [])],
     awaits: isUnforeseen ? [...keys.awaits, ...own] : keys.awaits,
     isOrdered: keys.isOrdered || isUnforeseen,
   };

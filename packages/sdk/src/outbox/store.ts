@@ -38,6 +38,8 @@ export interface StoredEntry {
   readonly isOvertaken?: boolean;
   /** Whether it has waited for its turn as an ordered job. */
   readonly isOrdered?: boolean;
+  /** Whether Baton has ever answered that the job is ordered, but not by the keys of its entry. */
+  readonly isReordered?: boolean;
 }
 
 export interface ClaimedEntry extends StoredEntry {
@@ -71,6 +73,8 @@ export const OUTLINE_BYTES_MAX: number = 1024 * 1024;
 export const CLAIM_ENTRIES_MAX = 100;
 /** The error code of an entry that relays are to set aside. */
 export const GIVEN_UP = "given_up";
+/** Begins each later error of an entry that has had `order_required`. Otherwise a refusal would erase that fact, and jobs could overtake it. */
+export const REORDERED = "The job got its ordered key at the server. ";
 /** A claim ends with the entry that exceeds this. */
 const CLAIM_BYTES_MAX = 8 * 1024 * 1024;
 /** The table bounds only `input`, and the options of a message have the input of the run that it starts. */
@@ -79,7 +83,8 @@ const BYTES = "(octet_length(input) + octet_length(options::text))";
 const NAME = "left(name, 2000) as name";
 const IS_EVENT = `(kind = 'run' and name = '${EVENT_ENTRY}')`;
 export const HEAD: string = `id::text, case when ${IS_EVENT} then 'event' else kind end as kind, ${NAME},
-  position::float8, error_code as "errorCode"`;
+  position::float8, error_code as "errorCode",
+  (error_code = '${ORDER_REQUIRED}' or starts_with(error, '${REORDERED}')) is true as "isReordered"`;
 export const KEYED_START: string = `${ifSmall("options ->> 'startInput'")} as "startInput",
   case when options -> 'startInput' is not null then ${ifSmall("(options - 'startInput')::text")} end as "otherOptions"`;
 const CONTENT = `${HEAD}, ${KEYED_START}, input, request_id::text as "requestId",

@@ -38,6 +38,7 @@ export async function jobOfEntry(entry: StoredEntry): Promise<JobSpec> {
     startedBy: traceOf(startedBy) || undefined,
     waitedMs: entry.waitedMs,
     isInOrder: entry.isOrdered || undefined,
+    followsAllJobs: entry.isReordered || undefined,
   };
 }
 

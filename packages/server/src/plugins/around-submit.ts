@@ -64,6 +64,7 @@ function toPendingJob(spec: JobSpec): PendingJob {
     startedBy: _by,
     fallback: _fallback,
     waitedMs: _waited,
+    followsAllJobs: _follows,
     ...options
   } = others;
   const isJson = options.inputContentType === undefined || hasOpaqueForm(input);

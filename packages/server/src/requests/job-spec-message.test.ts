@@ -40,6 +40,7 @@ describe("jobSpecFromMessage", () => {
       debounce: { key: "d", delayMs: 6, maxDelayMs: 7 },
       waitedMs: 8,
       isInOrder: true,
+      followsAllJobs: true,
       traceParent: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
     };
     const retry = { strategy: "fixed", baseMs: 0, maxMs: 9, jitter: "none" };

@@ -31,6 +31,7 @@ export function jobSpecFromMessage(message: JobSpecMessage, payloadBytesMax: num
   if (isJson && inputContentType !== "") spec.inputContentType = undefined;
   if (waitedMs !== undefined) spec.waitedMs = waitedMs;
   if (message.isInOrder === true) spec.isInOrder = true;
+  if (message.followsAllJobs === true) spec.followsAllJobs = true;
   if (traceParent !== "") spec.traceParent = traceParent;
   if (message.startedBy !== undefined) spec.startedBy = message.startedBy;
   return wants === undefined ? spec : { ...spec, ...wantsFromMessage(wants) };

@@ -83,3 +83,29 @@ it("keeps the order behind a quarantined entry if middleware orders a job or cha
     await until(async () => (await outbox.list()).length === 0);
   }
 });
+
+it("lets other keys pass quarantined entries whose order middleware has not changed", async (t) => {
+  const { client, outbox, inTransaction } = await aSharedOutbox(testCleanup(t), {
+    BATON_PLUGINS: `${import.meta.dirname}/rekeying-plugin.ts`,
+  });
+  await client.tasks.put({ name: "mail", inputSchema: { type: "string" } });
+  await client.tasks.put({
+    name: "book",
+    inputSchema: { type: "object", properties: { cents: { type: "integer" } } },
+    limits: [{ key: "${input.account}", ordered: true }],
+  });
+  const codes = async () => (await outbox.list()).map(({ error }) => error?.code).join();
+
+  await inTransaction(async (tx) => {
+    await client.enqueue("mail", 5, { tx });
+    await client.enqueue("book", { account: "A1", cents: "500" }, { tx });
+    await client.enqueue("book", { account: "A1", cents: -200 }, { tx });
+    await client.enqueue("book", { account: "B2", cents: 1 }, { tx });
+  });
+
+  await until(async () => (await codes()) === "invalid_input,invalid_input,waiting");
+  await client.enqueue("book", { account: "B2", cents: 2 });
+  await assert.rejects(client.enqueue("book", { account: "A1", cents: 3 }), {
+    code: "order_required",
+  });
+});

@@ -7,7 +7,9 @@ const Booking = z.object({ account: z.string().toUpperCase(), cents: z.unknown()
 const enqueue: EnqueueMiddleware = (jobs, _, next) =>
   next(
     jobs.map((job) =>
-      job.task === "echo" ? job : { ...job, task: "book", input: Booking.parse(job.input) },
+      ["echo", "mail"].includes(job.task)
+        ? job
+        : { ...job, task: "book", input: Booking.parse(job.input) },
     ),
   );
 

@@ -9,6 +9,7 @@ from ..outbox.store import (
     CLAIM_ENTRIES_MAX,
     CLAIMED,
     CONTENT,
+    IS_REORDERED,
     IS_EVENT,
     LEASE_SECONDS,
     Dialect,
@@ -55,7 +56,7 @@ _CLAIM = f"""
      where id in (select value from json_each(%s)) and due_at <= %s
     returning {CONTENT.format(size=_SIZE)},
               max(0, cast((%s - created_at) * 1000 as integer)), position, error_code,
-              created_at * 1000"""
+              created_at * 1000, {IS_REORDERED}"""
 _DELETE = "delete from baton_outbox_entry where id in (select value from json_each(%s))"
 _FAIL = """
     update baton_outbox_entry set error_code = %s, error = %s, due_at = %s + %s, request_id = %s

@@ -14,7 +14,6 @@ from ..memory import memory_bytes
 from .store import (
     CLAIM_ENTRIES_MAX,
     HEADS_MAX,
-    ORDER_REQUIRED,
     REFUSALS,
     TASK_REFUSALS,
     Entry,
@@ -31,6 +30,9 @@ _WAKE_SECONDS_MIN, _WAKE_SECONDS_MAX = 0.01, 1
 _REST_TIMES = 4
 # Begins the keys of orders across tasks.
 _ACROSS_TASKS = "j*"
+# Held by a job that a plugin has given ordered keys. They can be any, so on a server with
+# middleware every ordered job awaits this.
+_CHANGED_ORDER = "j*changed"
 
 
 class Keys(NamedTuple):
@@ -217,13 +219,15 @@ def _ordered_keys(keys: Keys) -> tuple[str, ...]:
 
 
 def _completed(entry: Entry | Head, keys: Keys) -> Keys:
-    """A plugin can move a job into an order for which the server has given no keys.
+    """A plugin can give a job other ordered keys than its entry has.
 
     Such a job follows all earlier jobs, and the events that start ordered jobs.
     """
     if entry.kind != "job" and not keys.is_ordered:
         return keys
     own = (f"j {entry.name}", _ACROSS_TASKS)
-    if entry.error_code == ORDER_REQUIRED and not keys.is_ordered:
-        return Keys(keys.holds + own, keys.awaits + own, is_ordered=True)
+    # Without middleware, only a new limit reorders a job, and its keys are right once they say
+    # that it is ordered.
+    if entry.is_reordered and (not keys.is_ordered or _CHANGED_ORDER in keys.awaits):
+        return Keys((*keys.holds, *own, _CHANGED_ORDER), keys.awaits + own, is_ordered=True)
     return keys._replace(holds=keys.holds + own)

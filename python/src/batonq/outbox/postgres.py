@@ -11,6 +11,7 @@ from .store import (
     CLAIMED,
     CONTENT,
     IS_EVENT,
+    IS_REORDERED,
     LEASE_SECONDS,
     Dialect,
     Entry,
@@ -58,7 +59,8 @@ _CLAIM = f"""
               case when id <> ({_SAME_DEBOUNCE} desc limit 1) then 0
                    else greatest(0, floor(extract(epoch from now() - created_at) * 1000))
               end::bigint as waited_ms, position, error_code,
-              (extract(epoch from created_at) * 1000)::float8 as written_at_ms"""
+              (extract(epoch from created_at) * 1000)::float8 as written_at_ms,
+              {IS_REORDERED}"""
 _DURABLY = """
     with changed as ({})
     select set_config('synchronous_commit',

@@ -18,7 +18,7 @@ from ..errors import BatonError, refuse
 from ..values import Codec, read_codec
 from .line import HeldKeys, Keys, Line
 from .postgres import PostgresStore, connector_of
-from .store import ORDER_REQUIRED, PARKED, REFUSALS, WAITS, Entry, Refusal, Store
+from .store import PARKED, REFUSALS, REORDERED, WAITS, Entry, Refusal, Store
 
 if TYPE_CHECKING:
     from .delivery import Sender
@@ -147,9 +147,11 @@ class Relay:
         if accepted := [entry for entry, refusal in outcomes if refusal is None]:
             self._store.delete([entry.id for entry in accepted])
             self._unreleased += [entry.request_id for entry in accepted]
-        for entry, refusal in outcomes:
-            if refusal is None:
+        for entry, given in outcomes:
+            if given is None:
                 continue
+            mark = REORDERED if entry.is_reordered else ""
+            refusal = given._replace(message=mark + given.message)
             if refusal.code in WAITS and refusal.retry_seconds is not None:
                 parked.setdefault((refusal.code, refusal.message), []).append(entry.id)
                 continue
@@ -175,10 +177,9 @@ def _in_order(
         ahead, now, later = HeldKeys(), list[tuple[Entry, Keys]](), list[tuple[Entry, Keys]]()
         for entry, keys in entries:
             if not entry.is_given_up and (blocker := held.blocker_of(entry, keys)):
-                code = ORDER_REQUIRED if entry.error_code == ORDER_REQUIRED else PARKED
                 message = f"It waits for the earlier entry {blocker}."
-                outcomes.append((entry, Refusal(code, message, 0, entry.request_id)))
-                held.add(entry, keys, code)
+                outcomes.append((entry, Refusal(PARKED, message, 0, entry.request_id)))
+                held.add(entry, keys, PARKED)
             else:
                 (later if ahead.blocker_of(entry, keys) else now).append((entry, keys))
                 ahead.add(entry, keys, None)

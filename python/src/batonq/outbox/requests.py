@@ -24,7 +24,7 @@ Seal = Callable[[Payload], bytes]
 
 _NOT_OPTIONS = {
     *("task", "workflow", "definition", "input", "wants"),
-    *("waitedMs", "isInOrder", "eventsAfterMs"),
+    *("waitedMs", "isInOrder", "followsAllJobs", "eventsAfterMs"),
 }
 _RFC_3339 = (
     r"(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?"
@@ -64,7 +64,10 @@ def rpc_of(entry: Entry, seal: Seal) -> Rpc:
 
 def _job(entry: Entry, options: dict[str, Any], seal: Seal) -> wire.JobSpec:
     job = wire.JobSpec(
-        task=entry.name, waited_ms=entry.waited_ms, is_in_order=bool(entry.is_in_order) or None
+        task=entry.name,
+        waited_ms=entry.waited_ms,
+        is_in_order=bool(entry.is_in_order) or None,
+        follows_all_jobs=bool(entry.is_reordered) or None,
     )
     _check_names(options.keys() & {"wants"}, set())
     options = with_wants(options)

@@ -23,9 +23,14 @@ _OUTLINE_BYTES_MAX = 1024 * 1024
 
 # The error code of a parked entry: one that waits for an earlier entry.
 PARKED = "waiting"
-# Parks a job that is ordered although its keys do not say so.
+# Parks a job that is ordered, but not by the keys of its entry.
 ORDER_REQUIRED = "order_required"
 WAITS = (PARKED, ORDER_REQUIRED)
+# Begins each later error of an entry that has had `order_required`. Otherwise a refusal would
+# erase that fact, and jobs could overtake the entry.
+REORDERED = "The job got its ordered key at the server. "
+IS_REORDERED = f"""(error_code = '{ORDER_REQUIRED}'
+    or substr(error, 1, {len(REORDERED)}) = '{REORDERED}') is true"""
 # A job with such a refusal has no place in an order that it would share with other tasks.
 TASK_REFUSALS = ("task_not_found", "permission_denied")
 # Other errors say nothing against the entry itself, so later ones must not use them to get ahead.
@@ -86,6 +91,7 @@ class Head(NamedTuple):
     error_code: str | None
     is_parked: bool | None
     is_quarantined: bool
+    is_reordered: bool = False
 
 
 class Outline(NamedTuple):
@@ -115,6 +121,7 @@ class Entry(NamedTuple):
     position: int = 0
     error_code: str | None = None
     written_at_ms: float | None = None
+    is_reordered: bool = False
     is_in_order: bool = False
 
     @property
@@ -176,7 +183,7 @@ class Store(ABC):
             return f"""
                 select * from (
                   select {_NAMES}, position, error_code, {self._is_parked} as is_parked,
-                         due_at is null as is_quarantined
+                         due_at is null as is_quarantined, {IS_REORDERED} as is_reordered
                     from {sql.table}
                    where namespace = %s and {condition} and position > %s and position < %s
                      and not (id {sql.among})

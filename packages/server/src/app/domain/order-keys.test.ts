@@ -3,7 +3,7 @@ import { it } from "node:test";
 
 import { orderKeysOf, type OrderFacts } from "./order-keys.ts";
 
-/** Whether an entry for account A waits for an earlier entry with these ordered keys, even if that one is refused. */
+/** Whether an entry for account A waits for an earlier entry with these ordered keys, which has not been tried yet. */
 function waitsFor(earlierKeys: string[] | undefined, hasMiddleware: boolean): boolean {
   const keysOf = (orderedKeys: string[] | undefined) =>
     orderKeysOf(
@@ -20,10 +20,10 @@ function waitsFor(earlierKeys: string[] | undefined, hasMiddleware: boolean): bo
       },
     );
   const { holds } = keysOf(earlierKeys);
-  return keysOf(["A"]).awaits.some((key) => !key.startsWith("~") && holds.includes(key));
+  return keysOf(["A"]).awaits.some((key) => holds.includes(key));
 }
 
-it("lets a job with another key, or none, block an ordered job only if a plugin can change keys", () => {
+it("lets an untried job with another key, or none, delay an ordered job only if a plugin can change keys", () => {
   for (const earlierKeys of [["B"], undefined]) {
     assert.equal(waitsFor(earlierKeys, true), true);
     assert.equal(waitsFor(earlierKeys, false), false);

@@ -8,7 +8,7 @@
  */
 import { hash } from "node:crypto";
 
-import { ACROSS_TASKS, START_OPTIONS, type OrderKeys } from "@baton/sdk/internal";
+import { ACROSS_TASKS, CHANGED_ORDER, START_OPTIONS, type OrderKeys } from "@baton/sdk/internal";
 
 import type { SubscriptionSpec } from "../../app-events/domain/app-event.ts";
 import { startTags, valuesOf } from "../../app-events/domain/delivery.ts";
@@ -84,7 +84,13 @@ export function orderKeysOf(intent: Intent, facts: OrderFacts): OrderKeys {
       break;
   }
   const { holds, awaits, isOrdered } = keys;
-  return { holds: [...holds].map(opaque), awaits: [...awaits].map(opaque), isOrdered };
+  // Relays give this key to its holders, so it must keep its name.
+  const changed = isOrdered && facts.hasMiddleware ? [CHANGED_ORDER] : [];
+  return {
+    holds: [...holds].map(opaque),
+    awaits: [...[...awaits].map(opaque), ...changed],
+    isOrdered,
+  };
 }
 
 function addJob(keys: Keys, job: IntentOf<"job">, facts: OrderFacts): void {
@@ -96,12 +102,12 @@ function addJob(keys: Keys, job: IntentOf<"job">, facts: OrderFacts): void {
     if (picksByArrival(whenFull)) keys.takeTurns(`~job limit ${key}`);
   // The job of an unknown or forbidden task gives up the first role. A quarantined entry keeps only the keys that begin like these two.
   const roles = [ACROSS_TASKS, `j ${job.task}`];
-  // Middleware has yet to see the job of an entry, and can give it any ordered key, even if it has none. The key of a direct call is final,
-  // because that call waits after the middleware. So is the key of an event's job, which passes no middleware.
-  const mayChange = facts.hasMiddleware && job.entryId !== undefined;
-  if (mayChange) keys.at(["order", undefined], roles, []);
+  // Middleware can give the job of an entry any ordered key, so ordered jobs wait until it has been tried. The key is loose, because a
+  // refused entry has been tried, and holds `CHANGED_ORDER` if need be. The job of an event passes no middleware.
+  if (facts.hasMiddleware && job.entryId !== undefined) keys.holds.add("~job untried");
   for (const key of permits === undefined ? [undefined] : (permits.orderedKeys ?? [])) {
-    keys.at(["order", mayChange ? undefined : key], roles, roles);
+    keys.at(["order", key], roles, roles);
+    if (facts.hasMiddleware) keys.awaits.add("~job untried");
     keys.isOrdered = true;
   }
 }

@@ -1,8 +1,9 @@
 /** The calls that must not overtake the entries which were committed before them. */
-import { mayBeOrdered } from "../../app/dispatch/read-order.ts";
+import { mayBeOrdered, permitsOf } from "../../app/dispatch/read-order.ts";
 import { debounceIdOf, messageTo, type Intent } from "../../app/domain/order-intent.ts";
 import { picksByArrival, type OrderFacts } from "../../app/domain/order-keys.ts";
 import type { OperationName, Operations } from "../../app/operations.ts";
+import { AppError } from "../../base/errors.ts";
 import type { RequestId } from "../../base/job-id.ts";
 import type { Scope } from "../../base/scope.ts";
 import type { Lanes } from "../../engine/queues/dispatch/lanes.ts";
@@ -85,11 +86,39 @@ export function submitHolder(
   barrier: Barrier,
   lanes: Lanes,
 ): NonNullable<OutboxHooks["holdSubmit"]> {
-  return (scope, specs, requestId) => {
-    if (!barrier.isNeeded || isRelayed(requestId)) return undefined;
+  return (scope, specs, written, requestId) => {
+    if (isRelayed(requestId)) {
+      const [job, entry] = [specs[0], written[0]];
+      if (!job || !entry || job === entry || entry.followsAllJobs) return undefined;
+      return requireWrittenOrder(lanes, scope, job, entry);
+    }
+    if (!barrier.isNeeded) return undefined;
     const intents = orderedJobs(specs, { lanes, scope });
     return intents.length === 0 ? undefined : holdCall(barrier, scope, intents, [specs]);
   };
+}
+
+/**
+ * An entry has waited for the keys that it was written with. If middleware has given its job others, the relay must learn that before any
+ * other refusal, or it would quarantine the entry under the wrong keys.
+ *
+ * @throws AppError order_required
+ */
+async function requireWrittenOrder(
+  lanes: Lanes,
+  { namespaceId }: Scope,
+  job: JobSpec,
+  entry: JobSpec,
+): Promise<void> {
+  if (!lanes.limits.has(namespaceId)) return;
+  await lanes.requireTasks(namespaceId, new Set([job.task, entry.task]));
+  const keysOf = (spec: JobSpec): readonly string[] =>
+    permitsOf(lanes, namespaceId, { ...spec, kind: "job" })?.orderedKeys ?? [];
+  const awaited = keysOf(entry);
+  if (keysOf(job).every((key) => awaited.includes(key))) return;
+  const message =
+    "A plugin changes the order of the job, so it waits for all earlier jobs. If there are none, upgrade the relay.";
+  throw new AppError("order_required", message);
 }
 
 /** An entry would wait for itself. */

@@ -74,12 +74,15 @@ export const JOB_CHANGES = {
       entryId?: string,
     ): Promise<readonly SubmitResult[]> => {
       const { aroundSubmit, namespace } = context;
+      const submit = async (jobs: readonly JobSpec[]): Promise<readonly SubmitResult[]> => {
+        // The wait comes after the plugins' middleware, which can make a job ordered or change its key.
+        const held = context.outbox.holdSubmit?.(context, jobs, specs, requestId);
+        if (held !== undefined) await held;
+        return submitJobs(context, jobs, unread, requestId, entryId);
+      };
       // A call with unread jobs is refused as a whole, so the plugins' middleware is skipped. It would see only some of the call's jobs.
-      if (aroundSubmit === undefined || (unread?.length ?? 0) > 0)
-        return submitJobs(context, specs, unread, requestId, entryId);
-      return aroundSubmit(namespace, specs, (jobs) =>
-        submitJobs(context, jobs, unread, requestId, entryId),
-      );
+      if (aroundSubmit === undefined || (unread?.length ?? 0) > 0) return submit(specs);
+      return aroundSubmit(namespace, specs, submit);
     },
   }),
   /** See {@link submitGroup}. */
@@ -273,9 +276,6 @@ async function submitJobs(
   entryId: string | undefined,
 ): Promise<readonly SubmitResult[]> {
   const { db, namespaceId, submissions, quotas, spans, holds: waitReasons } = context;
-  // The wait comes after the plugins' middleware, which can make a job ordered or change its key.
-  const held = context.outbox.holdSubmit?.(context, given, requestId);
-  if (held !== undefined) await held;
   const specs: readonly JobSpec[] = given.map(withStoredInput);
   const id = entryId ?? (await entryIdOf(context, requestId));
   const submit = (traced = specs): Promise<readonly SubmitResult[]> =>

@@ -22,6 +22,8 @@ export interface JobSpec extends OptionValues<typeof JOB_OPTIONS> {
    * @default true, but false from an outbox
    */
   readonly isInOrder?: boolean | undefined;
+  /** Whether the sender's outbox has no earlier job left, so that middleware may change the ordered keys of this one. */
+  readonly followsAllJobs?: boolean | undefined;
   /** A job that lacks a field of a limit's key is accepted. Set for events, webhooks, brokers and the compatibility APIs, by no API. */
   readonly mayLackLimitKey?: boolean | undefined;
   readonly retry?: RetryPolicy | undefined;

@@ -203,6 +203,7 @@ export function fingerprintOf(spec: JobSpec): Fingerprints {
     startedBy: _startedBy,
     waitedMs: _waited,
     mayLackLimitKey: _lacks,
+    followsAllJobs: _follows,
     retry,
     ...rest
   } = spec;

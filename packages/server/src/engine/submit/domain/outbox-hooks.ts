@@ -9,12 +9,15 @@ export interface OutboxHooks {
   /**
    * Waits for the entries that a submit must not overtake.
    *
+   * @param specs as the plugins' middleware has left them
+   * @param written the same jobs before the middleware
    * @returns undefined if the submit depends on no entry
    * @throws AppError order_required, unavailable
    */
   holdSubmit?: (
     scope: Scope,
     specs: readonly JobSpec[],
+    written: readonly JobSpec[],
     requestId: RequestId | undefined,
   ) => Promise<void> | undefined;
 }
