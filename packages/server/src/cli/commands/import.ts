@@ -47,6 +47,7 @@ function crontabCommand(): Command {
     )
     .option("--source <name>", "the source that owns the schedules", "crontab")
     .option("--prune", "delete schedules whose lines are no longer in this file")
+    .option("--no-prune", "keep such schedules running, even if the import creates new ones")
     .option(
       "--dry-run",
       "only check the file and print the schedules as JSON, for baton schedules apply",

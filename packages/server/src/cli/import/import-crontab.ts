@@ -5,7 +5,7 @@ import path from "node:path";
 import type { AppliedSchedule, Client } from "@baton/sdk";
 
 import { useClient, type ClientFlags } from "../client.ts";
-import { CliError } from "../../base/shell/cli-error.ts";
+import { CliError, usageError } from "../../base/shell/cli-error.ts";
 import { refuseProblems } from "../input/definitions.ts";
 import { ScheduleEntry } from "../../schedules/domain/schedules-file.ts";
 import { readText, STDIN } from "../input/input.ts";
@@ -25,7 +25,7 @@ export interface CrontabFlags extends ClientFlags {
   readonly timeZone?: string;
   readonly source: string;
   readonly dryRun?: true;
-  readonly prune?: true;
+  readonly prune?: boolean;
 }
 
 export async function importCrontab(file: string, flags: CrontabFlags): Promise<void> {
@@ -52,7 +52,11 @@ export async function importCrontab(file: string, flags: CrontabFlags): Promise<
       present,
       { source, fileTag, timeZone: flags.timeZone ?? localZone() },
     );
-    return { entries: entries.map(({ entry, stored }) => withZone(entry, stored, flags)), left };
+    return {
+      entries: entries.map(({ entry, stored }) => withZone(entry, stored, flags)),
+      created: entries.flatMap(({ entry, stored }) => (stored === undefined ? entry.name : [])),
+      left,
+    };
   };
   const check = ({ entries }: Plan): void =>
     refuseProblems(
@@ -74,6 +78,7 @@ export async function importCrontab(file: string, flags: CrontabFlags): Promise<
   });
   const planned = plan(present);
   check(planned);
+  if (flags.prune === undefined) refuseDoubles(planned);
   const pruned = tellLeft(planned.left, flags);
   if (flags.dryRun)
     return lines.length === 0 ? undefined : writeJson({ schedules: planned.entries });
@@ -83,7 +88,19 @@ export async function importCrontab(file: string, flags: CrontabFlags): Promise<
 
 interface Plan {
   readonly entries: readonly ScheduleEntry[];
+  /** The names of the entries that have no schedule yet. */
+  readonly created: readonly string[];
   readonly left: readonly Present[];
+}
+
+/** A line whose command was edited looks like one new and one removed line. Both commands would run, so the user must choose. */
+function refuseDoubles({ created, left }: Plan): void {
+  if (created.length === 0 || left.length === 0) return;
+  throw usageError(
+    `The import would create ${created.join(", ")}, and leave ${left.map(({ name }) => name).join(", ")} running without a line in this file. ` +
+      "If you have edited a command, both versions would run, so nothing was changed. " +
+      "Add --prune to delete the schedules without a line, or --no-prune to keep them.",
+  );
 }
 
 function localZone(): string {
@@ -114,7 +131,7 @@ function withZone(
 function tellLeft(left: readonly Present[], { prune }: CrontabFlags): readonly Present[] {
   for (const one of left) {
     const start = `The line of the schedule ${one.name} is no longer in this file`;
-    if (prune === undefined) warn(`${start}, but it still runs. Add --prune to remove it.`);
+    if (!prune) warn(`${start}, but it still runs. Add --prune to remove it.`);
     else
       note(
         filesOf(one).length > 1
@@ -122,7 +139,7 @@ function tellLeft(left: readonly Present[], { prune }: CrontabFlags): readonly P
           : `${start}, so the import deletes it.`,
       );
   }
-  return prune === undefined ? [] : left;
+  return prune ? left : [];
 }
 
 /** Deletes a schedule, unless another file has its line too. */
