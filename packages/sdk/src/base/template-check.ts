@@ -1,7 +1,6 @@
 /** Finds what JavaScript did wrong with references and values before they reached a step of `workflow()`. */
 import { ADDED, COMPUTE, isReference, MARKED, withoutMarks } from "../workflows/reference.ts";
 import { BatonError } from "./errors.ts";
-import { emitWarning } from "./runtime.ts";
 import { shown } from "./shown.ts";
 
 const REFERENCE = /\$\{(?:"(?:[^"\\]|\\.)*"|[^}])*\}/g;
@@ -15,7 +14,7 @@ const NUMBERS = /^(?:-?(?:0|[1-9]\d*)(?:\.\d+)?)?$/;
 const NO_JSON =
   /^\[object (?:(?:Weak)?(?:Map|Set)|RegExp|Promise|\w+Array|ArrayBuffer|\w*Generator|.* Iterator)\]$/;
 
-/** The checks of one workflow. Code that is certainly wrong throws; code that may be right gets a warning. */
+/** The checks of one workflow. */
 export class TemplateCheck {
   /** The references that JavaScript converted to strings. */
   readonly converted = new Set<string>();
@@ -72,12 +71,18 @@ export class TemplateCheck {
     );
   }
 
-  /** `==`, `table[reference]` and string functions convert a reference to a string, and then drop that. */
-  warnOfUnused(): void {
+  /**
+   * `==`, `table[reference]` and string functions convert a reference to a string, and then drop that. Every run would get the same result.
+   *
+   * @throws BatonError invalid_argument
+   */
+  refuseUnused(): void {
     for (const found of this.converted) {
       if (this.#used.has(found)) continue;
-      const message = `${found.slice(2, -1)} was converted to a string that no step uses; it has no value until the workflow runs`;
-      emitWarning(`workflow "${this.#workflow}": ${message}`, "BATON_WORKFLOW");
+      throw new BatonError(
+        "invalid_argument",
+        `workflow "${this.#workflow}": ${found.slice(2, -1)} was converted to a string that no step uses, as by == or table[…]; it has no value until the workflow runs. Compare in a condition or flow.switch. ${COMPUTE}`,
+      );
     }
   }
 

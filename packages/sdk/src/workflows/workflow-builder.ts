@@ -135,7 +135,7 @@ function graphOf(options: LooseOptions): Workflow {
       Reflect.apply(addLast, undefined, [flow, { ...context, step }]),
     );
   draft.templates.check("workflow", { ...settings, output });
-  draft.templates.warnOfUnused();
+  draft.templates.refuseUnused();
   const definition = {
     ...settings,
     ...(schema !== undefined && { inputSchema }),

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
+import { format } from "node:util";
 import { runInNewContext } from "node:vm";
 
 import { z } from "zod";
@@ -57,6 +58,8 @@ describe("misuse of a reference", () => {
     ["a.output.toUpperCase()", /cannot call a.output.toUpperCase:/],
     ["input.id.length", /cannot read length of input.id, which is a string/],
     ["input.items[input.count]", /cannot use a reference as a key of input.items/],
+    ["({ A: 1 })[input.id]", /input.id was converted to a string that no step uses/],
+    ["input.count == 5", /input.count was converted to a string that no step uses/],
     ["{ [input.id]: 1 }", /has a reference as a key/],
     ["(input.id = 'x')", /cannot change input:/],
     ["delete input.id", /cannot change input:/],
@@ -146,21 +149,22 @@ describe("misuse of a reference", () => {
 
     assert.throws(() => late[0]?.(), { message: /cannot add step "a"/ });
   });
-
-  for (const [expression, message] of [
-    ["({ A: 1 })[input.id]", /input.id was converted to a string that no step uses/],
-    ["input.count == 5", /input.count was converted to a string that no step uses/],
-  ] as const) {
-    it(`warns where the code may be right: ${expression}`, (t) => {
-      assert.match(
-        warningsOf(t, () => inputOf(expression)),
-        message,
-      );
-    });
-  }
 });
 
 describe("correct use of a reference", () => {
+  it("can be printed as console.log does", () => {
+    assert.doesNotThrow(() =>
+      workflow({
+        name: "w",
+        input: Order,
+        steps: (flow, { input }) => {
+          format("the order", input.id, { input });
+          flow.pass("a", 1);
+        },
+      }),
+    );
+  });
+
   for (const [expression, input] of [
     ["`order ${input.id}`", "order ${input.id}"],
     ["'order ' + input.count", "order ${input.count}"],
