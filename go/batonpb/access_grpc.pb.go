@@ -38,13 +38,13 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 type AccessServiceClient interface {
-	// The caller itself.
+	// Returns the identity of the caller.
 	WhoAmI(ctx context.Context, in *WhoAmIRequest, opts ...grpc.CallOption) (*Identity, error)
-	// Without their secret parts, newest first.
+	// Lists API keys without their secret parts, newest first.
 	ListKeys(ctx context.Context, in *ListKeysRequest, opts ...grpc.CallOption) (*ListKeysResponse, error)
-	// The only answer that shows the key.
+	// Creates an API key. No other response shows its secret part.
 	CreateKey(ctx context.Context, in *CreateKeyRequest, opts ...grpc.CallOption) (*CreateKeyResponse, error)
-	// Also revokes the keys that were created with it. Ends what is open with them within seconds.
+	// Revokes a key, and the keys that were created with it. Their open sessions and streams end within seconds.
 	RevokeKey(ctx context.Context, in *RevokeKeyRequest, opts ...grpc.CallOption) (*RevokeKeyResponse, error)
 	// Open sign-ins and short-lived tokens, newest first, at most 1,000.
 	ListSessions(ctx context.Context, in *ListSessionsRequest, opts ...grpc.CallOption) (*ListSessionsResponse, error)
@@ -54,7 +54,7 @@ type AccessServiceClient interface {
 	// Creates or replaces a role.
 	PutRole(ctx context.Context, in *PutRoleRequest, opts ...grpc.CallOption) (*Role, error)
 	DeleteRole(ctx context.Context, in *DeleteRoleRequest, opts ...grpc.CallOption) (*DeleteRoleResponse, error)
-	// Who did what, newest first.
+	// Lists the records of the audit log, newest first.
 	ListAudit(ctx context.Context, in *ListAuditRequest, opts ...grpc.CallOption) (*ListAuditResponse, error)
 	// Checks one part of the audit log.
 	VerifyAudit(ctx context.Context, in *VerifyAuditRequest, opts ...grpc.CallOption) (*VerifyAuditResponse, error)
@@ -182,13 +182,13 @@ func (c *accessServiceClient) VerifyAudit(ctx context.Context, in *VerifyAuditRe
 // All implementations must embed UnimplementedAccessServiceServer
 // for forward compatibility.
 type AccessServiceServer interface {
-	// The caller itself.
+	// Returns the identity of the caller.
 	WhoAmI(context.Context, *WhoAmIRequest) (*Identity, error)
-	// Without their secret parts, newest first.
+	// Lists API keys without their secret parts, newest first.
 	ListKeys(context.Context, *ListKeysRequest) (*ListKeysResponse, error)
-	// The only answer that shows the key.
+	// Creates an API key. No other response shows its secret part.
 	CreateKey(context.Context, *CreateKeyRequest) (*CreateKeyResponse, error)
-	// Also revokes the keys that were created with it. Ends what is open with them within seconds.
+	// Revokes a key, and the keys that were created with it. Their open sessions and streams end within seconds.
 	RevokeKey(context.Context, *RevokeKeyRequest) (*RevokeKeyResponse, error)
 	// Open sign-ins and short-lived tokens, newest first, at most 1,000.
 	ListSessions(context.Context, *ListSessionsRequest) (*ListSessionsResponse, error)
@@ -198,7 +198,7 @@ type AccessServiceServer interface {
 	// Creates or replaces a role.
 	PutRole(context.Context, *PutRoleRequest) (*Role, error)
 	DeleteRole(context.Context, *DeleteRoleRequest) (*DeleteRoleResponse, error)
-	// Who did what, newest first.
+	// Lists the records of the audit log, newest first.
 	ListAudit(context.Context, *ListAuditRequest) (*ListAuditResponse, error)
 	// Checks one part of the audit log.
 	VerifyAudit(context.Context, *VerifyAuditRequest) (*VerifyAuditResponse, error)

@@ -739,15 +739,15 @@ type Server struct {
 	RenewedAt   *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=renewed_at,json=renewedAt,proto3" json:"renewed_at,omitempty"`
 	WorkerCount int32                  `protobuf:"varint,6,opt,name=worker_count,json=workerCount,proto3" json:"worker_count,omitempty"`
 	IsAlive     bool                   `protobuf:"varint,7,opt,name=is_alive,json=isAlive,proto3" json:"is_alive,omitempty"`
-	// Of its leadership: grows whenever another server leads. Only the leader has one.
+	// The election term, which grows whenever another server leads. Only the leader has one.
 	Term int64 `protobuf:"varint,8,opt,name=term,proto3" json:"term,omitempty"`
-	// It takes no workers, and does not lead.
+	// A draining server takes no workers, and does not lead.
 	IsDraining bool `protobuf:"varint,9,opt,name=is_draining,json=isDraining,proto3" json:"is_draining,omitempty"`
 	// host:port
 	GrpcAddress string `protobuf:"bytes,10,opt,name=grpc_address,json=grpcAddress,proto3" json:"grpc_address,omitempty"`
-	// With the scheme.
+	// A URL with its scheme.
 	HttpAddress string `protobuf:"bytes,11,opt,name=http_address,json=httpAddress,proto3" json:"http_address,omitempty"`
-	// By how much its clock is ahead of the database's; negative when it is behind.
+	// By how much the server's clock is ahead of the database's; negative when it is behind.
 	ClockAheadMs  int64 `protobuf:"varint,12,opt,name=clock_ahead_ms,json=clockAheadMs,proto3" json:"clock_ahead_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -955,7 +955,7 @@ type Refusal struct {
 	// A code of docs/errors.md.
 	Code    string `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"`
 	Message string `protobuf:"bytes,4,opt,name=message,proto3" json:"message,omitempty"`
-	// How often it has tried.
+	// How often the server or worker has tried to connect.
 	Count         int64                  `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
 	LastAt        *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=last_at,json=lastAt,proto3" json:"last_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1119,7 +1119,7 @@ type Loop struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Server string                 `protobuf:"bytes,1,opt,name=server,proto3" json:"server,omitempty"`
 	Name   string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// Since the start of the server.
+	// The number of passes since the start of the server.
 	PassCount   int64 `protobuf:"varint,3,opt,name=pass_count,json=passCount,proto3" json:"pass_count,omitempty"`
 	FailedCount int64 `protobuf:"varint,4,opt,name=failed_count,json=failedCount,proto3" json:"failed_count,omitempty"`
 	// Mean duration of a pass.
@@ -1318,7 +1318,7 @@ type Finding struct {
 	Message string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
 	// What to do.
 	Remedy string `protobuf:"bytes,4,opt,name=remedy,proto3" json:"remedy,omitempty"`
-	// Of the risks that it reports.
+	// The kind of the risks that this finding reports.
 	Kind *string `protobuf:"bytes,5,opt,name=kind,proto3,oneof" json:"kind,omitempty"`
 	// The harm of the risks that this finding reports: effects, stalled, failures or housekeeping.
 	Harm          *string `protobuf:"bytes,6,opt,name=harm,proto3,oneof" json:"harm,omitempty"`
@@ -1402,7 +1402,7 @@ func (x *Finding) GetHarm() string {
 type SetAsideItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Loop  string                 `protobuf:"bytes,1,opt,name=loop,proto3" json:"loop,omitempty"`
-	// Its kind and id.
+	// The item's kind and id.
 	Item      string  `protobuf:"bytes,2,opt,name=item,proto3" json:"item,omitempty"`
 	Namespace *string `protobuf:"bytes,3,opt,name=namespace,proto3,oneof" json:"namespace,omitempty"`
 	Reason    string  `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
@@ -1412,7 +1412,7 @@ type SetAsideItem struct {
 	Count   int64                  `protobuf:"varint,6,opt,name=count,proto3" json:"count,omitempty"`
 	FirstAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=first_at,json=firstAt,proto3" json:"first_at,omitempty"`
 	LastAt  *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=last_at,json=lastAt,proto3" json:"last_at,omitempty"`
-	// Whether the loop tries it again.
+	// Whether the loop tries the item again.
 	IsRetried     bool `protobuf:"varint,9,opt,name=is_retried,json=isRetried,proto3" json:"is_retried,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1518,14 +1518,14 @@ type UndeliveredItem struct {
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The loop that gave it up.
 	Loop string `protobuf:"bytes,2,opt,name=loop,proto3" json:"loop,omitempty"`
-	// Its kind and name.
+	// The item's kind and name.
 	Item string `protobuf:"bytes,3,opt,name=item,proto3" json:"item,omitempty"`
 	// Needs payloads:read.
 	Reason *string `protobuf:"bytes,4,opt,name=reason,proto3,oneof" json:"reason,omitempty"`
-	// The start of its content. Needs payloads:read.
+	// The start of the item's content. Needs payloads:read.
 	Preview *string                `protobuf:"bytes,5,opt,name=preview,proto3,oneof" json:"preview,omitempty"`
 	At      *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=at,proto3" json:"at,omitempty"`
-	// Whether it waits for its loop to send it again.
+	// Whether the item waits for its loop to send it again.
 	IsResending   bool `protobuf:"varint,7,opt,name=is_resending,json=isResending,proto3" json:"is_resending,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1769,7 +1769,7 @@ func (x *ResendUndeliveredRequest) GetIds() []string {
 
 type ResendUndeliveredResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Without those that are unknown or were resent before.
+	// The items that will be resent. Unknown items, and those that were resent before, are left out.
 	Ids           []string `protobuf:"bytes,1,rep,name=ids,proto3" json:"ids,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

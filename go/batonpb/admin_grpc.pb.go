@@ -215,7 +215,7 @@ type TaskServiceClient interface {
 	Put(ctx context.Context, in *TaskDefinition, opts ...grpc.CallOption) (*TaskDefinition, error)
 	Get(ctx context.Context, in *GetTaskRequest, opts ...grpc.CallOption) (*TaskDefinition, error)
 	List(ctx context.Context, in *ListTasksRequest, opts ...grpc.CallOption) (*ListTasksResponse, error)
-	// With its limits. Refused while it has a worker, unfinished jobs, a subscription, a schedule or a webhook. Safe to repeat.
+	// Deletes a task with its limits. Refused while the task has a worker, unfinished jobs, a subscription, a schedule or a webhook. Safe to repeat.
 	Delete(ctx context.Context, in *DeleteTaskRequest, opts ...grpc.CallOption) (*DeleteTaskResponse, error)
 }
 
@@ -275,7 +275,7 @@ type TaskServiceServer interface {
 	Put(context.Context, *TaskDefinition) (*TaskDefinition, error)
 	Get(context.Context, *GetTaskRequest) (*TaskDefinition, error)
 	List(context.Context, *ListTasksRequest) (*ListTasksResponse, error)
-	// With its limits. Refused while it has a worker, unfinished jobs, a subscription, a schedule or a webhook. Safe to repeat.
+	// Deletes a task with its limits. Refused while the task has a worker, unfinished jobs, a subscription, a schedule or a webhook. Safe to repeat.
 	Delete(context.Context, *DeleteTaskRequest) (*DeleteTaskResponse, error)
 	mustEmbedUnimplementedTaskServiceServer()
 }
@@ -445,7 +445,7 @@ type ServerServiceClient interface {
 	StepDown(ctx context.Context, in *StepDownRequest, opts ...grpc.CallOption) (*Server, error)
 	// Takes a server out: its workers connect to others, it does not lead, and it is not ready.
 	Drain(ctx context.Context, in *DrainServerRequest, opts ...grpc.CallOption) (*Server, error)
-	// Lets it in again.
+	// Ends the drain of a server.
 	Undrain(ctx context.Context, in *UndrainServerRequest, opts ...grpc.CallOption) (*Server, error)
 }
 
@@ -542,7 +542,7 @@ type ServerServiceServer interface {
 	StepDown(context.Context, *StepDownRequest) (*Server, error)
 	// Takes a server out: its workers connect to others, it does not lead, and it is not ready.
 	Drain(context.Context, *DrainServerRequest) (*Server, error)
-	// Lets it in again.
+	// Ends the drain of a server.
 	Undrain(context.Context, *UndrainServerRequest) (*Server, error)
 	mustEmbedUnimplementedServerServiceServer()
 }
@@ -781,7 +781,7 @@ type NamespaceServiceClient interface {
 	PutQuota(ctx context.Context, in *Quota, opts ...grpc.CallOption) (*Quota, error)
 	// The notifications, events and broker messages that were given up, newest first.
 	ListUndelivered(ctx context.Context, in *ListUndeliveredRequest, opts ...grpc.CallOption) (*ListUndeliveredResponse, error)
-	// Sends them again, in the background. Safe to repeat.
+	// Sends undelivered items again, in the background. Safe to repeat.
 	ResendUndelivered(ctx context.Context, in *ResendUndeliveredRequest, opts ...grpc.CallOption) (*ResendUndeliveredResponse, error)
 	// The home of each namespace among several installations. A single installation has none.
 	ListHomes(ctx context.Context, in *ListHomesRequest, opts ...grpc.CallOption) (*ListHomesResponse, error)
@@ -867,7 +867,7 @@ type NamespaceServiceServer interface {
 	PutQuota(context.Context, *Quota) (*Quota, error)
 	// The notifications, events and broker messages that were given up, newest first.
 	ListUndelivered(context.Context, *ListUndeliveredRequest) (*ListUndeliveredResponse, error)
-	// Sends them again, in the background. Safe to repeat.
+	// Sends undelivered items again, in the background. Safe to repeat.
 	ResendUndelivered(context.Context, *ResendUndeliveredRequest) (*ResendUndeliveredResponse, error)
 	// The home of each namespace among several installations. A single installation has none.
 	ListHomes(context.Context, *ListHomesRequest) (*ListHomesResponse, error)

@@ -62,13 +62,13 @@ func (*ListDeploymentsRequest) Descriptor() ([]byte, []int) {
 
 type DeploymentList struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Those that have workers, then those that are only in force: by application, the newest first. At most 100.
+	// The manifests that have workers, then those that are only in force: by application, the newest first. At most 100.
 	Manifests []*DeployedManifest `protobuf:"bytes,1,rep,name=manifests,proto3" json:"manifests,omitempty"`
-	// Those that have workers or pinned runs. At most 1,000.
+	// The function versions that have workers or pinned runs. At most 1,000.
 	Functions []*FunctionVersion     `protobuf:"bytes,2,rep,name=functions,proto3" json:"functions,omitempty"`
 	Notes     []*DeploymentNote      `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`
 	Overrides []*DeclarationOverride `protobuf:"bytes,4,rep,name=overrides,proto3" json:"overrides,omitempty"`
-	// Those that operators have stated.
+	// The versions that operators have made current.
 	CurrentVersions []*CurrentVersion `protobuf:"bytes,5,rep,name=current_versions,json=currentVersions,proto3" json:"current_versions,omitempty"`
 	// Declarations that have left the code, and continue if they return. At most 1,000 of each kind.
 	Inactive      []*InactiveDeclaration `protobuf:"bytes,6,rep,name=inactive,proto3" json:"inactive,omitempty"`
@@ -153,7 +153,7 @@ type CurrentVersion struct {
 	Source string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
 	// A version or a code version.
 	Version string `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
-	// Removes this choice.
+	// The command that removes this choice.
 	Command       string                 `protobuf:"bytes,3,opt,name=command,proto3" json:"command,omitempty"`
 	By            string                 `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
 	At            *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=at,proto3" json:"at,omitempty"`
@@ -230,7 +230,7 @@ type InactiveDeclaration struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// task, limit, subscription or schedule.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	// Of a subscription: its id.
+	// For a subscription, this is its id.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// Display name.
 	Title         string                 `protobuf:"bytes,3,opt,name=title,proto3" json:"title,omitempty"`
@@ -300,10 +300,10 @@ func (x *InactiveDeclaration) GetSince() *timestamppb.Timestamp {
 type DeployedManifest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// The application. "worker" means unnamed, and "" that an earlier SDK does not say it.
+	// The application. "worker" means unnamed, and "" means that the workers did not send a name.
 	Source  string `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`
 	Version string `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
-	// Of the whole project.
+	// The code version of the whole project.
 	CodeVersion string                 `protobuf:"bytes,4,opt,name=code_version,json=codeVersion,proto3" json:"code_version,omitempty"`
 	CreatedAt   *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	WorkerCount int32                  `protobuf:"varint,6,opt,name=worker_count,json=workerCount,proto3" json:"worker_count,omitempty"`
@@ -482,7 +482,7 @@ type FunctionVersion struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Workflow    string                 `protobuf:"bytes,1,opt,name=workflow,proto3" json:"workflow,omitempty"`
 	CodeVersion string                 `protobuf:"bytes,2,opt,name=code_version,json=codeVersion,proto3" json:"code_version,omitempty"`
-	// Those that are connected and do not drain.
+	// The workers that are connected and do not drain.
 	WorkerCount int32 `protobuf:"varint,3,opt,name=worker_count,json=workerCount,proto3" json:"worker_count,omitempty"`
 	// The manifests of those workers.
 	ManifestIds []string `protobuf:"bytes,4,rep,name=manifest_ids,json=manifestIds,proto3" json:"manifest_ids,omitempty"`
@@ -571,7 +571,7 @@ type DeploymentNote struct {
 	// As in `baton doctor`.
 	Risk    string `protobuf:"bytes,1,opt,name=risk,proto3" json:"risk,omitempty"`
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// Ends it.
+	// The command that ends the problem.
 	Command       *string `protobuf:"bytes,3,opt,name=command,proto3,oneof" json:"command,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -632,12 +632,12 @@ type DeclarationOverride struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// task, limit, workflow, subscription or schedule.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	// Of a subscription: its id.
+	// For a subscription, this is its id.
 	Name    string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Message string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
-	// Ends it.
+	// The command that ends the override.
 	Command string `protobuf:"bytes,4,opt,name=command,proto3" json:"command,omitempty"`
-	// It ends when a worker that declares it connects.
+	// The override ends when a worker that declares this object connects.
 	IsReset       bool                   `protobuf:"varint,5,opt,name=is_reset,json=isReset,proto3" json:"is_reset,omitempty"`
 	By            *string                `protobuf:"bytes,6,opt,name=by,proto3,oneof" json:"by,omitempty"`
 	At            *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=at,proto3" json:"at,omitempty"`
@@ -878,7 +878,7 @@ type CheckDeploymentRequest struct {
 	// As Hello.tasks.
 	Definitions []*TaskDefinition `protobuf:"bytes,1,rep,name=definitions,proto3" json:"definitions,omitempty"`
 	Manifest    *Manifest         `protobuf:"bytes,2,opt,name=manifest,proto3,oneof" json:"manifest,omitempty"`
-	// Those that the workers are told to take jobs from. Empty: "default" and the queues of the tasks.
+	// The queues that the workers are told to take jobs from. Empty: "default" and the queues of the tasks.
 	Queues        []string `protobuf:"bytes,3,rep,name=queues,proto3" json:"queues,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1062,7 +1062,7 @@ type ResetOverrideRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// task, limit, workflow, subscription or schedule.
 	Kind *string `protobuf:"bytes,1,opt,name=kind,proto3,oneof" json:"kind,omitempty"`
-	// Of a subscription: its id.
+	// For a subscription, this is its id.
 	Name          *string `protobuf:"bytes,2,opt,name=name,proto3,oneof" json:"name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1114,7 +1114,7 @@ func (x *ResetOverrideRequest) GetName() string {
 
 type ResetOverrideResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// No connected worker declares it, so it stays until one connects.
+	// No connected worker declares the object, so the override stays until one connects.
 	IsPending     bool `protobuf:"varint,1,opt,name=is_pending,json=isPending,proto3" json:"is_pending,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

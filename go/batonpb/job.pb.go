@@ -84,9 +84,11 @@ type JobSpec struct {
 	// A call with the header baton-values counts as having set it.
 	FillSecrets *bool `protobuf:"varint,28,opt,name=fill_secrets,json=fillSecrets,proto3,oneof" json:"fill_secrets,omitempty"`
 	// The id of the job whose handler makes this call, or "batch:" and the id of a job of its batch. An erasure follows this link.
-	StartedBy     *string `protobuf:"bytes,29,opt,name=started_by,json=startedBy,proto3,oneof" json:"started_by,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	StartedBy *string `protobuf:"bytes,29,opt,name=started_by,json=startedBy,proto3,oneof" json:"started_by,omitempty"`
+	// With is_in_order: the outbox has no earlier job left at all. Without it, a job whose ordered keys a plugin changes gets order_required.
+	FollowsAllJobs *bool `protobuf:"varint,30,opt,name=follows_all_jobs,json=followsAllJobs,proto3,oneof" json:"follows_all_jobs,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *JobSpec) Reset() {
@@ -320,6 +322,13 @@ func (x *JobSpec) GetStartedBy() string {
 		return *x.StartedBy
 	}
 	return ""
+}
+
+func (x *JobSpec) GetFollowsAllJobs() bool {
+	if x != nil && x.FollowsAllJobs != nil {
+		return *x.FollowsAllJobs
+	}
+	return false
 }
 
 // Replaces the input and options of the job that still waits with this key, and postpones it. Without one, creates a job.
@@ -4115,8 +4124,7 @@ var File_baton_v1_job_proto protoreflect.FileDescriptor
 
 const file_baton_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x12baton/v1/job.proto\x12\bbaton.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf5\n" +
-	"\n" +
+	"\x12baton/v1/job.proto\x12\bbaton.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb9\v\n" +
 	"\aJobSpec\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\tR\x04task\x12\x14\n" +
 	"\x05input\x18\x02 \x01(\fR\x05input\x12,\n" +
@@ -4154,7 +4162,8 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"\x11dead_retention_ms\x18\x1b \x01(\x03H\rR\x0fdeadRetentionMs\x88\x01\x01\x12&\n" +
 	"\ffill_secrets\x18\x1c \x01(\bH\x0eR\vfillSecrets\x88\x01\x01\x12\"\n" +
 	"\n" +
-	"started_by\x18\x1d \x01(\tH\x0fR\tstartedBy\x88\x01\x01B\v\n" +
+	"started_by\x18\x1d \x01(\tH\x0fR\tstartedBy\x88\x01\x01\x12-\n" +
+	"\x10follows_all_jobs\x18\x1e \x01(\bH\x10R\x0efollowsAllJobs\x88\x01\x01B\v\n" +
 	"\t_priorityB\v\n" +
 	"\t_delay_msB\x0f\n" +
 	"\r_max_attemptsB\x15\n" +
@@ -4171,7 +4180,8 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"\r_retention_msB\x14\n" +
 	"\x12_dead_retention_msB\x0f\n" +
 	"\r_fill_secretsB\r\n" +
-	"\v_started_by\"o\n" +
+	"\v_started_byB\x13\n" +
+	"\x11_follows_all_jobs\"o\n" +
 	"\bDebounce\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x19\n" +
 	"\bdelay_ms\x18\x02 \x01(\x03R\adelayMs\x12%\n" +

@@ -562,7 +562,7 @@ type Hello struct {
 	// Attempts that this worker still runs or whose outcomes were not acknowledged.
 	Held []*HeldAttempt `protobuf:"bytes,12,rep,name=held,proto3" json:"held,omitempty"`
 	// 1 in the first Hello of this process, then one more in each. Of two connections, the higher number is newer.
-	// 0 means an older worker, whose connections the server numbers as they arrive.
+	// With 0, the server numbers the connections in the order of their arrival.
 	Connection int32 `protobuf:"varint,13,opt,name=connection,proto3" json:"connection,omitempty"`
 	// The server may lease jobs in advance. It keeps them, and sends each when a slot is free.
 	AutomaticPrefetch *AutomaticPrefetch `protobuf:"bytes,14,opt,name=automatic_prefetch,json=automaticPrefetch,proto3,oneof" json:"automatic_prefetch,omitempty"`

@@ -444,7 +444,9 @@ type StartRunRequest struct {
 	// If an unfinished run has the unique key: return_existing (default), reject, or start_after (the new run takes the key, and waits).
 	OnConflict *string `protobuf:"bytes,17,opt,name=on_conflict,json=onConflict,proto3,oneof" json:"on_conflict,omitempty"`
 	// The id of the job whose handler makes this call, or "batch:" and the id of a job of its batch. An erasure follows this link.
-	StartedBy     *string `protobuf:"bytes,18,opt,name=started_by,json=startedBy,proto3,oneof" json:"started_by,omitempty"`
+	StartedBy *string `protobuf:"bytes,18,opt,name=started_by,json=startedBy,proto3,oneof" json:"started_by,omitempty"`
+	// The caller has run the validator of the workflow's input. A definition with needsValidator refuses every other start.
+	IsValidated   *bool `protobuf:"varint,19,opt,name=is_validated,json=isValidated,proto3,oneof" json:"is_validated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -603,6 +605,13 @@ func (x *StartRunRequest) GetStartedBy() string {
 		return *x.StartedBy
 	}
 	return ""
+}
+
+func (x *StartRunRequest) GetIsValidated() bool {
+	if x != nil && x.IsValidated != nil {
+		return *x.IsValidated
+	}
+	return false
 }
 
 // At most this number of runs with the key run at the same time.
@@ -7303,7 +7312,7 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x15ListWorkflowsResponse\x120\n" +
 	"\tworkflows\x18\x01 \x03(\v2\x12.baton.v1.WorkflowR\tworkflows\x12\x1f\n" +
 	"\vnext_cursor\x18\x02 \x01(\tR\n" +
-	"nextCursor\"\xf9\x05\n" +
+	"nextCursor\"\xb2\x06\n" +
 	"\x0fStartRunRequest\x12\x1a\n" +
 	"\bworkflow\x18\x01 \x01(\tR\bworkflow\x12\x1d\n" +
 	"\aversion\x18\x02 \x01(\x05H\x00R\aversion\x88\x01\x01\x12\x1e\n" +
@@ -7328,7 +7337,8 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\von_conflict\x18\x11 \x01(\tH\x05R\n" +
 	"onConflict\x88\x01\x01\x12\"\n" +
 	"\n" +
-	"started_by\x18\x12 \x01(\tH\x06R\tstartedBy\x88\x01\x01B\n" +
+	"started_by\x18\x12 \x01(\tH\x06R\tstartedBy\x88\x01\x01\x12&\n" +
+	"\fis_validated\x18\x13 \x01(\bH\aR\visValidated\x88\x01\x01B\n" +
 	"\n" +
 	"\b_versionB\v\n" +
 	"\t_delay_msB\f\n" +
@@ -7337,7 +7347,8 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\v_unique_keyB\x12\n" +
 	"\x10_events_after_msB\x0e\n" +
 	"\f_on_conflictB\r\n" +
-	"\v_started_by\"2\n" +
+	"\v_started_byB\x0f\n" +
+	"\r_is_validated\"2\n" +
 	"\bRunLimit\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x05R\x05count\"L\n" +

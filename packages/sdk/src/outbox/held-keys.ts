@@ -27,7 +27,7 @@ export interface Stuck extends First {
 
 /** The error code of a parked entry: one that waits for an earlier entry. */
 export const PARKED = "waiting";
-/** Parks a job that is ordered although its keys do not say so. */
+/** Parks a job that is ordered, but not by the keys of its entry. */
 export const ORDER_REQUIRED = "order_required";
 /** Another job does the work of an entry that is quarantined with this code, so the entry blocks nothing. */
 const DUPLICATE = "unique_conflict";
@@ -42,6 +42,8 @@ export const REFUSALS: readonly string[] = [
 ];
 /** Begins the keys of orders across tasks. */
 export const ACROSS_TASKS = "j*";
+/** Held by a job that a plugin has given ordered keys. They can be any, so on a server with middleware every ordered job awaits this. */
+export const CHANGED_ORDER = "j*changed";
 
 /** About 30 MiB. */
 const KEYS_MAX = 250_000;
@@ -70,7 +72,7 @@ export class HeldKeys {
     const { id, kind, name, position, isQuarantined = false } = entry;
     if (isQuarantined && errorCode === DUPLICATE) return;
     // A quarantined deposit blocks its account as a dead job would. Its other keys, such as those of runs, are free.
-    const holds = isQuarantined ? orderedKeysOf(entry) : entry.holds;
+    const holds = isQuarantined ? entry.holds.filter(isOrderedKey) : entry.holds;
     const first = { id, position };
     if (this.#first.size >= KEYS_MAX) return this.close(first);
     const code = errorCode ?? PARKED;
@@ -107,12 +109,7 @@ export class HeldKeys {
   }
 }
 
-/**
- * Jobs that a plugin makes ordered await `j <task>` and `j*`. Every quarantined job keeps these two keys, because the plugin may give it
- * the same ordered key.
- */
-function orderedKeysOf({ name, holds, isOrdered }: Holder): readonly string[] {
-  return holds.filter((key) =>
-    isOrdered ? key.startsWith("j") : key === `j ${name}` || key === ACROSS_TASKS,
-  );
+/** The keys of an order across tasks, and of one within a task. */
+function isOrderedKey(key: string): boolean {
+  return key.startsWith(ACROSS_TASKS) || key.startsWith("j ");
 }

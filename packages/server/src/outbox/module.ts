@@ -11,13 +11,13 @@ import { historyDays, untilDone } from "../engine/background/dispatch/pruner.ts"
 import type { Engine } from "../engine/module.ts";
 import { every, provide, type Module } from "../engine/server-module.ts";
 import { Barrier } from "./dispatch/barrier.ts";
-import { behindEntries, type Place } from "./dispatch/direct-calls.ts";
+import { behindEntries, submitHolder, type Place } from "./dispatch/direct-calls.ts";
 import { followEntries, type Entries } from "./dispatch/follow-entries.ts";
 import { foreignEntries } from "./dispatch/foreign-entries.ts";
 import { linesOf } from "./dispatch/lines.ts";
 import { routeOf } from "./dispatch/route.ts";
 import { POLL_MS_MAX, Taker } from "./dispatch/taker.ts";
-import { CLOSED_RISK, ENTRY_RISKS } from "./entry-risks.ts";
+import { CLOSED_RISK, ENTRY_RISKS, OUTDATED_RISK } from "./entry-risks.ts";
 import {
   aliasPrune,
   outboxLast,
@@ -92,6 +92,7 @@ export async function outboxModule(
     signal,
   });
   core.outbox.wake = taker.wake;
+  core.outbox.holdSubmit = submitHolder(barrier, lanes);
   const entries: Entries = {
     locate: (scope, id) => withRetry(db, () => outboxLocate(db, scope, id)),
     isTaking: () => taker.isTaking,
@@ -112,7 +113,7 @@ export async function outboxModule(
         rest: () => taker.rest(),
       },
     },
-    risks: [ENTRY_RISKS, CLOSED_RISK],
+    risks: [ENTRY_RISKS, CLOSED_RISK, OUTDATED_RISK],
     prune: (pool, retention) => ({
       outbox_alias: () =>
         untilDone((limit) => aliasPrune(pool, Date.now() - historyDays(retention) * DAY_MS, limit)),

@@ -14,7 +14,6 @@ from ..memory import memory_bytes
 from .store import (
     CLAIM_ENTRIES_MAX,
     HEADS_MAX,
-    ORDER_REQUIRED,
     REFUSALS,
     TASK_REFUSALS,
     Entry,
@@ -31,6 +30,9 @@ _WAKE_SECONDS_MIN, _WAKE_SECONDS_MAX = 0.01, 1
 _REST_TIMES = 4
 # Begins the keys of orders across tasks.
 _ACROSS_TASKS = "j*"
+# Held by a job that a plugin has given ordered keys. They can be any, so on a server with
+# middleware every ordered job awaits this.
+_CHANGED_ORDER = "j*changed"
 
 
 class Keys(NamedTuple):
@@ -67,7 +69,7 @@ class HeldKeys:
             if error_code == "unique_conflict":
                 return
             # It blocks its ordered key as a dead job would. Its other keys are free.
-            keys = keys._replace(holds=_ordered_keys(entry, keys))
+            keys = keys._replace(holds=_ordered_keys(keys))
         if len(self._first) >= _KEYS_MAX:
             self.close(entry)
             return
@@ -211,26 +213,21 @@ class Line:
         return True
 
 
-def _ordered_keys(entry: Entry | Head, keys: Keys) -> tuple[str, ...]:
-    """Jobs that a plugin makes ordered await `j <task>` and `j*`.
-
-    Every quarantined job keeps these two keys, because the plugin may give it the same ordered key.
-    """
-    if keys.is_ordered:
-        return tuple(key for key in keys.holds if key.startswith("j"))
-    return tuple(key for key in keys.holds if key in (f"j {entry.name}", _ACROSS_TASKS))
+def _ordered_keys(keys: Keys) -> tuple[str, ...]:
+    """The held keys of orders across tasks, and of those within a task."""
+    return tuple(key for key in keys.holds if key.startswith((_ACROSS_TASKS, "j ")))
 
 
 def _completed(entry: Entry | Head, keys: Keys) -> Keys:
-    """A plugin can move a job into an order for which the server has given no keys.
+    """A plugin can give a job other ordered keys than its entry has.
 
-    Such a job follows all earlier jobs that may be ordered.
+    Such a job follows all earlier jobs, and the events that start ordered jobs.
     """
-    if entry.kind != "job":
+    if entry.kind != "job" and not keys.is_ordered:
         return keys
-    # A job that its limit refuses has not got as far as its order.
-    is_limited = entry.error_code == "job_limit_reached"
-    own = (f"j {entry.name}",) if is_limited else (f"j {entry.name}", _ACROSS_TASKS)
-    if entry.error_code == ORDER_REQUIRED and not keys.is_ordered:
-        return Keys(keys.holds + own, keys.awaits + own, is_ordered=True)
+    own = (f"j {entry.name}", _ACROSS_TASKS)
+    # Without middleware, only a new limit reorders a job, and its keys are right once they say
+    # that it is ordered.
+    if entry.is_reordered and (not keys.is_ordered or _CHANGED_ORDER in keys.awaits):
+        return Keys((*keys.holds, *own, _CHANGED_ORDER), keys.awaits + own, is_ordered=True)
     return keys._replace(holds=keys.holds + own)

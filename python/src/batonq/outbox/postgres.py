@@ -11,6 +11,7 @@ from .store import (
     CLAIMED,
     CONTENT,
     IS_EVENT,
+    IS_REORDERED,
     LEASE_SECONDS,
     Dialect,
     Entry,
@@ -58,7 +59,8 @@ _CLAIM = f"""
               case when id <> ({_SAME_DEBOUNCE} desc limit 1) then 0
                    else greatest(0, floor(extract(epoch from now() - created_at) * 1000))
               end::bigint as waited_ms, position, error_code,
-              (extract(epoch from created_at) * 1000)::float8 as written_at_ms"""
+              (extract(epoch from created_at) * 1000)::float8 as written_at_ms,
+              {IS_REORDERED}"""
 _DURABLY = """
     with changed as ({})
     select set_config('synchronous_commit',
@@ -69,6 +71,10 @@ _FAIL = _DURABLY.format("""
        set error_code = %s, error = %s, due_at = now() + %s::float8 * interval '1 s',
            request_id = %s::uuid
      where id = %s::uuid and request_id = %s::uuid""")
+_OUTDATED = """
+    select 1 from pg_proc
+     where pronamespace = to_regnamespace('baton_outbox') and proname = 'enqueue'
+    having not bool_or(strpos(prosrc, 'fillSecrets') > 0)"""
 # Without these, a database that vanishes stalls the relay for hours.
 _TIMEOUTS = {
     "connect_timeout": 10,
@@ -94,6 +100,9 @@ class PostgresStore(Store):
 
     def claim(self, namespace: str) -> list[Entry]:
         return [Entry(*row) for row in self._run(_CLAIM, namespace)]
+
+    def is_outdated(self) -> bool:
+        return bool(self._run(_OUTDATED))
 
     def delete(self, ids: Sequence[str]) -> None:
         self._run(_DELETE, list(ids))

@@ -18,7 +18,7 @@ from ..errors import BatonError, refuse
 from ..values import Codec, read_codec
 from .line import HeldKeys, Keys, Line
 from .postgres import PostgresStore, connector_of
-from .store import ORDER_REQUIRED, PARKED, REFUSALS, WAITS, Entry, Refusal, Store
+from .store import PARKED, REFUSALS, REORDERED, WAITS, Entry, Refusal, Store
 
 if TYPE_CHECKING:
     from .delivery import Sender
@@ -26,6 +26,11 @@ if TYPE_CHECKING:
 _POLL_SECONDS = 0.1
 _OUTAGE_PAUSE_SECONDS = 1
 _CONCURRENT_CALLS_MAX = 32
+_OUTDATED = (
+    "The outbox is from before release 0.6. Its SQL function takes text in a job's input for a "
+    "reference to a secret, and shares unique keys between tasks. Upgrade the SDKs that write to "
+    "it, and then run as its owner: baton outbox install (with Django: manage.py migrate)"
+)
 
 _log = logging.getLogger("batonq.outbox")
 
@@ -61,6 +66,7 @@ class Relay:
         self._thread = Thread(target=self.run, name="baton-relay", daemon=True)
         self._unreleased: list[str] = []
         self._outage: str | None = None
+        self._is_checked = False
         RELAYS.add(self)
 
     def run(self) -> None:
@@ -99,6 +105,9 @@ class Relay:
         # Even an empty release shows that Baton is there: until then, no claim delays an entry.
         sender.release(self._unreleased)
         self._routes.keep(self._routes.current)
+        if not self._is_checked and self._store.is_outdated():
+            _log.warning(_OUTDATED)
+        self._is_checked = True
         line = Line(self._store, self._endpoint.namespace, sender.keys_of)
         while not self._stopping.is_set():
             self._unreleased = []
@@ -138,9 +147,11 @@ class Relay:
         if accepted := [entry for entry, refusal in outcomes if refusal is None]:
             self._store.delete([entry.id for entry in accepted])
             self._unreleased += [entry.request_id for entry in accepted]
-        for entry, refusal in outcomes:
-            if refusal is None:
+        for entry, given in outcomes:
+            if given is None:
                 continue
+            mark = REORDERED if entry.is_reordered else ""
+            refusal = given._replace(message=mark + given.message)
             if refusal.code in WAITS and refusal.retry_seconds is not None:
                 parked.setdefault((refusal.code, refusal.message), []).append(entry.id)
                 continue
@@ -166,10 +177,9 @@ def _in_order(
         ahead, now, later = HeldKeys(), list[tuple[Entry, Keys]](), list[tuple[Entry, Keys]]()
         for entry, keys in entries:
             if not entry.is_given_up and (blocker := held.blocker_of(entry, keys)):
-                code = ORDER_REQUIRED if entry.error_code == ORDER_REQUIRED else PARKED
                 message = f"It waits for the earlier entry {blocker}."
-                outcomes.append((entry, Refusal(code, message, 0, entry.request_id)))
-                held.add(entry, keys, code)
+                outcomes.append((entry, Refusal(PARKED, message, 0, entry.request_id)))
+                held.add(entry, keys, PARKED)
             else:
                 (later if ahead.blocker_of(entry, keys) else now).append((entry, keys))
                 ahead.add(entry, keys, None)

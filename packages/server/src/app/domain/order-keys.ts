@@ -8,7 +8,7 @@
  */
 import { hash } from "node:crypto";
 
-import { ACROSS_TASKS, START_OPTIONS, type OrderKeys } from "@baton/sdk/internal";
+import { ACROSS_TASKS, CHANGED_ORDER, START_OPTIONS, type OrderKeys } from "@baton/sdk/internal";
 
 import type { SubscriptionSpec } from "../../app-events/domain/app-event.ts";
 import { startTags, valuesOf } from "../../app-events/domain/delivery.ts";
@@ -84,7 +84,13 @@ export function orderKeysOf(intent: Intent, facts: OrderFacts): OrderKeys {
       break;
   }
   const { holds, awaits, isOrdered } = keys;
-  return { holds: [...holds].map(opaque), awaits: [...awaits].map(opaque), isOrdered };
+  // Relays give this key to its holders, so it must keep its name.
+  const changed = isOrdered && facts.hasMiddleware ? [CHANGED_ORDER] : [];
+  return {
+    holds: [...holds].map(opaque),
+    awaits: [...[...awaits].map(opaque), ...changed],
+    isOrdered,
+  };
 }
 
 function addJob(keys: Keys, job: IntentOf<"job">, facts: OrderFacts): void {
@@ -94,16 +100,15 @@ function addJob(keys: Keys, job: IntentOf<"job">, facts: OrderFacts): void {
   const permits = facts.permitsOf(job);
   for (const { key, whenFull } of permits?.caps ?? [])
     if (picksByArrival(whenFull)) keys.takeTurns(`~job limit ${key}`);
-  // An ordered job that lacks its key has a placeholder and a problem. A plugin can fill in any key, so the key counts as unknown.
-  const isUnknown =
-    permits === undefined ||
-    (facts.hasMiddleware && permits.orderedKeys !== undefined && permits.problem !== undefined);
-  for (const key of isUnknown ? [undefined] : (permits.orderedKeys ?? [])) {
-    // The job of an unknown or forbidden task gives up the first role.
-    const roles = [ACROSS_TASKS, `job ${job.task}`];
+  // The job of an unknown or forbidden task gives up the first role. A quarantined entry keeps only the keys that begin like these two.
+  const roles = [ACROSS_TASKS, `j ${job.task}`];
+  // Middleware can give the job of an entry any ordered key, so ordered jobs wait until it has been tried. The key is loose, because a
+  // refused entry has been tried, and holds `CHANGED_ORDER` if need be. The job of an event passes no middleware.
+  if (facts.hasMiddleware && job.entryId !== undefined) keys.holds.add("~job untried");
+  for (const key of permits === undefined ? [undefined] : (permits.orderedKeys ?? [])) {
     keys.at(["order", key], roles, roles);
+    if (facts.hasMiddleware) keys.awaits.add("~job untried");
     keys.isOrdered = true;
-    if (facts.hasMiddleware) keys.takeTurns("~job ordered");
   }
 }
 

@@ -1,8 +1,9 @@
 /** The calls that must not overtake the entries which were committed before them. */
-import { mayBeOrdered } from "../../app/dispatch/read-order.ts";
+import { mayBeOrdered, permitsOf } from "../../app/dispatch/read-order.ts";
 import { debounceIdOf, messageTo, type Intent } from "../../app/domain/order-intent.ts";
 import { picksByArrival, type OrderFacts } from "../../app/domain/order-keys.ts";
 import type { OperationName, Operations } from "../../app/operations.ts";
+import { AppError } from "../../base/errors.ts";
 import type { RequestId } from "../../base/job-id.ts";
 import type { Scope } from "../../base/scope.ts";
 import type { Lanes } from "../../engine/queues/dispatch/lanes.ts";
@@ -10,6 +11,7 @@ import type { JobSpec } from "../../engine/jobs/domain/job-spec.ts";
 import { queueOf } from "../../engine/jobs/domain/new-job.ts";
 import type { Call, Wrapped } from "../../engine/server-module.ts";
 import { isDeferred } from "../../engine/jobs/store/receipt.ts";
+import type { OutboxHooks } from "../../engine/submit/domain/outbox-hooks.ts";
 import type { Barrier } from "./barrier.ts";
 import { holdCall } from "./hold-call.ts";
 
@@ -27,8 +29,11 @@ type Reader<Given extends readonly unknown[]> = (given: Given, place: Place) => 
 type First<Name extends OperationName> = Parameters<Operations[Name]>[0];
 
 const INTENTS: { readonly [Name in OperationName]?: Reader<Parameters<Operations[Name]>> } = {
-  submit: ([specs, , requestId], place) => (isRelayed(requestId) ? [] : orderedJobs(specs, place)),
-  submitGroup: ([specs], place) => orderedJobs(specs, place),
+  submitGroup: ([specs], place) =>
+    orderedJobs(
+      specs.filter(({ task }) => place.scope.caller.tasks?.has(task) !== false),
+      place,
+    ),
   cancelMany: ([{ task }], { scope }) =>
     [...(scope.caller.tasks ?? [task])]
       .filter((name) => name === (task ?? name))
@@ -76,14 +81,57 @@ export function behindEntries(
   };
 }
 
+/** A submit waits inside its operation, because only there are its jobs known as the plugins' middleware has left them. */
+export function submitHolder(
+  barrier: Barrier,
+  lanes: Lanes,
+): NonNullable<OutboxHooks["holdSubmit"]> {
+  return (scope, specs, written, requestId) => {
+    if (isRelayed(requestId)) {
+      const [job, entry] = [specs[0], written[0]];
+      if (!job || !entry || job === entry || entry.followsAllJobs) return undefined;
+      return requireWrittenOrder(lanes, scope, job, entry);
+    }
+    if (!barrier.isNeeded) return undefined;
+    const intents = orderedJobs(specs, { lanes, scope });
+    return intents.length === 0 ? undefined : holdCall(barrier, scope, intents, [specs]);
+  };
+}
+
+/**
+ * An entry has waited for the keys that it was written with. If middleware has given its job others, the relay must learn that before any
+ * other refusal, or it would quarantine the entry under the wrong keys.
+ *
+ * @throws AppError order_required
+ */
+async function requireWrittenOrder(
+  lanes: Lanes,
+  { namespaceId }: Scope,
+  job: JobSpec,
+  entry: JobSpec,
+): Promise<void> {
+  if (!lanes.limits.has(namespaceId)) return;
+  await lanes.requireTasks(namespaceId, new Set([job.task, entry.task]));
+  const keysOf = (spec: JobSpec): readonly string[] =>
+    permitsOf(lanes, namespaceId, { ...spec, kind: "job" })?.orderedKeys ?? [];
+  const awaited = keysOf(entry);
+  if (keysOf(job).every((key) => awaited.includes(key))) return;
+  const message =
+    "A plugin changes the order of the job, so it waits for all earlier jobs. If there are none, upgrade the relay.";
+  throw new AppError("order_required", message);
+}
+
 /** An entry would wait for itself. */
 function isRelayed(requestId: RequestId | undefined): boolean {
   return typeof requestId === "string" && isDeferred(requestId);
 }
 
 /** Also those that an older entry would replace if it came after them. */
-function orderedJobs(specs: readonly JobSpec[], { lanes, scope }: Place): readonly Intent[] {
-  const { namespaceId, caller } = scope;
+function orderedJobs(
+  specs: readonly JobSpec[],
+  { lanes, scope }: Pick<Place, "lanes" | "scope">,
+): readonly Intent[] {
+  const { namespaceId } = scope;
   // A batch that its stream sends ahead is refused if it has ordered jobs, and comes again.
   if (specs[0]?.isInOrder === false) return [];
   const hasLimits = lanes.limits.has(namespaceId);
@@ -96,13 +144,11 @@ function orderedJobs(specs: readonly JobSpec[], { lanes, scope }: Place): readon
         (queue === undefined || queue === queueOf(spec, lanes.task(namespaceId, task))),
     ) ||
     (hasLimits && mayBeOrdered(lanes, namespaceId, spec));
-  return specs
-    .filter((spec) => caller.tasks?.has(spec.task) !== false && dependsOnOrder(spec))
-    .map((spec) => ({
-      ...spec,
-      kind: "job",
-      debounceId: spec.debounce && debounceIdOf("job", spec.task, spec.debounce.key),
-    }));
+  return specs.filter(dependsOnOrder).map((spec) => ({
+    ...spec,
+    kind: "job",
+    debounceId: spec.debounce && debounceIdOf("job", spec.task, spec.debounce.key),
+  }));
 }
 
 /** Those that an older entry would replace, or be dropped for, if it came after them. */

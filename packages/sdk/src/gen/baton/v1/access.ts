@@ -27,14 +27,14 @@ export interface Identity {
   name: string;
   roles: string[];
   permissions: string[];
-  /** Empty: all. */
+  /** Empty means all namespaces. */
   namespaces: string[];
-  /** Empty: all. */
+  /** Empty means all tasks. */
   tasks: string[];
 }
 
 export interface ListKeysRequest {
-  /** Id of a key: only the valid keys that its revocation would end too. */
+  /** The id of a key. The list then has only the valid keys that its revocation would end too. */
   createdWith?: string | undefined;
 }
 
@@ -46,9 +46,9 @@ export interface Key {
   id: string;
   name: string;
   roles: string[];
-  /** Empty: all. */
+  /** Empty means all namespaces. */
   namespaces: string[];
-  /** Empty: all. */
+  /** Empty means all tasks. */
   tasks: string[];
   createdBy: string;
   createdAt: Date | undefined;
@@ -63,11 +63,11 @@ export interface Key {
 export interface CreateKeyRequest {
   name: string;
   roles: string[];
-  /** Empty: all. */
+  /** Empty means all namespaces. */
   namespaces: string[];
-  /** Empty: all. */
+  /** Empty means all tasks. */
   tasks: string[];
-  /** Absent: it does not expire. */
+  /** If absent, the key does not expire. */
   expiresInMs?: number | undefined;
 }
 
@@ -102,21 +102,21 @@ export interface Session {
   id: string;
   name: string;
   roles: string[];
-  /** Empty: all. */
+  /** Empty means all namespaces. */
   namespaces: string[];
-  /** Empty: all. */
+  /** Empty means all tasks. */
   tasks: string[];
   /** The claims iss and sub of a token or single sign-on. */
   issuer?: string | undefined;
   subject?:
     | string
     | undefined;
-  /** Id of the key or session that opened it. */
+  /** The id of the key or session that has opened this session. */
   openedBy?: string | undefined;
   createdAt:
     | Date
     | undefined;
-  /** It ends earlier if its identity provider does not renew it. */
+  /** The session ends before this time if its identity provider does not renew it. */
   expiresAt:
     | Date
     | undefined;
@@ -2371,7 +2371,7 @@ export const AccessServiceDefinition = {
   name: "AccessService",
   fullName: "baton.v1.AccessService",
   methods: {
-    /** The caller itself. */
+    /** Returns the identity of the caller. */
     whoAmI: {
       name: "WhoAmI",
       requestType: WhoAmIRequest as typeof WhoAmIRequest,
@@ -2380,7 +2380,7 @@ export const AccessServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Without their secret parts, newest first. */
+    /** Lists API keys without their secret parts, newest first. */
     listKeys: {
       name: "ListKeys",
       requestType: ListKeysRequest as typeof ListKeysRequest,
@@ -2389,7 +2389,7 @@ export const AccessServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** The only answer that shows the key. */
+    /** Creates an API key. No other response shows its secret part. */
     createKey: {
       name: "CreateKey",
       requestType: CreateKeyRequest as typeof CreateKeyRequest,
@@ -2398,7 +2398,7 @@ export const AccessServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Also revokes the keys that were created with it. Ends what is open with them within seconds. */
+    /** Revokes a key, and the keys that were created with it. Their open sessions and streams end within seconds. */
     revokeKey: {
       name: "RevokeKey",
       requestType: RevokeKeyRequest as typeof RevokeKeyRequest,
@@ -2450,7 +2450,7 @@ export const AccessServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Who did what, newest first. */
+    /** Lists the records of the audit log, newest first. */
     listAudit: {
       name: "ListAudit",
       requestType: ListAuditRequest as typeof ListAuditRequest,
@@ -2473,7 +2473,7 @@ export const AccessServiceDefinition = {
 
 export type AccessServiceService = typeof AccessServiceService;
 export const AccessServiceService = {
-  /** The caller itself. */
+  /** Returns the identity of the caller. */
   whoAmI: {
     path: "/baton.v1.AccessService/WhoAmI" as const,
     requestStream: false as const,
@@ -2483,7 +2483,7 @@ export const AccessServiceService = {
     responseSerialize: (value: Identity): Buffer => Buffer.from(Identity.encode(value).finish()),
     responseDeserialize: (value: Buffer): Identity => Identity.decode(value),
   },
-  /** Without their secret parts, newest first. */
+  /** Lists API keys without their secret parts, newest first. */
   listKeys: {
     path: "/baton.v1.AccessService/ListKeys" as const,
     requestStream: false as const,
@@ -2493,7 +2493,7 @@ export const AccessServiceService = {
     responseSerialize: (value: ListKeysResponse): Buffer => Buffer.from(ListKeysResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListKeysResponse => ListKeysResponse.decode(value),
   },
-  /** The only answer that shows the key. */
+  /** Creates an API key. No other response shows its secret part. */
   createKey: {
     path: "/baton.v1.AccessService/CreateKey" as const,
     requestStream: false as const,
@@ -2503,7 +2503,7 @@ export const AccessServiceService = {
     responseSerialize: (value: CreateKeyResponse): Buffer => Buffer.from(CreateKeyResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CreateKeyResponse => CreateKeyResponse.decode(value),
   },
-  /** Also revokes the keys that were created with it. Ends what is open with them within seconds. */
+  /** Revokes a key, and the keys that were created with it. Their open sessions and streams end within seconds. */
   revokeKey: {
     path: "/baton.v1.AccessService/RevokeKey" as const,
     requestStream: false as const,
@@ -2563,7 +2563,7 @@ export const AccessServiceService = {
     responseSerialize: (value: DeleteRoleResponse): Buffer => Buffer.from(DeleteRoleResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): DeleteRoleResponse => DeleteRoleResponse.decode(value),
   },
-  /** Who did what, newest first. */
+  /** Lists the records of the audit log, newest first. */
   listAudit: {
     path: "/baton.v1.AccessService/ListAudit" as const,
     requestStream: false as const,
@@ -2586,13 +2586,13 @@ export const AccessServiceService = {
 } as const;
 
 export interface AccessServiceServer extends UntypedServiceImplementation {
-  /** The caller itself. */
+  /** Returns the identity of the caller. */
   whoAmI: handleUnaryCall<WhoAmIRequest, Identity>;
-  /** Without their secret parts, newest first. */
+  /** Lists API keys without their secret parts, newest first. */
   listKeys: handleUnaryCall<ListKeysRequest, ListKeysResponse>;
-  /** The only answer that shows the key. */
+  /** Creates an API key. No other response shows its secret part. */
   createKey: handleUnaryCall<CreateKeyRequest, CreateKeyResponse>;
-  /** Also revokes the keys that were created with it. Ends what is open with them within seconds. */
+  /** Revokes a key, and the keys that were created with it. Their open sessions and streams end within seconds. */
   revokeKey: handleUnaryCall<RevokeKeyRequest, RevokeKeyResponse>;
   /** Open sign-ins and short-lived tokens, newest first, at most 1,000. */
   listSessions: handleUnaryCall<ListSessionsRequest, ListSessionsResponse>;
@@ -2602,14 +2602,14 @@ export interface AccessServiceServer extends UntypedServiceImplementation {
   /** Creates or replaces a role. */
   putRole: handleUnaryCall<PutRoleRequest, Role>;
   deleteRole: handleUnaryCall<DeleteRoleRequest, DeleteRoleResponse>;
-  /** Who did what, newest first. */
+  /** Lists the records of the audit log, newest first. */
   listAudit: handleUnaryCall<ListAuditRequest, ListAuditResponse>;
   /** Checks one part of the audit log. */
   verifyAudit: handleUnaryCall<VerifyAuditRequest, VerifyAuditResponse>;
 }
 
 export interface AccessServiceClient extends Client {
-  /** The caller itself. */
+  /** Returns the identity of the caller. */
   whoAmI(request: WhoAmIRequest, callback: (error: ServiceError | null, response: Identity) => void): ClientUnaryCall;
   whoAmI(
     request: WhoAmIRequest,
@@ -2622,7 +2622,7 @@ export interface AccessServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: Identity) => void,
   ): ClientUnaryCall;
-  /** Without their secret parts, newest first. */
+  /** Lists API keys without their secret parts, newest first. */
   listKeys(
     request: ListKeysRequest,
     callback: (error: ServiceError | null, response: ListKeysResponse) => void,
@@ -2638,7 +2638,7 @@ export interface AccessServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListKeysResponse) => void,
   ): ClientUnaryCall;
-  /** The only answer that shows the key. */
+  /** Creates an API key. No other response shows its secret part. */
   createKey(
     request: CreateKeyRequest,
     callback: (error: ServiceError | null, response: CreateKeyResponse) => void,
@@ -2654,7 +2654,7 @@ export interface AccessServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CreateKeyResponse) => void,
   ): ClientUnaryCall;
-  /** Also revokes the keys that were created with it. Ends what is open with them within seconds. */
+  /** Revokes a key, and the keys that were created with it. Their open sessions and streams end within seconds. */
   revokeKey(
     request: RevokeKeyRequest,
     callback: (error: ServiceError | null, response: RevokeKeyResponse) => void,
@@ -2745,7 +2745,7 @@ export interface AccessServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: DeleteRoleResponse) => void,
   ): ClientUnaryCall;
-  /** Who did what, newest first. */
+  /** Lists the records of the audit log, newest first. */
   listAudit(
     request: ListAuditRequest,
     callback: (error: ServiceError | null, response: ListAuditResponse) => void,

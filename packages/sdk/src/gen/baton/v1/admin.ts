@@ -103,15 +103,15 @@ export interface Server {
   renewedAt: Date | undefined;
   workerCount: number;
   isAlive: boolean;
-  /** Of its leadership: grows whenever another server leads. Only the leader has one. */
+  /** The election term, which grows whenever another server leads. Only the leader has one. */
   term: number;
-  /** It takes no workers, and does not lead. */
+  /** A draining server takes no workers, and does not lead. */
   isDraining: boolean;
   /** host:port */
   grpcAddress: string;
-  /** With the scheme. */
+  /** A URL with its scheme. */
   httpAddress: string;
-  /** By how much its clock is ahead of the database's; negative when it is behind. */
+  /** By how much the server's clock is ahead of the database's; negative when it is behind. */
   clockAheadMs: number;
 }
 
@@ -129,7 +129,7 @@ export interface Refusal {
   /** A code of docs/errors.md. */
   code: string;
   message: string;
-  /** How often it has tried. */
+  /** How often the server or worker has tried to connect. */
   count: number;
   lastAt: Date | undefined;
 }
@@ -145,7 +145,7 @@ export interface ListLoopsResponse {
 export interface Loop {
   server: string;
   name: string;
-  /** Since the start of the server. */
+  /** The number of passes since the start of the server. */
   passCount: number;
   failedCount: number;
   /** Mean duration of a pass. */
@@ -175,7 +175,7 @@ export interface Finding {
   message: string;
   /** What to do. */
   remedy: string;
-  /** Of the risks that it reports. */
+  /** The kind of the risks that this finding reports. */
   kind?:
     | string
     | undefined;
@@ -186,7 +186,7 @@ export interface Finding {
 /** An item that a background loop could not process. */
 export interface SetAsideItem {
   loop: string;
-  /** Its kind and id. */
+  /** The item's kind and id. */
   item: string;
   namespace?: string | undefined;
   reason: string;
@@ -200,7 +200,7 @@ export interface SetAsideItem {
   lastAt:
     | Date
     | undefined;
-  /** Whether the loop tries it again. */
+  /** Whether the loop tries the item again. */
   isRetried: boolean;
 }
 
@@ -210,18 +210,18 @@ export interface UndeliveredItem {
   id: string;
   /** The loop that gave it up. */
   loop: string;
-  /** Its kind and name. */
+  /** The item's kind and name. */
   item: string;
   /** Needs payloads:read. */
   reason?:
     | string
     | undefined;
-  /** The start of its content. Needs payloads:read. */
+  /** The start of the item's content. Needs payloads:read. */
   preview?: string | undefined;
   at:
     | Date
     | undefined;
-  /** Whether it waits for its loop to send it again. */
+  /** Whether the item waits for its loop to send it again. */
   isResending: boolean;
 }
 
@@ -242,7 +242,7 @@ export interface ResendUndeliveredRequest {
 }
 
 export interface ResendUndeliveredResponse {
-  /** Without those that are unknown or were resent before. */
+  /** The items that will be resent. Unknown items, and those that were resent before, are left out. */
   ids: string[];
 }
 
@@ -3176,7 +3176,7 @@ export const TaskServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** With its limits. Refused while it has a worker, unfinished jobs, a subscription, a schedule or a webhook. Safe to repeat. */
+    /** Deletes a task with its limits. Refused while the task has a worker, unfinished jobs, a subscription, a schedule or a webhook. Safe to repeat. */
     delete: {
       name: "Delete",
       requestType: DeleteTaskRequest as typeof DeleteTaskRequest,
@@ -3218,7 +3218,7 @@ export const TaskServiceService = {
     responseSerialize: (value: ListTasksResponse): Buffer => Buffer.from(ListTasksResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListTasksResponse => ListTasksResponse.decode(value),
   },
-  /** With its limits. Refused while it has a worker, unfinished jobs, a subscription, a schedule or a webhook. Safe to repeat. */
+  /** Deletes a task with its limits. Refused while the task has a worker, unfinished jobs, a subscription, a schedule or a webhook. Safe to repeat. */
   delete: {
     path: "/baton.v1.TaskService/Delete" as const,
     requestStream: false as const,
@@ -3235,7 +3235,7 @@ export interface TaskServiceServer extends UntypedServiceImplementation {
   put: handleUnaryCall<TaskDefinition, TaskDefinition>;
   get: handleUnaryCall<GetTaskRequest, TaskDefinition>;
   list: handleUnaryCall<ListTasksRequest, ListTasksResponse>;
-  /** With its limits. Refused while it has a worker, unfinished jobs, a subscription, a schedule or a webhook. Safe to repeat. */
+  /** Deletes a task with its limits. Refused while the task has a worker, unfinished jobs, a subscription, a schedule or a webhook. Safe to repeat. */
   delete: handleUnaryCall<DeleteTaskRequest, DeleteTaskResponse>;
 }
 
@@ -3286,7 +3286,7 @@ export interface TaskServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListTasksResponse) => void,
   ): ClientUnaryCall;
-  /** With its limits. Refused while it has a worker, unfinished jobs, a subscription, a schedule or a webhook. Safe to repeat. */
+  /** Deletes a task with its limits. Refused while the task has a worker, unfinished jobs, a subscription, a schedule or a webhook. Safe to repeat. */
   delete(
     request: DeleteTaskRequest,
     callback: (error: ServiceError | null, response: DeleteTaskResponse) => void,
@@ -3371,7 +3371,7 @@ export const ServerServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Lets it in again. */
+    /** Ends the drain of a server. */
     undrain: {
       name: "Undrain",
       requestType: UndrainServerRequest as typeof UndrainServerRequest,
@@ -3445,7 +3445,7 @@ export const ServerServiceService = {
     responseSerialize: (value: Server): Buffer => Buffer.from(Server.encode(value).finish()),
     responseDeserialize: (value: Buffer): Server => Server.decode(value),
   },
-  /** Lets it in again. */
+  /** Ends the drain of a server. */
   undrain: {
     path: "/baton.v1.ServerService/Undrain" as const,
     requestStream: false as const,
@@ -3469,7 +3469,7 @@ export interface ServerServiceServer extends UntypedServiceImplementation {
   stepDown: handleUnaryCall<StepDownRequest, Server>;
   /** Takes a server out: its workers connect to others, it does not lead, and it is not ready. */
   drain: handleUnaryCall<DrainServerRequest, Server>;
-  /** Lets it in again. */
+  /** Ends the drain of a server. */
   undrain: handleUnaryCall<UndrainServerRequest, Server>;
 }
 
@@ -3563,7 +3563,7 @@ export interface ServerServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: Server) => void,
   ): ClientUnaryCall;
-  /** Lets it in again. */
+  /** Ends the drain of a server. */
   undrain(
     request: UndrainServerRequest,
     callback: (error: ServiceError | null, response: Server) => void,
@@ -3622,7 +3622,7 @@ export const NamespaceServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Sends them again, in the background. Safe to repeat. */
+    /** Sends undelivered items again, in the background. Safe to repeat. */
     resendUndelivered: {
       name: "ResendUndelivered",
       requestType: ResendUndeliveredRequest as typeof ResendUndeliveredRequest,
@@ -3688,7 +3688,7 @@ export const NamespaceServiceService = {
       Buffer.from(ListUndeliveredResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListUndeliveredResponse => ListUndeliveredResponse.decode(value),
   },
-  /** Sends them again, in the background. Safe to repeat. */
+  /** Sends undelivered items again, in the background. Safe to repeat. */
   resendUndelivered: {
     path: "/baton.v1.NamespaceService/ResendUndelivered" as const,
     requestStream: false as const,
@@ -3729,7 +3729,7 @@ export interface NamespaceServiceServer extends UntypedServiceImplementation {
   putQuota: handleUnaryCall<Quota, Quota>;
   /** The notifications, events and broker messages that were given up, newest first. */
   listUndelivered: handleUnaryCall<ListUndeliveredRequest, ListUndeliveredResponse>;
-  /** Sends them again, in the background. Safe to repeat. */
+  /** Sends undelivered items again, in the background. Safe to repeat. */
   resendUndelivered: handleUnaryCall<ResendUndeliveredRequest, ResendUndeliveredResponse>;
   /** The home of each namespace among several installations. A single installation has none. */
   listHomes: handleUnaryCall<ListHomesRequest, ListHomesResponse>;
@@ -3783,7 +3783,7 @@ export interface NamespaceServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListUndeliveredResponse) => void,
   ): ClientUnaryCall;
-  /** Sends them again, in the background. Safe to repeat. */
+  /** Sends undelivered items again, in the background. Safe to repeat. */
   resendUndelivered(
     request: ResendUndeliveredRequest,
     callback: (error: ServiceError | null, response: ResendUndeliveredResponse) => void,

@@ -25,13 +25,13 @@ export interface ListDeploymentsRequest {
 }
 
 export interface DeploymentList {
-  /** Those that have workers, then those that are only in force: by application, the newest first. At most 100. */
+  /** The manifests that have workers, then those that are only in force: by application, the newest first. At most 100. */
   manifests: DeployedManifest[];
-  /** Those that have workers or pinned runs. At most 1,000. */
+  /** The function versions that have workers or pinned runs. At most 1,000. */
   functions: FunctionVersion[];
   notes: DeploymentNote[];
   overrides: DeclarationOverride[];
-  /** Those that operators have stated. */
+  /** The versions that operators have made current. */
   currentVersions: CurrentVersion[];
   /** Declarations that have left the code, and continue if they return. At most 1,000 of each kind. */
   inactive: InactiveDeclaration[];
@@ -41,7 +41,7 @@ export interface CurrentVersion {
   source: string;
   /** A version or a code version. */
   version: string;
-  /** Removes this choice. */
+  /** The command that removes this choice. */
   command: string;
   by: string;
   at: Date | undefined;
@@ -50,7 +50,7 @@ export interface CurrentVersion {
 export interface InactiveDeclaration {
   /** task, limit, subscription or schedule. */
   kind: string;
-  /** Of a subscription: its id. */
+  /** For a subscription, this is its id. */
   name: string;
   /** Display name. */
   title: string;
@@ -59,10 +59,10 @@ export interface InactiveDeclaration {
 
 export interface DeployedManifest {
   id: string;
-  /** The application. "worker" means unnamed, and "" that an earlier SDK does not say it. */
+  /** The application. "worker" means unnamed, and "" means that the workers did not send a name. */
   source: string;
   version: string;
-  /** Of the whole project. */
+  /** The code version of the whole project. */
   codeVersion: string;
   createdAt: Date | undefined;
   workerCount: number;
@@ -84,7 +84,7 @@ export interface DeployedWorker {
 export interface FunctionVersion {
   workflow: string;
   codeVersion: string;
-  /** Those that are connected and do not drain. */
+  /** The workers that are connected and do not drain. */
   workerCount: number;
   /** The manifests of those workers. */
   manifestIds: string[];
@@ -100,19 +100,19 @@ export interface DeploymentNote {
   /** As in `baton doctor`. */
   risk: string;
   message: string;
-  /** Ends it. */
+  /** The command that ends the problem. */
   command?: string | undefined;
 }
 
 export interface DeclarationOverride {
   /** task, limit, workflow, subscription or schedule. */
   kind: string;
-  /** Of a subscription: its id. */
+  /** For a subscription, this is its id. */
   name: string;
   message: string;
-  /** Ends it. */
+  /** The command that ends the override. */
   command: string;
-  /** It ends when a worker that declares it connects. */
+  /** The override ends when a worker that declares this object connects. */
   isReset: boolean;
   by?: string | undefined;
   at: Date | undefined;
@@ -144,7 +144,7 @@ export interface CheckDeploymentRequest {
   manifest?:
     | Manifest
     | undefined;
-  /** Those that the workers are told to take jobs from. Empty: "default" and the queues of the tasks. */
+  /** The queues that the workers are told to take jobs from. Empty: "default" and the queues of the tasks. */
   queues: string[];
 }
 
@@ -168,12 +168,12 @@ export interface ResetOverrideRequest {
   kind?:
     | string
     | undefined;
-  /** Of a subscription: its id. */
+  /** For a subscription, this is its id. */
   name?: string | undefined;
 }
 
 export interface ResetOverrideResponse {
-  /** No connected worker declares it, so it stays until one connects. */
+  /** No connected worker declares the object, so the override stays until one connects. */
   isPending: boolean;
 }
 

@@ -121,7 +121,11 @@ export interface JobSpec {
     | boolean
     | undefined;
   /** The id of the job whose handler makes this call, or "batch:" and the id of a job of its batch. An erasure follows this link. */
-  startedBy?: string | undefined;
+  startedBy?:
+    | string
+    | undefined;
+  /** With is_in_order: the outbox has no earlier job left at all. Without it, a job whose ordered keys a plugin changes gets order_required. */
+  followsAllJobs?: boolean | undefined;
 }
 
 /** Replaces the input and options of the job that still waits with this key, and postpones it. Without one, creates a job. */
@@ -779,6 +783,7 @@ function createBaseJobSpec(): JobSpec {
     deadRetentionMs: undefined,
     fillSecrets: undefined,
     startedBy: undefined,
+    followsAllJobs: undefined,
   };
 }
 
@@ -870,6 +875,9 @@ export const JobSpec: MessageFns<JobSpec> = {
     }
     if (message.startedBy !== undefined) {
       writer.uint32(234).string(message.startedBy);
+    }
+    if (message.followsAllJobs !== undefined) {
+      writer.uint32(240).bool(message.followsAllJobs);
     }
     return writer;
   },
@@ -1119,6 +1127,14 @@ export const JobSpec: MessageFns<JobSpec> = {
             message.startedBy = reader.string();
             continue;
           }
+          case 30: {
+            if (tag !== 240) {
+              break;
+            }
+
+            message.followsAllJobs = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1169,6 +1185,7 @@ export const JobSpec: MessageFns<JobSpec> = {
     message.deadRetentionMs = object.deadRetentionMs ?? undefined;
     message.fillSecrets = object.fillSecrets ?? undefined;
     message.startedBy = object.startedBy ?? undefined;
+    message.followsAllJobs = object.followsAllJobs ?? undefined;
     return message;
   },
 };

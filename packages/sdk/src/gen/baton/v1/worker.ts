@@ -101,7 +101,7 @@ export interface Hello {
   held: HeldAttempt[];
   /**
    * 1 in the first Hello of this process, then one more in each. Of two connections, the higher number is newer.
-   * 0 means an older worker, whose connections the server numbers as they arrive.
+   * With 0, the server numbers the connections in the order of their arrival.
    */
   connection: number;
   /** The server may lease jobs in advance. It keeps them, and sends each when a slot is free. */

@@ -120,7 +120,11 @@ export interface StartRunRequest {
     | string
     | undefined;
   /** The id of the job whose handler makes this call, or "batch:" and the id of a job of its batch. An erasure follows this link. */
-  startedBy?: string | undefined;
+  startedBy?:
+    | string
+    | undefined;
+  /** The caller has run the validator of the workflow's input. A definition with needsValidator refuses every other start. */
+  isValidated?: boolean | undefined;
 }
 
 /** At most this number of runs with the key run at the same time. */
@@ -1672,6 +1676,7 @@ function createBaseStartRunRequest(): StartRunRequest {
     eventsAfterMs: undefined,
     onConflict: undefined,
     startedBy: undefined,
+    isValidated: undefined,
   };
 }
 
@@ -1730,6 +1735,9 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
     }
     if (message.startedBy !== undefined) {
       writer.uint32(146).string(message.startedBy);
+    }
+    if (message.isValidated !== undefined) {
+      writer.uint32(152).bool(message.isValidated);
     }
     return writer;
   },
@@ -1891,6 +1899,14 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
             message.startedBy = reader.string();
             continue;
           }
+          case 19: {
+            if (tag !== 152) {
+              break;
+            }
+
+            message.isValidated = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1930,6 +1946,7 @@ export const StartRunRequest: MessageFns<StartRunRequest> = {
     message.eventsAfterMs = object.eventsAfterMs ?? undefined;
     message.onConflict = object.onConflict ?? undefined;
     message.startedBy = object.startedBy ?? undefined;
+    message.isValidated = object.isValidated ?? undefined;
     return message;
   },
 };
