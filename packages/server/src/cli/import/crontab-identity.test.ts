@@ -11,12 +11,13 @@ function imported(
   before: readonly Present[],
   file: string,
   lines: readonly string[],
+  prefix = "",
 ): readonly Present[] {
-  const read = readCrontab(lines.join("\n"), { isSystem: false, prefix: "" }).lines;
+  const read = readCrontab(lines.join("\n"), { isSystem: false, prefix }).lines;
   const { entries, left } = identify(
     read.map(({ entry }) => entry),
     before,
-    { source: "crontab", fileTag: `crontab:${file}`, timeZone: "UTC" },
+    { source: "crontab", fileTag: `crontab:${file}`, prefix, timeZone: "UTC" },
   );
   const made = entries.map(({ entry: { name, description, rule, job } }) => ({
     name,
@@ -34,6 +35,18 @@ function imported(
 const lineOf = ({ rule, description }: Present) => `${String(rule.cron)} ${description}`;
 
 describe("crontabs that are imported", () => {
+  it("from standard input leave the schedules of another prefix alone", () => {
+    const ofOther = imported([], "stdin", ["0 3 * * * backup"], "web2-");
+    const ofBoth = imported(ofOther, "stdin", ["0 4 * * * clean"], "web");
+
+    const pruned = imported(ofBoth, "stdin", ["0 5 * * * report"], "web");
+
+    assert.deepEqual(
+      pruned.map(({ name }) => name),
+      ["web2-backup", "webreport"],
+    );
+  });
+
   it("have one schedule for each line, which keeps its name while the line is there", () => {
     // All commands want the same name, and both files have the same commands.
     const someLines = (minute: number) =>

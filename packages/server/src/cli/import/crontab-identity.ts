@@ -12,8 +12,10 @@ import type { Schedule } from "@baton/sdk";
 import { hashText } from "../../base/hash-text.ts";
 import { TAGS_MAX } from "../../base/limits.ts";
 import type { ScheduleEntry } from "../../schedules/domain/schedules-file.ts";
+import { nameOf } from "./crontab.ts";
 
 const FILE_TAG = "crontab:";
+const STDIN_TAG = `${FILE_TAG}stdin`;
 
 /** @param path absolute, with its host; `-` for standard input */
 export function fileTagOf(path: string): string {
@@ -22,7 +24,7 @@ export function fileTagOf(path: string): string {
     .at(-1)
     ?.replaceAll(/[^\w.-]/g, "")
     .slice(0, 60);
-  return path === "-" ? `${FILE_TAG}stdin` : `${FILE_TAG}${name}:${hashText(path).slice(0, 8)}`;
+  return path === "-" ? STDIN_TAG : `${FILE_TAG}${name}:${hashText(path).slice(0, 8)}`;
 }
 
 /** What matters of a schedule that exists. */
@@ -41,6 +43,7 @@ export interface Identified {
 export interface Origin {
   readonly source: string;
   readonly fileTag: string;
+  readonly prefix: string;
   /** Of lines without their own. */
   readonly timeZone: string;
 }
@@ -49,7 +52,7 @@ export interface Origin {
 export function identify(
   lines: readonly ScheduleEntry[],
   present: readonly Present[],
-  { source, fileTag, timeZone }: Origin,
+  { source, fileTag, prefix, timeZone }: Origin,
 ): Identified {
   const own = present.filter((one) => one.source?.name === source && one.job.task === "shell");
   const free = Map.groupBy(own, ({ description }) => description);
@@ -84,10 +87,11 @@ export function identify(
     const name = stored?.name ?? freeName(line.name, taken);
     return { entry: { ...line, name, job: { ...line.job, tags } }, stored };
   });
-  return {
-    entries,
-    left: [...free.values()].flat().filter((one) => filesOf(one).includes(fileTag)),
-  };
+  // Standard input is one file for each prefix. Otherwise an import with the prefix `web` would prune the schedules of `web2`.
+  const isOfPrefix = ({ name, description = "" }: Present): boolean =>
+    fileTag !== STDIN_TAG || isNamed(name, `${prefix}${nameOf(description)}`);
+  const left = [...free.values()].flat().filter((one) => filesOf(one).includes(fileTag));
+  return { entries, left: left.filter(isOfPrefix) };
 }
 
 export function filesOf({ job }: Present): readonly string[] {

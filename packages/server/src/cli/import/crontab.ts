@@ -173,7 +173,7 @@ function partsOf(command: string): readonly string[] {
 }
 
 /** The program that a command runs, and what tells it from others: `backup.sh`, `php-artisan-schedule-run`. */
-function nameOf(command: string): string {
+export function nameOf(command: string): string {
   const steps = command.split(/[;|&<>%]+/).map((step) => step.trim());
   const step = steps.find((text) => text !== "" && !/^(cd|test|\[|sleep)\s/.test(text)) ?? command;
   const words = step

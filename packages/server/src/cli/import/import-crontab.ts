@@ -50,7 +50,7 @@ export async function importCrontab(file: string, flags: CrontabFlags): Promise<
     const { entries, left } = identify(
       lines.map(({ entry }) => entry),
       present,
-      { source, fileTag, timeZone: flags.timeZone ?? localZone() },
+      { source, fileTag, prefix, timeZone: flags.timeZone ?? localZone() },
     );
     return {
       entries: entries.map(({ entry, stored }) => withZone(entry, stored, flags)),
