@@ -208,7 +208,10 @@ describe("a client", () => {
       client.runs.send({ workflow: "refined", key: "k", start: { input: "A1" } }, { name: "m" }),
       refusal,
     );
-    await client.runs.send({ workflow: refined, key: "k", start: { input: "A2" } }, { name: "m" });
+    await assert.rejects(
+      client.runs.send({ workflow: refined, key: "k", start: { input: "A2" } }, { name: "m" }),
+      /would end before it reads a message/,
+    );
     assert.equal((await client.runs.wait(byParent.id)).state, "failed");
   });
 
