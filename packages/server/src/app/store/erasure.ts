@@ -3,10 +3,16 @@ import { uuidArray } from "../../db/array-parameter.ts";
 import { readableJson, sql, type Db, type Statement } from "../../db/sql.ts";
 import type { WorkKind } from "../../engine/changes/domain/bulk-change.ts";
 import { isOfNamespace } from "../../engine/jobs/store/namespace.ts";
+import { isUndismissed } from "../../engine/risks/store/dismissal.ts";
 
 export interface Tagged {
   readonly namespaceId: number;
   readonly tag: string;
+}
+
+/** The name of a tag with its colon, such as `customer:` of `customer:42`. */
+export function nameOfTag(tag: string): string | undefined {
+  return /^[^:]*:/.exec(tag)?.[0];
 }
 
 /** A job, run or app event that has a tag, or is linked to it. */
@@ -38,7 +44,7 @@ export function taggedWorkFind(
   { namespaceId, tag }: Tagged,
   { after, limit }: { readonly after: string; readonly limit: number },
 ): Promise<readonly TaggedWork[]> {
-  const prefix = /^[^:]*:/.exec(tag)?.[0] ?? tag;
+  const prefix = nameOfTag(tag) ?? tag;
   const hasName = sql`(one = ${tag} or (${prefix !== tag}::boolean and starts_with(one, ${prefix})))`;
   const hasTag = sql`tags @> array[${tag}::text]`;
   const isOwn = sql`namespace_id = ${namespaceId}`;
@@ -139,43 +145,65 @@ export async function keysErase(tx: Db, workIds: readonly string[]): Promise<voi
 }
 
 const isNotification = sql`content like '{"kind":"message","notification":%'`;
-const isResendable = sql`not ${isNotification} and content not like '{"kind":"row",%'`;
+const isPluginEvent = sql`content like '{"kind":"item",%'`;
 
-/** The condition that a text has the tag as a JSON string, also inside another JSON string. */
-function quotes(text: Statement, tag: string): Statement {
+/** The tag as a JSON string, and as that string appears inside another JSON string. */
+export function quotedForms(tag: string): readonly [string, string] {
   const quoted = JSON.stringify(tag);
-  return sql`(strpos(${text}, ${quoted}) > 0 or strpos(${text}, ${JSON.stringify(quoted).slice(1, -1)}) > 0)`;
+  return [quoted, JSON.stringify(quoted).slice(1, -1)];
 }
 
-function hasTagInMessage(tag: string): Statement {
-  const brokerMessage = sql`decode(substring(content from '"base64":"([A-Za-z0-9+/=]*)"}$'), 'base64')`;
-  return sql`(${quotes(sql`content`, tag)} or position(convert_to(${JSON.stringify(tag)}, 'UTF8') in ${brokerMessage}) > 0)`;
+function quotes(text: Statement, tag: string): Statement {
+  const [quoted, nested] = quotedForms(tag);
+  return sql`(strpos(${text}, ${quoted}) > 0 or strpos(${text}, ${nested}) > 0)`;
 }
 
-/** The schedules and the undelivered items that have the tag in quotes. Both stand for work that has yet to start. */
-export function futureWorkFind(
+/** The schedules that have the tag in quotes. */
+export function scheduleFindQuoting(
   tx: Db,
   { namespaceId, tag }: Tagged,
-): Promise<readonly { readonly id: string; readonly kind: WorkKind }[]> {
+): Promise<readonly { readonly id: string }[]> {
   return tx.query(sql`
-    select id, 'schedule' as kind from baton.schedule where namespace_id = ${namespaceId} and ${quotes(sql`target::text`, tag)}
-     union all
-    select id, 'undelivered' from baton.undelivered where namespace_id = ${namespaceId} and ${isResendable} and ${hasTagInMessage(tag)}`);
+    select id from baton.schedule where namespace_id = ${namespaceId} and ${quotes(sql`target::text`, tag)}`);
+}
+
+export interface UndeliveredMessage {
+  readonly id: string;
+  /** The body of a broker message, or the stored JSON of another item. */
+  readonly body: Buffer;
+  /** An operator has dismissed it, and no resend is requested. */
+  readonly isHandled: boolean;
+}
+
+/** Locks the undelivered items that have the tag in quotes, except for notifications and rows of events. */
+export function undeliveredLockQuoting(
+  tx: Db,
+  { namespaceId, tag }: Tagged,
+): Promise<readonly UndeliveredMessage[]> {
+  const [quoted, nested] = quotedForms(tag);
+  const isOpen = isUndismissed(sql`undelivered`, sql`'undelivered'`, sql`undelivered.id::text`);
+  return tx.query(sql`
+    select id, body, resend_at is null and not (${isOpen}) as "isHandled"
+      from baton.undelivered
+     cross join lateral (
+             select coalesce(decode(substring(content from '"base64":"([A-Za-z0-9+/=]*)"}$'), 'base64'), convert_to(content, 'UTF8')) as body
+           ) as message
+     where namespace_id = ${namespaceId} and (content not like '{"kind":%' or ${isPluginEvent})
+       and (position(convert_to(${quoted}, 'UTF8') in body) > 0 or position(convert_to(${nested}, 'UTF8') in body) > 0)
+     order by number
+       for update of undelivered`);
 }
 
 /**
  * Clears the records for operators that name erased work, or have the tag in quotes. These tables are bounded, and have no index by work.
  *
- * A notification can be about the work of several customers, so it is still sent, without details. A row of events that a loop could not
- * read has only ids, and stays.
+ * A notification can be about the work of several customers, so it is still sent, without details. Of the other undelivered items, only
+ * a plugin's event is about a single job or run. The rest can name erased work and still be another customer's, so they stay.
  */
 export async function recordsErase(
   tx: Db,
   { namespaceId, tag }: Tagged,
-  {
-    workIds,
-    cancelUnfinished,
-  }: { readonly workIds: readonly string[]; readonly cancelUnfinished: boolean },
+  workIds: readonly string[],
 ): Promise<void> {
   const namesWork = (text: Statement): Statement => sql`exists (
     select from regexp_matches(${text}, '[0-9a-f]{8}-[0-9a-f-]{27}', 'g') as named
@@ -200,7 +228,7 @@ export async function recordsErase(
        where ${isOwn} and ${isNotification} and ${mentions(sql`content`)}
     ), given_up as (
       delete from baton.undelivered
-       where ${isOwn} and ${isResendable} and (${namesWork(sql`content`)} or (${cancelUnfinished}::boolean and ${hasTagInMessage(tag)}))
+       where ${isOwn} and ${isPluginEvent} and ${namesWork(sql`content`)}
     ), quarantined as (
       -- Another namespace can have the same tag, so a record without a namespace must name the work.
       delete from baton.set_aside where case when namespace_id is null then ${namesWork(quarantined)} else ${isOwn} and ${mentions(quarantined)} end

@@ -30,6 +30,7 @@ import { runLock } from "../../workflows/runs/store/run.ts";
 import { DELETED_MAX, deleteRun } from "../../workflows/runs/transactions/delete-run.ts";
 import type { RunDependencies } from "../../workflows/runs/transactions/run-dependencies.ts";
 import * as store from "../store/erasure.ts";
+import { eraseMessages } from "./erase-messages.ts";
 
 type Work = store.TaggedWork;
 
@@ -64,7 +65,7 @@ async function step(
   runs: RunDependencies,
   erasure: RunningChange,
 ): ReturnType<Eraser["step"]> {
-  const { namespaceId, filter, isDryRun, isSecondPass, cancelUnfinished } = erasure;
+  const { namespaceId, filter, isDryRun, isSecondPass } = erasure;
   const tagged = { namespaceId, tag: filter.tag ?? "" };
   await lookUpByIndex(tx);
   const stored = await store.taggedWorkFind(tx, tagged, {
@@ -85,14 +86,15 @@ async function step(
   if (!isDryRun) {
     const erasedIds = steps.flatMap((one) => one.erasedIds ?? []);
     await store.keysErase(tx, erasedIds);
-    await store.recordsErase(tx, tagged, { workIds: erasedIds, cancelUnfinished });
+    await store.recordsErase(tx, tagged, erasedIds);
   }
 
   const isPassOver = handled.length === found.length && found.length < BULK_DELETE_STEP_JOBS;
   const kinds = new Map(found.map(({ id, kind }) => [id, kind]));
   const skipped = isSecondPass ? steps.flatMap((one) => one.skipped) : [];
   const isLast = isSecondPass && isPassOver;
-  const future = isLast ? await store.futureWorkFind(tx, tagged) : [];
+  const schedules = isLast ? await store.scheduleFindQuoting(tx, tagged) : [];
+  const messages = isLast ? await eraseMessages(tx, tagged, erasure) : [];
   return {
     after: isPassOver ? LOWEST_ID : (handled.at(-1)?.id ?? erasure.after),
     isSecondPass: isSecondPass || isPassOver,
@@ -100,7 +102,12 @@ async function step(
     changedIds: steps.flatMap((one) => one.changedIds),
     skipped: [
       ...skipped.map((one) => ({ ...one, kind: kinds.get(one.jobId) })),
-      ...future.map(({ id, kind }): SkippedJob => ({ jobId: id, kind, reason: "unfinished" })),
+      ...schedules.map(({ id }): SkippedJob => ({
+        jobId: id,
+        kind: "schedule",
+        reason: "unfinished",
+      })),
+      ...messages,
     ],
     effects: mergeEffects(steps.map((one) => one.effects)),
   };
