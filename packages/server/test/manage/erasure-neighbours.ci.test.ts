@@ -1,5 +1,6 @@
 /** What an erasure does where a customer's data lies beside that of others, or is still needed by a person. */
 import assert from "node:assert/strict";
+import { createHmac } from "node:crypto";
 import { before, describe, it } from "node:test";
 
 import type { BulkChanges } from "@baton/sdk";
@@ -7,6 +8,7 @@ import type { BulkChanges } from "@baton/sdk";
 import { openDatabase, type Database } from "../../src/db/db.ts";
 import { undeliveredKeep } from "../../src/engine/background/store/undelivered.ts";
 import { suiteCleanup } from "../suite.ts";
+import { tablesWith } from "./a-customer.ts";
 import { aManagedServer, type ManagedServer } from "./a-managed-server.ts";
 
 describe("an erasure beside other work", () => {
@@ -87,5 +89,40 @@ describe("an erasure beside other work", () => {
     const { changedIds } = await erase("buyer:grouped", { cancelUnfinished: true });
 
     assert.deepEqual([changedIds, await undeliveredOf("groups")], [[job.id], ["both"]]);
+  });
+
+  it("reports a late webhook signal of an erased run until it is dismissed", async () => {
+    const { client } = baton;
+    const key = "a long random key";
+    await client.workflows.put({ name: "order", steps: { only: { pass: 1 } } });
+    await client.secrets.set("paid-key", key, { tasks: ["webhook:paid"] });
+    await client.webhooks.put({
+      name: "paid",
+      scheme: "github",
+      secrets: ["paid-key"],
+      signal: "paid",
+      runId: "${body.run}",
+    });
+    const run = await client.runs.start("order", null, { tags: ["buyer:late"] });
+    await run.result();
+    const body = JSON.stringify({ run: run.id, payer: "late-marker" });
+    const signature = `sha256=${createHmac("sha256", key).update(body).digest("hex")}`;
+    await fetch(`${baton.url}/webhooks/default/paid`, {
+      method: "POST",
+      body,
+      headers: { "x-hub-signature-256": signature, "x-github-delivery": "1" },
+    });
+
+    const first = await erase("buyer:late");
+    const second = await erase("buyer:late", { cancelUnfinished: true });
+    await client.dismissRisk("undelivered", { name: second.skipped[0]?.jobId ?? assert.fail() });
+    const third = await erase("buyer:late");
+
+    const kept = ["undelivered unresolved"];
+    assert.deepEqual(
+      [first.changedIds, [first, second, third].map(keptBy)],
+      [[run.id], [kept, kept, []]],
+    );
+    assert.deepEqual(await tablesWith(baton.pool, "late-marker"), []);
   });
 });

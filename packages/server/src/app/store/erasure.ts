@@ -171,6 +171,8 @@ export interface UndeliveredMessage {
   readonly id: string;
   /** The body of a broker message, or the stored JSON of another item. */
   readonly body: Buffer;
+  /** A webhook has acknowledged this signal, and could not deliver it. */
+  readonly isLateSignal: boolean;
   /** An operator has dismissed it, and no resend is requested. */
   readonly isHandled: boolean;
 }
@@ -183,7 +185,7 @@ export function undeliveredLockQuoting(
   const [quoted, nested] = quotedForms(tag);
   const isOpen = isUndismissed(sql`undelivered`, sql`'undelivered'`, sql`undelivered.id::text`);
   return tx.query(sql`
-    select id, body, resend_at is null and not (${isOpen}) as "isHandled"
+    select id, body, loop = 'webhook_signals' as "isLateSignal", resend_at is null and not (${isOpen}) as "isHandled"
       from baton.undelivered
      cross join lateral (
              select coalesce(decode(substring(content from '"base64":"([A-Za-z0-9+/=]*)"}$'), 'base64'), convert_to(content, 'UTF8')) as body

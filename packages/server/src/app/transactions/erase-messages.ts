@@ -26,12 +26,14 @@ export async function eraseMessages(
 }
 
 function reasonToKeep(
-  { body, isHandled }: store.UndeliveredMessage,
+  { body, isLateSignal, isHandled }: store.UndeliveredMessage,
   tag: string,
   isCancelling: boolean,
 ): SkipReason | undefined {
   if (!belongsOnlyTo(tag, body)) return "shared";
   if (isHandled) return undefined;
+  // The signal may report a payment that has already happened. A cancel cannot undo that, so a person must look at it first.
+  if (isLateSignal) return "unresolved";
   return isCancelling ? undefined : "unfinished";
 }
 

@@ -184,7 +184,7 @@ export async function callTarget(
     const late = { webhook: webhook.name, runId, address, name: signal, payload: input, requestId };
     // A concurrent repeat may have delivered the signal, and so have ended the run.
     if ((await withRetry(db, () => deliveryCommitted(db, namespaceId, requestId))) === undefined)
-      await keepLateSignal(db, namespaceId, late, error);
+      await keepLateSignal(db, namespaceId, { ...late, ...tagged }, error);
     return { outcome: "discarded", runId, reason: error.message };
   }
 }

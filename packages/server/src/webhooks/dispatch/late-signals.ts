@@ -10,7 +10,7 @@ import { resendOnce } from "../../engine/background/dispatch/resend.ts";
 import { undeliveredKeep } from "../../engine/background/store/undelivered.ts";
 import { signalNeeds } from "../../workflows/definitions/domain/approval-signal.ts";
 import { callerNameOf } from "../domain/webhook.ts";
-import { deliveryCommitted } from "../store/delivery.ts";
+import { deliveryCommitted, runErasureTags } from "../store/delivery.ts";
 import type { Message, Sent } from "../../workflows/runs/domain/message.ts";
 
 const LOOP = "webhook_signals";
@@ -35,14 +35,22 @@ interface LateSignal {
   readonly payload: string;
   /** That of the delivery, so that a resend and a repeat by the sender have one effect. */
   readonly requestId: string;
+  /** The webhook's tag. The stored signal also has those of the run, so an erasure finds it after the run has been deleted. */
+  readonly tags?: readonly string[] | undefined;
 }
 
-export function keepLateSignal(
+export async function keepLateSignal(
   db: Database,
   namespaceId: number,
-  content: LateSignal,
+  signal: LateSignal,
   error: AppError,
 ): Promise<void> {
+  const ofRun = await withRetry(db, () => runErasureTags(db, namespaceId, signal.runId));
+  const content = {
+    ...signal,
+    tags: [...(signal.tags ?? []), ...ofRun.flatMap(({ tag, isShared }) => (isShared ? [] : tag))],
+    sharedTags: ofRun.flatMap(({ tag, isShared }) => (isShared ? tag : [])),
+  };
   const item = `signal ${content.name} of webhook ${content.webhook} for run ${content.runId}`;
   const kept = { loop: LOOP, item, of: { id: namespaceId }, error, content };
   return withRetry(db, () => undeliveredKeep(db, { ...kept, preview: content.payload }));

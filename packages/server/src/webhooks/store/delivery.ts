@@ -64,6 +64,20 @@ export async function deliveryCommitted(
   return row;
 }
 
+/** The tags by which an erasure finds a finished run: its own, and its links. A run can collect shared links without end, so the list is cut. */
+export function runErasureTags(
+  db: Db,
+  namespaceId: number,
+  runId: string,
+): Promise<readonly { readonly tag: string; readonly isShared: boolean }[]> {
+  return db.query(sql`
+    select unnest(tags) as tag, false as "isShared" from baton.run_finished where id = ${runId} and namespace_id = ${namespaceId}
+     union
+    select tag, is_shared from baton.work_link where id = ${runId} and namespace_id = ${namespaceId}
+     order by 2, 1
+     limit 1000`);
+}
+
 /** By their latest attempts, newest first. */
 export function deliveryList(
   db: Db,
