@@ -3,11 +3,12 @@ import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
 import { before, describe, it } from "node:test";
 
-import type { BulkChanges } from "@baton/sdk";
+import { task, type BulkChanges } from "@baton/sdk";
 
 import { openDatabase, type Database } from "../../src/db/db.ts";
 import { undeliveredKeep } from "../../src/engine/background/store/undelivered.ts";
 import { suiteCleanup } from "../suite.ts";
+import { until } from "../until.ts";
 import { tablesWith } from "./a-customer.ts";
 import { aManagedServer, type ManagedServer } from "./a-managed-server.ts";
 
@@ -124,5 +125,58 @@ describe("an erasure beside other work", () => {
       [[run.id], [kept, kept, []]],
     );
     assert.deepEqual(await tablesWith(baton.pool, "late-marker"), []);
+  });
+
+  it("reports the jobs that have the log lines of a batch with a child run's step", async () => {
+    const { client } = baton;
+    const mail = task({
+      name: "mail",
+      batch: { size: 2, wait: "1h" },
+      run: (items, ctx) => {
+        ctx.log.info("Both customers");
+        for (const item of items) item.succeed(null);
+      },
+    });
+    await baton.worker({ tasks: [mail] });
+    await client.workflows.put({ name: "inner", steps: { only: { task: "mail" } } });
+    await client.workflows.put({ name: "outer", steps: { only: { workflow: "inner" } } });
+    const mate = await client.enqueue(mail, 1);
+    const run = await client.runs.start("outer", null, { tags: ["buyer:step"] });
+    await run.result();
+    await until(async () => (await Array.fromAsync(mate.logs())).length > 0);
+
+    const reports = [await erase("buyer:step"), await erase("buyer:step")];
+
+    const kept = [[mate.id, "shared"]];
+    assert.deepEqual(
+      reports.map(({ skipped }) => skipped.map(({ jobId, reason }) => [jobId, reason])),
+      [kept, kept],
+    );
+    assert.deepEqual(reports[0]?.changedIds, [run.id]);
+  });
+
+  it("reports the jobs that have the error of a batch with the customer's job", async () => {
+    const { client } = baton;
+    const picky = task({
+      name: "picky",
+      batch: { size: 2, wait: "1h" },
+      run: (items) => {
+        if (items.length > 1) throw new Error("Cannot mail both customers.");
+        for (const item of items) item.succeed(null);
+      },
+    });
+    await baton.worker({ tasks: [picky] });
+    const [mate, own] = await Promise.all([
+      client.enqueue(picky, 1),
+      client.enqueue(picky, 2, { tags: ["buyer:error"] }),
+    ]);
+    await Promise.all([mate.result(), own.result()]);
+
+    const { changedIds, skipped } = await erase("buyer:error");
+
+    assert.deepEqual(
+      [changedIds, skipped.map(({ jobId, reason }) => [jobId, reason])],
+      [[own.id], [[mate.id, "shared"]]],
+    );
   });
 });

@@ -32,6 +32,27 @@ export interface TaggedWork {
   readonly runId: string | null;
 }
 
+/** A query for the `id` and `tags` of all that is deleted with these jobs and runs: themselves (without tags), their descendants, and the jobs of both. */
+function partsOf(ids: Statement): Statement {
+  return sql`
+    with recursive tree(id, tags) as (
+      select unnest(${ids}), null::text[]
+       union all
+      select child.id, child.tags
+        from tree
+       cross join lateral (select id, tags from baton.run where parent_id = tree.id
+                            union all
+                           select id, tags from baton.run_finished where parent_id = tree.id offset 0) as child
+    )
+    select id, tags from tree
+     union all
+    select step.id, step.tags
+      from tree
+     cross join lateral (select id, tags from baton.job where run_id = tree.id
+                          union all
+                         select id, tags from baton.job_finished where run_id = tree.id offset 0) as step`;
+}
+
 /**
  * The work of a tag after an id, in the order of the ids. It reads only the rows of that tag: without `offset 0`, PostgreSQL would
  * read whole tables in the order of their ids.
@@ -96,18 +117,20 @@ export function taggedWorkFind(
 }
 
 /**
- * Links the work that has copies of the data of these jobs and runs, although they have not started it: the app events that were delivered
- * to them, what their batch handlers have started, and the other jobs of their batches, if those have log lines. The links let each later erasure report that work too.
+ * Links the work that has copies of the data of these jobs and runs, or of their steps and children, although they have not started it:
+ * the app events that were delivered to them, what their batch handlers have started, and the other jobs of their batches. A batch handler's
+ * log lines and its error are stored with each job, so only a job with neither is left out. The links let each later erasure report that work too.
  */
 export async function neighboursLink(
   tx: Db,
   { namespaceId, tag }: Tagged,
   workIds: readonly string[],
 ): Promise<void> {
-  const ids = sql`${uuidArray(workIds)}::uuid[]`;
+  const ids = sql`array(select id from parts)`;
   await tx.query(sql`
     insert into baton.work_link (id, namespace_id, is_shared, tag)
-    with mates as materialized (
+    with parts as materialized (${partsOf(sql`${uuidArray(workIds)}::uuid[]`)}),
+    mates as materialized (
       select distinct mate.id
         from (select job_id, leased_at from baton.attempt where job_id = any(${ids})
                union all
@@ -120,7 +143,11 @@ export async function neighboursLink(
               from baton.app_delivery
              where coalesce(job_id, run_id) = any(${ids})
              union
-            select id from mates where id <> all(${ids}) and exists (select from baton.log_line where job_id = mates.id offset 0)
+            select id
+              from (select id from mates except select id from parts) as mate
+             where exists (select from baton.log_line where job_id = mate.id offset 0)
+                or exists (select from baton.attempt where job_id = mate.id and error is not null offset 0)
+                or exists (select from baton.job_finished where id = mate.id and error is not null offset 0)
              union
             select link.id
               from mates
