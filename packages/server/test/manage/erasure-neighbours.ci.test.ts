@@ -179,4 +179,27 @@ describe("an erasure beside other work", () => {
       [[own.id], [[mate.id, "shared"]]],
     );
   });
+
+  it("neither cancels nor deletes a run with a step of another customer", async () => {
+    const { client } = baton;
+    const served = await baton.aTask();
+    await baton.worker({ tasks: [served] });
+    await client.workflows.put({
+      name: "payout",
+      steps: {
+        pay: { task: served.name, tags: ["buyer:payee"] },
+        last: { wait: { signal: "go" }, needs: ["pay"] },
+      },
+    });
+    const run = await client.runs.start("payout", null, { tags: ["buyer:payer"] });
+    await until(async () => (await client.listJobs({ tag: "buyer:payee" })).jobs.length === 1);
+
+    const whileLive = await erase("buyer:payer", { cancelUnfinished: true });
+    await client.runs.signal(run.id, { name: "go" });
+    await run.result();
+    const afterwards = await erase("buyer:payer");
+
+    assert.deepEqual([whileLive, afterwards].map(keptBy), [["run shared"], ["run shared"]]);
+    assert.equal((await client.listJobs({ tag: "buyer:payee" })).jobs.length, 1);
+  });
 });

@@ -58,7 +58,8 @@ function partsOf(ids: Statement): Statement {
  * read whole tables in the order of their ids.
  *
  * Work counts as shared if it has another tag with the same name, such as `customer:43` beside `customer:42`. Its own tags decide that if
- * one of them has the name, and otherwise its links do.
+ * one of them has the name, and otherwise its links do. A run is cancelled and deleted whole, so it is also shared if one of its steps or
+ * descendants has such a tag.
  */
 export function taggedWorkFind(
   tx: Db,
@@ -95,7 +96,10 @@ export function taggedWorkFind(
            coalesce((select bool_or(one <> ${tag}) from unnest(tags) as one where ${hasName}),
                     (select bool_or(case when one = ${tag} then is_shared else not is_shared end)
                        from (select tag as one, is_shared from baton.work_link where id = next.id) as link
-                      where ${hasName})) is true as "isShared"
+                      where ${hasName})) is true
+             or (kind = 'run' and exists (
+                   select from (${partsOf(sql`array[next.id]`)}) as part, unnest(part.tags) as one
+                    where ${hasName} and one <> ${tag})) as "isShared"
       from (select id from tagged where id > ${after} order by id offset 0) as next
      cross join lateral (
              select 'job', true, ${ofJob} from baton.job where id = next.id and ${isOfNamespace(namespaceId)}

@@ -56,6 +56,7 @@ export const OUT_OF_REACH = [
   "Backups, standbys that lag, and PostgreSQL's write-ahead log and unvacuumed rows.",
   "Events that the Kafka export or a plugin has received.",
   "Notifications that were sent, their titles in the list of deliveries, and notes that operators have typed.",
+  "The errors of refused requests and webhook deliveries that have created no work.",
   "The logs and traces of workers and servers, and whatever handlers have written elsewhere.",
   "Outbox entries, the stored results of transactions, unread broker messages and their quarantine records, and other namespaces.",
   "Work that Baton cannot connect to the tag, such as jobs that a handler has submitted without an SDK.",
