@@ -3,10 +3,16 @@ import { uuidArray } from "../../db/array-parameter.ts";
 import { readableJson, sql, type Db, type Statement } from "../../db/sql.ts";
 import type { WorkKind } from "../../engine/changes/domain/bulk-change.ts";
 import { isOfNamespace } from "../../engine/jobs/store/namespace.ts";
+import { isUndismissed } from "../../engine/risks/store/dismissal.ts";
 
 export interface Tagged {
   readonly namespaceId: number;
   readonly tag: string;
+}
+
+/** The name of a tag with its colon, such as `customer:` of `customer:42`. */
+export function nameOfTag(tag: string): string | undefined {
+  return /^[^:]*:/.exec(tag)?.[0];
 }
 
 /** A job, run or app event that has a tag, or is linked to it. */
@@ -26,19 +32,41 @@ export interface TaggedWork {
   readonly runId: string | null;
 }
 
+/** A query for the `id` and `tags` of all that is deleted with these jobs and runs: themselves (without tags), their descendants, and the jobs of both. */
+function partsOf(ids: Statement): Statement {
+  return sql`
+    with recursive tree(id, tags) as (
+      select unnest(${ids}), null::text[]
+       union all
+      select child.id, child.tags
+        from tree
+       cross join lateral (select id, tags from baton.run where parent_id = tree.id
+                            union all
+                           select id, tags from baton.run_finished where parent_id = tree.id offset 0) as child
+    )
+    select id, tags from tree
+     union all
+    select step.id, step.tags
+      from tree
+     cross join lateral (select id, tags from baton.job where run_id = tree.id
+                          union all
+                         select id, tags from baton.job_finished where run_id = tree.id offset 0) as step`;
+}
+
 /**
  * The work of a tag after an id, in the order of the ids. It reads only the rows of that tag: without `offset 0`, PostgreSQL would
  * read whole tables in the order of their ids.
  *
  * Work counts as shared if it has another tag with the same name, such as `customer:43` beside `customer:42`. Its own tags decide that if
- * one of them has the name, and otherwise its links do.
+ * one of them has the name, and otherwise its links do. A run is cancelled and deleted whole, so it is also shared if one of its steps or
+ * descendants has such a tag.
  */
 export function taggedWorkFind(
   tx: Db,
   { namespaceId, tag }: Tagged,
   { after, limit }: { readonly after: string; readonly limit: number },
 ): Promise<readonly TaggedWork[]> {
-  const prefix = /^[^:]*:/.exec(tag)?.[0] ?? tag;
+  const prefix = nameOfTag(tag) ?? tag;
   const hasName = sql`(one = ${tag} or (${prefix !== tag}::boolean and starts_with(one, ${prefix})))`;
   const hasTag = sql`tags @> array[${tag}::text]`;
   const isOwn = sql`namespace_id = ${namespaceId}`;
@@ -68,7 +96,10 @@ export function taggedWorkFind(
            coalesce((select bool_or(one <> ${tag}) from unnest(tags) as one where ${hasName}),
                     (select bool_or(case when one = ${tag} then is_shared else not is_shared end)
                        from (select tag as one, is_shared from baton.work_link where id = next.id) as link
-                      where ${hasName})) is true as "isShared"
+                      where ${hasName})) is true
+             or (kind = 'run' and exists (
+                   select from (${partsOf(sql`array[next.id]`)}) as part, unnest(part.tags) as one
+                    where ${hasName} and one <> ${tag})) as "isShared"
       from (select id from tagged where id > ${after} order by id offset 0) as next
      cross join lateral (
              select 'job', true, ${ofJob} from baton.job where id = next.id and ${isOfNamespace(namespaceId)}
@@ -90,18 +121,20 @@ export function taggedWorkFind(
 }
 
 /**
- * Links the work that has copies of the data of these jobs and runs, although they have not started it: the app events that were delivered
- * to them, what their batch handlers have started, and the other jobs of their batches, if those have log lines. The links let each later erasure report that work too.
+ * Links the work that has copies of the data of these jobs and runs, or of their steps and children, although they have not started it:
+ * the app events that were delivered to them, what their batch handlers have started, and the other jobs of their batches. A batch handler's
+ * log lines and its error are stored with each job, so only a job with neither is left out. The links let each later erasure report that work too.
  */
 export async function neighboursLink(
   tx: Db,
   { namespaceId, tag }: Tagged,
   workIds: readonly string[],
 ): Promise<void> {
-  const ids = sql`${uuidArray(workIds)}::uuid[]`;
+  const ids = sql`array(select id from parts)`;
   await tx.query(sql`
     insert into baton.work_link (id, namespace_id, is_shared, tag)
-    with mates as materialized (
+    with parts as materialized (${partsOf(sql`${uuidArray(workIds)}::uuid[]`)}),
+    mates as materialized (
       select distinct mate.id
         from (select job_id, leased_at from baton.attempt where job_id = any(${ids})
                union all
@@ -114,7 +147,11 @@ export async function neighboursLink(
               from baton.app_delivery
              where coalesce(job_id, run_id) = any(${ids})
              union
-            select id from mates where id <> all(${ids}) and exists (select from baton.log_line where job_id = mates.id offset 0)
+            select id
+              from (select id from mates except select id from parts) as mate
+             where exists (select from baton.log_line where job_id = mate.id offset 0)
+                or exists (select from baton.attempt where job_id = mate.id and error is not null offset 0)
+                or exists (select from baton.job_finished where id = mate.id and error is not null offset 0)
              union
             select link.id
               from mates
@@ -139,43 +176,67 @@ export async function keysErase(tx: Db, workIds: readonly string[]): Promise<voi
 }
 
 const isNotification = sql`content like '{"kind":"message","notification":%'`;
-const isResendable = sql`not ${isNotification} and content not like '{"kind":"row",%'`;
+const isPluginEvent = sql`content like '{"kind":"item",%'`;
 
-/** The condition that a text has the tag as a JSON string, also inside another JSON string. */
-function quotes(text: Statement, tag: string): Statement {
+/** The tag as a JSON string, and as that string appears inside another JSON string. */
+export function quotedForms(tag: string): readonly [string, string] {
   const quoted = JSON.stringify(tag);
-  return sql`(strpos(${text}, ${quoted}) > 0 or strpos(${text}, ${JSON.stringify(quoted).slice(1, -1)}) > 0)`;
+  return [quoted, JSON.stringify(quoted).slice(1, -1)];
 }
 
-function hasTagInMessage(tag: string): Statement {
-  const brokerMessage = sql`decode(substring(content from '"base64":"([A-Za-z0-9+/=]*)"}$'), 'base64')`;
-  return sql`(${quotes(sql`content`, tag)} or position(convert_to(${JSON.stringify(tag)}, 'UTF8') in ${brokerMessage}) > 0)`;
+function quotes(text: Statement, tag: string): Statement {
+  const [quoted, nested] = quotedForms(tag);
+  return sql`(strpos(${text}, ${quoted}) > 0 or strpos(${text}, ${nested}) > 0)`;
 }
 
-/** The schedules and the undelivered items that have the tag in quotes. Both stand for work that has yet to start. */
-export function futureWorkFind(
+/** The schedules that have the tag in quotes. */
+export function scheduleFindQuoting(
   tx: Db,
   { namespaceId, tag }: Tagged,
-): Promise<readonly { readonly id: string; readonly kind: WorkKind }[]> {
+): Promise<readonly { readonly id: string }[]> {
   return tx.query(sql`
-    select id, 'schedule' as kind from baton.schedule where namespace_id = ${namespaceId} and ${quotes(sql`target::text`, tag)}
-     union all
-    select id, 'undelivered' from baton.undelivered where namespace_id = ${namespaceId} and ${isResendable} and ${hasTagInMessage(tag)}`);
+    select id from baton.schedule where namespace_id = ${namespaceId} and ${quotes(sql`target::text`, tag)}`);
+}
+
+export interface UndeliveredMessage {
+  readonly id: string;
+  /** The body of a broker message, or the stored JSON of another item. */
+  readonly body: Buffer;
+  /** A webhook has acknowledged this signal, and could not deliver it. */
+  readonly isLateSignal: boolean;
+  /** An operator has dismissed it, and no resend is requested. */
+  readonly isHandled: boolean;
+}
+
+/** Locks the undelivered items that have the tag in quotes, except for notifications and rows of events. */
+export function undeliveredLockQuoting(
+  tx: Db,
+  { namespaceId, tag }: Tagged,
+): Promise<readonly UndeliveredMessage[]> {
+  const [quoted, nested] = quotedForms(tag);
+  const isOpen = isUndismissed(sql`undelivered`, sql`'undelivered'`, sql`undelivered.id::text`);
+  return tx.query(sql`
+    select id, body, loop = 'webhook_signals' as "isLateSignal", resend_at is null and not (${isOpen}) as "isHandled"
+      from baton.undelivered
+     cross join lateral (
+             select coalesce(decode(substring(content from '"base64":"([A-Za-z0-9+/=]*)"}$'), 'base64'), convert_to(content, 'UTF8')) as body
+           ) as message
+     where namespace_id = ${namespaceId} and (content not like '{"kind":%' or ${isPluginEvent})
+       and (position(convert_to(${quoted}, 'UTF8') in body) > 0 or position(convert_to(${nested}, 'UTF8') in body) > 0)
+     order by number
+       for update of undelivered`);
 }
 
 /**
  * Clears the records for operators that name erased work, or have the tag in quotes. These tables are bounded, and have no index by work.
  *
- * A notification can be about the work of several customers, so it is still sent, without details. A row of events that a loop could not
- * read has only ids, and stays.
+ * A notification can be about the work of several customers, so it is still sent, without details. Of the other undelivered items, only
+ * a plugin's event is about a single job or run. The rest can name erased work and still be another customer's, so they stay.
  */
 export async function recordsErase(
   tx: Db,
   { namespaceId, tag }: Tagged,
-  {
-    workIds,
-    cancelUnfinished,
-  }: { readonly workIds: readonly string[]; readonly cancelUnfinished: boolean },
+  workIds: readonly string[],
 ): Promise<void> {
   const namesWork = (text: Statement): Statement => sql`exists (
     select from regexp_matches(${text}, '[0-9a-f]{8}-[0-9a-f-]{27}', 'g') as named
@@ -200,7 +261,7 @@ export async function recordsErase(
        where ${isOwn} and ${isNotification} and ${mentions(sql`content`)}
     ), given_up as (
       delete from baton.undelivered
-       where ${isOwn} and ${isResendable} and (${namesWork(sql`content`)} or (${cancelUnfinished}::boolean and ${hasTagInMessage(tag)}))
+       where ${isOwn} and ${isPluginEvent} and ${namesWork(sql`content`)}
     ), quarantined as (
       -- Another namespace can have the same tag, so a record without a namespace must name the work.
       delete from baton.set_aside where case when namespace_id is null then ${namesWork(quarantined)} else ${isOwn} and ${mentions(quarantined)} end
