@@ -180,7 +180,8 @@ def test_retention(serve):
     job = brief.enqueue()
     job.result()
     with psycopg.connect(os.environ["APPLICATION_DATABASE"], autocommit=True) as database:
-        # Lets a minute pass for the job.
+        # Lets a minute pass for the job, and forgets the wait that could keep it.
+        database.execute("delete from baton.job_wait")
         database.execute(
             "update baton.job_expiry set delete_at = delete_at - interval '1 minute'"
             " where job_id = %s",

@@ -36,6 +36,7 @@ import { SnapshotWatch } from "./background/dispatch/snapshot-watch.ts";
 import { Vacuumer } from "./background/dispatch/vacuumer.ts";
 import { PolledAttempts } from "./connections/dispatch/polled-attempts.ts";
 import { releaseSchemaJobsOnce } from "./deployments/dispatch/schema-release.ts";
+import { WAITS_INTERVAL_MS } from "./retention/dispatch/job-waits.ts";
 import { every, unlessIdle, type Loop } from "./server-module.ts";
 import { jobCancelRequested } from "./lease/store/job-lease.ts";
 import { TicketMarks } from "./ordering/dispatch/ticket-marks.ts";
@@ -228,6 +229,7 @@ function finishedJobLoops(core: Core, dispatch: Dispatch): Loops {
   return {
     start_failure_hooks: unlessIdle(SLOW_POLL_MS, untilCaughtUp(hookStarts(core.db, dispatch))),
     delete_expired_jobs: unlessIdle(SLOW_POLL_MS, untilCaughtUp(expiredDeletions(core.db))),
+    write_job_waits: every(WAITS_INTERVAL_MS, () => dispatch.watchers.waits.writeOnce(core.db)),
   };
 }
 

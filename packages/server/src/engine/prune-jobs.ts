@@ -3,6 +3,7 @@
  * partitions. The others are deleted from in bounded batches (`untilDone`).
  */
 import { expireWork } from "./retention/dispatch/expire-work.ts";
+import { jobWaitPrune } from "./retention/store/job-wait.ts";
 import { incidentPrune } from "./risks/store/risk.ts";
 import { quarantinePrune } from "./background/store/quarantine.ts";
 import { PARTITION_DAYS_AHEAD, SWEEP_BATCH_MAX } from "../base/limits.ts";
@@ -47,6 +48,7 @@ export const pruneJobs: Prune = (db, retention) => {
       do afterId = await checkpointPrune(db, afterId, SWEEP_BATCH_MAX);
       while (afterId !== undefined);
     },
+    job_wait: () => jobWaitPrune(db),
     batch_history: () => untilDone((limit) => batchHistoryPrune(db, days, limit)),
     debounce: () => untilDone((limit) => debouncePrune(db, limit)),
     receipt: () => untilDone((limit) => receiptPrune(db, limit)),

@@ -140,26 +140,6 @@ describe("jobs with a retention of their own", () => {
     assert.deepEqual(await kept({ dead }), []);
   });
 
-  it("are kept until a minute after all jobs of their bulk have ended", async () => {
-    const slow = Promise.withResolvers<number>();
-    const task = await aServedTask({
-      retention: "1m",
-      run: (input: number) => input || slow.promise,
-    });
-    const bulk = await baton.client.enqueueMany(task, [1, 0]);
-    const quick = { id: bulk[0]?.id ?? "" };
-    await baton.reaches(quick.id, "succeeded");
-
-    await pass("2 hours");
-    slow.resolve(2);
-    await bulk[1]?.result();
-    await pass("2 hours");
-
-    assert.deepEqual(await bulk.results(), [1, 2]);
-    await pass("1 minute");
-    assert.deepEqual(await kept({ quick }), []);
-  });
-
   it("show every attempt the same time of creation", async () => {
     const seen: number[] = [];
     const task = await aServedTask({

@@ -3,16 +3,11 @@ import { BULK_DELETE_STEP_JOBS } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import type { DueWork } from "../../background/dispatch/due-batches.ts";
 import { mergeEffects, type Effects } from "../../jobs/transactions/effects.ts";
-import {
-  expiryAwaitBulks,
-  expiryDelete,
-  expiryLockDue,
-  expiryNext,
-  expiryPostpone,
-} from "../store/job-expiry.ts";
+import { jobWaitPostpone } from "../../retention/store/job-wait.ts";
+import { expiryDelete, expiryLockDue, expiryNext, expiryPostpone } from "../store/job-expiry.ts";
 import { deleteJobs } from "../transactions/delete-jobs.ts";
 
-/** How long until the next look at a job that had to be kept, because it is in doubt, blocks an ordered key, has a pending hook, or waits for its bulk. */
+/** How long until the next look at a job that had to be kept, because it is in doubt, blocks an ordered key, has a pending hook, or may be read by a caller that waits. */
 export const KEPT_RECHECK_MS = 10 * 60_000;
 
 export function expiredDeletions(db: Database): DueWork {
@@ -26,7 +21,7 @@ export function expiredDeletions(db: Database): DueWork {
       db.transaction(async (tx) => {
         const due = await expiryLockDue(tx, limit, among);
         const dueIds = due.map(({ jobId }) => jobId);
-        const awaited = await expiryAwaitBulks(tx, dueIds, KEPT_RECHECK_MS);
+        const awaited = await jobWaitPostpone(tx, dueIds, KEPT_RECHECK_MS);
         const expired = due.filter(({ jobId }) => !awaited.has(jobId));
         const effects: Effects[] = [];
         for (const [namespaceId, own] of Map.groupBy(expired, (job) => job.namespaceId)) {

@@ -290,6 +290,7 @@ async function submitJobs(
       { cause: error.cause },
     );
   });
+  context.watchers.waits.noteDuplicates(results);
   return waitReasons.warn(context, specs, results);
 }
 

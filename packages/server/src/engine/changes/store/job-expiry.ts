@@ -48,33 +48,3 @@ export async function expiryPostpone(
        set delete_at = baton.clock() + ${delayMs}::integer * interval '1 ms'
      where job_id = any(${uuidArray(jobIds)}::uuid[])`);
 }
-
-/**
- * Postpones those of these locked expiries whose jobs were submitted in a bulk: by `recheckMs` while a job of the bulk is unfinished, and
- * then once by a minute, in which a waiting caller reads the results.
- *
- * @returns the ids of the postponed jobs
- */
-export async function expiryAwaitBulks(
-  tx: Db,
-  jobIds: readonly string[],
-  recheckMs: number,
-): Promise<ReadonlySet<string>> {
-  const ids = sql`${uuidArray(jobIds)}::uuid[]`;
-  const rows = await tx.query<{ readonly job_id: string }>(sql`
-    with bulk as materialized (
-      select job_ids, not exists (select from baton.job
-                                   where id between (bounds->>0)::uuid and (bounds->>1)::uuid and options->'bulk' = bounds offset 0) as is_over
-        from (select options->'bulk' as bounds, array_agg(id) as job_ids
-                from baton.job_finished
-               where id = any(${ids}) and options ? 'bulk'
-               group by 1) as ended
-    )
-    update baton.job_expiry
-       set is_bulk_over = is_over,
-           delete_at = baton.clock() + case when is_over then interval '1 minute' else ${recheckMs}::integer * interval '1 ms' end
-      from bulk
-     where job_id = any(${ids}) and job_id = any(job_ids) and not is_bulk_over
-    returning job_id`);
-  return new Set(rows.map((row) => row.job_id));
-}

@@ -60,8 +60,6 @@ export interface JobOptions extends Pick<
   readonly refusal?: string | undefined;
   /** Earlier jobs with the same debounce key. This job stays scheduled until they have finished. */
   readonly afterIds?: readonly string[] | undefined;
-  /** The lowest and the highest id of its bulk, if a job of that bulk has a retention of its own. */
-  readonly bulk?: readonly [string, string] | undefined;
   /** A later job has taken this job's debounce key, so this job gets no further attempt. */
   readonly isSuperseded?: boolean | undefined;
   /** Set after a batch with this job has failed: the size of the largest batch that the job may join. */

@@ -91,6 +91,9 @@ export const JOB_LISTS = {
       options?: { readonly isQuick?: boolean },
     ): Promise<JobCounts> => {
       refuse(checkFilter(filter));
+      // The TypeScript SDK waits for a bulk by counting its jobs again and again.
+      if (filter.jobIds !== undefined)
+        context.watchers.waits.note(context.namespaceId, filter.jobIds);
       return options?.isQuick === true
         ? countQuickly(context, filter)
         : countExactly(context, filter);

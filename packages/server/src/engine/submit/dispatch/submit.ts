@@ -36,7 +36,6 @@ import { isRefusal, type AdmissionVerdict } from "../transactions/candidate.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
 import { answerOf, candidateOf, keysOf } from "./answers.ts";
 import type { JobStarter } from "./start-jobs.ts";
-import { withBulk } from "./with-bulk.ts";
 import { requireOrder } from "./require-order.ts";
 import type { Caller, CheckedJob, SubmitCall, SubmitCheck } from "./submit-check.ts";
 import { SubmitPace, PACE_MS_MAX, PACED_JOBS_MIN } from "./submit-pace.ts";
@@ -108,9 +107,7 @@ export class Submissions {
     return withDeadline(async (caller) => {
       const checked = await check.admit(scope.namespaceId, specs, unread);
       const jobs =
-        checked.length > 1
-          ? withBulk(checked)
-          : checked.map((job) => (id === undefined ? job : { ...job, id }));
+        id === undefined || checked.length > 1 ? checked : checked.map((job) => ({ ...job, id }));
       requireOrder(specs, jobs);
       if (refersToValues(jobs)) {
         await requireValues(

@@ -25,6 +25,7 @@ export async function submitGroup(
   const results = await withRequestId(db, { namespaceId, requestId }, () =>
     quotas.submit(namespaceId, specs.length, submit, "bulk_rejected"),
   );
+  context.watchers.waits.noteDuplicates(results);
   return waitReasons.warn(context, specs, results);
 }
 

@@ -31,6 +31,7 @@ import {
   type WaitReasonReader,
 } from "../../diagnosis/dispatch/wait-reason-reader.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
+import { JobWaits } from "../../retention/dispatch/job-waits.ts";
 import { pollIntervalMs, WatchReads } from "./watch-load.ts";
 
 /** The least time between two views of {@link Watchers.watch}. */
@@ -60,6 +61,7 @@ interface Hints extends Disposable {
 }
 
 export class Watchers {
+  readonly waits = new JobWaits();
   readonly #options: WatchersOptions;
   readonly #listeners = new HintListeners();
   readonly #reads = new WatchReads();
@@ -136,6 +138,7 @@ export class Watchers {
             }
           }
         }
+        this.waits.note(namespaceId, [jobId]);
         isEarly = await wait(signal);
       }
       if (this.#isStopped) throw shuttingDown();
