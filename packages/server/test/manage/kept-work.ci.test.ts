@@ -266,39 +266,47 @@ describe("an idempotency key", () => {
     assert.deepEqual(await baton.valuesOf("select key from baton.idempotency"), []);
   });
 
-  it("of a cancelled step's follow-up lasts while its run can be retried", async (t) => {
-    const baton = await aServer(t);
-    const payout = task({ name: "payout", run: () => null });
-    const ids: string[] = [];
-    const settle = task({
-      name: "settle",
-      async run(_input, ctx) {
-        const { id } = await ctx.enqueue(payout, undefined);
-        await baton.reaches(id, "succeeded");
-        if (ids.push(id) === 1) throw (await once(ctx.signal, "abort"), ctx.signal.reason);
-      },
-    });
-    const check = task({
-      name: "check",
-      run: () => until(() => ids.length > 0).then(() => isDown && fail()),
-    });
-    let isDown = true;
-    await baton.worker({ tasks: [payout, settle, check] });
-    const { runs, workflows } = baton.client;
-    await workflows.put({
-      name: "w",
-      failFast: true,
-      steps: { a: { task: "settle" }, b: { task: "check" } },
-    });
-    const { id } = await runs.start("w", null);
-    await runs.wait(id);
-    await baton.passDays(3);
-    isDown = false;
+  for (const end of ["failed", "cancelled"])
+    it(`of a cancelled step's follow-up lasts while its ${end} run can be retried, beyond the step's job`, async (t) => {
+      const baton = await aServer(t);
+      const payout = task({ name: "payout", run: () => null });
+      const ids: string[] = [];
+      const settle = task({
+        name: "settle",
+        async run(_input, ctx) {
+          const { id } = await ctx.enqueue(payout, undefined);
+          if (ids.length === 0) await baton.reaches(id, "succeeded");
+          if (ids.push(id) === 1) throw (await once(ctx.signal, "abort"), ctx.signal.reason);
+        },
+      });
+      const check = task({
+        name: "check",
+        run: () => until(() => ids.length > 0).then(() => isDown && fail()),
+      });
+      let isDown = end === "failed";
+      await baton.worker({ tasks: [payout, settle, check] });
+      const { runs, workflows } = baton.client;
+      await workflows.put({
+        name: "w",
+        failFast: true,
+        steps: { a: { task: "settle" }, b: { task: "check" } },
+      });
+      const { id } = await runs.start("w", null);
+      await until(() => ids.length > 0);
+      if (end === "cancelled") await runs.cancel(id);
+      await runs.wait(id);
+      await until(async () => (await baton.valuesOf("select 1 from baton.job")).length === 0);
+      await baton.passDays(9);
+      await baton.passDays(9);
+      assert.deepEqual(await baton.valuesOf("select 1 from baton.job_ended"), []);
+      isDown = false;
 
-    await runs.retry(id);
+      await runs.retry(id);
 
-    assert.deepEqual([(await runs.wait(id)).state, ids], ["succeeded", [ids[0], ids[0]]]);
-  });
+      assert.deepEqual([(await runs.wait(id)).state, ids], ["succeeded", [ids[0], ids[0]]]);
+      await baton.passDays(2);
+      assert.deepEqual(await baton.valuesOf("select key from baton.idempotency"), []);
+    });
 
   it("of a follow-up job lasts while its parent can be redriven", async (t) => {
     const baton = await aServer(t);

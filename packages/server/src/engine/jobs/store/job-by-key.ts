@@ -26,6 +26,9 @@ export function jobOfDebounceKey(
      where id = (select holder_id from baton.debounce where namespace_id = ${namespaceId} and key = ${key})`);
 }
 
+/** A handler can outlive its job, so the parent of a follow-up may have ended shortly before the claim. */
+const since = sql`coalesce(idempotency.claimed_at - interval '1 day', '-infinity')`;
+
 /**
  * When the work of a row of `baton.idempotency` has ended: its job or run, and the parent of a follow-up. It is the present while either is
  * unfinished, dead or failed. A repeat could otherwise create new work, and a later repair of the old work would do the same again.
@@ -34,17 +37,13 @@ export function jobOfDebounceKey(
  * must not last as long as that run.
  */
 export const keyWorkEndedAt = sql`case when strpos(idempotency.key, chr(10)) > 0 then idempotency.claimed_at
-                                       else greatest(idempotency.claimed_at, ${endOf(sql`job_id`)}, ${endOf(sql`parent_id`)}) end`;
+                                       else greatest(idempotency.claimed_at, baton.work_ended_at(idempotency.job_id, ${since}),
+                                                     baton.parent_ended_at(idempotency.parent_id, ${since})) end`;
 export const keyWindow = sql`idempotency.keep_ms * interval '1 ms'`;
 
 /** The condition that a row of `baton.idempotency` has expired. Before its `expires_at`, this reads nothing else. */
 export const isKeyExpired = sql`case when idempotency.expires_at > baton.clock() then false
                                      else (${keyWorkEndedAt} + ${keyWindow} > baton.clock()) is not true end`;
-
-/** A handler can outlive its job, so the parent of a follow-up may have ended shortly before the claim. */
-function endOf(column: Statement): Statement {
-  return sql`baton.work_ended_at(idempotency.${column}, coalesce(idempotency.claimed_at - interval '1 day', '-infinity'))`;
-}
 
 /** The job of an idempotency key that has not expired, live or finished. */
 export function jobOfIdempotencyKey(

@@ -156,7 +156,14 @@ export async function idempotencyRelease(
        and job_id = any(${claims.map((claim) => claim.jobId)}::uuid[])`);
 }
 
-/** Forgets keys that have expired, and notes when to look at the others again. @returns how many it has looked at, of at most `limit` */
+/**
+ * Forgets keys that have expired, and notes when to look at the others again.
+ *
+ * The follow-up keys of a cancelled step pass to its run. Retention deletes the step's job while the run can still be retried, and the
+ * keys would otherwise go with that job.
+ *
+ * @returns how many it has looked at, of at most `limit`
+ */
 export async function idempotencyPrune(db: Db, limit: number): Promise<number> {
   const rows = await db.query(sql`
     with due as materialized (
@@ -171,7 +178,9 @@ export async function idempotencyPrune(db: Db, limit: number): Promise<number> {
     ), postponed as (
       update baton.idempotency
          set expires_at = ended_at + case when ended_at < baton.clock() then lasts
-                                          else least(lasts, ${RECHECK_MS_MAX}::integer * interval '1 ms') end
+                                          else least(lasts, ${RECHECK_MS_MAX}::integer * interval '1 ms') end,
+             parent_id = case when parent_id is not null then coalesce(
+                           (select run_id from baton.job_finished where id = idempotency.parent_id and state = 'cancelled' limit 1), parent_id) end
         from due
        where ctid = any(array(select place from due where ended_at + lasts > baton.clock())) and ctid = place
     )
