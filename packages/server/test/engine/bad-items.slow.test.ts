@@ -26,6 +26,7 @@ const TABLES = [
   "function_rollout",
   "app_delivery",
   "job_deleted",
+  "work_expiry",
 ];
 
 /** @param prepare runs before the engine starts */
@@ -157,6 +158,34 @@ describe("one bad item", { concurrency: 3 }, () => {
     await hasSetAside("delete_expired_jobs", bad);
     await heals(areDeleted([bad]));
   });
+
+  for (const kind of ["run", "event"])
+    it(`does not keep other runs and app events beyond their own retention (${kind})`, async (t) => {
+      const { db, engine, operations, trap, hasSetAside, heals } = await aBench(t);
+      const definition = { name: "brief", retentionMs: HOUR_MS, steps: { a: { pass: 1 } } };
+      for (let count = 0; count < 3; count += 1) {
+        await operations.runStart({ definition, input: "null" });
+        await operations.appEventEmit({ name: "brief", payload: "null", retentionMs: HOUR_MS });
+      }
+      await until(async () => (await db.query(sql`select from baton.work_expiry`)).length === 6);
+      const [first] = await db.query<{ id: string }>(
+        sql`select id from baton.work_expiry where kind = ${kind} order by delete_at limit 1`,
+      );
+      const bad = first?.id ?? "";
+      await trap.set("work_expiry", bad);
+      const areLeft = (ids: readonly string[]) => async () => {
+        const rows = await db.query<{ id: string }>(
+          sql`select id from baton.run_finished union all select uuid from baton.app_event`,
+        );
+        return rows.map(({ id }) => id).join() === ids.join();
+      };
+
+      await engine.skipTime(HOUR_MS);
+
+      await until(areLeft([bad]));
+      await hasSetAside("delete_expired_work", bad);
+      await heals(areLeft([]));
+    });
 
   for (const code of ["P0001", "22P05", "XX001"])
     it(`does not stop the outcomes of its batch, and its own is not lost (${code})`, async (t) => {
