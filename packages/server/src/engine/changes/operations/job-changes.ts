@@ -293,6 +293,7 @@ async function submitJobs(
       { cause: error.cause },
     );
   });
+  context.watchers.waits.noteDuplicates(results);
   return waitReasons.warn(context, specs, results);
 }
 
