@@ -496,6 +496,21 @@ begin
   is_notified := stored > now() and not is_muted;
 end $function$;
 
+CREATE OR REPLACE FUNCTION baton.parent_ended_at(work_id uuid, since timestamp with time zone)
+ RETURNS timestamp with time zone
+ LANGUAGE plpgsql
+ STABLE STRICT
+AS $function$
+begin
+  return coalesce(
+    (select baton.clock() from baton.run_finished
+      where id = coalesce((select run_id from baton.job_finished where id = work_id and state = 'cancelled' and finished_at >= since limit 1), work_id)
+        and outcome <> 'succeeded' and finished_at >= since
+      limit 1),
+    baton.work_ended_at(work_id, since));
+end
+$function$;
+
 CREATE OR REPLACE FUNCTION baton.partition_drop(parent text, days_kept integer)
  RETURNS SETOF text
  LANGUAGE plpgsql
@@ -1335,7 +1350,7 @@ create table baton.job_expiry (
   job_id uuid not null,
   delete_at timestamp with time zone not null,
   lane_id integer not null,
-  is_bulk_over boolean default false not null,
+  expired_at timestamp with time zone,
   constraint job_expiry_pkey PRIMARY KEY (job_id)
 );
 CREATE INDEX job_expiry_due ON baton.job_expiry USING btree (delete_at);
@@ -1427,6 +1442,15 @@ CREATE INDEX job_turn_dead ON baton.job_turn USING btree (key) WHERE is_dead;
 CREATE INDEX job_turn_early ON baton.job_turn USING btree (((key || ''::text)), "position", job_id) WHERE (("position" >= mark) IS NOT TRUE);
 CREATE INDEX job_turn_holder ON baton.job_turn USING btree (holder_id) WHERE (holder_id IS NOT NULL);
 CREATE INDEX job_turn_order ON baton.job_turn USING btree (key, "position", job_id);
+
+create table baton.job_wait (
+  namespace_id integer not null,
+  job_id uuid not null,
+  submitted_at timestamp with time zone not null,
+  began_at timestamp with time zone not null,
+  seen_at timestamp with time zone not null,
+  constraint job_wait_pkey PRIMARY KEY (namespace_id, job_id)
+);
 
 create table baton.kafka_installation (
   is_only boolean default true not null,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 
-import { orderKeysOf, } from "./order-keys.ts";
+import { orderKeysOf } from "./order-keys.ts";
 
 /** Whether an entry for account A waits for an earlier entry with these ordered keys, which has not been tried yet. */
 function waitsFor(earlierKeys: string[] | undefined, hasMiddleware: boolean): boolean {
