@@ -437,7 +437,6 @@ function toSpec(row: JobRow): JobSpec {
     traceParent: _trace,
     startedBy: _startedBy,
     isDebounced: _isDebounced,
-    bulk: _bulk,
     callerTasks: _tasks,
     mapping: _mapping,
     nextStep: _nextStep,
