@@ -95,3 +95,28 @@ func TestAJobFromBeforeTheSchemaDoesNotRunWithAZero(t *testing.T) {
 	_, err := job.Result(s.ctx)
 	wantJSON(t, strings.Contains(fmt.Sprint(err), "input.cents is missing"), "true")
 }
+
+type folder struct {
+	Name    string  `json:"name"`
+	Parent  *folder `json:"parent"`
+	Folders folders `json:"folders,omitempty"`
+	Labels  labels  `json:"labels,omitempty"`
+}
+
+type folders []folder
+
+type labels map[string]labels
+
+func TestAMisspeltFieldDeepInARecursiveTypeIsRefusedAtTheSubmit(t *testing.T) {
+	s := newWorkerSite(t)
+	s.start(baton.WorkerOptions{}, baton.Handle(baton.NewTask[folders, folders]("tree"), echoInput))
+	task := baton.TaskNamed[json.RawMessage, folders]("tree")
+
+	for _, input := range []string{`[{"name":"a","parent":{"name":"b","parent":{"nmae":"c"}}}]`, `[{"name":"a","folders":[{"name":"b","folders":[{}]}]}]`} {
+		_, err := task.Enqueue(s.ctx, s.client, json.RawMessage(input))
+
+		wantError(t, err, baton.ErrInvalidInput, "name")
+	}
+	valid := `[{"name":"a","parent":{"name":"b","parent":null},"folders":[{"name":"c","parent":null,"labels":{"x":{"y":{}}}}]}]`
+	wantJSON(t, resultOf(s, submit(s, task, json.RawMessage(valid))), valid)
+}

@@ -22,16 +22,29 @@ func Schema(kind reflect.Type) ([]byte, error) {
 	if CheckReadable("", kind) != nil {
 		return nil, nil
 	}
-	plain := new(simplifier).simplify(kind)
+	p := simplifier{references: map[reflect.Type]*jsonschema.Schema{}, plain: map[reflect.Type]reflect.Type{}}
+	plain := p.simplify(kind)
 	if withoutPointer(plain) == anyType {
 		return nil, nil
 	}
-	schema, err := jsonschema.ForType(plain, nil)
+	schema, err := p.describe(plain)
 	if err != nil {
 		return nil, err
 	}
-	allowUnknownMembers(schema)
+	schema.Defs = map[string]*jsonschema.Schema{}
+	for index, kind := range p.recursive {
+		// Each reference says whether its place takes null.
+		if schema.Defs[strconv.Itoa(index)], err = p.describe(reflect.PointerTo(p.plain[kind])); err != nil {
+			return nil, err
+		}
+	}
 	return json.Marshal(schema)
+}
+
+func (p *simplifier) describe(plain reflect.Type) (*jsonschema.Schema, error) {
+	schema, err := jsonschema.ForType(plain, &jsonschema.ForOptions{TypeSchemas: p.references})
+	allowUnknownMembers(schema)
+	return schema, err
 }
 
 var anyType, stringType = reflect.TypeFor[any](), reflect.TypeFor[string]()
@@ -42,11 +55,36 @@ type simplifier struct {
 	// open has the types that contain the current one.
 	open        []reflect.Type
 	memberCount int
+	// recursive has the structs that contain themselves, in the order of their definitions in the schema.
+	recursive []reflect.Type
+	// plain has the first complete simplification of each struct.
+	plain      map[reflect.Type]reflect.Type
+	references map[reflect.Type]*jsonschema.Schema
 }
 
+// reference returns a type that stands for a struct inside itself, because the library refuses recursive types.
+func (p *simplifier) reference(kind reflect.Type) reflect.Type {
+	if !slices.Contains(p.recursive, kind) {
+		p.recursive = append(p.recursive, kind)
+	}
+	index := slices.Index(p.recursive, kind)
+	standIn := reflect.StructOf([]reflect.StructField{{Name: fmt.Sprint("Reference", index), Type: anyType}})
+	p.references[standIn] = &jsonschema.Schema{Type: "object", Ref: fmt.Sprint("#/$defs/", index)}
+	if holdsNull(kind) {
+		return reflect.PointerTo(standIn)
+	}
+	return standIn
+}
+
+func isStruct(kind reflect.Type) bool { return kind.Kind() == reflect.Struct }
+
 func (p *simplifier) simplify(kind reflect.Type) reflect.Type {
-	// The library refuses recursive types, so only their first level is described.
-	if slices.Contains(p.open, kind) || p.memberCount > schemaMembersMax {
+	at := slices.Index(p.open, kind)
+	if at >= 0 && isStruct(kind) {
+		return p.reference(kind)
+	}
+	// A cycle without a struct, as in `type Tree map[string]Tree`, has no field that could be missing.
+	if at >= 0 && !slices.ContainsFunc(p.open[at:], isStruct) || p.memberCount > schemaMembersMax {
 		return anyType
 	}
 	p.open = append(p.open, kind)
@@ -73,7 +111,11 @@ func (p *simplifier) simplify(kind reflect.Type) reflect.Type {
 	case reflect.Map:
 		return reflect.PointerTo(reflect.MapOf(stringType, p.simplify(kind.Elem())))
 	case reflect.Struct:
-		return p.simplifyStruct(kind)
+		plain := p.simplifyStruct(kind)
+		if p.plain[kind] == nil {
+			p.plain[kind] = plain
+		}
+		return plain
 	default:
 		return kind
 	}
