@@ -13,6 +13,7 @@ import (
 	"math"
 	"reflect"
 	"strconv"
+	"time"
 	"unicode/utf8"
 )
 
@@ -23,6 +24,7 @@ func IsJSON(contentType string) bool { return contentType == "" || contentType =
 //
 //   - It refuses a type of which content would be dropped, and a string that is not UTF-8.
 //   - It writes a nil slice or map as an empty one.
+//   - It writes a time in UTC if its offset has seconds.
 //   - It calls a MarshalJSON that has a pointer receiver, without which a big.Int would become {}.
 //
 // Its errors begin with a path below the field, such as input.amount. The caller wraps them in a fault.Error, because the right code differs
@@ -65,8 +67,12 @@ func (w *writer) review(value reflect.Value) error {
 	kind, s := value.Kind(), shapeOf(value.Type())
 	switch {
 	case s.writesItself || s.pointerWritesItself && value.CanAddr():
-		if !utf8.Valid(w.take()) {
+		written := w.take()
+		if !utf8.Valid(written) {
 			return w.errorf(notUTF8)
+		}
+		if at, isTime := timeOf(value); isTime && hasOffsetSeconds(at) {
+			w.replace(written, strconv.Quote(at.UTC().Format(time.RFC3339Nano)))
 		}
 	case (kind == reflect.Slice || kind == reflect.Map) && value.IsNil():
 		w.replace(w.take(), emptyForm(value.Type()))
@@ -85,6 +91,20 @@ func (w *writer) review(value reflect.Value) error {
 		w.take()
 	}
 	return nil
+}
+
+func timeOf(value reflect.Value) (time.Time, bool) {
+	if value = reflect.Indirect(value); !value.IsValid() || value.Type() != reflect.TypeFor[time.Time]() {
+		return time.Time{}, false
+	}
+	return reflect.TypeAssert[time.Time](value)
+}
+
+// hasOffsetSeconds is true for an old date in many zones, such as +00:19:32 in Amsterdam. RFC 3339 has no place for the seconds, and
+// encoding/json drops them, which changes the instant.
+func hasOffsetSeconds(at time.Time) bool {
+	_, offset := at.Zone()
+	return offset%60 != 0
 }
 
 func emptyForm(kind reflect.Type) string {

@@ -142,3 +142,13 @@ func BenchmarkSmallInput(b *testing.B) {
 		})
 	}
 }
+
+func TestATimeWhoseOffsetHasSecondsKeepsItsInstant(t *testing.T) {
+	born := time.Date(1900, 1, 1, 12, 19, 32, 0, time.FixedZone("Amsterdam", 19*60+32))
+
+	text, err := Marshal("input", []any{born, &born, (*time.Time)(nil)})
+
+	if want := `["1900-01-01T12:00:00Z","1900-01-01T12:00:00Z",null]`; err != nil || string(text) != want {
+		t.Fatalf("got %s and %v, want %s", text, err, want)
+	}
+}
