@@ -8,6 +8,7 @@ import type {
   Approvers,
   Compensation,
   StepBranchLimits,
+  StepDefinition,
   StepJobOptions,
   StepOrder,
 } from "./workflow-definition.ts";
@@ -100,7 +101,7 @@ export interface Flow {
     name: string,
     code: string,
     input?: unknown,
-    options?: TaskStepOptions,
+    options?: TaskStepOptions & Pick<StepDefinition, "largeIntegers">,
   ): Step<Output>;
   /** Applies a jq filter to `input`. Needs no worker of yours. */
   jq<Output = unknown>(

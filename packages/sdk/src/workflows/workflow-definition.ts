@@ -84,7 +84,15 @@ export interface Compensation
     StepJobOptions,
     Pick<
       StepDefinition,
-      "task" | "script" | "jq" | "http" | "container" | "workflow" | "workflowVersion" | "input"
+      | "task"
+      | "script"
+      | "largeIntegers"
+      | "jq"
+      | "http"
+      | "container"
+      | "workflow"
+      | "workflowVersion"
+      | "input"
     > {}
 
 /** Has exactly one member that says what the step does: task, workflow, steps, switch, loop, wait, approval, set, end or pass. */
@@ -97,6 +105,8 @@ export interface StepDefinition extends StepJobOptions, StepOrder, StepBranchLim
   readonly task?: string | undefined;
   /** JavaScript that computes the output; it sees `input`. */
   readonly script?: string | undefined;
+  /** How a `script` sees integers beyond 2^53. Without it, reading one fails the step. */
+  readonly largeIntegers?: "bigint" | "round" | undefined;
   /** A jq filter that is applied to `input`. */
   readonly jq?: string | undefined;
   /** A request: the input of the built-in task `http`, as a template. */

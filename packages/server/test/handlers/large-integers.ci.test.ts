@@ -82,6 +82,22 @@ describe("a large integer in a run", () => {
       },
     });
 
+  it("reaches the job of a script step with the step's option", async () => {
+    const script = task({
+      name: "script",
+      largeIntegers: "bigint",
+      run: (input: unknown) => input,
+    });
+    await baton.worker({ tasks: [script], queues: ["own"] });
+    const options = { largeIntegers: "bigint", queue: "own" } as const;
+    const steps = { next: { script: "input + 1n", input: 1, ...options } };
+
+    const definition = { name: "count", steps, output: "${next.output}" };
+    const run = await baton.client.runs.start({ definition }, null);
+
+    assert.deepEqual(await run.result(), { code: "input + 1n", input: 1, largeIntegers: "bigint" });
+  });
+
   it("fails a run that has not begun", async () => {
     await baton.worker({ workflows: [order()] });
 

@@ -29,7 +29,12 @@ const STEPS = [
     ...options,
     keyOnFailure: "keep",
   },
-  { needs: "first", compensate: { task: "undo", input: 1, delayMs: 1, ...options }, script: "1" },
+  {
+    needs: "first",
+    compensate: { task: "undo", input: 1, delayMs: 1, ...options },
+    script: "1",
+    largeIntegers: "round",
+  },
   { jq: ".", input: 1, retry: { ...retry, isTimeoutFatal: true } },
   { task: "${input.task}", outputAs: "HTTP", queue: "q" },
   { http: { url: "u" } },

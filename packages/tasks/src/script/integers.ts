@@ -69,7 +69,7 @@ export function giveIntegers(
 function refusalOf({ path, digits }: LargeInteger): Refused {
   return new Refused(
     "script_failed",
-    `${path.join(".")} is ${digits}, which a JavaScript number would round. Give the task script the field largeIntegers: "bigint" to get ` +
-      'all digits, or "round" if they do not matter. In a workflow, write the step as task: script, with input: { code, input, largeIntegers }.',
+    `${path.join(".")} is ${digits}, which a JavaScript number would round. Give the script the field largeIntegers: "bigint" to get ` +
+      'all digits, or "round" if they do not matter. In a workflow, that is a field of the step.',
   );
 }

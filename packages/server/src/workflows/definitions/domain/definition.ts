@@ -139,6 +139,7 @@ export const STEP_FIELDS = {
   compensate: NestedStep,
   task: TaskName.describe("Runs a job of this task."),
   script: text.describe("JavaScript that computes the output; it sees input."),
+  largeIntegers: oneOf(["bigint", "round"]).describe("How a script sees integers beyond 2^53."),
   jq: text.describe("A jq filter that is applied to input."),
   http: anyObject.describe("The input of the built-in task http."),
   container: anyObject.describe("The input of the built-in task container."),

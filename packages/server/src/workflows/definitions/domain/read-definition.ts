@@ -55,6 +55,7 @@ const JOB_ACTIONS = ["task", "script", "jq", "http", "container"];
 const BELONGS_TO: Readonly<Record<string, readonly string[]>> = {
   ...Object.fromEntries(JOB_FIELDS.map((name) => [name, JOB_ACTIONS])),
   input: ["task", "script", "jq", "workflow"],
+  largeIntegers: ["script"],
   workflowVersion: ["workflow"],
   workflowVersionFrom: ["workflow"],
   compute: ["pass"],
@@ -77,7 +78,13 @@ const BELONGS_TO: Readonly<Record<string, readonly string[]>> = {
 
 const GRAPH_FIELDS = ["finally", "output", "variables", "failFast", "dialect"] as const;
 const COMPENSATION_ACTIONS = [...JOB_ACTIONS, "workflow"];
-const COMPENSATION_FIELDS = [...COMPENSATION_ACTIONS, "workflowVersion", "input", ...JOB_FIELDS];
+const COMPENSATION_FIELDS = [
+  ...COMPENSATION_ACTIONS,
+  "workflowVersion",
+  "input",
+  "largeIntegers",
+  ...JOB_FIELDS,
+];
 
 /** The default of `steps`. `checkBody` compares by identity, to tell a missing field from an empty one. */
 const NO_STEPS: StepDefinitions = Object.freeze({});

@@ -10,7 +10,7 @@ const { delayMs: _delayMs, ...JOB_ROWS } = optionsAt("step");
 
 /** The job of a step: of its task, or of the built-in task that does what the step says. */
 export function jobOf(definition: StepDefinition): JobTarget | undefined {
-  const { task, script, jq, http, container, input = null } = definition;
+  const { task, script, largeIntegers, jq, http, container, input = null } = definition;
   const jobFor = (name: string, given: unknown): JobTarget => ({
     ...pickOptions(JOB_ROWS, definition),
     task: name,
@@ -22,7 +22,8 @@ export function jobOf(definition: StepDefinition): JobTarget | undefined {
     queue: SYSTEM_QUEUE,
     ...jobFor(name, given),
   });
-  if (script !== undefined) return systemJobFor("script", { code: literal(script), input });
+  if (script !== undefined)
+    return systemJobFor("script", { code: literal(script), input, largeIntegers });
   if (jq !== undefined) return systemJobFor("jq", { filter: literal(jq), input });
   return http === undefined ? undefined : systemJobFor("http", http);
 }
