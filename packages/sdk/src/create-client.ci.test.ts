@@ -45,6 +45,12 @@ const unreadable = {
     throw new Error("no name yet");
   },
 };
+class Money {
+  readonly #cents = 4_250;
+  get cents(): number {
+    return this.#cents;
+  }
+}
 const NOT_JSON = [
   [
     "a Set under an odd name, behind a BigInt",
@@ -55,6 +61,16 @@ const NOT_JSON = [
     "bytes inside",
     { file: new Uint8Array(2) },
     "input.file must be JSON, got a typed array; use a Base64 string or a list",
+  ],
+  [
+    "a Buffer inside",
+    { files: [Buffer.from("a")] },
+    'input.files[0] must be JSON, got a Buffer; use buffer.toString("base64")',
+  ],
+  [
+    "only private fields",
+    { price: new Money() },
+    "input.price must be JSON, got an object with only private fields; give its class a toJSON",
   ],
   ["a Set", { s: new Set([1]) }, "input.s must be JSON, got a Set; use [...set]"],
   ["a Map", [new Map([[1, 2]])], "input[0] must be JSON, got a Map; use Object.fromEntries(map)"],

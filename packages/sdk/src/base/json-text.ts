@@ -66,7 +66,12 @@ function checkedJson(name: string, value: unknown, writing: Writing): string {
     text.includes(trace) && hasLoss(value, lossOf)
       ? findFault({ place: name, key: "", value }, [], lossOf)
       : undefined;
-  const loss = find("{}", emptiedBy) ?? find("null", nulledBy) ?? find('{"0":', spreadBy);
+  const loss =
+    find("{}", emptiedBy) ??
+    find("null", nulledBy) ??
+    find('{"0":', spreadBy) ??
+    find('{"type":"Buffer"', spreadBy) ??
+    find("{}", hiddenBy);
   if (loss !== undefined) throw new BatonError("invalid_argument", loss, writing.details);
   return text;
 }
@@ -87,7 +92,8 @@ function stringify(name: string, value: unknown, { details, takesBigInt }: Writi
 /** For a value that `JSON.stringify` has accepted, so it has no cycle. */
 function hasLoss(value: unknown, lossOf: Loss): boolean {
   if (typeof value !== "object" || value === null) return lossOf(value) !== undefined;
-  if ("toJSON" in value) return types.isDate(value) && lossOf(value) !== undefined;
+  if ("toJSON" in value)
+    return (types.isDate(value) || ArrayBuffer.isView(value)) && lossOf(value) !== undefined;
   return (
     lossOf(value) !== undefined || Object.values(value).some((member) => hasLoss(member, lossOf))
   );
@@ -99,9 +105,30 @@ function nulledBy(value: unknown): string | undefined {
   return types.isDate(value) && Number.isNaN(value.getTime()) ? "an invalid Date" : undefined;
 }
 
-/** JSON makes an object of them, with a member for each byte. */
+/** JSON makes an object of a typed array or a `Buffer`, which no reader takes for bytes. */
 function spreadBy(value: unknown): string | undefined {
-  return ArrayBuffer.isView(value) ? "a typed array; use a Base64 string or a list" : undefined;
+  if (!ArrayBuffer.isView(value)) return undefined;
+  return "toJSON" in value
+    ? 'a Buffer; use buffer.toString("base64")'
+    : "a typed array; use a Base64 string or a list";
+}
+
+/** Private fields cannot be listed. But an instance that has getters and no properties must keep its content in such fields. */
+function hiddenBy(value: unknown): string | undefined {
+  if (typeof value !== "object" || value === null || value.constructor === Object) return undefined;
+  if (value instanceof Error || Object.keys(value).length > 0) return undefined;
+  const members = Object.entries(
+    Object.getOwnPropertyDescriptors(Object.getPrototypeOf(value) ?? {}),
+  );
+  // A plain object of another realm, as in Jest, has the getter `__proto__`.
+  const hasGetter = members.some(([name, member]) => name !== "__proto__" && "get" in member);
+  return hasGetter ? "an object with only private fields; give its class a toJSON" : undefined;
+}
+
+/** Whether release 0.5 has accepted the refused value. These losses are looked for last, so the value has no other. */
+export function wasAcceptedEarlier(error: unknown): boolean {
+  const losses = / must be JSON, got (a Buffer|a typed array|an object with only private fields);/;
+  return error instanceof BatonError && losses.test(error.message);
 }
 
 function emptiedBy(value: unknown): string | undefined {
@@ -158,7 +185,7 @@ function findFault(
   } catch (error) {
     return `${place} must be JSON, but reading it failed: ${messageOf(error)}`;
   }
-  const loss = lossOf(written ?? value);
+  const loss = lossOf(ArrayBuffer.isView(value) ? value : (written ?? value));
   if (loss !== undefined) return `${place} must be JSON, got ${loss}`;
   // Below the top, `JSON.stringify` leaves out functions and symbols.
   if (parents.length === 0 && (typeof written === "function" || typeof written === "symbol")) {

@@ -15,6 +15,7 @@ import { readValue } from "../values/large-integers.ts";
 import { instantly, type StepCode, type StepSpec } from "./core/step.ts";
 import { outgoingStep, post, receivedOf } from "./message-steps.ts";
 import { asCleanUp, type Branches, type Steps } from "./program.ts";
+import { written } from "./stored-bytes.ts";
 import { asking, callStep, checkedName, codeStep } from "./step-options.ts";
 import type { CallOptions, StepOptions, Target, Unnamed } from "./step-options.ts";
 import { runOnce, undoOnce } from "./step-transaction.ts";
@@ -116,7 +117,10 @@ export function makeContext(
       );
     },
     call: (name: string, target: Target, input?: unknown, options: CallOptions = {}) =>
-      create(name, callStep(target, input, options)),
+      create(
+        name,
+        written(steps, input, (one) => callStep(target, one, options)),
+      ),
     sleep: (name, until) => {
       const wait = waitOf(name, until);
       const forMs = "forMs" in wait ? wait.forMs : Date.parse(wait.until) - Date.now();
@@ -127,8 +131,16 @@ export function makeContext(
       waitFor(name, given, (record) => receivedOf(steps, record)),
     publish: (name, given) =>
       post(steps, { name: `publish:${checkedName(name)}`, kind: "publish", target: name }, given),
-    send: (name, to, message) => create(name, outgoingStep("send", to, message)),
-    ask: (name, to, message, options) => create(name, outgoingStep("ask", to, message, options)),
+    send: (name, to, message) =>
+      create(
+        name,
+        written(steps, message, (one) => outgoingStep("send", to, one)),
+      ),
+    ask: (name, to, message, options) =>
+      create(
+        name,
+        written(steps, message, (one) => outgoingStep("ask", to, one, options)),
+      ),
     join: (name, to, options) => create(name, outgoingStep("join", to, undefined, options)),
     approval: (name, options = {}) =>
       create(name, {

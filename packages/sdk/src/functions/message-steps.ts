@@ -14,6 +14,7 @@ import {
 import { readValue } from "../values/large-integers.ts";
 import { posting, type StepSpec } from "./core/step.ts";
 import { asCleanUp, type Steps } from "./program.ts";
+import { written } from "./stored-bytes.ts";
 import type { ReceivedMessage, StepTimeout } from "./workflow-context.ts";
 
 /**
@@ -21,7 +22,9 @@ import type { ReceivedMessage, StepTimeout } from "./workflow-context.ts";
  * only after that. The function has gone on by then, so no stop may cancel it.
  */
 export function post(steps: Steps, spec: Omit<StepSpec, "work">, value: unknown): Promise<void> {
-  const work = posting(value === undefined ? undefined : jsonText(spec.name, value));
+  const work = written(steps, value, (one) =>
+    posting(one === undefined ? undefined : jsonText(spec.name, one)),
+  );
   void asCleanUp(() => steps.create({ ...spec, work }));
   return Promise.resolve();
 }
