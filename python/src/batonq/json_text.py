@@ -1,21 +1,23 @@
 """Values as JSON. What JSON would lose is refused."""
 
 import json
+import re
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
 from typing import Any
 
 from .errors import BatonError
-from .marks import write_marked
+from .marks import NAME, write_marked
 from .secret_text import with_references
 from .typed.binary import with_base64
 from .typed.records import replaced
 from .typed.zones import check_zones
 
 _MASK = "**********"
-_REBUILT = ("input", "result", "payload", "step")
-"""The names of values that a reader can rebuild by an annotation. Others are only read as JSON."""
+_CHECKED = ("input", "result", "payload", "step", "state", "progress", "chunk")
+"""The first words of the names of users' values. Others, such as log fields, may be approximate."""
+_CONVERTED_KEY = re.compile(r'[{,]"(?:-?\d[\d.e+-]*|true|false|null)":')
 
 
 def to_json(name: str, value: object) -> bytes:
@@ -37,15 +39,28 @@ def tagged_json(name: str, value: object) -> bytes:
 
 
 def _written(name: str, value: object) -> str:
+    is_checked = name.partition(" ")[0] in _CHECKED
     with suppress(TypeError):
-        return _encode_plain(value)
-    if name in _REBUILT:
+        text = _encode_plain(value)
+        if is_checked and _CONVERTED_KEY.search(text):
+            json.loads(text, object_pairs_hook=_check_keys)
+        return text
+    if is_checked:
         check_zones(name, value)
     try:
         return _encode(value)
     except TypeError:
         # `default` is not asked about keys.
         return _encode(_convert(value))
+
+
+def _check_keys(members: list[tuple[str, Any]]) -> None:
+    """The keys 1 and "1" have the same JSON, and a reader would keep only the last of them."""
+    seen: set[str] = set()
+    for key, _ in members:
+        if key in seen and key != NAME:
+            raise ValueError(f'two keys of a dictionary would both become "{key}"')
+        seen.add(key)
 
 
 def not_json(name: str, reason: object) -> BatonError:

@@ -2,6 +2,7 @@
 
 import json
 import re
+from collections.abc import Generator, Iterable
 from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
 from decimal import Decimal
@@ -130,6 +131,8 @@ def test_text_is_read_where_it_cannot_be_base64():
         (Upload, {"data": "UEFJRA=="}, "input.value.data: cannot tell"),
         (timedelta, 90_000_000_000, "input.value: an integer has no unit"),
         (list[timedelta | None], [None, 5], "input.value[1]: an integer has no unit"),
+        (Iterable[float], [1, 2**53 + 1], "input.value[1]: a float would round"),
+        (Generator[Upload, None, None], [{"data": "PAID"}], "input.value[0].data: cannot tell"),
         (float, 2**53 + 1, "input.value: a float would round"),
         (dict[str, float], {"id": 2**53 + 1}, "input.value.id: a float would round"),
     ],
@@ -144,6 +147,7 @@ def test_a_reader_takes_numbers_whose_meaning_is_clear():
 
     assert read(nanoseconds, {"value": 90_000_000_000}) == timedelta(seconds=90)
     assert read(float, {"value": 12345678901234567000}) == 1.2345678901234567e19
+    assert list(read(Iterable[timedelta], {"value": ["PT1S"]})) == [timedelta(seconds=1)]
     assert read(int | float, {"value": 2**53 + 1}) == 2**53 + 1
 
 
@@ -177,7 +181,16 @@ def test_a_time_zone_is_refused_without_an_annotation_too():
         to_json("input", {"at": NOON})
     with pytest.raises(BatonError, match=r"payload\[0\] arrives with a fixed offset"):
         to_json("payload", [NOON])
-    assert to_json("progress", NOON) == b'"2030-03-30T12:00:00+01:00"'
+    for name in ("progress", "chunk", "state last"):
+        with pytest.raises(BatonError, match=f"{name} arrives with a fixed offset"):
+            to_json(name, NOON)
+    assert to_json("fields", NOON) == b'"2030-03-30T12:00:00+01:00"'
+
+
+def test_untyped_keys_become_strings_unless_one_would_be_lost():
+    assert to_json("payload", {1: (2, 3)}) == b'{"1":[2,3]}'
+    with pytest.raises(BatonError, match='both become "1"'):
+        to_json("payload", {"counts": {1: 2, "1": 3}})
 
 
 CHANGING = [{0: 500}, {"pair": (1, 2)}, {1}, NOON, float("nan")]

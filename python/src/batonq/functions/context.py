@@ -272,7 +272,11 @@ class WorkflowContext:
 
     def publish(self, name: str, value: object) -> Awaitable[None]:
         """Sets a value that clients read; None deletes it. It commits before any later step."""
-        work = Request(b"") if value is None else self._value(f"state {name}", value)
+        history = self._steps.replay.history
+        # Release 0.5 has published values that are refused here. Its runs must get past them.
+        is_earlier_run = history.has_older_past or (history.rules and not history.fails_unhandled)
+        place = "unchecked state" if is_earlier_run else "state"
+        work = Request(b"") if value is None else self._value(f"{place} {name}", value)
         return self._post(f"publish:{checked_name(name)}", Spec("publish", work, target=name))
 
     def send(

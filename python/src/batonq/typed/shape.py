@@ -147,12 +147,26 @@ class Shape:
     def read_back(self, name: str, text: bytes) -> Any:
         return self.read(name, with_references(text))
 
-    def read(self, name: str, text: bytes) -> Any:
-        """`load` for JSON that any language may have written. It also raises `Misread`."""
+    def read(self, name: str, text: bytes, *, predates_upgrade: bool = False) -> Any:
+        """`load` for JSON that any language may have written. It also raises `Misread`.
+
+        Release 0.5 wrote a model's bytes as text, and refused no such reading. So JSON that the
+        server has stored before its upgrade is not checked, and keeps its meaning.
+        """
         value = self.load(name, text)
-        if may_misread(self._kinds, text):
-            check_reading(name, value, text, getattr(self._annotation, "__pydantic_config__", {}))
+        if not predates_upgrade and may_misread(self._kinds, text):
+            whole = self._load_eagerly(name, text) if "generator" in self._kinds else value
+            check_reading(name, whole, text, getattr(self._annotation, "__pydantic_config__", {}))
         return value
+
+    def _load_eagerly(self, name: str, text: bytes) -> Any:
+        """Pydantic reads an `Iterable` lazily, and only once. So the check needs a second copy."""
+        from pydantic import ValidationError
+
+        try:
+            return without_iterators(self.load(name, text))
+        except ValidationError as error:
+            raise _invalid(name, error) from None
 
     def load(self, name: str, text: bytes) -> Any:
         """For JSON that Python has written, such as the result of a step.
