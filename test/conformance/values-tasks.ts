@@ -38,9 +38,9 @@ function boxOf({ integer, float, decimal, data, text, time, count, note }: Spell
     note: note === "absent" ? null : note,
   };
 }
-type Box = ReturnType<typeof boxOf>;
+export type Box = ReturnType<typeof boxOf>;
 
-function spell(box: Box): Spelling {
+export function spell(box: Box): Spelling {
   const float = Buffer.alloc(8);
   // JSON does not tell a large float from an integer, so it can arrive as a bigint.
   float.writeDoubleBE(Number(box.float));
@@ -74,6 +74,15 @@ export function typeScriptParty(
         message: () => client.runs.send(id, { name: "go", payload: box }),
         result: async () => spell(await client.job<Box>(id).result()),
         state: async () => spell((await client.runs.state<Box>(id, "box")) ?? ({} as Box)),
+        async chunk() {
+          await ctx.stream("box").write(box);
+          return ctx.job.id;
+        },
+        async chunks() {
+          for await (const event of client.streams.read<Box>({ jobId: id }, "box"))
+            if (event.kind === "chunk") return spell(event.value);
+          return undefined;
+        },
         async checkpoint() {
           const saved = await ctx.loadCheckpoint<Box>();
           if (saved) return spell(saved);

@@ -4,9 +4,11 @@ import { randomUUID } from "node:crypto";
 import { it } from "node:test";
 
 import { OUTBOX_SQL, type Client } from "@baton/sdk";
+import { readValue } from "@baton/sdk/internal";
 import fc from "fast-check";
 
 import { aPool } from "../../packages/server/test/a-pool.ts";
+import { runCli } from "../../packages/server/test/cli.ts";
 import { databaseUrl } from "../../packages/server/test/database.ts";
 import { SEED, sized } from "../../packages/server/test/seed.ts";
 import { testCleanup } from "../../packages/server/test/suite.ts";
@@ -15,7 +17,7 @@ import { aSite } from "../../packages/server/test/values/a-site.ts";
 import { buildGoProgram, lacksGo } from "../go-environment.ts";
 import { lacksPython, pythonEnvironment } from "../python-environment.ts";
 import { startOtherWorker } from "./other-worker.ts";
-import { typeScriptParty, type Order, type Spelling } from "./values-tasks.ts";
+import { spell, typeScriptParty, type Box, type Order, type Spelling } from "./values-tasks.ts";
 
 const skip = lacksPython() || lacksGo();
 const go = skip === false ? await buildGoProgram("./internal/conformance/values") : "";
@@ -59,7 +61,11 @@ const SPELLINGS = [...EDGES, ...fc.sample(GENERATED, { seed: SEED, numRuns })];
 /** @returns the spelling of what the reader has got */
 type Place = (writer: string, reader: string, spelling: Spelling) => Promise<unknown>;
 
-function placesOf(client: Client): Record<string, [string[], string[] | "same", Place]> {
+function placesOf(
+  client: Client,
+  cleanup: ReturnType<typeof testCleanup>,
+  env: Record<string, string>,
+): Record<string, [string[], string[] | "same", Place]> {
   const obey = async (party: string, order: Partial<Order>) =>
     (await client.enqueue(`${party}-obey`, { other: "", id: "", ...order })).result();
   /** A function that cannot read a value pauses, and its pause has the refusal. */
@@ -104,6 +110,18 @@ function placesOf(client: Client): Record<string, [string[], string[] | "same", 
     await outputOf(id);
     return obey(reader, { place: "state", id, spelling });
   };
+  const chunk: Place = async (writer, reader, spelling) => {
+    const id = String(await obey(writer, { place: "chunk", spelling }));
+    return obey(reader, { place: "chunks", id, spelling });
+  };
+  const printed: Place = async (writer, _, spelling) => {
+    const job = await client.enqueue(`${writer}-make`, spelling);
+    await job.result().catch(() => undefined);
+    const ended = await client.getJob(job.id);
+    if (ended.state !== "succeeded") throw new Error(ended.error?.message);
+    const { stdout } = await runCli(cleanup, ["status", job.id, "--json"], { env });
+    return spell((readValue(stdout, "bigint") as { result: Box }).result);
+  };
   return {
     "an input": [PARTIES, PARTIES, input],
     "a result": [PARTIES, PARTIES, result],
@@ -111,8 +129,10 @@ function placesOf(client: Client): Record<string, [string[], string[] | "same", 
     "an event": [PARTIES, PARTIES, event],
     "a signal": [PARTIES, PARTIES, waiting("signal")],
     "a message": [WITH_FUNCTIONS, PARTIES, waiting("message")],
-    // Python reads state as plain JSON, which has no types to get wrong.
+    // Python reads state and chunks as plain JSON, which has no types to get wrong.
     state: [WITH_FUNCTIONS, ["ts", "ts-plain"], state],
+    "a chunk": [PARTIES, ["ts", "ts-plain"], chunk],
+    "the CLI's output": [PARTIES, "same", printed],
     "a checkpoint": [PARTIES, "same", own("checkpoint")],
     "the result of a transaction": [PARTIES, "same", own("transaction")],
   };
@@ -147,13 +167,34 @@ it("values between languages", { skip }, async (t) => {
     startOtherWorker(cleanup, [go, url], env),
   ]);
   // Go has no durable functions, so graphs pass the values on to its task.
-  const spell = (input: string) => ({ spell: { task: "go-spell", input } });
+  const spelt = (input: string) => ({ spell: { task: "go-spell", input } });
   const output = "${spell.output}";
-  await client.workflows.put({ name: "go-workflow", steps: spell("${input}"), output });
-  const steps = { go: { wait: { signal: "go" } }, ...spell("${go.output}") };
+  await client.workflows.put({ name: "go-workflow", steps: spelt("${input}"), output });
+  const steps = { go: { wait: { signal: "go" } }, ...spelt("${go.output}") };
   await client.workflows.put({ name: "go-waiter", steps, output });
 
-  for (const [name, [writers, readers, place]] of Object.entries(placesOf(client)))
+  // TypeScript has no durations, and those of Python and Go have no common form.
+  for (const writer of ["py", "go"])
+    for (const other of ["py", "go"])
+      await t.test(
+        `a duration from ${writer} to ${other} is equal, or refused by name`,
+        async () => {
+          const order = {
+            place: "duration",
+            other,
+            id: "",
+            spelling: { ...EDGES[0], time: "90500" },
+          };
+          const sender = await client.enqueue(`${writer}-obey`, order);
+
+          const got = sender.result().then((id) => client.job(String(id)).result());
+
+          if (writer === other) assert.equal(await got, 90_500);
+          else await assert.rejects(got, /input\.pause\b/);
+        },
+      );
+
+  for (const [name, [writers, readers, place]] of Object.entries(placesOf(client, cleanup, env)))
     for (const writer of writers)
       await t.test(`arrive equal from ${writer} in ${name}, or are refused by name`, async () => {
         const sent = (readers === "same" ? [writer] : readers).flatMap((reader) =>

@@ -67,12 +67,22 @@ def party(name, kind, client):
     def make(spelling: dict, /) -> kind:
         return box_of(kind, spelling)
 
+    @task(name=f"{name}-duration", max_attempts=1)
+    def duration(pause: timedelta):
+        return pause // MILLISECOND
+
     @task(name=f"{name}-obey", max_attempts=2, retry={"base": "1ms"})
     def obey(place: str, other: str, id: str, spelling: dict):
         box, job = box_of(kind, spelling), current_job()
         match place:
             case "input":
                 return client.enqueue(f"{other}-spell", box).id
+            case "duration":
+                pause = int(spelling["time"]) * MILLISECOND
+                return client.enqueue(f"{other}-duration", {"pause": pause}).id
+            case "chunk":
+                job.stream("box").write(box)
+                return job.id
             case "run":
                 return client.runs.start(f"{other}-workflow", box).id
             case "event":
@@ -110,7 +120,7 @@ def party(name, kind, client):
     async def publisher(ctx, spelling: dict, /):
         await ctx.publish("box", box_of(kind, spelling))
 
-    return [spell, make, obey, workflow, waiter, publisher]
+    return [spell, make, duration, obey, workflow, waiter, publisher]
 
 
 if __name__ == "__main__":

@@ -31,6 +31,10 @@ type box struct {
 	Note    *string        `json:"note"`
 }
 
+type timed struct {
+	Pause time.Duration `json:"pause"`
+}
+
 type spelling = map[string]string
 
 type order struct {
@@ -53,6 +57,9 @@ func main() {
 		baton.Handle(spell, func(_ context.Context, job *baton.Job[box]) (spelling, error) { return spellingOf(job.Input), nil }),
 		baton.Subscribe(spell, baton.Subscription{Event: "go.happened"}),
 		baton.Handle(baton.NewTask[spelling, box]("go-make"), func(_ context.Context, job *baton.Job[spelling]) (box, error) { return boxOf(job.Input), nil }),
+		baton.Handle(baton.NewTask[timed, int64]("go-duration"), func(_ context.Context, job *baton.Job[timed]) (int64, error) {
+			return job.Input.Pause.Milliseconds(), nil
+		}),
 		baton.Handle(obey, p.obey),
 	))
 	go func() {
@@ -76,6 +83,14 @@ func (p party) obey(ctx context.Context, job *baton.Job[order]) (any, error) {
 			return nil, err
 		}
 		return started.ID, nil
+	case "duration":
+		started, err := baton.TaskNamed[timed, any](given.Other+"-duration").Enqueue(ctx, p.client, timed{sent.Time.Sub(time.UnixMilli(0))})
+		if err != nil {
+			return nil, err
+		}
+		return started.ID, nil
+	case "chunk":
+		return job.ID, job.WriteChunk(ctx, "box", sent)
 	case "run":
 		started, err := baton.WorkflowNamed[box, any](given.Other+"-workflow").Start(ctx, p.client, sent)
 		if err != nil {
