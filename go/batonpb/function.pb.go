@@ -83,8 +83,10 @@ type StepRecord struct {
 	HasShortKey *bool `protobuf:"varint,32,opt,name=has_short_key,json=hasShortKey,proto3,oneof" json:"has_short_key,omitempty"`
 	// With the first rules of a run: a step's failure in a branch that nothing awaits fails the run, also if it precedes the return.
 	FailsUnhandled *bool `protobuf:"varint,33,opt,name=fails_unhandled,json=failsUnhandled,proto3,oneof" json:"fails_unhandled,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Its output was stored before the database was upgraded from release 0.5, and has the forms of that release. Set by the server.
+	PredatesUpgrade *bool `protobuf:"varint,34,opt,name=predates_upgrade,json=predatesUpgrade,proto3,oneof" json:"predates_upgrade,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *StepRecord) Reset() {
@@ -309,6 +311,13 @@ func (x *StepRecord) GetHasShortKey() bool {
 func (x *StepRecord) GetFailsUnhandled() bool {
 	if x != nil && x.FailsUnhandled != nil {
 		return *x.FailsUnhandled
+	}
+	return false
+}
+
+func (x *StepRecord) GetPredatesUpgrade() bool {
+	if x != nil && x.PredatesUpgrade != nil {
+		return *x.PredatesUpgrade
 	}
 	return false
 }
@@ -1000,7 +1009,7 @@ var File_baton_v1_function_proto protoreflect.FileDescriptor
 
 const file_baton_v1_function_proto_rawDesc = "" +
 	"\n" +
-	"\x17baton/v1/function.proto\x12\bbaton.v1\x1a\x12baton/v1/job.proto\"\xcb\b\n" +
+	"\x17baton/v1/function.proto\x12\bbaton.v1\x1a\x12baton/v1/job.proto\"\x90\t\n" +
 	"\n" +
 	"StepRecord\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x13\n" +
@@ -1035,7 +1044,8 @@ const file_baton_v1_function_proto_rawDesc = "" +
 	"\x10is_undone_by_key\x18\x1e \x01(\bH\vR\risUndoneByKey\x88\x01\x01\x12\x16\n" +
 	"\x06losers\x18\x1f \x03(\tR\x06losers\x12'\n" +
 	"\rhas_short_key\x18  \x01(\bH\fR\vhasShortKey\x88\x01\x01\x12,\n" +
-	"\x0ffails_unhandled\x18! \x01(\bH\rR\x0efailsUnhandled\x88\x01\x01B\t\n" +
+	"\x0ffails_unhandled\x18! \x01(\bH\rR\x0efailsUnhandled\x88\x01\x01\x12.\n" +
+	"\x10predates_upgrade\x18\" \x01(\bH\x0eR\x0fpredatesUpgrade\x88\x01\x01B\t\n" +
 	"\a_outputB\x0e\n" +
 	"\f_is_in_doubtB\v\n" +
 	"\t_is_addedB\x0e\n" +
@@ -1051,7 +1061,8 @@ const file_baton_v1_function_proto_rawDesc = "" +
 	"\x0e_is_idempotentB\x13\n" +
 	"\x11_is_undone_by_keyB\x10\n" +
 	"\x0e_has_short_keyB\x12\n" +
-	"\x10_fails_unhandled\"\xd5\x03\n" +
+	"\x10_fails_unhandledB\x13\n" +
+	"\x11_predates_upgrade\"\xd5\x03\n" +
 	"\rNewStepRecord\x12,\n" +
 	"\x06record\x18\x01 \x01(\v2\x14.baton.v1.StepRecordR\x06record\x12\x1d\n" +
 	"\arequest\x18\x02 \x01(\fH\x00R\arequest\x88\x01\x01\x12#\n" +

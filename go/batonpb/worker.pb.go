@@ -1858,9 +1858,11 @@ type LeasedJob struct {
 	// The timeout of the attempt, if the job sets its own or the worker has a deadline. 0: none. Absent for functions.
 	TimeoutMs *int64 `protobuf:"varint,23,opt,name=timeout_ms,json=timeoutMs,proto3,oneof" json:"timeout_ms,omitempty"`
 	// Of the job of a failure hook, whose input is that of this dead job.
-	Failure       *JobFailure `protobuf:"bytes,24,opt,name=failure,proto3,oneof" json:"failure,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Failure *JobFailure `protobuf:"bytes,24,opt,name=failure,proto3,oneof" json:"failure,omitempty"`
+	// The job was stored before the database was upgraded from release 0.5, so its input has the forms of that release.
+	PredatesUpgrade *bool `protobuf:"varint,25,opt,name=predates_upgrade,json=predatesUpgrade,proto3,oneof" json:"predates_upgrade,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *LeasedJob) Reset() {
@@ -2059,6 +2061,13 @@ func (x *LeasedJob) GetFailure() *JobFailure {
 		return x.Failure
 	}
 	return nil
+}
+
+func (x *LeasedJob) GetPredatesUpgrade() bool {
+	if x != nil && x.PredatesUpgrade != nil {
+		return *x.PredatesUpgrade
+	}
+	return false
 }
 
 type JobFailure struct {
@@ -3855,7 +3864,7 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"\x06queues\x18\x04 \x03(\tR\x06queues\"5\n" +
 	"\n" +
 	"LeasedJobs\x12'\n" +
-	"\x04jobs\x18\x01 \x03(\v2\x13.baton.v1.LeasedJobR\x04jobs\"\x84\b\n" +
+	"\x04jobs\x18\x01 \x03(\v2\x13.baton.v1.LeasedJobR\x04jobs\"\xc9\b\n" +
 	"\tLeasedJob\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\x05R\aattempt\x12\x12\n" +
@@ -3884,7 +3893,9 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"\ffollows_item\x18\x16 \x01(\bH\aR\vfollowsItem\x88\x01\x01\x12\"\n" +
 	"\n" +
 	"timeout_ms\x18\x17 \x01(\x03H\bR\ttimeoutMs\x88\x01\x01\x123\n" +
-	"\afailure\x18\x18 \x01(\v2\x14.baton.v1.JobFailureH\tR\afailure\x88\x01\x01B\x13\n" +
+	"\afailure\x18\x18 \x01(\v2\x14.baton.v1.JobFailureH\tR\afailure\x88\x01\x01\x12.\n" +
+	"\x10predates_upgrade\x18\x19 \x01(\bH\n" +
+	"R\x0fpredatesUpgrade\x88\x01\x01B\x13\n" +
 	"\x11_result_bytes_maxB\t\n" +
 	"\a_run_idB\x12\n" +
 	"\x10_idempotency_keyB\x0e\n" +
@@ -3895,7 +3906,8 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"\r_follows_itemB\r\n" +
 	"\v_timeout_msB\n" +
 	"\n" +
-	"\b_failure\"\x92\x01\n" +
+	"\b_failureB\x13\n" +
+	"\x11_predates_upgrade\"\x92\x01\n" +
 	"\n" +
 	"JobFailure\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x18\n" +

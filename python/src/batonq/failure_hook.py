@@ -62,7 +62,7 @@ class HookSignature(Signature):
     def __init__(self) -> None:
         super().__init__(lambda text, /: None)
 
-    def value_of(self, text: bytes) -> Any:
+    def value_of(self, text: bytes, *, predates_upgrade: bool = False) -> Any:
         return text
 
     def split(self, value: Any) -> tuple[list[Any], dict[str, Any]]:
@@ -124,7 +124,8 @@ def _failure_of(signature: Signature, text: bytes) -> JobFailure:
         )
     told = context.job.failure
     try:
-        value = signature.with_defaults(signature.value_of(text))
+        given = signature.value_of(text, predates_upgrade=context.job.predates_upgrade)
+        value = signature.with_defaults(given)
     except Exception as error:
         # This may be why the job has died, so it must not keep the hook from running.
         context.log.warning("the input is not valid, so the hook gets only raw_input: %s", error)

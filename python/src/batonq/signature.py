@@ -93,20 +93,24 @@ class Signature:
         """Raises `invalid_input`."""
         return self.split(self.value_of(text))
 
-    def value_of(self, text: bytes) -> Any:
+    def value_of(self, text: bytes, *, predates_upgrade: bool = False) -> Any:
         """The whole input, or the arguments by name. Raises `invalid_input`."""
+
+        def read(shape: Shape, part: bytes) -> Any:
+            return shape.read("input", part, predates_upgrade=predates_upgrade)
+
         is_absent = text in (b"", b"null")
         if self._whole is not None:
             if is_absent and self._whole.default is not Parameter.empty:
                 return self._whole.default
-            return self._input.read("input", text or b"null")
+            return read(self._input, text or b"null")
         if is_absent or not self._rest:
-            return self._input.read("input", b"{}" if is_absent else text)
+            return read(self._input, b"{}" if is_absent else text)
         given = read_marked(text)
         if not isinstance(given, dict):
-            return self._input.read("input", text)
+            return read(self._input, text)
         named, rest = (_part(given, self._named, is_in=is_in) for is_in in (True, False))
-        return {**self._input.read("input", named), **self._rest_shape.read("input", rest)}
+        return {**read(self._input, named), **read(self._rest_shape, rest)}
 
     def unvalidated(self, text: bytes) -> Any:
         """Like `value_of`, as plain JSON."""
@@ -149,9 +153,11 @@ class Signature:
                 raise TypeError(f"the input of {self._name}() lacks {parameter.name}")
         return args, kwargs
 
-    def result_of(self, value: Any) -> Any:
+    def result_of(self, value: Any, *, predates_upgrade: bool = False) -> Any:
         """Rebuilds a result from its JSON value. Raises `invalid_result`."""
-        return self.result.read("result", to_json("result", value))
+        return self.result.read(
+            "result", to_json("result", value), predates_upgrade=predates_upgrade
+        )
 
     @cached_property
     def result(self) -> Shape:

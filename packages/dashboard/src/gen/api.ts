@@ -1879,6 +1879,8 @@ export type Settings = {
   readonly valueBytesMax: number;
   /** Jobs that one call can submit. */
   readonly bulkJobsMax: number;
+  /** Values that were stored before this time have the forms of release 0.5. */
+  readonly upgradedAt?: string;
 };
 
 export type StepDetails = {

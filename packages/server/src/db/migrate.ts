@@ -255,6 +255,14 @@ async function hasMigrationTable(db: Db): Promise<boolean> {
   return rows.length > 0;
 }
 
+/** When the last server of release 0.5 or earlier had stopped. All that was stored before this time has the forms of those releases. */
+export async function upgradeTime(db: Db): Promise<Date | undefined> {
+  const [row] = await db.query<{ readonly applied_at: Date }>(
+    sql`select applied_at from baton.migration where number = 300`,
+  );
+  return row?.applied_at;
+}
+
 async function migrationList(db: Db): Promise<readonly AppliedMigration[]> {
   return db.query<AppliedMigration>(sql`
     select number, name, checksum, applied_at as "appliedAt"

@@ -98,7 +98,7 @@ export async function startApis(
     idleness: engine.counting.idleness,
     isPrivate: sockets !== undefined,
     watch: watchCalls(logger, tracing),
-    workerConnect: workerStream({ ...config, ...engine, logger }),
+    workerConnect: workerStream({ ...config, ...engine, logger, upgradedAt: database.upgradedAt }),
   });
   const isShared =
     !sockets &&
@@ -134,6 +134,7 @@ export async function startApis(
       version: VERSION,
       retention: () => database.settings.config.retention,
       valueBytesMax: config.valueBytesMax,
+      upgradedAt: database.upgradedAt,
     });
     await http.ready();
     return { http };

@@ -13,7 +13,7 @@ import { defaultDataDirectory } from "../db/embedded/data-directory.ts";
 import { socketUrlOf } from "../db/embedded/answering.ts";
 import { superviseEmbeddedPostgres, type SupervisedPostgres } from "../db/embedded/supervise.ts";
 import { temporaryDataDirectory } from "../db/embedded/temporary-directory.ts";
-import { migrate } from "../db/migrate.ts";
+import { migrate, upgradeTime } from "../db/migrate.ts";
 import { OutageLog } from "../db/outage-log.ts";
 import { ReadReplica } from "../db/replica/read-replica.ts";
 import { openServerPools } from "../db/server-pools.ts";
@@ -31,6 +31,7 @@ export interface ServerDatabase extends Installation {
   /** With its password. */
   readonly url: string;
   readonly budget: ConnectionBudget;
+  readonly upgradedAt: Date | undefined;
   readonly measures: Readonly<Record<string, DatabaseMeasure>>;
   /** Absent with the user's own. */
   readonly postgres: (SupervisedPostgres & { readonly dataDirectory: string }) | undefined;
@@ -87,6 +88,7 @@ export async function startDatabase(startup: Startup): Promise<ServerDatabase> {
     replica,
     url,
     budget,
+    upgradedAt: await upgradeTime(db),
     measures,
     postgres,
   };

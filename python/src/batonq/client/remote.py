@@ -12,6 +12,7 @@ from ..celery_names import missing_attribute
 from ..duration import Duration
 from ..errors import BatonError, milliseconds, refuse, shown
 from ..signature import Signature
+from ..typed.misreading import Misread
 from ..typed.restoring import without_marks
 from .api import Api, body_of, segment
 from .explanation import Explanation
@@ -151,11 +152,22 @@ class Remote:
         try:
             if self._signature is None:
                 return without_marks(result)
-            return self._signature.result_of(result)
+            try:
+                return self._signature.result_of(result)
+            except Misread:
+                if not await self._has_ended_before_upgrade():
+                    raise
+                return self._signature.result_of(result, predates_upgrade=True)
         except BatonError as error:
             subject = f"{self.collection[:-1]} {self.id}"
             message = f"{subject} has succeeded, but does not fit its return annotation: {error}"
             raise BatonError(error.code, message, {**error.details, "result": result}) from None
+
+    async def _has_ended_before_upgrade(self) -> bool:
+        """The server's upgrade from 0.5. Both times are ISO 8601 in UTC, so they sort as text."""
+        ended = json.loads((await self.api.transport.send(Request("GET", self.path))).body)
+        upgraded_at = (await self.api.get("/settings")).get("upgradedAt", "")
+        return bool((ended.get("finishedAt") or upgraded_at) < upgraded_at)
 
 
 class Handle:

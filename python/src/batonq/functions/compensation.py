@@ -11,10 +11,10 @@ from .core.step import Code, Spec, Step, UndoCode
 def compensation_of(history: History, step: Step, source: Recorded | str) -> Spec:
     """For the recorded result of the step, or for its key."""
     undo, problem = step.spec.undo, "it has failed before"
-    decode = step.spec.result.decode
+    decode = step.spec.result.of_record
     assert undo is not None
     try:
-        given = source if isinstance(source, str) else decode(source.last.output, step.spec.kind)
+        given = source if isinstance(source, str) else decode(source.last, step.spec.kind)
         if isinstance(undo, UndoCode):
             return Spec("step", undo.code._replace(args=(given,)), compensates=step.name)
         call = undo.call(undo.input(given))

@@ -150,6 +150,7 @@ async def new_execution(
     """Reads the history, unless `revision` in the job's input says that it is empty."""
     history, is_new = History(), given.get("revision") is not None
     history.revision, is_paused, has_more = given.get("revision") or 0, False, not is_new
+    history.predates_upgrade = activation.predates_upgrade
     while has_more:
         ack = await activation.checkpoint(history.revision, [], is_idle=True)
         for record in ack.records:

@@ -8,6 +8,7 @@ from types import SimpleNamespace
 from typing import Any, NamedTuple, get_args, get_origin, get_type_hints
 
 from ..errors import refuse
+from ..gen.wire import StepRecord
 from ..json_text import not_json
 from ..typed.shape import Shape, shape_of
 
@@ -30,10 +31,16 @@ class ResultType(NamedTuple):
         text = self.shape.encode("result", value, "omit")
         return None if value is None else text
 
-    def decode(self, text: bytes | None, kind: str = "step") -> Any:
+    def decode(
+        self, text: bytes | None, kind: str = "step", *, predates_upgrade: bool = False
+    ) -> Any:
         """Raises `invalid_result`. Other kinds, such as a signal, can come from any language."""
-        read = self.shape.load if kind == "step" else self.shape.read
-        return read("result", text or b"null")
+        if kind == "step":
+            return self.shape.load("result", text or b"null")
+        return self.shape.read("result", text or b"null", predates_upgrade=predates_upgrade)
+
+    def of_record(self, record: StepRecord, kind: str) -> Any:
+        return self.decode(record.output, kind, predates_upgrade=record.predates_upgrade)
 
 
 UNTYPED = ResultType(Shape())

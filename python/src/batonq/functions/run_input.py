@@ -73,7 +73,9 @@ def fix_input(
 
 def _validated(history: History, signature: Signature, text: bytes) -> bytes:
     """The record of the input. Empty if validation changes nothing, so that it needs none."""
-    frozen = freeze(signature, signature.with_defaults(signature.value_of(text)))
+    is_earlier = history.predates_upgrade and INPUT not in history.resets
+    value = signature.value_of(text, predates_upgrade=is_earlier)
+    frozen = freeze(signature, signature.with_defaults(value))
     given = _comparable(signature, signature.unvalidated(text))
     is_plain = _TAG.encode() not in frozen and _comparable(signature, json.loads(frozen)) == given
     return b"" if is_plain and INPUT not in history.resets else frozen

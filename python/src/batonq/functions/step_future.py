@@ -52,10 +52,10 @@ class FutureStep(Step):
         spec, value = self.spec, None
         try:
             if recorded.state == "succeeded":
-                value = spec.result.decode(recorded.last.output, spec.kind)
+                value = spec.result.of_record(recorded.last, spec.kind)
         except Exception as error:
-            # SDKs up to 0.5 accepted a signal that is `Misread`, so a stored run may have acted on
-            # it. To fail the wait in a replay would send that run down another path.
+            # A worker of 0.5 accepts a signal that is `Misread`, so the run may have acted on it.
+            # To fail the wait in a replay would send that run down another path.
             if spec.kind != "signal" or isinstance(error, Misread):
                 # The work is done, so the function must not take this for its failure.
                 return f"The recorded result of {self.name} does not fit its type: {error}"

@@ -34,6 +34,10 @@ class MemoryJob:
         self._server = server
 
     @property
+    def predates_upgrade(self) -> bool:
+        return False
+
+    @property
     def has_streams(self) -> bool:
         return bool(self.appends)
 

@@ -67,6 +67,9 @@ class Activation(Protocol):
         """The job still runs, and the calls that its steps make to Baton wait through outages."""
 
     @property
+    def predates_upgrade(self) -> bool: ...
+
+    @property
     def has_streams(self) -> bool:
         """Each attempt of a step must announce itself, to void earlier chunks."""
 

@@ -55,6 +55,7 @@ class _Activation:
         self.connection = runner.connection_count
         self.result_bytes_max = max(runner.limits.payload_bytes_max, runner.limits.value_bytes_max)
         self.code_version = runner.settings.code_versions[attempt.job.task]
+        self.predates_upgrade = attempt.job.predates_upgrade
         self.fatal = runner.fatal
         self.around_step = runner.settings.around_step
         self._attempt = attempt

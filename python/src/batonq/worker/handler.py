@@ -80,7 +80,7 @@ def arguments_of(task: Task[..., Any], job: LeasedJob) -> tuple[list[Any], dict[
     if job.input_content_type not in JSON_TYPES:
         text = b'"%b"' % base64.b64encode(text)
     try:
-        value = task.signature.value_of(text)
+        value = task.signature.value_of(text, predates_upgrade=job.predates_upgrade)
         check_order_keys(task, text, value)
         return task.signature.split(value)
     except (BatonError, ValueError) as error:

@@ -24,6 +24,12 @@ export const Settings = Type.Object(
     }),
     valueBytesMax: Type.Integer({ description: "The same for one that is stored by reference." }),
     bulkJobsMax: Type.Integer({ description: "Jobs that one call can submit." }),
+    upgradedAt: Type.Optional(
+      Type.String({
+        format: "date-time",
+        description: "Values that were stored before this time have the forms of release 0.5.",
+      }),
+    ),
   },
   { $id: "Settings", description: "The server's retention periods and size limits." },
 );
@@ -34,6 +40,7 @@ export interface SettingsOptions {
   readonly payloadBytesMax?: number | undefined;
   /** @default 0: no value is stored by reference */
   readonly valueBytesMax?: number | undefined;
+  readonly upgradedAt?: Date | undefined;
   /** For how long jobs are kept. @default what the settings have without a change */
   readonly retention?:
     | (() => { readonly finishedDays: number; readonly deadDays: number })
@@ -49,6 +56,7 @@ export function settingsRoutes(app: HttpApp, options: SettingsOptions): void {
     payloadBytesMax,
     valueBytesMax: options.valueBytesMax ?? 0,
     bulkJobsMax: BULK_JOBS_MAX,
+    ...(options.upgradedAt && { upgradedAt: options.upgradedAt.toISOString() }),
   });
   routesOf(app, "cluster")("GET /settings", {
     operationId: "getSettings",

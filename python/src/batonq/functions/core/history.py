@@ -183,6 +183,8 @@ class History:
         self.fails_unhandled = False
         #: The older form has made some of the records, whether or not the run is adopted by now.
         self.has_older_past = False
+        #: The run was stored before the server's upgrade from 0.5, and so was its first input.
+        self.predates_upgrade = False
         self.revision = 0
         self.memory_bytes = 0
         self._message_bytes = 0
@@ -203,6 +205,8 @@ class History:
         name = record.name
         before = self.steps.get(name)
         self.memory_bytes += _RECORD_BYTES + len(record.output)
+        # A signal can be older than the run that receives it.
+        self.predates_upgrade |= record.predates_upgrade and not record.arrival
         if record.kind == "signal":
             parsed_bytes = parsed_bytes_of(record.output)
             self.memory_bytes += parsed_bytes // 2

@@ -98,7 +98,11 @@ export interface StepRecord {
     | boolean
     | undefined;
   /** With the first rules of a run: a step's failure in a branch that nothing awaits fails the run, also if it precedes the return. */
-  failsUnhandled?: boolean | undefined;
+  failsUnhandled?:
+    | boolean
+    | undefined;
+  /** Its output was stored before the database was upgraded from release 0.5, and has the forms of that release. Set by the server. */
+  predatesUpgrade?: boolean | undefined;
 }
 
 export interface NewStepRecord {
@@ -241,6 +245,7 @@ function createBaseStepRecord(): StepRecord {
     losers: [],
     hasShortKey: undefined,
     failsUnhandled: undefined,
+    predatesUpgrade: undefined,
   };
 }
 
@@ -329,6 +334,9 @@ export const StepRecord: MessageFns<StepRecord> = {
     }
     if (message.failsUnhandled !== undefined) {
       writer.uint32(264).bool(message.failsUnhandled);
+    }
+    if (message.predatesUpgrade !== undefined) {
+      writer.uint32(272).bool(message.predatesUpgrade);
     }
     return writer;
   },
@@ -570,6 +578,14 @@ export const StepRecord: MessageFns<StepRecord> = {
             message.failsUnhandled = reader.bool();
             continue;
           }
+          case 34: {
+            if (tag !== 272) {
+              break;
+            }
+
+            message.predatesUpgrade = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -617,6 +633,7 @@ export const StepRecord: MessageFns<StepRecord> = {
     message.losers = object.losers?.map((e) => e) || [];
     message.hasShortKey = object.hasShortKey ?? undefined;
     message.failsUnhandled = object.failsUnhandled ?? undefined;
+    message.predatesUpgrade = object.predatesUpgrade ?? undefined;
     return message;
   },
 };

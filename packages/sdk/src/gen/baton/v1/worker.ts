@@ -390,7 +390,11 @@ export interface LeasedJob {
     | number
     | undefined;
   /** Of the job of a failure hook, whose input is that of this dead job. */
-  failure?: JobFailure | undefined;
+  failure?:
+    | JobFailure
+    | undefined;
+  /** The job was stored before the database was upgraded from release 0.5, so its input has the forms of that release. */
+  predatesUpgrade?: boolean | undefined;
 }
 
 export interface JobFailure {
@@ -3202,6 +3206,7 @@ function createBaseLeasedJob(): LeasedJob {
     followsItem: undefined,
     timeoutMs: undefined,
     failure: undefined,
+    predatesUpgrade: undefined,
   };
 }
 
@@ -3278,6 +3283,9 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     }
     if (message.failure !== undefined) {
       JobFailure.encode(message.failure, writer.uint32(194).fork()).join();
+    }
+    if (message.predatesUpgrade !== undefined) {
+      writer.uint32(200).bool(message.predatesUpgrade);
     }
     return writer;
   },
@@ -3487,6 +3495,14 @@ export const LeasedJob: MessageFns<LeasedJob> = {
             message.failure = JobFailure.decode(reader, reader.uint32());
             continue;
           }
+          case 25: {
+            if (tag !== 200) {
+              break;
+            }
+
+            message.predatesUpgrade = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3532,6 +3548,7 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     message.failure = (object.failure !== undefined && object.failure !== null)
       ? JobFailure.fromPartial(object.failure)
       : undefined;
+    message.predatesUpgrade = object.predatesUpgrade ?? undefined;
     return message;
   },
 };

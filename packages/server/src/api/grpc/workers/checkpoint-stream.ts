@@ -111,7 +111,12 @@ export class CheckpointStream {
 
   /** Those of one batch share a message. */
   #answer(ack: CheckpointAck): void {
-    const readable = ack.records.map((record) => recordMessage(this.#readable(record)));
+    const readable = ack.records.map((record) => {
+      // A signal can wait in a buffer long before it is recorded. Its arrival is the time at which it was stored.
+      const storedAtMs = (record.kind === "signal" && record.arrival) || record.atMs;
+      const predatesUpgrade = this.#parts.sink.predatesUpgrade(storedAtMs);
+      return { ...recordMessage(this.#readable(record)), predatesUpgrade };
+    });
     const message = { ...ack, records: readable, plan: [...(ack.plan ?? [])] };
     if (this.#acks.push(message) > 1) return;
     queueMicrotask(() => {

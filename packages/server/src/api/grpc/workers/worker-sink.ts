@@ -38,12 +38,19 @@ export class WorkerStreamSink implements WorkerSink {
   readonly #call: Down;
   readonly #onRelief: () => void;
   readonly #mergesAcks: boolean;
+  readonly #upgradedAtMs: number;
   #ack: OutcomesAck | undefined;
   #unsentBytes = 0;
   #relief: PromiseWithResolvers<void> | undefined;
 
   /** @param onRelief called when it was full and is not any more */
-  constructor(call: Down, onRelief: () => void, hello: Hello, isPlain: boolean = false) {
+  constructor(
+    call: Down,
+    onRelief: () => void,
+    hello: Hello,
+    { isPlain, upgradedAt }: { readonly isPlain: boolean; readonly upgradedAt: Date | undefined },
+  ) {
+    this.#upgradedAtMs = upgradedAt?.getTime() ?? 0;
     this.isPlain = isPlain;
     this.sdk = hello.sdk;
     this.#mergesAcks = hello.automaticPrefetch !== undefined;
@@ -106,8 +113,15 @@ export class WorkerStreamSink implements WorkerSink {
     return readableBy(this.sdk, payload);
   }
 
+  /** The flag for a payload that release 0.5 has stored. Python's SDK needs it, because that release wrote some bytes as text. */
+  predatesUpgrade(storedAtMs: number): true | undefined {
+    return storedAtMs < this.#upgradedAtMs || undefined;
+  }
+
   jobs(jobs: readonly JobDelivery[]): void {
-    const messages = jobs.map(leasedJobMessage);
+    const messages = jobs.map((job) =>
+      leasedJobMessage(job, this.predatesUpgrade(job.createdAt.getTime())),
+    );
     if (this.isPlain) unescapeFields(messages.filter(({ input }) => hasMarker(input)));
     if (jobs.some(({ input }) => input.includes(NOTE_NAME)))
       unescapeFields(messages, (input) => this.readable(input));
@@ -153,7 +167,7 @@ export class WorkerStreamSink implements WorkerSink {
 /** Of messages that are only written. */
 const NO_TAGS: string[] = [];
 
-function leasedJobMessage(job: JobDelivery): LeasedJobMessage {
+function leasedJobMessage(job: JobDelivery, predatesUpgrade: true | undefined): LeasedJobMessage {
   const { batch } = job;
   return {
     jobId: job.id,
@@ -166,6 +180,7 @@ function leasedJobMessage(job: JobDelivery): LeasedJobMessage {
     maxAttempts: job.maxAttempts,
     failureCount: job.failureCount,
     createdAt: job.createdAt,
+    predatesUpgrade,
     tags: job.tags.length === 0 ? NO_TAGS : [...job.tags],
     secrets: job.secrets && { secrets: [...job.secrets] },
     traceParent: job.options?.traceParent ?? "",

@@ -37,6 +37,8 @@ export interface WorkerStreamOptions {
   readonly payloadBytesMax: number;
   /** @default 0 */
   readonly valueBytesMax?: number | undefined;
+  /** Workers are told which payloads were stored before this time. */
+  readonly upgradedAt?: Date | undefined;
   readonly logger: Logger;
 }
 
@@ -79,7 +81,10 @@ async function serve(
   // A hello can wait for its turn. The headers tell the worker that this server is alive, so it waits instead of trying another.
   call.sendMetadata(new Metadata());
   let connection: WorkerConnection | undefined = undefined;
-  const sink = new WorkerStreamSink(call, () => connection?.relieved(), hello, isPlainPeer(call));
+  const sink = new WorkerStreamSink(call, () => connection?.relieved(), hello, {
+    isPlain: isPlainPeer(call),
+    upgradedAt: options.upgradedAt,
+  });
   connection = await operations.workerConnect(
     {
       ...helloFromMessage(hello),
