@@ -62,7 +62,10 @@ function digit(value: number): number {
   return DIGITS[value] ?? 0;
 }
 
-const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i;
+/** Matches a UUID in lower case, in the regular expressions of both JavaScript and PostgreSQL. */
+export const UUID_PATTERN = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}";
+
+const UUID = new RegExp(`^${UUID_PATTERN}$`, "i");
 
 /** Tells whether text from outside is a UUID of any version. */
 export function isUuid(text: string): boolean {

@@ -31,6 +31,7 @@ import { deliveryList, deliveryLockQuarantinedStarts } from "../store/delivery.t
 import { keysHeldBy } from "../store/held-turn.ts";
 import { subscribersOf } from "../store/subscription.ts";
 import { dismissEvent, retryEvent, replayEvent } from "../transactions/retry.ts";
+import { claimSentId } from "../../engine/submit/transactions/sent-id.ts";
 import { validStartedBy } from "../../engine/jobs/domain/started-by.ts";
 import { checkOptions } from "../../engine/jobs/domain/check-options.ts";
 
@@ -164,7 +165,7 @@ async function checkedEvent(context: Context, given: NewAppEvent): Promise<Named
   return {
     namespaceId,
     name,
-    id,
+    id: await claimSentId(context, { id, startedBy: given.startedBy }, "an app event"),
     uuid,
     payload,
     emittedBy: caller.name,

@@ -11,6 +11,7 @@ import assert from "node:assert/strict";
 import { AppError } from "../../base/errors.ts";
 import { show } from "../../base/names.ts";
 import type { Transaction } from "../../db/transaction.ts";
+import { isFollowUpKey } from "../../engine/jobs/domain/follow-up-key.ts";
 import { isDeferred, receiptInsert } from "../../engine/jobs/store/receipt.ts";
 import { valuesOwn } from "../../engine/jobs/store/value-owner.ts";
 import { isOtherPayload } from "../../workflows/runs/domain/message.ts";
@@ -247,6 +248,8 @@ async function requireSame(tx: Transaction, event: NamedEvent) {
     return { ...event, number: DELETED };
   if (first === undefined)
     throw new AppError("unavailable", "The app event with this id has just expired. Try again.");
+  // Such an id is a hash of the payload and the tags, and an encrypted payload can differ between attempts.
+  if (isFollowUpKey(event.id)) return first;
   const hasSameTags = new Set(first.tags).symmetricDifference(new Set(event.tags)).size === 0;
   if (hasSameTags && !isOtherPayload(first.payload, event.payload)) return first;
   throw new AppError(

@@ -1,4 +1,5 @@
 /** Statements of an erasure: they find the work of a tag, and clear the tables that the deletions of jobs, runs and app events leave. */
+import { UUID_PATTERN } from "../../base/job-id.ts";
 import { uuidArray } from "../../db/array-parameter.ts";
 import { readableJson, sql, type Db, type Statement } from "../../db/sql.ts";
 import type { WorkKind } from "../../engine/changes/domain/bulk-change.ts";
@@ -178,7 +179,7 @@ export async function recordsErase(
   }: { readonly workIds: readonly string[]; readonly cancelUnfinished: boolean },
 ): Promise<void> {
   const namesWork = (text: Statement): Statement => sql`exists (
-    select from regexp_matches(${text}, '[0-9a-f]{8}-[0-9a-f-]{27}', 'g') as named
+    select from regexp_matches(${text}, ${UUID_PATTERN}::text, 'g') as named
      where named[1] in (select unnest(${uuidArray(workIds)}::uuid[])::text))`;
   const mentions = (text: Statement): Statement =>
     sql`(${quotes(text, tag)} or ${namesWork(text)})`;

@@ -92,7 +92,8 @@ export function candidateOf(
       : job,
     task: lane.task,
     callerTasks,
-    idempotency: key === undefined ? undefined : { ...readKey(key), ...fingerprintOf(keyed) },
+    idempotency:
+      key === undefined ? undefined : { ...readKey(key, keyed), ...fingerprintOf(keyed) },
     debounce:
       keyed.debounce && debounceKey !== undefined
         ? { ...keyed.debounce, key: debounceKey }

@@ -4,6 +4,7 @@
  *
  * A generation is archived in two statements. A restart replaces the input at once, but gives up the history only when its calls have ended.
  */
+import { UUID_PATTERN } from "../../../base/job-id.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
@@ -34,7 +35,7 @@ function renewValues(runId: string): Statement {
              select (found.parts[1])::uuid
                from archived
               cross join lateral regexp_matches(concat(archived.input, archived.output),
-                                                '"stored:([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}):', 'g') as found(parts)
+                                                ${`"stored:(${UUID_PATTERN}):`}::text, 'g') as found(parts)
               where strpos(concat(archived.input, archived.output), '"stored:') > 0))`;
 }
 

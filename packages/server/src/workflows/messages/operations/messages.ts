@@ -5,6 +5,8 @@
  */
 import { randomUUID } from "node:crypto";
 
+import { isFollowUpKey } from "../../../engine/jobs/domain/follow-up-key.ts";
+import { claimSentId } from "../../../engine/submit/transactions/sent-id.ts";
 import { heldBytesOf } from "../../../base/json/json-outline.ts";
 import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { PROCESS_BUDGET } from "../../../base/memory/memory-budget.ts";
@@ -59,7 +61,7 @@ export const MESSAGES = {
     ...SENDS,
     alsoNeeds: (_context, message) => startNeeds(message),
     run: async (context: WorkflowContext, message: Message, requestId?: string): Promise<Sent> => {
-      const sent = await send(context, deliveryOf(context, message, false), requestId);
+      const sent = await send(context, await deliveryOf(context, message, false), requestId);
       return { runId: sent.run_id, isStarted: sent.is_start };
     },
   }),
@@ -104,7 +106,7 @@ async function ask(
   if (!(waitMs >= 0 && waitMs <= ASK_WAIT_MS.max))
     refuse({ field: "waitMs", message: `waitMs must be 0 to ${ASK_WAIT_MS.max}, got ${waitMs}` });
   const untilMs = performance.now() + waitMs;
-  const delivery = deliveryOf(context, given, true);
+  const delivery = await deliveryOf(context, given, true);
   const find = () => withRetry(db, () => messageFind(db, namespaceId, delivery.to, delivery.id));
   // The wait is registered before the send, because a server with too many waits refuses it. If that error came after the send, the caller
   // would take an accepted message for refused, and might send the same deposit again under a new id.
@@ -176,13 +178,17 @@ async function send(
   );
 }
 
-function deliveryOf(
-  { namespaceId, runs }: WorkflowContext,
+async function deliveryOf(
+  context: WorkflowContext,
   message: Message,
   isAsk: boolean,
-): Delivery {
+): Promise<Delivery> {
+  const { namespaceId, runs } = context;
   checkMessage(message, runs.payloadBytesMax);
-  return { ...message, id: message.id ?? randomUUID(), namespaceId, isAsk };
+  const { id: given = randomUUID(), startedBy } = message;
+  const id = await claimSentId(context, { id: given, startedBy }, "a message");
+  const isIdDerived = message.isIdDerived ?? isFollowUpKey(id);
+  return { ...message, id, isIdDerived, namespaceId, isAsk };
 }
 
 function startNeeds({ to }: Message): readonly Permission[] {

@@ -4,6 +4,7 @@
  */
 import type { Fact } from "@baton/sdk/internal";
 
+import { claimSentId } from "../../../engine/submit/transactions/sent-id.ts";
 import { PLANNED_STEPS_MAX, summaryOf } from "../../repair-rules/domain/plan-view.ts";
 import { reasonOf } from "../../../base/error-reason.ts";
 import { AppError } from "../../../base/errors.ts";
@@ -137,12 +138,13 @@ export const RUN_CHANGES = {
     run: (
       context: WorkflowContext,
       runId: string,
-      { name, payload, id, error, execution, startedBy }: Signal,
+      { name, payload, id: givenId, error, execution, startedBy }: Signal,
       requestId?: RequestId,
     ) => {
       const { db, namespaceId, caller: by } = context;
       const send = async (): Promise<void> => {
         await requireValues(db, context, [payload]);
+        const id = givenId && (await claimSentId(context, { id: givenId, startedBy }, "a signal"));
         // The link is written before the signal. If the server crashes between them, an erasure reports a run that has got no signal. In the
         // other order, it would miss a run that has the customer's data.
         if (startedBy !== undefined && isUuid(runId))

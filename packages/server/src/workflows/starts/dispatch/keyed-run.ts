@@ -79,7 +79,7 @@ export function keyedRun(
     idempotencyKey === undefined
       ? undefined
       : {
-          ...readKey(idempotencyKey),
+          ...readKey(idempotencyKey, request),
           ...runFingerprints(request, program, delay),
           keepMs: context.idempotencyMs(),
           isFreedAtEnd: request.isKeyFreedAtEnd === true,
