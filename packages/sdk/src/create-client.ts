@@ -35,8 +35,8 @@ import type { JobSpec, SubmitResponse } from "./gen/baton/v1/job.ts";
 import type { TaskDefinition as WireTaskDefinition } from "./gen/baton/v1/worker.ts";
 import { makeBulkChanges } from "./jobs/bulk-changes.ts";
 import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
-import { waitExplainer } from "./jobs/explain-wait.ts";
 import { refuseUnset, toChangeFilter, toWireFilter, type ChangeFilter } from "./jobs/filter.ts";
+import { JOB, withFollowUpKeys } from "./jobs/follow-up-keys.ts";
 import {
   toErrorGroups,
   toJob,
@@ -48,10 +48,11 @@ import {
   toWorker,
 } from "./jobs/from-wire.ts";
 import { makeHolds, toExplanation, type ExplainedKind, type Explanation } from "./jobs/holds.ts";
-import { SubmittedBatch, type BatchCalls, type JobBatch } from "./jobs/job-batch.ts";
+import type { JobBatch } from "./jobs/job-batch.ts";
 import { makeDeployments } from "./deployments/deployments.ts";
-import { readJobChange, readJobKey, type JobKey } from "./jobs/job-change.ts";
+import { readJobKey, type JobKey } from "./jobs/job-change.ts";
 import type { JobHandle } from "./jobs/job-handle.ts";
+import { makeJobHandles, type JobHandles } from "./jobs/job-handles.ts";
 import { makeJobLimits } from "./jobs/job-limits.ts";
 import {
   taskName,
@@ -70,7 +71,6 @@ import {
   type SubmitStreamOptions,
   type SubmitStreamResult,
 } from "./jobs/submit-stream.ts";
-import { SubmittedJob, type JobCalls } from "./jobs/submitted-job.ts";
 import { isTask, type Task } from "./jobs/task.ts";
 import type {
   CancelManyResult,
@@ -91,7 +91,7 @@ import type {
   ServerView,
   WorkerView,
 } from "./jobs/views.ts";
-import { watchEvents, watchJob } from "./jobs/watch.ts";
+import { watchEvents } from "./jobs/watch.ts";
 import { clientMiddleware } from "./middleware/client-middleware.ts";
 import { makeChannels } from "./notifications/channels.ts";
 import { makeUndelivered } from "./notifications/undelivered.ts";
@@ -121,7 +121,7 @@ import { makeRunTokens } from "./workflows/run-tokens.ts";
 import { toRedriveChecks, type RedriveOptions } from "./workflows/step-decisions.ts";
 import type { RetryPlan } from "./workflows/run-triage.ts";
 import { makeRuns, makeWorkflows } from "./workflows/workflows.ts";
-import { makeStreams, readStream } from "./streams/streams.ts";
+import { makeStreams } from "./streams/streams.ts";
 import { makeHomes } from "./access/homes.ts";
 
 const OPTION_NAMES = optionNames<ClientOptions>({
@@ -157,23 +157,6 @@ const THROUGH_OUTAGES: UnaryOptions = {
   repeat: "safe",
 };
 
-/** Kinds of holds that end without a hand: jobs wait like this on every good day. */
-const PASSING_HOLDS: ReadonlySet<string> = new Set([
-  "scheduled",
-  "retry_delayed",
-  "rate_limited",
-  "turn_awaited",
-  "limit_reached",
-  "slots_busy",
-  "crash_suspected",
-  "batch_filling",
-  "run_limit_reached",
-  "run_awaited",
-  "signal_awaited",
-  "approval_awaited",
-  "time_awaited",
-]);
-
 /**
  * Makes a client. Connects with the first call.
  *
@@ -193,10 +176,13 @@ export class BatonClient implements Client {
   readonly #submits: CallGroups<JobSpec, SubmitResponse>;
   readonly #safe: UnaryOptions;
   readonly #once: UnaryOptions;
-  readonly #jobCalls: JobCalls;
-  readonly #batchCalls: BatchCalls;
+  readonly #handles: JobHandles;
   readonly #warnings: Warnings;
-  readonly #throughMiddleware: ReturnType<typeof clientMiddleware>;
+  readonly #throughMiddleware: (
+    jobs: JobSpec[],
+    submit: (jobs: JobSpec[]) => Promise<readonly SubmitResponse[]>,
+    isInOutbox?: boolean,
+  ) => Promise<readonly SubmitResponse[]>;
   readonly bulkChanges: Client["bulkChanges"];
   readonly queues: Client["queues"];
   readonly tasks: Client["tasks"];
@@ -226,10 +212,15 @@ export class BatonClient implements Client {
     const connection = resolveConnection(options);
     const { middleware = [], logger = stderrLogger } = options;
     const through = clientMiddleware(middleware, connection.namespace, logger);
-    // After the middleware, which can add text.
-    this.#throughMiddleware = (jobs, submit) =>
-      through(jobs, (specs) =>
-        submit(specs.map((spec) => withSecrets(withoutGivenSecrets(spec, connection.namespace)))),
+    const { namespace } = connection;
+    // Keys are made before the middleware, whose additions can differ between attempts. Secrets are replaced after it, as it can add text.
+    this.#throughMiddleware = (jobs, submit, isInOutbox = false) =>
+      withFollowUpKeys(JOB, { namespace, isInOutbox }, jobs, (keyed) =>
+        through(jobs, (specs) =>
+          submit(
+            specs.map((spec, at) => withSecrets(withoutGivenSecrets(keyed(spec, at), namespace))),
+          ),
+        ),
       );
     const connectTimeoutMs = options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS_DEFAULT;
     this.#warnings = new Warnings(logger);
@@ -244,33 +235,18 @@ export class BatonClient implements Client {
     this.#services = openServices(connection, clientReader(options), this.#safe);
     this.#services.values.unescapesInputs = options.showsStoredInputs !== true;
     this.#submits = new CallGroups(this.#services, SUBMIT, this.#once);
-    const explainWait = waitExplainer(
-      async (kind, id) => (await this.explain(kind, id)).holds,
-      (kind, id, hold) => {
-        if (!PASSING_HOLDS.has(hold.kind)) this.#warnings.tell(hold.message, { [kind]: id });
-      },
-    );
-    this.#batchCalls = {
-      explainWait,
-      exact: this.#services.exact,
-      countJobs: (filter) => this.countJobs(filter),
+    const unary: Pick<Calls, "services" | "ask" | "once"> = {
+      services: this.#services,
+      ask: (method, request) => this.#ask(method, request),
+      once: (method, request) => this.#call(method, request, this.#once),
+    };
+    this.#handles = makeJobHandles({
+      ...unary,
+      client: this,
+      warnings: this.#warnings,
       pollJobs: (filter, signal) => this.#count(filter, { ...THROUGH_OUTAGES, signal }),
       jobs: <Output>(filter: JobFilter) => this.#jobs<Output>(filter, true),
-    };
-    this.#jobCalls = {
-      get: (id) => this.getJob(id),
-      ...readingCalls(this.#services),
-      cancel: (id, reason) => this.#cancel(id, reason),
-      change: async (jobId, given, reason = "") => {
-        const change = readJobChange(given);
-        checkMessage(change);
-        await this.#call(this.#services.jobs.change, { jobId, change, reason }, this.#once);
-      },
-      delete: async (jobId) => void (await this.#ask(this.#services.jobs.delete, { jobId })),
-      logs: (id) => this.logs(id),
-      onHold: (id, { kind, message }) =>
-        this.#warnings.tell(message, { job: id }, PASSING_HOLDS.has(kind) ? "info" : "warn"),
-    };
+    });
     const { queues, tasks, parseJson } = this.#services;
     const toTask = (task: WireTaskDefinition) => toTaskDefinition(task, parseJson);
     this.queues = {
@@ -287,13 +263,8 @@ export class BatonClient implements Client {
         return toTask(await this.#ask(tasks.put, { ...toWireTaskDefinition(task), clearsLimits }));
       },
     };
-    const calls: Calls = {
-      services: this.#services,
-      ask: (method, request) => this.#ask(method, request),
-      once: (method, request) => this.#call(method, request, this.#once),
-      job: (id) => this.job(id),
-      explainWait,
-    };
+    const { explainWait } = this.#handles;
+    const calls: Calls = { ...unary, job: (id) => this.job(id), explainWait };
     this.bulkChanges = makeBulkChanges(calls);
     this.schedules = makeSchedules(calls);
     this.calendars = makeCalendars(calls);
@@ -358,7 +329,7 @@ export class BatonClient implements Client {
     const { namespace, codec } = this.#services.connection;
     let written: readonly OutboxHandle[] = [];
     if (specs.length === 0) return written;
-    await this.#throughMiddleware(specs, async (jobs) => {
+    const write = async (jobs: JobSpec[]): Promise<SubmitResponse[]> => {
       written = await writeEntries(
         this.#services.connection,
         tx,
@@ -367,37 +338,24 @@ export class BatonClient implements Client {
         ),
       );
       return jobs.map(() => ({ jobId: "", isDuplicate: false, state: "" }));
-    });
+    };
+    await this.#throughMiddleware(specs, write, true);
     return written.map((one) => withResult(one, (id, wanted) => this.job(id).result(wanted)));
   }
 
-  /**
-   * Submits one job outside a transaction.
-   *
-   * @param keyOf gives the idempotency key of a job that has none
-   * @param reader reads the job's result and streams, in place of the client's own
-   */
+  /** Submits one job outside a transaction. @param reader reads the job's result and streams, in place of the client's own */
   async enqueueChild<Output>(
     request: JobRequest,
-    keyOf?: (spec: JobSpec) => string,
     reader?: ClientReader,
   ): Promise<JobHandle<Output>> {
-    const { task } = request;
     const spec = await toJobSpec(request);
-    // Before middleware, whose additions can differ between attempts.
-    const idempotencyKey = spec.idempotencyKey === "" ? keyOf?.(spec) : undefined;
-    const keyed = (job: JobSpec): JobSpec =>
-      idempotencyKey === undefined || job.idempotencyKey !== "" ? job : { ...job, idempotencyKey };
     const [submitted] = await this.#throughMiddleware([spec], async ([job = spec]) => [
-      await this.#withDefinitions([task], () =>
-        this.#services.values.sendOne(keyed(job), this.#submits.send),
+      await this.#withDefinitions([request.task], () =>
+        this.#services.values.sendOne(job, this.#submits.send),
       ),
     ]);
     assert(submitted !== undefined);
-    if (submitted.warning !== undefined) this.#warnings.tell(submitted.warning);
-    if (reader === undefined) return this.#handle<Output>(submitted);
-    const reading = readingCalls({ ...this.#services, ...reader });
-    return new SubmittedJob<Output>({ ...this.#jobCalls, ...reading }, submitted);
+    return this.#handles.job<Output>(submitted, reader);
   }
 
   enqueueMany<Output>(
@@ -417,16 +375,12 @@ export class BatonClient implements Client {
     const { requests, within } = readBulk(first, inputs, options);
     const jobs = await toJobSpecs(requests);
     if (within !== undefined) return this.#writeJobs(within.tx, jobs);
-    if (jobs.length === 0) return new SubmittedBatch(this.#batchCalls, []);
+    if (jobs.length === 0) return this.#handles.bulk<Output>([]);
     const tasks = new Set(requests.map((request) => request.task));
     const submitted = await this.#throughMiddleware(jobs, (specs) =>
       this.#withDefinitions([...tasks], () => submitJobs(this.#services, specs, this.#once)),
     );
-    const handles = submitted.map((job) => {
-      if (job.warning !== undefined) this.#warnings.tell(job.warning);
-      return this.#handle<Output>(job);
-    });
-    return new SubmittedBatch(this.#batchCalls, handles);
+    return this.#handles.bulk<Output>(submitted);
   }
 
   async submitStream(
@@ -445,7 +399,7 @@ export class BatonClient implements Client {
   }
 
   job<Output>(id: string): JobHandle<Output> {
-    return this.#handle<Output>({ jobId: id, isDuplicate: false, state: "" });
+    return this.#handles.job<Output>({ jobId: id, isDuplicate: false, state: "" });
   }
 
   async findJob<Output>(task: Task | string, key: JobKey): Promise<JobHandle<Output> | undefined> {
@@ -453,7 +407,7 @@ export class BatonClient implements Client {
     const { jobId, state = "" } = await this.#ask(this.#services.jobs.find, request);
     return jobId === undefined
       ? undefined
-      : this.#handle<Output>({ jobId, state, isDuplicate: false });
+      : this.#handles.job<Output>({ jobId, state, isDuplicate: false });
   }
 
   async getJob<Output>(id: string): Promise<Job<Output>> {
@@ -640,16 +594,6 @@ export class BatonClient implements Client {
     this.#services.close();
   }
 
-  #handle<Output>(submitted: SubmitResponse): JobHandle<Output> {
-    return new SubmittedJob<Output>(this.#jobCalls, submitted);
-  }
-
-  async #cancel(jobId: string, reason = ""): Promise<"cancelled" | "running"> {
-    const request = { jobId, filter: undefined, limit: undefined, reason };
-    const response = await this.#call(this.#services.jobs.cancel, request, this.#once);
-    return response.cancelledCount > 0 ? "cancelled" : "running";
-  }
-
   /** Submits, and when the server does not know one of our tasks, tells it of them and submits once more. */
   async #withDefinitions<Response>(
     tasks: readonly (Task | string)[],
@@ -680,14 +624,6 @@ export class BatonClient implements Client {
     checkMessage(request);
     return callUnary(this.#services, method, request, options);
   }
-}
-
-function readingCalls(services: Services): Pick<JobCalls, "watch" | "stream" | "exact"> {
-  return {
-    watch: (...given) => watchJob(services, ...given),
-    stream: (jobId) => (stream, wanted) => readStream(services, { jobId }, stream, wanted),
-    exact: services.exact,
-  };
 }
 
 interface PageOf<Output> extends JobPage {

@@ -23,6 +23,7 @@ import type { StartOn } from "./declarations.ts";
 import { EMIT } from "./emit-group.ts";
 import { readStartOptions, START_OPTIONS } from "./start-options.ts";
 import { asEmitted, encodeEvent, type EmitOptions, type EmittedAppEvent } from "./emit.ts";
+import { EVENT, withFollowUpKeys } from "../jobs/follow-up-keys.ts";
 import { callingJob } from "../transport/outage-wait.ts";
 import { refuseUnset } from "../jobs/filter.ts";
 
@@ -98,27 +99,26 @@ export function makeEmit({ services }: Calls, limits: CallLimits) {
     checkOptionNames(all, ["id", "tags", "retention", "retentionMs", "tx"]);
     const { tx, ...options } = all;
     const { id, payload, tags, retentionMs } = encodeEvent(event, given, options);
-    const request = {
+    const unkeyed = {
       event,
-      id,
+      id: options.id ?? "",
       payload: Buffer.from(payload),
       tagList: tags && { tags },
       traceParent: activeTraceParent() ?? "",
       startedBy: callingJob(),
       retentionMs,
     };
-    if (!hasTransaction(all))
-      return asEmitted(await services.values.sendOne(request, groups.send), options);
-    checkMessage(request);
     const { codec, namespace } = services.connection;
-    return {
-      id,
-      ...(await writeEntry(
-        services.connection,
-        tx,
-        entryOfEvent(await encoded(request, codec), namespace),
-      )),
-    };
+    const isInOutbox = hasTransaction(all);
+    return withFollowUpKeys(EVENT, { namespace, isInOutbox }, [unkeyed], async (keyed) => {
+      const own = keyed(unkeyed).id || undefined;
+      const request = { ...unkeyed, id: own ?? id };
+      if (!isInOutbox)
+        return asEmitted(await services.values.sendOne(request, groups.send), { id: own });
+      checkMessage(request);
+      const entry = entryOfEvent(await encoded(request, codec), namespace);
+      return { id: request.id, ...(await writeEntry(services.connection, tx, entry)) };
+    });
   }
   return emit;
 }

@@ -20,10 +20,8 @@ import {
   type OpenOptions,
   type RunStart,
 } from "./open-program.ts";
+import { FUNCTION_TASK_PREFIX } from "./task-prefix.ts";
 import { Waiter } from "./waiter.ts";
-
-/** Before the name of a function, it is the name of its task. */
-export const FUNCTION_TASK_PREFIX = "function:";
 
 /** The input of its jobs, see docs/protocol.md. */
 interface JobInput {

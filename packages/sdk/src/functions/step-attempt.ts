@@ -1,6 +1,7 @@
 /** One attempt of a step whose code runs in the worker. */
 import { refuse } from "../base/errors.ts";
 import { OVERDUE_MS_MAX } from "../base/limits.ts";
+import { FollowUps } from "../transport/follow-ups.ts";
 import { withOutageWaits } from "../transport/outage-wait.ts";
 import { sharedGetter } from "../base/shared-getter.ts";
 import { startTimer } from "../base/timeout.ts";
@@ -48,6 +49,9 @@ export class StepAttempt {
   closesLimitsMs = 0;
   /** The step was aborted for an expired lease, and its code may have returned with half of its work done. */
   isVoid = false;
+  /** Its code has returned or thrown. */
+  hasReturned = false;
+  readonly followUps: FollowUps;
   readonly #step: Step;
   readonly #code: StepCode;
   readonly #facts: AttemptFacts;
@@ -68,6 +72,7 @@ export class StepAttempt {
     this.#step = step;
     this.#code = code;
     this.#facts = facts;
+    this.followUps = new FollowUps(facts.idempotencyKey, this);
   }
 
   get outlastsLease(): boolean {
@@ -103,13 +108,15 @@ export class StepAttempt {
             this.#watch(code),
           )
         : code();
+    // The keys of its calls must last as long as the run, and not only as long as the function's job.
     const work = (): Promise<unknown> =>
-      withOutageWaits(this, () => currentScope.run({ step }, call));
+      withOutageWaits(this, () => currentScope.run({ step }, call), runId);
     const result = step.context.runInAsyncScope(() => {
       if (isOfUser) this.#span = startStepSpan(step.name, runId, attempt);
       return this.#span === undefined ? work() : this.#span.run(work);
     });
     void result.then(returned, threw).then((settlement) => {
+      this.hasReturned = true;
       if (this.#chunks === undefined) return this.#settle(settlement);
       void afterChunks(this.#chunks, settlement).then((last) =>
         this.#settle(last, settlement.kind === "returned"),

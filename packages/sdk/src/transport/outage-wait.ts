@@ -7,6 +7,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import type { BatonError } from "../base/errors.ts";
 import { RECOVERY_MS_MAX } from "../base/limits.ts";
 import type { Warnings } from "../base/warnings.ts";
+import type { FollowUps } from "./follow-ups.ts";
 
 /** Asked when a call would give up with this error. True gives the call another full timeout. */
 export type OutageWait = (error: BatonError) => boolean;
@@ -17,11 +18,14 @@ export interface CallingAttempt {
   readonly outlastsLease: boolean;
   /** A call that outlives its attempt stops waiting, because the next attempt makes the same call. */
   readonly isRunning: boolean;
+  /** Absent for a batch, whose retry can have other items, and for the code of a function between its steps. */
+  readonly followUps?: FollowUps | undefined;
 }
 
 interface Calling {
   readonly attempt?: CallingAttempt;
-  readonly startedBy: () => string | undefined;
+  readonly startedBy?: () => string | undefined;
+  readonly followUps?: FollowUps | undefined;
 }
 
 /** Registered, because a task's bundle can have its own copy of this package beside the worker's. */
@@ -29,25 +33,45 @@ const KEY = Symbol.for("@baton/sdk calling handler");
 const registry: typeof globalThis & { [KEY]?: AsyncLocalStorage<Calling> } = globalThis;
 const callingAttempt = (registry[KEY] ??= new AsyncLocalStorage());
 
-/** Runs a handler, so that the calls of all clients in its async context know their attempt. @param startedBy a step has that of its function */
+/** Runs a handler, so that the calls of all clients in its async context know their attempt. */
 export function withOutageWaits<Result>(
   attempt: CallingAttempt,
   handler: () => Result,
-  startedBy = callingJob(),
+  startedBy: string,
 ): Result {
   // A timer that a handler has started can later work for other customers, and an erasure must not take that work.
-  const whileRunning = (): string | undefined => (attempt.isRunning ? startedBy : undefined);
-  return callingAttempt.run({ attempt, startedBy: whileRunning }, handler);
+  const { followUps } = attempt;
+  const whileRunning = (): string | undefined =>
+    attempt.isRunning || followUps?.isOpen === true ? startedBy : undefined;
+  return callingAttempt.run({ attempt, startedBy: whileRunning, followUps }, handler);
 }
 
 /** Makes calls for a job, whatever the async context is. */
-export function asCallingJob<Result>(jobId: string, calls: () => Result): Result {
-  return callingAttempt.run({ ...callingAttempt.getStore(), startedBy: () => jobId }, calls);
+export function asCallingJob<Result>(
+  attempt: CallingAttempt,
+  jobId: string,
+  calls: () => Result,
+): Result {
+  const calling = callingAttempt.getStore();
+  // In its own context, the attempt may be inside a `ctx.transaction`.
+  const { followUps } = calling?.attempt === attempt ? calling : attempt;
+  return callingAttempt.run({ ...calling, startedBy: () => jobId, followUps }, calls);
+}
+
+/** Runs a part of a handler whose calls have keys of their own. */
+export function withFollowUps<Result>(followUps: FollowUps, calls: () => Result): Result {
+  return callingAttempt.run({ ...callingAttempt.getStore(), followUps }, calls);
+}
+
+/** What gives keys to the requests that begin now. */
+export function callingFollowUps(): FollowUps | undefined {
+  const followUps = callingAttempt.getStore()?.followUps;
+  return followUps?.isOpen === true && callingJob() !== undefined ? followUps : undefined;
 }
 
 /** The `startedBy` of the requests that begin now: the job or batch of the calling handler. An erasure follows this link. */
 export function callingJob(): string | undefined {
-  return callingAttempt.getStore()?.startedBy();
+  return callingAttempt.getStore()?.startedBy?.();
 }
 
 /** The wait for a call that begins now, or undefined outside such a handler. The warning also reveals a client with a wrong address. */

@@ -11,7 +11,7 @@ import { RESULT_BYTES_MAX_DEFAULT } from "../base/limits.ts";
 import { redactJson, Redactor } from "../base/redactor.ts";
 import { pause } from "../base/timeout.ts";
 import { INPUT, isFinal, isMarker } from "../functions/core/fold-record.ts";
-import { FUNCTION_TASK_PREFIX } from "../functions/function-task.ts";
+import { FUNCTION_TASK_PREFIX } from "../functions/task-prefix.ts";
 import type { CheckpointAck, NewStepRecord, StepRecord } from "../gen/baton/v1/function.ts";
 import type { LeasedJob, Welcome } from "../gen/baton/v1/worker.ts";
 import type { Attempt, Ending } from "../worker/attempt.ts";

@@ -7,7 +7,9 @@ import {
   WorkerStopped,
   type TimeoutReason,
 } from "../jobs/control-errors.ts";
+import { FUNCTION_TASK_PREFIX } from "../functions/task-prefix.ts";
 import type { ChunkSource } from "../streams/chunk-source.ts";
+import { FollowUps } from "../transport/follow-ups.ts";
 import type { LargeIntegers } from "../values/large-integers.ts";
 import type { Transfers } from "../values/transfers.ts";
 
@@ -71,8 +73,10 @@ export class Attempt {
   onEnd: (() => void) | undefined;
   /** Set when a blocked event loop has cost the lease while it ran. */
   blocked: JobError | undefined;
-  /** Ends the keys of its follow-up jobs, once its handler has loaded the checkpoint of an earlier attempt. */
+  /** Ends the keys of its follow-ups, once its handler has loaded the checkpoint of an earlier attempt. */
   keySuffix: string | undefined;
+  /** Undefined for the job of a function, whose steps have their own. */
+  readonly followUps: FollowUps | undefined;
   /** What its handler writes to streams. */
   chunks: ChunkSource | undefined;
   /** Chunks may exist that a new attempt of its handler, or of a step in it, must void. */
@@ -102,6 +106,9 @@ export class Attempt {
     this.outlastsLease = outlastsLease;
     this.hasStreams = job.hasStreams === true;
     this.namespace = namespace;
+    this.followUps = job.task.startsWith(FUNCTION_TASK_PREFIX)
+      ? undefined
+      : new FollowUps(job.idempotencyKey ?? job.jobId, this);
   }
 
   get isRunning(): boolean {

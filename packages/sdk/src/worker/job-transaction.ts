@@ -5,6 +5,8 @@ import { trusted } from "../base/trusted.ts";
 import { runOnce } from "../functions/step-transaction.ts";
 import type { LeasedJob } from "../gen/baton/v1/worker.ts";
 import type { HandlerContext } from "../jobs/context.ts";
+import { FollowUps } from "../transport/follow-ups.ts";
+import { withFollowUps } from "../transport/outage-wait.ts";
 import type { LargeIntegers } from "../values/large-integers.ts";
 
 const NAME = /^[^\p{Cc}\p{Cs}]{1,128}$/u;
@@ -40,12 +42,19 @@ export function jobTransactions(attempt: Owner): HandlerContext["transaction"] {
       isOfJob: true,
       largeIntegers: attempt.largeIntegers,
     };
+    // A retry skips a transaction that has committed. With the handler's numbers, a later equal call would take the skipped call's key.
+    const call = { hasReturned: false };
+    const followUps = new FollowUps(key, call);
     try {
-      return trusted(await runOnce(database, own, (tx) => run(trusted(tx))));
+      return trusted(
+        await runOnce(database, own, (tx) => withFollowUps(followUps, () => run(trusted(tx)))),
+      );
     } catch (error) {
       // The handler may try again, as after a serialization failure.
       used.delete(name);
       throw error;
+    } finally {
+      call.hasReturned = true;
     }
   };
 }

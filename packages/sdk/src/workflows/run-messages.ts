@@ -5,6 +5,7 @@ import { BatonError } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { withTimeout } from "../base/timeout.ts";
 import type * as wire from "../gen/baton/v1/workflow.ts";
+import { MESSAGE, withFollowUpKeys } from "../jobs/follow-up-keys.ts";
 import { parseTrusted } from "../jobs/from-wire.ts";
 import { readWaitOptions, type ResultOptions } from "../jobs/job-handle.ts";
 import { refuseTransaction } from "../outbox/misplaced.ts";
@@ -82,7 +83,7 @@ export function makeRunMessages(
     message: RunMessage,
   ): Promise<wire.SendMessageRequest> => {
     checkRunMessage(message);
-    const { name, payload = null, id = randomUUID() } = message;
+    const { name, payload = null, id = "" } = message;
     const request = {
       to: addressOf(to),
       name,
@@ -99,6 +100,14 @@ export function makeRunMessages(
     checkMessage(request);
     return request;
   };
+  const withId = <Answer>(
+    request: wire.SendMessageRequest,
+    isInOutbox: boolean,
+    call: (request: wire.SendMessageRequest) => Promise<Answer>,
+  ): Promise<Answer> =>
+    withFollowUpKeys(MESSAGE, { namespace, isInOutbox }, [request], (keyed) =>
+      call({ ...request, id: keyed(request).id || randomUUID() }),
+    );
   function send(to: RunAddress, message: RunMessage, options: InTransaction): Promise<OutboxHandle>;
   function send(to: RunAddress, message: RunMessage): Promise<SentMessage>;
   async function send(
@@ -106,44 +115,61 @@ export function makeRunMessages(
     message: RunMessage,
     options?: InTransaction,
   ): Promise<SentMessage | OutboxHandle> {
-    const request = await requestOf(to, message);
+    const given = await requestOf(to, message);
     if (hasTransaction(options))
-      return writeEntry(
-        services.connection,
-        options.tx,
-        entryOfMessage(await encoded(request, codec), namespace),
+      return withId(given, true, async (request) =>
+        writeEntry(
+          services.connection,
+          options.tx,
+          entryOfMessage(await encoded(request, codec), namespace),
+        ),
       );
     refuseTransaction("send", options);
-    return opaque.sendOne(request, (sealed) =>
-      withWorkflow(workflowOf(to), () => callUnary(services, runs.send, sealed, repeated)),
+    return withId(given, false, (request) =>
+      opaque.sendOne(request, (sealed) =>
+        withWorkflow(workflowOf(to), () => callUnary(services, runs.send, sealed, repeated)),
+      ),
     );
   }
+  /** @returns undefined once the signal is aborted */
+  const awaitReply = async (
+    to: RunAddress,
+    given: wire.SendMessageRequest,
+    signal: AbortSignal,
+  ) => {
+    const request = { ...given, waitMs: WAIT_MS };
+    const call = { ...repeated, signal, timeoutMs: limits.timeoutMs + WAIT_MS };
+    try {
+      return await opaque.send(
+        [request],
+        async ([sealed = request]) => {
+          for (;;) {
+            const asked = await withWorkflow(workflowOf(to), () =>
+              callUnary(services, runs.ask, sealed, call),
+            );
+            if (asked.isReplied) return asked;
+          }
+        },
+        signal,
+      );
+    } catch (error) {
+      if (signal.aborted) return undefined;
+      throw error;
+    }
+  };
   return {
     send,
     ask: async <Reply>(to: RunAddress, message: RunMessage, options: ResultOptions = {}) => {
       refuseTransaction("ask", options);
       const wait = readWaitOptions(options);
-      const request = { ...(await requestOf(to, message)), waitMs: WAIT_MS };
-      const answer = await withTimeout(wait, async (signal) => {
-        const call = { ...repeated, signal, timeoutMs: limits.timeoutMs + WAIT_MS };
-        try {
-          return await opaque.send(
-            [request],
-            async ([sealed = request]) => {
-              for (;;) {
-                const asked = await withWorkflow(workflowOf(to), () =>
-                  callUnary(services, runs.ask, sealed, call),
-                );
-                if (asked.isReplied) return asked;
-              }
-            },
-            signal,
-          );
-        } catch (error) {
-          if (signal.aborted) return undefined;
-          throw error;
-        }
-      });
+      const { request, answer } = await withId(
+        await requestOf(to, message),
+        false,
+        async (sent) => ({
+          request: sent,
+          answer: await withTimeout(wait, (signal) => awaitReply(to, sent, signal)),
+        }),
+      );
       if (answer !== undefined)
         return services.exact("reply", parseTrusted<Reply>(answer.reply, "reply", parseJson));
       throw new BatonError(

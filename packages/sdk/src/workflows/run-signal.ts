@@ -1,7 +1,8 @@
 /** Sends a signal to a run, or writes it to the outbox. */
 import { BatonError } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
-import type { StartRunsResponse } from "../gen/baton/v1/workflow.ts";
+import type { SignalRunRequest, StartRunsResponse } from "../gen/baton/v1/workflow.ts";
+import { SIGNAL, withFollowUpKeys } from "../jobs/follow-up-keys.ts";
 import { submitOnce } from "../jobs/submit-once.ts";
 import { refuseTransaction } from "../outbox/misplaced.ts";
 import { entryOfSignal } from "../outbox/new-entry.ts";
@@ -45,17 +46,19 @@ export function makeSignal(
       startedBy: callingJob(),
     };
     const within = [options, others].find(hasTransaction);
+    const { codec, namespace } = services.connection;
     if (within !== undefined) {
       checkMessage(request);
-      const { codec, namespace } = services.connection;
-      return writeEntry(
-        services.connection,
-        within.tx,
-        entryOfSignal(await encoded(request, codec), namespace),
+      return withFollowUpKeys(SIGNAL, { namespace, isInOutbox: true }, [request], async (keyed) =>
+        writeEntry(
+          services.connection,
+          within.tx,
+          entryOfSignal(await encoded(keyed(request), codec), namespace),
+        ),
       );
     }
     for (const one of [options, others]) refuseTransaction("signal", one);
-    await services.values.sendOne(request, (sealed) => {
+    const send = (sealed: SignalRunRequest): Promise<unknown> => {
       if (id !== "") return ask(services.runs.signal, sealed);
       if (limits.beginOutageWait?.() === undefined) return once(services.runs.signal, sealed);
       // A handler's signal waits through an outage, so its receipt must tell whether it was delivered.
@@ -66,7 +69,10 @@ export function makeSignal(
       };
       const responseOf = ({ runs }: StartRunsResponse) => (runs.length > 0 ? {} : undefined);
       return submitOnce(services, { ...call, recover: services.runs.recover, responseOf }, limits);
-    });
+    };
+    await withFollowUpKeys(SIGNAL, { namespace }, [request], (keyed) =>
+      services.values.sendOne(keyed(request), send),
+    );
     return undefined;
   }
   return signal;

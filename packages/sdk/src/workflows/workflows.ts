@@ -60,6 +60,7 @@ import type {
 import { checkRuns } from "./check-runs.ts";
 import type { Runs, StartRunOptions, StartRunsOptions } from "./runs.ts";
 import { readStream } from "../streams/streams.ts";
+import { RUN, withFollowUpKeys } from "../jobs/follow-up-keys.ts";
 import { callingJob } from "../transport/outage-wait.ts";
 
 export interface Workflows {
@@ -212,6 +213,8 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     state: (name) => all.state(runId, name),
   });
   const starts = new CallGroups(services, START, limits);
+  const inOutbox = { namespace, isInOutbox: true };
+  const entryOf = async (run: StartRunRequest) => entryOfRun(await encoded(run, codec), namespace);
   /** Gives the server the workflow when it does not know it yet. */
   const withWorkflow = async <Answer>(
     workflow: StartedWorkflow,
@@ -245,8 +248,10 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
       const { tx, ...others } = options;
       const request = await startRequest(workflow, input, others);
       checkMessage(request);
-      const entry = entryOfRun(await encoded(request, codec), namespace);
-      return withResult(await writeEntry(services.connection, tx, entry), result);
+      const written = await withFollowUpKeys(RUN, inOutbox, [request], async (keyed) =>
+        writeEntry(services.connection, tx, await entryOf(keyed(request))),
+      );
+      return withResult(written, result);
     }
     const [unique] =
       options.uniqueKey === undefined ? [] : await startMany(workflow, [input], options);
@@ -254,7 +259,11 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     const request = await startRequest(workflow, input, options);
     checkMessage(request);
     return handle(
-      await values.sendOne(request, (sealed) => withWorkflow(workflow, () => starts.send(sealed))),
+      await withFollowUpKeys(RUN, { namespace }, [request], (keyed) =>
+        values.sendOne(keyed(request), (sealed) =>
+          withWorkflow(workflow, () => starts.send(sealed)),
+        ),
+      ),
     );
   }
   function startMany<Output>(
@@ -281,18 +290,20 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
     }
     checkMessage({ runs: requests });
     if (within !== undefined) {
-      const written = await writeEntries(
-        services.connection,
-        within.tx,
-        await Promise.all(
-          requests.map(async (one) => entryOfRun(await encoded(one, codec), namespace)),
+      const written = await withFollowUpKeys(RUN, inOutbox, requests, async (keyed) =>
+        writeEntries(
+          services.connection,
+          within.tx,
+          await Promise.all(requests.map(keyed).map(entryOf)),
         ),
       );
       return written.map((one) => withResult(one, result));
     }
     if (requests.length === 0) return [];
-    const started = await values.send(requests, (sealed) =>
-      withWorkflow(workflow, () => startSealed(services, runs.startMany, sealed, limits)),
+    const started = await withFollowUpKeys(RUN, { namespace }, requests, (keyed) =>
+      values.send(requests.map(keyed), (sealed) =>
+        withWorkflow(workflow, () => startSealed(services, runs.startMany, sealed, limits)),
+      ),
     );
     return started.map((run) => handle(run));
   }

@@ -50,7 +50,7 @@ describe("a follow-up job", () => {
       const twice = () => Promise.all([1, 2].map(() => idOrCode(ctx.enqueue(child.name, null))));
       if (ctx.job.attempt === 1) {
         answers.push(await twice());
-        await baton.client.enqueue(child, undefined);
+        await baton.client.tasks.put(child);
       }
       answers.push((await twice()).toSorted());
       if (ctx.job.attempt === 1) throw new Error("again");

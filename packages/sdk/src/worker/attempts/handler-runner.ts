@@ -3,7 +3,7 @@ import { RESULT_BYTES_MAX_DEFAULT } from "../../base/limits.ts";
 import { Redactor } from "../../base/redactor.ts";
 import { startHandlerSpan } from "../../base/tracing.ts";
 import type { HeldBatch } from "../../batches/held-batch.ts";
-import { FUNCTION_TASK_PREFIX } from "../../functions/function-task.ts";
+import { FUNCTION_TASK_PREFIX } from "../../functions/task-prefix.ts";
 import type { LeasedJob } from "../../gen/baton/v1/worker.ts";
 import { aroundRun } from "../../middleware/around-run.ts";
 import { holdingSecrets } from "../../jobs/given-secrets.ts";

@@ -1,0 +1,2 @@
+/** Before the name of a function, it is the name of its task. */
+export const FUNCTION_TASK_PREFIX = "function:";

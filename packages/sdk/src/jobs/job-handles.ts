@@ -1,0 +1,100 @@
+/** Builds the handles of a client's jobs and bulks. */
+import type { Warnings } from "../base/warnings.ts";
+import type { Client } from "../client.ts";
+import type { SubmitResponse } from "../gen/baton/v1/job.ts";
+import { readStream } from "../streams/streams.ts";
+import { checkMessage } from "../transport/check-message.ts";
+import type { Calls, Services } from "../transport/services.ts";
+import type { ClientReader } from "../values/large-integers.ts";
+import { waitExplainer } from "./explain-wait.ts";
+import { SubmittedBatch, type BatchCalls, type JobBatch } from "./job-batch.ts";
+import { readJobChange } from "./job-change.ts";
+import type { JobHandle } from "./job-handle.ts";
+import { SubmittedJob, type JobCalls } from "./submitted-job.ts";
+import { watchJob } from "./watch.ts";
+
+/** Kinds of holds that end without a hand: jobs wait like this on every good day. */
+const PASSING_HOLDS: ReadonlySet<string> = new Set([
+  "scheduled",
+  "retry_delayed",
+  "rate_limited",
+  "turn_awaited",
+  "limit_reached",
+  "slots_busy",
+  "crash_suspected",
+  "batch_filling",
+  "run_limit_reached",
+  "run_awaited",
+  "signal_awaited",
+  "approval_awaited",
+  "time_awaited",
+]);
+
+/** What handles need of their client. */
+interface Parts
+  extends Pick<Calls, "services" | "ask" | "once">, Pick<BatchCalls, "pollJobs" | "jobs"> {
+  readonly client: Pick<Client, "explain" | "getJob" | "countJobs" | "logs">;
+  readonly warnings: Warnings;
+}
+
+export interface JobHandles {
+  readonly explainWait: Calls["explainWait"];
+  /** Also logs the submit's warning. @param reader reads the job's result and streams, in place of the client's own */
+  job<Output>(submitted: SubmitResponse, reader?: ClientReader): JobHandle<Output>;
+  bulk<Output>(submitted: readonly SubmitResponse[]): JobBatch<Output>;
+}
+
+export function makeJobHandles(parts: Parts): JobHandles {
+  const { client, services, ask, once, warnings, pollJobs, jobs } = parts;
+  const explainWait = waitExplainer(
+    async (kind, id) => (await client.explain(kind, id)).holds,
+    (kind, id, hold) => {
+      if (!PASSING_HOLDS.has(hold.kind)) warnings.tell(hold.message, { [kind]: id });
+    },
+  );
+  const batchCalls: BatchCalls = {
+    ...{ explainWait, pollJobs, jobs },
+    exact: services.exact,
+    countJobs: (filter) => client.countJobs(filter),
+  };
+  const jobCalls: JobCalls = {
+    get: (id) => client.getJob(id),
+    ...readingCalls(services),
+    cancel: async (jobId, reason = "") => {
+      const request = { jobId, filter: undefined, limit: undefined, reason };
+      const { cancelledCount } = await once(services.jobs.cancel, request);
+      return cancelledCount > 0 ? "cancelled" : "running";
+    },
+    change: async (jobId, given, reason = "") => {
+      const change = readJobChange(given);
+      checkMessage(change);
+      await once(services.jobs.change, { jobId, change, reason });
+    },
+    delete: async (jobId) => void (await ask(services.jobs.delete, { jobId })),
+    logs: (id) => client.logs(id),
+    onHold: (id, { kind, message }) =>
+      warnings.tell(message, { job: id }, PASSING_HOLDS.has(kind) ? "info" : "warn"),
+  };
+  const job = <Output>(submitted: SubmitResponse, reader?: ClientReader): JobHandle<Output> => {
+    if (submitted.warning !== undefined) warnings.tell(submitted.warning);
+    const calls = reader ? { ...jobCalls, ...readingCalls({ ...services, ...reader }) } : jobCalls;
+    return new SubmittedJob<Output>(calls, submitted);
+  };
+  return {
+    explainWait,
+    job,
+    bulk: <Output>(submitted: readonly SubmitResponse[]) =>
+      new SubmittedBatch(
+        batchCalls,
+        submitted.map((one) => job<Output>(one)),
+      ),
+  };
+}
+
+function readingCalls(services: Services): Pick<JobCalls, "watch" | "stream" | "exact"> {
+  return {
+    watch: (...given) => watchJob(services, ...given),
+    stream: (jobId) => (stream, wanted) => readStream(services, { jobId }, stream, wanted),
+    exact: services.exact,
+  };
+}
