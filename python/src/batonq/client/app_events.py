@@ -19,6 +19,7 @@ from ..tasks import Task
 from ..typed.messages import with_classes
 from ..values import escape
 from .api import Api, Payload, body_of, new_id, segment
+from .follow_ups import follow_up_keys
 from .guards import refuse_in_function
 from .http.driver import BlockingDriver
 from .http.transport import Request
@@ -122,7 +123,7 @@ def event_of(
     tags: Sequence[str] | None,
     retention: Duration | None = None,
 ) -> Submission:
-    """In the form of the outbox. It always has an id, so it is safe to repeat."""
+    """In the form of the outbox."""
     refuse_in_function()
     if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z0-9][\w.:/-]*", name, re.A):
         refuse(f"name must begin with a letter or digit, and may have _-.:/, got {shown(name)}")
@@ -131,7 +132,7 @@ def event_of(
     text = to_json("payload", with_classes(payload, "mark"))
     options: dict[str, Any] = {
         "correlationId": name,
-        "idempotencyKey": id or new_id(),
+        **({"idempotencyKey": id} if id else {}),
         # Entries with one name and debounce key are relayed in order.
         "debounce": {"key": "order", "delayMs": 1},
         **read_options(JobOptions, {"tags": tags or None, "retention": retention}),
@@ -149,17 +150,21 @@ async def emit(
     tx: Any,
 ) -> EmittedAppEvent:
     event = event_of(name, payload, id, tags, retention)
-    event_id = event.options["idempotencyKey"]
     if tx is not ...:
         transaction = Transaction(tx, is_async=not isinstance(api.transport.driver, BlockingDriver))
-        [entry_id] = await transaction.insert(api.settings, [entry_of(api.settings, "run", event)])
-        return EmittedAppEvent(event_id, outbox_id=entry_id)
-    if ids := take_detour(api.settings, "run", [event]):
-        return EmittedAppEvent(event_id, outbox_id=ids[0].removeprefix(OUTBOX_PREFIX))
-    [sealed] = await api.seal(event.input)
-    own = {key: value for key, value in event.options.items() if key in ("tags", "retentionMs")}
-    body = body_of({"name": name, "id": event_id, **own}, payload=sealed)
-    emitted = view_of(EmittedAppEvent, await api.call(Request("POST", "/app-events", body)))
+        entry = entry_of(api.settings, "run", event)
+        [entry_id] = await transaction.insert(api.settings, [entry])
+        return EmittedAppEvent(entry.options["idempotencyKey"], outbox_id=entry_id)
+    if entries := take_detour(api.settings, "run", [event]):
+        entry_id = entries[0].id.removeprefix(OUTBOX_PREFIX)
+        return EmittedAppEvent(entries[0].options["idempotencyKey"], outbox_id=entry_id)
+    with follow_up_keys(api.settings, "run", [event]) as [event]:
+        id = event.options.get("idempotencyKey")
+        [sealed] = await api.seal(event.input)
+        own = {key: value for key, value in event.options.items() if key in ("tags", "retentionMs")}
+        # With an id, the call is safe to repeat.
+        body = body_of({"name": name, "id": id or new_id(), **own}, payload=sealed)
+        emitted = view_of(EmittedAppEvent, await api.call(Request("POST", "/app-events", body)))
     # A new id can only meet an earlier try of this call.
     return emitted._replace(is_duplicate=False) if id is None else emitted
 

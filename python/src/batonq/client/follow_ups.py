@@ -1,15 +1,18 @@
-"""Keeps a retried handler from creating its follow-up jobs and runs again."""
+"""Keeps a retried handler or step from creating or sending the same things again."""
 
 import json
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from hashlib import sha256
 from heapq import heappop, heappush
 from threading import Lock
-from typing import Literal
+from typing import Any, Literal
 
+from ..errors import BatonError
+from ..started_by import started_by
+from .settings import Settings
 from .submissions import Submission
 
 # These can differ between attempts.
@@ -17,34 +20,34 @@ _CHANGING = frozenset({"delayMs", "runAt", "deadlineMs", "priority"})
 
 
 class FollowUps:
-    """The submits and starts of one attempt. Equal ones are numbered, so each takes effect."""
+    """The calls of one attempt. Equal ones are numbered, so each takes effect."""
 
     key_suffix = ""
     """From the server, once the handler has loaded the checkpoint of an earlier attempt."""
 
-    def __init__(self, parent_key: str, parent_id: str) -> None:
-        self._parent_id = parent_id
-        self._parent_key = parent_key
+    def __init__(self, own_key: str) -> None:
+        self._own_key = own_key
         self._highest = Counter[str]()
         self._free = defaultdict[str, list[int]](list)
         self._lock = Lock()
 
-    def keyed(self, kind: str, one: Submission, on_failure: ExitStack) -> Submission:
-        """The server knows the prefix, and does not compare the options of such requests."""
-        if "idempotencyKey" in one.options:
-            return one
-        options = {name: value for name, value in one.options.items() if name not in _CHANGING}
-        head = json.dumps([self._parent_key, kind, one.name, options], sort_keys=True, default=str)
-        digest = sha256(head.encode() + one.input.json).hexdigest()
+    def take(self, head: object, body: bytes, in_outbox: bool, on_failure: ExitStack) -> str:
+        """The server knows the prefix, and does not compare the options of such requests.
+
+        The server compares the suffix with the time at which the first call arrived. An outbox
+        entry can arrive after a checkpoint that was saved after its commit, and a new entry would
+        then be dropped as its duplicate. So each checkpoint gives entries other keys.
+        """
+        suffix = self.key_suffix
+        text = json.dumps([self._own_key, in_outbox and suffix, head], sort_keys=True, default=str)
+        digest = sha256(text.encode() + body).hexdigest()
         with self._lock:
             if self._free.get(digest):
                 number = heappop(self._free[digest])
             else:
                 number = self._highest[digest] = self._highest[digest] + 1
         on_failure.callback(self._give_back, digest, number)
-        # The server keeps the key while the job with this id can run again.
-        key = f"baton:follow-up:{digest}:{number}{self.key_suffix}/{self._parent_id}"
-        return one._replace(options={**one.options, "idempotencyKey": key})
+        return f"baton:follow-up:{digest}:{number}{'' if in_outbox else suffix}"
 
     def _give_back(self, digest: str, number: int) -> None:
         with self._lock:
@@ -54,16 +57,39 @@ class FollowUps:
 FOLLOW_UPS: ContextVar[FollowUps | None] = ContextVar("baton_follow_ups", default=None)
 
 
+def lasting(options: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in options.items() if name not in _CHANGING}
+
+
 @contextmanager
 def follow_up_keys(
-    kind: Literal["job", "run"], given: Sequence[Submission]
+    settings: Settings,
+    kind: Literal["job", "run", "signal", "message"],
+    given: Sequence[Submission],
+    *,
+    in_outbox: bool = False,
 ) -> Iterator[Sequence[Submission]]:
-    """Inside a handler, gives an idempotency key to each submission that has none.
+    """Inside a handler or step, gives an idempotency key to each submission that has none.
 
     A call that raises may have taken effect. Its numbers are given back, because with other numbers
     a repeat of the call would take effect again.
     """
-    follow_ups = FOLLOW_UPS.get()
+    # A thread or task that a handler has left behind may work for others.
+    follow_ups = FOLLOW_UPS.get() if started_by() else None
+
+    def keyed(one: Submission) -> Submission:
+        if follow_ups is None or "idempotencyKey" in one.options:
+            return one
+        head = [settings.namespace, kind, one.name, lasting(one.options)]
+        key = follow_ups.take(head, one.input.json, in_outbox, on_failure)
+        return one._replace(options={**one.options, "idempotencyKey": key})
+
     with ExitStack() as on_failure:
-        yield [follow_ups.keyed(kind, one, on_failure) for one in given] if follow_ups else given
+        try:
+            yield [keyed(one) for one in given]
+        except BatonError as error:
+            # Such an ask has been delivered, so the next one is a new message.
+            if error.code == "no_reply":
+                on_failure.pop_all()
+            raise
         on_failure.pop_all()

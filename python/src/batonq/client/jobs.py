@@ -85,9 +85,9 @@ async def enqueue(
     job = job_of(api.settings, task, input, options)
     if tx is not ...:
         return (await submit_in(tx, api, RemoteJob, [job], [task]))[0]
-    if ids := take_detour(api.settings, "job", [job]):
-        return _accepted(api, task, {"id": ids[0], "isDuplicate": False})
-    with follow_up_keys("job", [job]) as [keyed]:
+    if entries := take_detour(api.settings, "job", [job]):
+        return _accepted(api, task, {"id": entries[0].id, "isDuplicate": False})
+    with follow_up_keys(api.settings, "job", [job]) as [keyed]:
         return await _submit(api, task, keyed)
 
 
@@ -120,10 +120,10 @@ async def enqueue_many(api: Api, given: Iterable[Call[Any]], tx: Any = ...) -> l
     jobs, tasks = [job_of_call(api.settings, call) for call in calls], [it.task for it in calls]
     if tx is not ...:
         return await submit_in(tx, api, RemoteJob, jobs, tasks)
-    if ids := take_detour(api.settings, "job", jobs):
-        stored = ({"id": id, "isDuplicate": False} for id in ids)
+    if entries := take_detour(api.settings, "job", jobs):
+        stored = ({"id": one.id, "isDuplicate": False} for one in entries)
         return [_accepted(api, *pair) for pair in zip(tasks, stored, strict=True)]
-    with follow_up_keys("job", jobs) as keyed:
+    with follow_up_keys(api.settings, "job", jobs) as keyed:
         return await _submit_bulk(api, tasks, keyed)
 
 

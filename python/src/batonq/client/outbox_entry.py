@@ -9,8 +9,9 @@ from ..tracing import trace_parent
 from ..values.opaque import Opaque
 from ..values.sealing import without_secret_escapes
 from .api import Payload, new_id
+from .follow_ups import follow_up_keys
 from .settings import Settings
-from .submissions import Submission
+from .submissions import ENTRY_NAME, Submission
 
 _INPUT_BYTES_MAX = 32 * 1024 * 1024
 
@@ -32,8 +33,13 @@ def entry_of(
     if not is_json and text.startswith("{"):
         text = f'"{b64encode(text.encode()).decode()}"'  # Bytes are base64, also encrypted ones.
     options = one.options
-    if kind != "signal" and (parent := trace_parent()):
-        options = {**options, "traceParent": parent}
+    if kind != "signal":
+        with follow_up_keys(settings, kind, [one], in_outbox=True) as [keyed]:
+            options = keyed.options
+        if parent := trace_parent():
+            options = {**options, "traceParent": parent}
+    if kind == "run" and one.name == ENTRY_NAME:
+        options = {"idempotencyKey": new_id(), **options}
     if starter := started_by():
         options = {**options, "startedBy": starter}
     return NewEntry(new_id(), settings.namespace, kind, one.name, text, options)

@@ -1,9 +1,9 @@
 """The operations on runs, and their messages."""
 
 import json
-from collections.abc import Mapping
-from contextlib import aclosing
-from typing import TYPE_CHECKING, Any, NamedTuple
+from collections.abc import AsyncIterator, Iterator, Mapping
+from contextlib import aclosing, asynccontextmanager, contextmanager
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 from urllib.parse import urlencode
 
 from ..duration import Duration
@@ -13,12 +13,13 @@ from ..typed.messages import with_classes
 from ..typed.restoring import without_marks
 from ..values import escape
 from .api import Api, Payload, body_of, defining, new_id, segment, wait_of
-from .follow_ups import follow_up_keys
+from .follow_ups import follow_up_keys, lasting
 from .guards import waiting_for
 from .http.transport import Request
 from .http.waits import Wait, events
 from .remote import Remote, located
-from .submissions import Key, run_of, start_of, take_detour, workflow_name
+from .settings import Settings
+from .submissions import Key, Submission, run_of, start_of, take_detour, workflow_name
 from .transaction import submit_in
 from .views import Run, RunFailedError, SentMessage, view_of
 
@@ -34,6 +35,26 @@ class Message(NamedTuple):
     def encoded(self) -> Payload:
         text = to_json("payload", with_classes(self.payload))
         return Payload("payload", text, self.id is not None)
+
+    @contextmanager
+    def keyed(
+        self,
+        settings: Settings,
+        kind: Literal["signal", "message"],
+        to: Key | str,
+        start: Submission | None = None,
+        *,
+        in_outbox: bool = False,
+    ) -> Iterator["Message"]:
+        """Inside a handler or step, gives it an id if it has none."""
+        options = {
+            "to": to if isinstance(to, str) else key_fields(to),
+            "start": start and [start.input.json, lasting(start.options)],
+            **({} if self.id is None else {"idempotencyKey": self.id}),
+        }
+        call = Submission(self.name, self.encoded(), options)
+        with follow_up_keys(settings, kind, [call], in_outbox=in_outbox) as [call]:
+            yield self._replace(id=call.options.get("idempotencyKey"))
 
 
 class RemoteRun(Remote):
@@ -59,8 +80,10 @@ class RemoteRun(Remote):
                 raise RunFailedError(view_of(Run, run))
 
     async def signal(self, message: Message) -> None:
-        [payload] = await self.api.seal(message.encoded())
-        await self._signal(message.name, payload, {"id": message.id})
+        await self.locate()
+        with message.keyed(self.api.settings, "signal", self.id) as message:
+            [payload] = await self.api.seal(message.encoded())
+            await self._signal(message.name, payload, {"id": message.id})
 
     async def decide(
         self, step: str, is_approved: bool, comment: str, execution: int | None
@@ -94,9 +117,9 @@ async def start(
     if tx is not ...:
         return (await submit_in(tx, api, RemoteRun, [run], [workflow]))[0]
     signature = None if isinstance(workflow, str) else workflow.signature
-    if ids := take_detour(api.settings, "run", [run]):
-        return RemoteRun(api, ids[0], signature)
-    with follow_up_keys("run", [run]) as [run]:
+    if entries := take_detour(api.settings, "run", [run]):
+        return RemoteRun(api, entries[0].id, signature)
+    with follow_up_keys(api.settings, "run", [run]) as [run]:
         [sealed] = await api.seal(run.input)
         body = body_of({"workflow": run.name, **run.options, "requestId": new_id()}, input=sealed)
         request = Request("POST", "/runs", body)
@@ -105,22 +128,21 @@ async def start(
 
 
 async def send(api: Api, to: Key | str, message: Message) -> SentMessage:
-    fields, texts = await _addressed(api, to, message)
-    request = Request("POST", "/messages", body_of(fields, **texts))
-    sent = await defining(lambda: api.call(request), lambda: _define_started(api, to))
+    async with _addressed(api, to, message) as (fields, texts):
+        request = Request("POST", "/messages", body_of(fields, **texts))
+        sent = await defining(lambda: api.call(request), lambda: _define_started(api, to))
     return view_of(SentMessage, sent)
 
 
 async def ask(api: Api, to: Key | str, message: Message, timeout: Duration | None) -> Any:
-    fields, texts = await _addressed(api, to, message)
-    missing = f'the run has not replied to "{message.name}" with the id {fields["id"]}'
-    wait = wait_of(timeout, missing, {"messageId": fields["id"]})
-
     def request(wait_ms: int) -> Request:
         return Request("POST", "/messages/ask", body_of({**fields, "waitMs": wait_ms}, **texts))
 
-    # The first call does not wait, so it fails like `send` if no server takes the message.
-    answer = await defining(lambda: api.call(request(0)), lambda: _define_started(api, to))
+    async with _addressed(api, to, message) as (fields, texts):
+        missing = f'the run has not replied to "{message.name}" with the id {fields["id"]}'
+        wait = wait_of(timeout, missing, {"messageId": fields["id"]})
+        # The first call does not wait, so it fails like `send` if no server takes the message.
+        answer = await defining(lambda: api.call(request(0)), lambda: _define_started(api, to))
     try:
         while not answer["isReplied"]:
             wait.check()
@@ -164,17 +186,23 @@ async def _define_started(api: Api, to: Key | str) -> bool:
     return isinstance(to, Key) and to.start is not False and await define_workflow(api, to.workflow)
 
 
+@asynccontextmanager
 async def _addressed(
     api: Api, to: Key | str, message: Message
-) -> tuple[dict[str, Any], dict[str, bytes]]:
-    """The members of a message's body: its values, and its JSON texts."""
-    [payload] = await api.seal(message.encoded())
-    fields = {"name": message.name, "id": new_id() if message.id is None else message.id}
+) -> AsyncIterator[tuple[dict[str, Any], dict[str, bytes]]]:
+    """The members of a message's body: its values, and its JSON texts. Send it within the block."""
+    address: str | dict[str, Any]
     if isinstance(to, str):
-        return {**fields, "to": await located(api, "runs", to)}, {"payload": payload}
-    key, run = key_fields(to), start_of(api.settings, to)
-    if run is None:
-        return {**fields, "to": key}, {"payload": payload}
-    [sealed] = await api.seal(run.input)
-    address = body_of(key, start=body_of(run.options, input=sealed))
-    return fields, {"payload": payload, "to": address}
+        to = await located(api, "runs", to)
+        address, run = to, None
+    else:
+        address, run = key_fields(to), start_of(api.settings, to)
+    with message.keyed(api.settings, "message", to, run) as message:
+        [payload] = await api.seal(message.encoded())
+        fields = {"name": message.name, "id": new_id() if message.id is None else message.id}
+        if run is None:
+            yield {**fields, "to": address}, {"payload": payload}
+        else:
+            [sealed] = await api.seal(run.input)
+            start = body_of(run.options, input=sealed)
+            yield fields, {"payload": payload, "to": body_of(key_fields(to), start=start)}

@@ -18,6 +18,7 @@ from .settings import Settings
 
 if TYPE_CHECKING:
     from .. import Workflow
+    from .outbox_entry import NewEntry
 
 ENTRY_NAME = "*app event"
 """In the outbox, an event is a run of this name, which no workflow can have."""
@@ -43,15 +44,16 @@ class Key(NamedTuple):
     """The JSON input of that run."""
 
 
-Detour = Callable[[Settings, Literal["job", "run"], list[Submission]], list[str] | None]
+Detour = Callable[[Settings, Literal["job", "run"], list[Submission]], "list[NewEntry] | None"]
 
 DETOURS: list[Detour] = []
-"""Of frameworks. Each sees what is sent without an outbox, and may store it and return its ids."""
+"""Of frameworks. Each sees what is sent without an outbox, and may store it. It then returns the
+entries, with the ids for their handles."""
 
 
 def take_detour(
     settings: Settings, kind: Literal["job", "run"], submissions: list[Submission]
-) -> list[str] | None:
+) -> "list[NewEntry] | None":
     return next(filter(None, (detour(settings, kind, submissions) for detour in DETOURS)), None)
 
 

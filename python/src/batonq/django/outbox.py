@@ -17,7 +17,7 @@ from ..client.outbox_entry import NewEntry, entry_of
 from ..client.outbox_proof import proof_of
 from ..client.remote import OUTBOX_PREFIX
 from ..client.settings import Settings
-from ..client.submissions import Submission
+from ..client.submissions import ENTRY_NAME, Submission
 from ..errors import BatonError, refuse
 from ..gen.options import RunOptions
 from ..options import read_options
@@ -71,7 +71,7 @@ def is_in_transaction() -> bool:
 
 def through_outbox(
     settings: Settings, kind: Literal["job", "run"], submissions: list[Submission]
-) -> list[str] | None:
+) -> list[NewEntry] | None:
     """The `Detour` of what is submitted in a transaction."""
     if SUBSTITUTES or not is_in_transaction():
         return None
@@ -84,11 +84,7 @@ def through_outbox(
     # The relay serves one namespace of one installation.
     if _places_of(own) & _places_of(settings):
         entries = [entry_of(settings, kind, one) for one in submissions]
-        # A tag of its own would make a repeat another job, which its key refuses.
-        return [
-            OUTBOX_PREFIX + insert(one) if "idempotencyKey" in one.options else insert_tagged(one)
-            for one in entries
-        ]
+        return [_stored(*pair) for pair in zip(submissions, entries, strict=True)]
     if not is_of_test:
         refuse(
             f'cannot submit "{submissions[0].name}" inside atomic(): its client has another server '
@@ -96,6 +92,12 @@ def through_outbox(
             "run after a rollback. Submit it in transaction.on_commit()"
         )
     return None
+
+
+def _stored(given: Submission, entry: NewEntry) -> NewEntry:
+    # A tag of its own would make a repeat another job, which the caller's key refuses.
+    is_keyed = "idempotencyKey" in given.options or given.name == ENTRY_NAME
+    return entry._replace(id=OUTBOX_PREFIX + insert(entry) if is_keyed else insert_tagged(entry))
 
 
 def _places_of(settings: Settings) -> set[tuple[object, ...]]:

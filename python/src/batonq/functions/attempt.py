@@ -13,6 +13,7 @@ from contextvars import ContextVar
 from typing import Any, NamedTuple
 
 from .. import tracing
+from ..client.follow_ups import FOLLOW_UPS, FollowUps
 from ..client.http.outage_wait import IS_CALLER_RUNNING
 from ..context import LOG_TARGET, StepContext
 from ..errors import Fatal, LeaseLost, RetryAfter, TimedOut
@@ -175,7 +176,8 @@ class Attempt:
 
     async def _attempt(self) -> tuple[Any, ...]:
         current_attempt.set(self)
-        STARTER.set((self.run_id, self._is_running))
+        STARTER.set((self.run_id, lambda: not self._has_returned))
+        FOLLOW_UPS.set(FollowUps(self.idempotency_key))
         IS_CALLER_RUNNING.set(self._is_running if self._activation.waits_out_outages else None)
         LOG_TARGET.set(self._write_log)
         result: tuple[Any, ...] = ()

@@ -54,18 +54,25 @@ def message_entry(settings: Settings, to: Key | str, message: Message) -> NewEnt
     """A signal with the option `to`."""
     if isinstance(to, str):
         to = own_id_of("runs", to)
-        return signal_entry(settings, to, message, to=to)
+        with message.keyed(settings, "message", to, in_outbox=True) as message:
+            return _entry(settings, to, message, to=to)
     key, run = key_fields(to), start_of(settings, to)
     name = f"{key['workflow']} {to.key}"
-    if run is None:
-        return signal_entry(settings, name, message, to=key)
-    address = {**key, "start": run.options}
-    return signal_entry(
-        settings, name, message, to=address, startInput=entry_text(settings, run.input)
-    )
+    with message.keyed(settings, "message", to, run, in_outbox=True) as message:
+        if run is None:
+            return _entry(settings, name, message, to=key)
+        address = {**key, "start": run.options}
+        return _entry(
+            settings, name, message, to=address, startInput=entry_text(settings, run.input)
+        )
 
 
-def signal_entry(settings: Settings, target: str, message: Message, **more: Any) -> NewEntry:
+def signal_entry(settings: Settings, run_id: str, message: Message) -> NewEntry:
+    with message.keyed(settings, "signal", str(run_id), in_outbox=True) as message:
+        return _entry(settings, run_id, message)
+
+
+def _entry(settings: Settings, target: str, message: Message, **more: Any) -> NewEntry:
     options = {"name": message.name, "id": new_id() if message.id is None else message.id}
     for field, text in {"the id of the run": target, **options}.items():
         if not isinstance(text, str) or not text:

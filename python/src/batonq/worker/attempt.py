@@ -249,7 +249,7 @@ class Attempt(JobState):
 
     @cached_property
     def _follow_ups(self) -> FollowUps | None:
-        return FollowUps(self.idempotency_key, self.id)
+        return FollowUps(self.idempotency_key)
 
     @property
     def _started_by(self) -> str:
@@ -259,7 +259,8 @@ class Attempt(JobState):
         """Makes it the job of the current context."""
         CURRENT_JOB.set(self)
         FOLLOW_UPS.set(self._follow_ups)
-        STARTER.set((self._started_by, self.is_running))
+        # A handler that runs on after its timeout makes the same calls as its retry.
+        STARTER.set((self._started_by, lambda: self.is_running() or bool(self.under_way)))
         GIVEN_SECRETS.set((self.host.namespace, self.redactor.input) if self.redactor else None)
         IS_CALLER_RUNNING.set(self.is_running if self.outlasts_lease else None)
         WAITER.set(self.host.waiter_of(self.serial))

@@ -7,6 +7,7 @@ from concurrent.futures import Future
 from functools import cached_property
 from typing import Any, NamedTuple
 
+from ..client.follow_ups import FOLLOW_UPS, FollowUps
 from ..client.http.driver import block
 from ..errors import BatonError, refuse, shown
 from ..gen import wire
@@ -97,12 +98,17 @@ class JobState:
         if self._transactions.setdefault(name, call) is not call:
             advice = "give each one its own name, such as one with the id of its row"
             refuse(f'the handler has already run the transaction "{name}"; {advice}')
+        # A retry skips a transaction that has committed. With the handler's numbers, a later equal
+        # call would take the key of the skipped call.
+        outer = FOLLOW_UPS.set(FollowUps(key))
         try:
             return await Database(begin, result, is_async=is_async, attempt=call).run(code, *args)
         except BaseException:
             # The handler may try again, as after a serialization failure.
             del self._transactions[name]
             raise
+        finally:
+            FOLLOW_UPS.reset(outer)
 
 
 class _Call(NamedTuple):

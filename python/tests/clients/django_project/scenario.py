@@ -73,6 +73,7 @@ def main():
         native_tasks_work()
         native_tasks_can_be_transactional()
         a_key_holds_in_and_outside_of_transactions()
+        a_retried_handler_submits_once_in_atomic()
         if connection.vendor == "postgresql":
             tasks_are_found_by_their_path()
             a_time_limit_kills_the_process()
@@ -163,6 +164,15 @@ def native_tasks_can_be_transactional():
     assert run.result(60) == [1, 2, 3, 1, 1]
     with pytest.raises(BatonError, match="rolled back"):
         lost.get()
+
+
+def a_retried_handler_submits_once_in_atomic():
+    tasks.settle.enqueue().result(60)
+    with transaction.atomic():
+        last = tasks.pay_out.enqueue(1)
+    last.result(60)
+    jobs = block(default_client()._api.get(f"/jobs?task={tasks.pay_out.name}"))["items"]
+    assert len(jobs) == 3
 
 
 def a_key_holds_in_and_outside_of_transactions():

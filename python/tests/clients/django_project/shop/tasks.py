@@ -128,3 +128,17 @@ async def tally(ctx) -> list[int]:
 @receiver([signals.task_started, signals.task_finished])
 def note(task_result, **_):
     Path(f"{task_result.id}-{task_result.status}").touch()
+
+
+@batonq.task()
+def pay_out(cents: int) -> None:
+    pass
+
+
+@batonq.task(max_attempts=2, retry={"base": "1ms"})
+def settle() -> None:
+    with transaction.atomic():
+        for _ in range(2):
+            pay_out.enqueue(9)
+    if batonq.current_job().attempt == 1:
+        raise ConnectionError
