@@ -88,7 +88,7 @@ func (r JobRequest) sealed(ctx context.Context, sealing values.Sealing) (*batonp
 // In a handler, pass the handler's context or one derived from it. The new job then stores references in place of the handler's secrets,
 // and a retry of the handler gets the job of the earlier attempt instead of a second one.
 func (t *Task[In, Out]) Enqueue(ctx context.Context, client *Client, input In, options ...JobOption) (_ *JobHandle[Out], err error) {
-	followUps := newFollowUpCall(ctx)
+	followUps := newFollowUpCall(ctx, client)
 	defer followUps.end(&err)
 	request := followUps.keyedJob(t.Request(input, options...).withoutGivenSecrets(ctx, client))
 	if request.err != nil {
@@ -137,7 +137,7 @@ func (c *Client) EnqueueMany(ctx context.Context, requests []JobRequest) ([]*Job
 }
 
 func enqueueMany[Out any](ctx context.Context, client *Client, requests []JobRequest) (_ []*JobHandle[Out], err error) {
-	followUps := newFollowUpCall(ctx)
+	followUps := newFollowUpCall(ctx, client)
 	defer followUps.end(&err)
 	requests = allWithoutGivenSecrets(ctx, client, requests)
 	for index, request := range requests {

@@ -35,8 +35,14 @@ type EmittedEvent struct {
 }
 
 // Emit commits an event with its deliveries. It never delivers the event twice.
-func (c *Client) Emit(ctx context.Context, event Event) (*EmittedEvent, error) {
+func (c *Client) Emit(ctx context.Context, event Event) (_ *EmittedEvent, err error) {
 	text, err := encodePayload("payload", event.Payload)
+	if err != nil {
+		return nil, err
+	}
+	followUps := newFollowUpCall(ctx, c)
+	defer followUps.end(&err)
+	event.ID, err = followUps.eventID(event, text)
 	if err != nil {
 		return nil, err
 	}

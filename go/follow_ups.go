@@ -1,7 +1,7 @@
 package baton
 
-// A retried handler makes its calls of Enqueue and Start again. So the handler's context gives each new job or run an idempotency key that
-// is the same in all attempts.
+// A retried handler makes its calls again. So the handler's context gives each job, run, signal, message and event an idempotency key or id
+// that is the same in all attempts.
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
 
@@ -20,11 +21,13 @@ import (
 
 type followUpsKey struct{}
 
-// followUps numbers the equal requests of one attempt, so that each of them creates a job or run.
+// followUps numbers the equal requests of one attempt, so that each of them takes effect.
 type followUps struct {
 	attempt *link.Attempt
-	mutex   sync.Mutex
-	numbers map[[sha256.Size]byte]*requestNumbers
+	// hasReturned ends the keys: a goroutine that the handler has left behind may work for others.
+	hasReturned atomic.Bool
+	mutex       sync.Mutex
+	numbers     map[[sha256.Size]byte]*requestNumbers
 }
 
 type requestNumbers struct {
@@ -33,13 +36,23 @@ type requestNumbers struct {
 	free []int
 }
 
-func withFollowUps(ctx context.Context, attempt *link.Attempt) context.Context {
-	return context.WithValue(ctx, followUpsKey{}, &followUps{attempt: attempt, numbers: map[[sha256.Size]byte]*requestNumbers{}})
+// withFollowUps returns the context for a handler, and a function to call when that handler has returned.
+func withFollowUps(ctx context.Context, attempt *link.Attempt) (context.Context, func()) {
+	all := &followUps{attempt: attempt, numbers: map[[sha256.Size]byte]*requestNumbers{}}
+	return context.WithValue(ctx, followUpsKey{}, all), func() { all.hasReturned.Store(true) }
 }
 
-// startedBy returns the id of the job whose handler has this context, or nil. An erasure follows this link.
+func followUpsOf(ctx context.Context) *followUps {
+	if all, ok := ctx.Value(followUpsKey{}).(*followUps); ok && !all.hasReturned.Load() {
+		return all
+	}
+	return nil
+}
+
+// startedBy returns the id of the job whose handler has this context, or nil. An erasure follows this link, and the server keeps the key of
+// a request while that job can run again.
 func startedBy(ctx context.Context) *string {
-	if all, ok := ctx.Value(followUpsKey{}).(*followUps); ok {
+	if all := followUpsOf(ctx); all != nil {
 		return &all.attempt.Job.JobId
 	}
 	return nil
@@ -47,16 +60,33 @@ func startedBy(ctx context.Context) *string {
 
 // followUpCall gives keys to the requests of one call. Outside of a handler it changes nothing, and a request keeps a key that it has.
 type followUpCall struct {
-	followUps *followUps
-	taken     map[*requestNumbers][]int
+	followUps  *followUps
+	namespace  string
+	isInOutbox bool
+	taken      map[*requestNumbers][]int
 }
 
-func newFollowUpCall(ctx context.Context) *followUpCall {
-	all, _ := ctx.Value(followUpsKey{}).(*followUps)
-	return &followUpCall{followUps: all}
+func newFollowUpCall(ctx context.Context, client *Client) *followUpCall {
+	call := &followUpCall{followUps: followUpsOf(ctx)}
+	// A handler in a test can have no client.
+	if client != nil {
+		call.namespace = client.endpoint.Namespace
+	}
+	return call
 }
 
-// end gives the numbers of a failed call back. That call may have created its jobs, and with other numbers a repeat would create them again.
+// newOutboxCall gives no keys during a [Transaction], whose entries commit once anyway. A retry skips a Transaction that has committed, so a
+// later equal call would take the key of the skipped call, and be dropped.
+func newOutboxCall(ctx context.Context, client *Client) *followUpCall {
+	call := newFollowUpCall(ctx, client)
+	call.isInOutbox = true
+	if call.followUps != nil && call.followUps.attempt.OpenTransactions.Load() > 0 {
+		call.followUps = nil
+	}
+	return call
+}
+
+// end gives the numbers of a failed call back. That call may have taken effect, and with other numbers a repeat would take effect again.
 func (c *followUpCall) end(err *error) {
 	if *err == nil || c.followUps == nil {
 		return
@@ -100,10 +130,33 @@ func (c *followUpCall) keyRun(request *batonpb.StartRunRequest, input []byte) (e
 	return err
 }
 
+// signalID returns the signal's own id, or an automatic one. It is empty if there is neither.
+func (c *followUpCall) signalID(to *batonpb.RunAddress, signal Signal, payload []byte) (string, error) {
+	if c.followUps == nil || signal.ID != "" {
+		return signal.ID, nil
+	}
+	return c.takeKey("signal", &batonpb.SendMessageRequest{To: to, Name: signal.Name, Payload: payload})
+}
+
+// eventID is like signalID.
+func (c *followUpCall) eventID(event Event, payload []byte) (string, error) {
+	if c.followUps == nil || event.ID != "" {
+		return event.ID, nil
+	}
+	return c.takeKey("event", &batonpb.EmitRequest{Event: event.Name, Payload: payload, TagList: &batonpb.AppEventTags{Tags: event.Tags}})
+}
+
 func (c *followUpCall) takeKey(kind string, lasting proto.Message) (string, error) {
 	all := c.followUps
 	parentKey := cmp.Or(all.attempt.Job.GetIdempotencyKey(), all.attempt.Job.JobId)
-	data, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend([]byte(parentKey+"\n"+kind), lasting)
+	head := parentKey + "\n" + c.namespace + " " + kind
+	suffix, _ := all.attempt.KeySuffix.Load().(string)
+	if c.isInOutbox {
+		// The server compares the suffix with the time at which the first call arrived. An entry can arrive after a checkpoint that was saved
+		// after its commit, and a new entry would then be dropped as its duplicate. So each checkpoint gives entries other keys.
+		head, suffix = head+" outbox"+suffix, ""
+	}
+	data, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend([]byte(head+"\n"), lasting)
 	if err != nil {
 		return "", fault.New(ErrInvalidArgument, "cannot encode the %s: %w", kind, err)
 	}
@@ -123,7 +176,6 @@ func (c *followUpCall) takeKey(kind string, lasting proto.Message) (string, erro
 		c.taken = map[*requestNumbers][]int{}
 	}
 	c.taken[numbers] = append(c.taken[numbers], number)
-	suffix, _ := all.attempt.KeySuffix.Load().(string)
-	// The server knows the prefix, and does not compare the options of such requests. It keeps the key while this job can run again.
-	return fmt.Sprintf("baton:follow-up:%x:%d%s/%s", hash, number, suffix, all.attempt.Job.JobId), nil
+	// The server knows the prefix, and does not compare the options of such requests.
+	return fmt.Sprintf("baton:follow-up:%x:%d%s", hash, number, suffix), nil
 }

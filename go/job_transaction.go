@@ -48,6 +48,10 @@ func Transaction[In, Native, Result any](ctx context.Context, job *Job[In], name
 			job.transactionNames.Delete(name)
 		}
 	}()
+	if job.attempt != nil {
+		job.attempt.OpenTransactions.Add(1)
+		defer job.attempt.OpenTransactions.Add(-1)
+	}
 	tx, err := db.begin(ctx)
 	if err != nil {
 		return none, fmt.Errorf("baton: cannot begin the transaction %q: %w", name, err)

@@ -25,7 +25,9 @@ import (
 // If the outbox is in Baton's database, the handle's ID is that of the job, and you can wait for its result after the commit. With an outbox
 // in another database the job gets another id, so the handle's methods fail with [ErrJobNotFound]. The handle never has IsDuplicate.
 func (t *Task[In, Out]) EnqueueTx(ctx context.Context, client *Client, tx Tx, input In, options ...JobOption) (_ *JobHandle[Out], err error) {
-	request := t.Request(input, options...).withoutGivenSecrets(ctx, client)
+	followUps := newOutboxCall(ctx, client)
+	defer followUps.end(&err)
+	request := followUps.keyedJob(t.Request(input, options...).withoutGivenSecrets(ctx, client))
 	if request.err != nil {
 		return nil, request.err
 	}
@@ -40,7 +42,12 @@ func (t *Task[In, Out]) EnqueueTx(ctx context.Context, client *Client, tx Tx, in
 
 // EnqueueManyTx is [Task.EnqueueTx] for jobs of any tasks, in one statement. The server accepts or refuses each job by itself.
 func (c *Client) EnqueueManyTx(ctx context.Context, tx Tx, requests []JobRequest) (_ []*JobHandle[json.RawMessage], err error) {
+	followUps := newOutboxCall(ctx, c)
+	defer followUps.end(&err)
 	requests = allWithoutGivenSecrets(ctx, c, requests)
+	for index, request := range requests {
+		requests[index] = followUps.keyedJob(request)
+	}
 	if err := checkRequests(requests); err != nil || len(requests) == 0 {
 		return nil, err
 	}
@@ -67,6 +74,11 @@ func (w *Workflow[In, Out]) StartTx(ctx context.Context, client *Client, tx Tx, 
 	if err != nil {
 		return nil, err
 	}
+	followUps := newOutboxCall(ctx, client)
+	defer followUps.end(&err)
+	if err := followUps.keyRun(request, text); err != nil {
+		return nil, err
+	}
 	defer client.startRun(ctx, request)(&err)
 	ids, err := client.writeEntries(ctx, tx, runEntry(request, text))
 	if err != nil {
@@ -76,11 +88,17 @@ func (w *Workflow[In, Out]) StartTx(ctx context.Context, client *Client, tx Tx, 
 }
 
 // SignalTx sends a signal to the run if and only if the transaction commits.
-func (h *RunHandle[Out]) SignalTx(ctx context.Context, tx Tx, signal Signal) error {
+func (h *RunHandle[Out]) SignalTx(ctx context.Context, tx Tx, signal Signal) (err error) {
 	if signal.Name == "" {
 		return fault.New(ErrInvalidArgument, "a signal needs a name")
 	}
 	text, err := encodePayload("payload", signal.Payload)
+	if err != nil {
+		return err
+	}
+	followUps := newOutboxCall(ctx, h.client)
+	defer followUps.end(&err)
+	signal.ID, err = followUps.signalID(&batonpb.RunAddress{RunId: h.ID}, signal, text)
 	if err != nil {
 		return err
 	}
@@ -90,11 +108,17 @@ func (h *RunHandle[Out]) SignalTx(ctx context.Context, tx Tx, signal Signal) err
 }
 
 // EmitTx emits an event if and only if the transaction commits.
-func (c *Client) EmitTx(ctx context.Context, tx Tx, event Event) error {
+func (c *Client) EmitTx(ctx context.Context, tx Tx, event Event) (err error) {
 	if event.Name == "" {
 		return fault.New(ErrInvalidArgument, "an event needs a name")
 	}
 	text, err := encodePayload("payload", event.Payload)
+	if err != nil {
+		return err
+	}
+	followUps := newOutboxCall(ctx, c)
+	defer followUps.end(&err)
+	event.ID, err = followUps.eventID(event, text)
 	if err != nil {
 		return err
 	}

@@ -12,8 +12,10 @@ import (
 
 // SignalKey sends a signal to the unfinished run that holds the key of [WithUniqueKey], and returns that run after the commit. It never
 // delivers the signal twice. If no unfinished run holds the key, it fails with [ErrRunNotFound]. See docs/messages.md.
-func (w *Workflow[In, Out]) SignalKey(ctx context.Context, client *Client, key string, signal Signal) (*RunHandle[Out], error) {
-	request, text, err := w.message(key, signal)
+func (w *Workflow[In, Out]) SignalKey(ctx context.Context, client *Client, key string, signal Signal) (_ *RunHandle[Out], err error) {
+	followUps := newFollowUpCall(ctx, client)
+	defer followUps.end(&err)
+	request, text, err := w.message(followUps, key, signal)
 	if err != nil {
 		return nil, err
 	}
@@ -33,8 +35,10 @@ func (w *Workflow[In, Out]) SignalKey(ctx context.Context, client *Client, key s
 }
 
 // SignalKeyTx is [Workflow.SignalKey] if and only if the transaction commits.
-func (w *Workflow[In, Out]) SignalKeyTx(ctx context.Context, client *Client, tx Tx, key string, signal Signal) error {
-	request, text, err := w.message(key, signal)
+func (w *Workflow[In, Out]) SignalKeyTx(ctx context.Context, client *Client, tx Tx, key string, signal Signal) (err error) {
+	followUps := newOutboxCall(ctx, client)
+	defer followUps.end(&err)
+	request, text, err := w.message(followUps, key, signal)
 	if err != nil {
 		return err
 	}
@@ -44,12 +48,16 @@ func (w *Workflow[In, Out]) SignalKeyTx(ctx context.Context, client *Client, tx 
 }
 
 // message returns the request without its payload, and the user's JSON of that payload.
-func (w *Workflow[In, Out]) message(key string, signal Signal) (*batonpb.SendMessageRequest, []byte, error) {
+func (w *Workflow[In, Out]) message(followUps *followUpCall, key string, signal Signal) (*batonpb.SendMessageRequest, []byte, error) {
 	if key == "" || signal.Name == "" {
 		return nil, nil, fault.New(ErrInvalidArgument, "a signal to a key needs a key and a name, got %q and %q", key, signal.Name)
 	}
 	text, err := encodePayload("payload", signal.Payload)
+	if err != nil {
+		return nil, nil, err
+	}
+	to := &batonpb.RunAddress{Workflow: w.name, Key: key}
+	id, err := followUps.signalID(to, signal, text)
 	// The id makes a repeat after a lost response harmless.
-	id := cmp.Or(signal.ID, values.RandomUUID())
-	return &batonpb.SendMessageRequest{To: &batonpb.RunAddress{Workflow: w.name, Key: key}, Name: signal.Name, Id: id}, text, err
+	return &batonpb.SendMessageRequest{To: to, Name: signal.Name, Id: cmp.Or(id, values.RandomUUID())}, text, err
 }

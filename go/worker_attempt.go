@@ -89,7 +89,8 @@ func (e *execution) run(ctx context.Context) *batonpb.Outcome {
 
 func (e *execution) callHandler(ctx context.Context, call handlerCall) (any, error) {
 	handlerCtx := withGivenSecrets(ctx, e.worker.namespace, e.attempt.Job.Secrets)
-	handlerCtx = withFollowUps(handlerCtx, e.attempt)
+	handlerCtx, returned := withFollowUps(handlerCtx, e.attempt)
+	defer returned()
 	if len(e.worker.middleware) == 0 {
 		return call.run(handlerCtx)
 	}

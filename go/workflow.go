@@ -89,7 +89,7 @@ func (w *Workflow[In, Out]) Start(ctx context.Context, client *Client, input In,
 	if recorder := testjob.Of(ctx); recorder != nil {
 		return w.Run(client, recordSubmit(recorder, runEntry(request, text))), nil
 	}
-	followUps := newFollowUpCall(ctx)
+	followUps := newFollowUpCall(ctx, client)
 	defer followUps.end(&err)
 	if err := followUps.keyRun(request, text); err != nil {
 		return nil, err
@@ -211,8 +211,14 @@ type Signal struct {
 }
 
 // Signal sends a signal to the run, and returns after its commit. It never delivers the signal twice.
-func (h *RunHandle[Out]) Signal(ctx context.Context, signal Signal) error {
+func (h *RunHandle[Out]) Signal(ctx context.Context, signal Signal) (err error) {
 	text, err := encodePayload("payload", signal.Payload)
+	if err != nil {
+		return err
+	}
+	followUps := newFollowUpCall(ctx, h.client)
+	defer followUps.end(&err)
+	signal.ID, err = followUps.signalID(&batonpb.RunAddress{RunId: h.ID}, signal, text)
 	if err != nil {
 		return err
 	}
