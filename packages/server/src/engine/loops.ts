@@ -37,6 +37,7 @@ import { Vacuumer } from "./background/dispatch/vacuumer.ts";
 import { PolledAttempts } from "./connections/dispatch/polled-attempts.ts";
 import { releaseSchemaJobsOnce } from "./deployments/dispatch/schema-release.ts";
 import { WAITS_INTERVAL_MS } from "./retention/dispatch/job-waits.ts";
+import { RETURN_MS } from "./workers/domain/steady-clock.ts";
 import { every, unlessIdle, type Loop } from "./server-module.ts";
 import { jobCancelRequested } from "./lease/store/job-lease.ts";
 import { TicketMarks } from "./ordering/dispatch/ticket-marks.ts";
@@ -144,9 +145,9 @@ function leaseLoops(core: Core, { workerEndpoint, departure }: Dispatch): Loops 
     logged = times;
   };
   const dropSilentOnce = async (): Promise<void> => {
-    // The steady clock stops while this server cannot renew its own lease, and for a while after an outage. `dropSilentOnce` measures by
-    // the ordinary clock, so without this test, a server that was frozen would drop the healthy workers that it could not hear (ADR 35).
-    if (lease.steadyClock.isRunning) await workerEndpoint.dropSilentOnce();
+    // `dropSilentOnce` measures by the ordinary clock. Without this test, a server that was frozen would drop the healthy workers that it
+    // could not hear (ADR 35).
+    if (lease.steadyClock.isRunning) await workerEndpoint.dropSilentOnce(lease.steadyClock.graceMs);
   };
   const rebalanceOnce = async (): Promise<void> => {
     // Does not rebalance while bulk submits wait for memory. A worker that knows only this server's address reconnects here, and under that
@@ -175,6 +176,9 @@ function leaseLoops(core: Core, { workerEndpoint, departure }: Dispatch): Loops 
   };
 }
 
+/** A cluster that has chosen short leases wants to recover quickly after the start of a server too. With the default lease, this is no limit. */
+const START_GRACE_LEASES = 5;
+
 /** Takes jobs back from lost workers, and ends jobs that waited for too long. */
 function reaperLoops(core: Core, { workerEndpoint, announce }: Dispatch): Loops {
   const { logger, counts } = core;
@@ -182,6 +186,11 @@ function reaperLoops(core: Core, { workerEndpoint, announce }: Dispatch): Loops 
   const options = (): ReapOptions => ({
     ...core,
     serverId: core.lease.id,
+    graceMs: steadyClock.graceMs,
+    startGraceMs: Math.max(
+      Math.min(RETURN_MS, START_GRACE_LEASES * core.lease.workerLeaseMs),
+      core.stopDelayMs ?? 0,
+    ),
     announce,
     onLost: (worker, jobCount) => {
       counts.lostWorkers += 1;
@@ -204,8 +213,7 @@ function reaperLoops(core: Core, { workerEndpoint, announce }: Dispatch): Loops 
     adopt_polled_attempts: unlessIdle(SLOW_POLL_MS, () => polled.passOnce()),
     reap_workers: every(REAP_INTERVAL_MS, async () => {
       // A starting server renews its lease before it listens. If it reaped then, workers that cannot reconnect yet would lose the jobs that
-      // they still run. The test of `isRunning` adds little: the steady clock stops during and just after a database outage, and the reaper
-      // measures by it, so no lease runs out then. The test only postpones leases that were already over when the clock stopped.
+      // they still run. While the steady clock stands still, this server cannot know yet whether an outage calls for a grace period.
       if (!steadyClock.isRunning || core.isListening?.() === false) return;
       // Only an optimisation: a server without others lets the reaper rest while it is idle.
       await (core.lease.hasOthers ? reaper.passOnce() : reapAlone());

@@ -90,12 +90,14 @@ describe("background duties", () => {
     const reaping = (serverId = 0, on: Database = db): ReapOptions => ({
       db: on,
       serverId,
+      graceMs: 0,
+      startGraceMs: 0,
       owners: NO_OWNERS,
       announce: () => undefined,
       onLost: () => undefined,
     });
     /** The reaper of a server on a database of its own, whose clock stands still like the reaper's. */
-    const aReaper = async (t: TestContext) => {
+    const aReaper = async (t: TestContext, graces: Partial<ReapOptions> = {}) => {
       const own = await aDatabase(t, { partitions: "all" });
       const databaseClock = await aStoppedClock(own);
       const lease = await ServerLease.take(own, IDENTITY, () => 0);
@@ -112,7 +114,7 @@ describe("background duties", () => {
         },
       };
       const reaper = new Reaper(
-        () => reaping(lease.id, watched),
+        () => ({ ...reaping(lease.id, watched), ...graces }),
         () => clock.nowMs,
       );
       /** Passes at these instants. @returns how many workers each of them found lost */
@@ -150,6 +152,33 @@ describe("background duties", () => {
       const lostCounts = await passAt(0, 2_499, 2_500, 5_499, 5_500);
 
       assert.deepEqual([lostCounts, await stateOf()], [[0, 0, 0, 0, 1], "queued"]);
+    });
+
+    it("gives only the workers from before its start the time to come back through a load balancer", async (t) => {
+      const { own, databaseClock, lease, passAt } = await aReaper(t, { startGraceMs: 30_000 });
+      const earlier = await aJobElsewhere(own);
+      await databaseClock.advance(1);
+      await lease.retake();
+      await databaseClock.advance(1);
+      const later = await aJobElsewhere(own);
+      await workerDetach(
+        own,
+        [earlier, later].map(({ workerId: id }) => ({ id, connection: 1 })),
+      );
+
+      await passAt(0, 8_000, 37_000);
+      const states = [await earlier.stateOf(), await later.stateOf()];
+      await passAt(38_000);
+
+      assert.deepEqual([states, await earlier.stateOf()], [["running", "queued"], "queued"]);
+    });
+
+    it("ends a lease during a grace period too, once it has been silent for that much longer", async (t) => {
+      const { own, passAt } = await aReaper(t, { graceMs: 30_000 });
+      const { workerId } = await aJobElsewhere(own);
+      await workerDetach(own, [{ id: workerId, connection: 1 }]);
+
+      assert.deepEqual(await passAt(0, 37_999, 38_000), [0, 0, 1]);
     });
 
     for (const [direction, stepMs] of [

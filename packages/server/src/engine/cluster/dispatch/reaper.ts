@@ -26,6 +26,10 @@ const WORKERS_PER_PASS = 1_000;
 export interface ReapOptions {
   readonly db: Database;
   readonly serverId: number;
+  /** The silence that is tolerated beyond each lease, because the database has just had an outage. */
+  readonly graceMs: number;
+  /** The same for workers that have reached no server since this one started. A load balancer may not have let them back in yet. */
+  readonly startGraceMs: number;
   readonly owners: JobOwners;
   readonly announce: (effects: Effects) => void;
   readonly onLost: (
@@ -68,7 +72,7 @@ export class Reaper {
     if (leases.length === 0 && wakeCount === this.#wakeCount)
       this.#restsUntilMs = startMs + REST_MS;
     // The workers of a dead server were detached just now, and their leases may be over already, so the leases are read again.
-    if (await buryServers(options.db, leases)) leases = await this.#look(options);
+    if (await buryServers(options, leases)) leases = await this.#look(options);
     return reapWorkers(options, leases);
   }
 
@@ -93,10 +97,13 @@ export async function reapGoneOnce(options: ReapOptions): Promise<void> {
 }
 
 /** Declares the servers with expired leases dead. @returns whether there was one */
-async function buryServers(db: Database, leases: readonly WatchedLease[]): Promise<boolean> {
+async function buryServers(
+  options: ReapOptions,
+  leases: readonly WatchedLease[],
+): Promise<boolean> {
   let hasBuried = false;
-  for (const { id, version, silentMs } of leases.filter(isOver("server"))) {
-    if (await serverBury(db, id, version, silentMs)) hasBuried = true;
+  for (const { id, version, silentMs } of leases.filter(isOver("server", options))) {
+    if (await serverBury(options.db, id, version, silentMs)) hasBuried = true;
   }
   return hasBuried;
 }
@@ -111,12 +118,17 @@ async function reapWorkers(options: ReapOptions, leases: readonly WatchedLease[]
     options.onLost(worker, report.jobIds.length);
     options.announce(report.effects);
   };
-  const lost = leases.filter(isOver("worker")).slice(0, WORKERS_PER_PASS);
+  const lost = leases.filter(isOver("worker", options)).slice(0, WORKERS_PER_PASS);
   const steps = lost.map((lease) => [`worker ${lease.id}`, () => reap(lease)] as const);
   await runApart(options.db, "reap_workers", Object.fromEntries(steps));
   return lostCount;
 }
 
-function isOver(kind: WatchedLease["kind"]): (lease: WatchedLease) => boolean {
-  return (lease) => lease.kind === kind && lease.silentMs >= lease.lease_ms;
+function isOver(
+  kind: WatchedLease["kind"],
+  { graceMs, startGraceMs }: ReapOptions,
+): (lease: WatchedLease) => boolean {
+  return (lease) =>
+    lease.kind === kind &&
+    lease.silentMs >= lease.lease_ms + Math.max(graceMs, lease.is_from_before ? startGraceMs : 0);
 }

@@ -23,7 +23,7 @@ async function aWorkerElsewhere(t: TestContext) {
   const [row] = await db.query<{ instance: string }>(
     sql`select instance from baton.worker where id = ${id}`,
   );
-  const times = { renewalIntervalMs: 1_000, trustedMs: 60_000 };
+  const times = { renewalIntervalMs: 1_000, trustedMs: 60_000, workerLeaseMs: 7_000 };
   const renewals = new LeaseRenewals({
     db,
     leases: db,

@@ -363,11 +363,13 @@ export class WorkerEndpoint {
     return count;
   }
 
-  /** Disconnects the workers that have been silent for too long. The reaper then reclaims their jobs. */
-  async dropSilentOnce(): Promise<void> {
+  /** Disconnects the workers that have been silent for too long, and `graceMs` more. The reaper then reclaims their jobs. */
+  async dropSilentOnce(graceMs = 0): Promise<void> {
     const { db, workers, now } = this.#options;
     const nowMs = now();
-    const silent = Array.from(workers.all()).filter((one) => one.isLost || one.isSilent(nowMs));
+    const silent = Array.from(workers.all()).filter(
+      (one) => one.isLost || one.isSilent(nowMs - graceMs),
+    );
     if (silent.length === 0) return;
     for (const session of silent) {
       // Once the row is detached, a reaper may take the worker's jobs. So a heartbeat that arrives during the write must not be answered

@@ -13,6 +13,8 @@ export interface RunningLease {
   readonly lease_ms: number;
   /** Milliseconds since that change by the database's clock, which may have been set forward or back meanwhile. */
   readonly clock_ms: number;
+  /** Whether it belongs to a worker that has reached no server since the caller's server started. */
+  readonly is_from_before: boolean;
 }
 
 /** The most leases that one query reads, the shortest first. The others are read when these have ended. */
@@ -26,12 +28,14 @@ const LEASES_MAX = 10_000;
 export function leaseFind(db: Db, ownId: number): Promise<readonly RunningLease[]> {
   return db.query(
     sql`
-    select kind, id, version, lease_ms, date_part('epoch', baton.clock() - changed_at) * 1000 as clock_ms
-      from (select 'server' as kind, id, xmin::text::bigint as version, lease_ms, renewed_at as changed_at
+    select kind, id, version, lease_ms, date_part('epoch', baton.clock() - changed_at) * 1000 as clock_ms,
+           coalesce(served_at < (select started_at from baton.server where id = ${ownId}), false) as is_from_before
+      from (select 'server' as kind, id, xmin::text::bigint as version, lease_ms, renewed_at as changed_at, null::timestamptz as served_at
               from baton.server
              where stopped_at is null and id <> ${ownId}
              union all
-            select 'worker', id, xmin::text::bigint, lease_ms, detached_at
+            select 'worker', id, xmin::text::bigint, lease_ms, detached_at,
+                   greatest(renewed_at, (select renewed_at from baton.server where server.id = worker.server_id))
               from baton.worker
              where ${detachedWorker}) as lease
      order by lease_ms

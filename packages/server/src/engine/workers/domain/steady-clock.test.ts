@@ -5,7 +5,11 @@ import { SteadyClock } from "./steady-clock.ts";
 
 function aClock() {
   let nowMs = 0;
-  const clock = new SteadyClock(() => nowMs, { renewalIntervalMs: 1_000, trustedMs: 5_000 });
+  const clock = new SteadyClock(() => nowMs, {
+    renewalIntervalMs: 1_000,
+    trustedMs: 5_000,
+    workerLeaseMs: 7_000,
+  });
   const pass = (ms: number): void => void (nowMs += ms);
   const renewAfter = (...gapsMs: readonly number[]): void => {
     for (const ms of gapsMs) {
@@ -35,21 +39,23 @@ describe("the clock that measures silence", () => {
     assert.deepEqual([clock.read(), clock.isRunning], [2_500, false]);
   });
 
-  it("gives servers and load balancers 30 seconds to recover from a long outage", () => {
-    const { clock, pass, renewAfter } = aClock();
+  it("gives servers and load balancers 30 seconds and a lease to recover from a long outage", () => {
+    const { clock, renewAfter } = aClock();
 
-    renewAfter(1_000, 120_000, ...Array<number>(29).fill(1_000));
-    const during = [clock.read(), clock.isRunning];
+    renewAfter(1_000, 120_000, ...Array<number>(36).fill(1_000));
+    const during = clock.graceMs;
     renewAfter(1_000);
-    pass(300);
 
-    assert.deepEqual(
-      [during, [clock.read(), clock.isRunning]],
-      [
-        [2_500, false],
-        [2_800, true],
-      ],
-    );
+    assert.deepEqual([during, clock.graceMs], [30_000, 0]);
+  });
+
+  it("counts the good periods between outages that never end, so that a dead worker is still found", () => {
+    const { clock, renewAfter } = aClock();
+    renewAfter(1_000);
+
+    for (let stall = 0; stall < 5; stall += 1) renewAfter(8_000, ...Array<number>(7).fill(1_000));
+
+    assert.ok(clock.read() > 7_000 + clock.graceMs);
   });
 
   it("goes on slowly with a database that stays slow, so that a dead worker is still found", () => {
