@@ -112,6 +112,33 @@ describe("a job that is not idempotent", () => {
     }
   });
 
+  for (const began of ["at most once", "idempotent"] as const) {
+    for (const end of ["lost", "lost on another server", "killed"] as const) {
+      it(`is in doubt if it began as ${began}, its task is then reversed, and it is ${end}`, async () => {
+        const plain: TaskDefinition = { name: randomUUID(), maxAttempts: 9 };
+        const declared = { ...plain, idempotent: false };
+        const tasks = [plain];
+        let worker = await aPlayedWorker(first, { tasks });
+        await operations.submit([{ task: plain.name, input: "1" }]);
+        // The job's row lacks the declaration, and so does the worker. Only the second attempt can begin under it.
+        const snoozed = await worker.job();
+        if (began === "at most once") await operations.taskPut(declared);
+        await worker.connection.outcomes([{ ...refOf(snoozed), kind: "snoozed", delayMs: 0 }]);
+        const job = await worker.job();
+        const hello = { tasks, instance: worker.instance, connection: 2, held: [refOf(job)] };
+        const last = end === "lost on another server" ? second : first;
+        await last.operations.taskPut(began === "at most once" ? plain : declared);
+        if (last === second) worker = await aPlayedWorker(second, hello);
+
+        if (end === "killed") await kill(worker);
+        else
+          await worker.connection.outcomes([{ ...refOf(job), ...failure("lost", "lease_lost") }]);
+
+        assert.equal(await endOf(job.id), "dead in_doubt");
+      });
+    }
+  }
+
   it("is in doubt when it is found with a worker that was lost earlier", async () => {
     const { worker, job } = await aRunningJob("job");
     await worker.connection.closed(false);

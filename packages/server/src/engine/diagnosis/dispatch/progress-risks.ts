@@ -7,8 +7,6 @@ import type { RiskSource } from "../../risks/dispatch/risk-reader.ts";
 import { Sweep } from "../../risks/dispatch/sweep.ts";
 import { GROUPS_MAX, type Found } from "../../risks/domain/risk-list.ts";
 import { STALLED_MS_MIN } from "../../risks/domain/risks.ts";
-import type { TaskDefinition } from "../../queues/domain/task-view.ts";
-import { taskList } from "../../queues/store/lane.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
 import { keepsFailing, keepsSnoozing } from "../domain/returned-jobs.ts";
 import { prefetchCause, STALL_CAUSES } from "../domain/stall-causes.ts";
@@ -92,13 +90,9 @@ function namesOf(task: string): Pick<Found, "name" | "task" | "workflow"> {
 }
 
 function stalledJobs(workers: Workers): RiskSource {
-  const problemOf = (
-    attempt: LongAttempt,
-    task: TaskDefinition | undefined,
-  ): string | undefined => {
-    const { runningMs, silentMs } = attempt;
-    const timeoutMs =
-      attempt.timeoutMs ?? task?.attemptTimeoutMs ?? workers.usualTimeoutMs(attempt);
+  const problemOf = (attempt: LongAttempt): string | undefined => {
+    const { runningMs, silentMs, taskOptions: task } = attempt;
+    const timeoutMs = attempt.timeoutMs ?? task?.attemptTimeoutMs ?? workers.defaultTimeoutMs;
     if (timeoutMs === 0) return silentMs > SILENT_MS_MIN ? STALL_CAUSES.silent : undefined;
     const graceMs = attempt.cancelGraceMs ?? task?.cancelGraceMs ?? 0;
     return runningMs > timeoutMs + graceMs + STALLED_MS_MIN ? STALL_CAUSES.timedOut : undefined;
@@ -115,16 +109,9 @@ function stalledJobs(workers: Workers): RiskSource {
         ),
         ...behindPrefetch(attempts),
       ];
-      // This server may not have the tasks in its cache. A job would then be judged by the default timeout, which can be shorter than its own.
-      for (const [namespaceId, own] of Map.groupBy(attempts, (one) => one.namespaceId)) {
-        const names = [...new Set(own.map(({ task }) => task))];
-        const tasks = new Map(
-          (await taskList(db, namespaceId, names.length, names)).map((one) => [one.name, one]),
-        );
-        for (const attempt of own) {
-          const message = problemOf(attempt, tasks.get(attempt.task));
-          if (message !== undefined) stalled.push(stalledJob(attempt, message));
-        }
+      for (const attempt of attempts) {
+        const message = problemOf(attempt);
+        if (message !== undefined) stalled.push(stalledJob(attempt, message));
       }
       return stalled;
     },

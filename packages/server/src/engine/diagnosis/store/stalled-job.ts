@@ -4,6 +4,8 @@
  */
 import { textArray, uuidArray } from "../../../db/array-parameter.ts";
 import { sql, type Db } from "../../../db/sql.ts";
+import type { AttemptOptions } from "../../jobs/domain/attempt-options.ts";
+import { taskOptionsAtLease } from "../../jobs/store/attempt-options.ts";
 import { keepersOf } from "../../limits/store/reservation.ts";
 import { TICKET_PREFIX } from "../../limits/domain/permits.ts";
 import { firstOf } from "../../ordering/store/ticket.ts";
@@ -95,13 +97,14 @@ export function jobsUntracked(
 }
 
 export interface LongAttempt extends StalledRow {
-  readonly namespaceId: number;
   readonly runningMs: number;
   /** Since its last heartbeat, or since its start. */
   readonly silentMs: number;
   /** Null: that of its task applies. */
   readonly timeoutMs: number | null;
   readonly cancelGraceMs: number | null;
+  /** The options of its task when it was leased. */
+  readonly taskOptions: AttemptOptions | null;
   readonly workerId: string;
   /** The name and slots of its worker. The slots are null for a worker that polls, which declares none. */
   readonly worker: string;
@@ -113,10 +116,11 @@ export interface LongAttempt extends StalledRow {
 /** The attempts that began more than a few minutes ago, the oldest first. */
 export function attemptsLong(db: Db, query: RiskQuery): Promise<readonly LongAttempt[]> {
   return db.query(sql`
-    select ${jobColumns}, lane.namespace_id as "namespaceId", job.leased_at as since,
+    select ${jobColumns}, job.leased_at as since,
            date_part('epoch', baton.clock() - job.leased_at) * 1000 as "runningMs",
            date_part('epoch', baton.clock() - greatest(job.leased_at, job.heard_at)) * 1000 as "silentMs",
            (job.options->>'attemptTimeoutMs')::float8 as "timeoutMs", (job.options->>'cancelGraceMs')::float8 as "cancelGraceMs",
+           ${taskOptionsAtLease} as "taskOptions",
            worker.id::text as "workerId", worker.name as worker, case when not worker.is_polling then worker.slots end as "workerSlots",
            coalesce(job.batch, job.id::text) as "callId"
       from baton.lease_batch as batch

@@ -3,7 +3,8 @@
  *
  * The declaration can come from three sources, and no `true` overrides a `false` from any of them:
  * - The job's row, which has the job's own option and that of its task at the submit. So a rollback of the code does not remove it.
- * - The task's definition, which also covers jobs that were submitted earlier.
+ * - The task's definition, which also covers jobs that were submitted earlier. The current one counts, and so does the one with which the
+ *   attempt began (attempt-options.ts).
  * - A connected worker's declaration, because a worker with other code can replace the task's definition.
  */
 import { LOST_RESULTS } from "@baton/sdk/internal";

@@ -18,6 +18,8 @@ import { PRIORITY_MAX } from "../../../base/limits.ts";
 import { bigintArray, integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
+import type { AttemptOptions } from "../../jobs/domain/attempt-options.ts";
+import { taskOptionsAtLease } from "../../jobs/store/attempt-options.ts";
 import type { Membership } from "../../jobs/domain/batch-membership.ts";
 import type { JobOptions } from "../../jobs/domain/check-spec.ts";
 import type { Permits } from "../../limits/domain/job-limit.ts";
@@ -59,6 +61,8 @@ interface JobRow {
 export interface RunningJob extends JobRow {
   readonly worker_id: number;
   readonly is_cancel_requested: boolean;
+  /** The options of its task when the attempt was leased. */
+  readonly task_options: AttemptOptions | null;
   /** Its error, if that says that its handler has blocked a worker. */
   readonly blocked_error: JobError | null;
 }
@@ -68,7 +72,7 @@ export interface LeasedJob extends JobRow {
   readonly input: string;
 }
 
-const runningColumns = sql`${jobColumns}, ${runningBatch} as batch,
+const runningColumns = sql`${jobColumns}, ${runningBatch} as batch, ${taskOptionsAtLease} as task_options,
     job.worker_id, job.cancel_requested_at is not null as is_cancel_requested,
     case when job.lost_count > 0 and ${hasCode(sql`job.error`, BLOCKED)} then job.error end as blocked_error`;
 

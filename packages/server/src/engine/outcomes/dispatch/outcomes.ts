@@ -12,6 +12,7 @@ import type { BatchMeasure } from "../../../base/batch-measure.ts";
 import { asUnavailable, isDatabaseTrouble } from "../../../db/errors.ts";
 import { withPatientRetry } from "../../../db/retry.ts";
 import { isAtMostOnce } from "../../jobs/domain/at-most-once.ts";
+import { attemptOptions } from "../../jobs/domain/attempt-options.ts";
 import type { JobOptions } from "../../jobs/domain/check-spec.ts";
 import { fenceOf, type AttemptRef } from "../../jobs/domain/job.ts";
 import {
@@ -263,7 +264,7 @@ export class Outcomes {
             session,
             {
               ...known,
-              options: row.options ?? undefined,
+              options: attemptOptions(row.options ?? undefined, row.task_options ?? undefined),
               owner: ownerOf(row.owner),
               permits: row.permits ?? undefined,
             },
@@ -340,7 +341,7 @@ export class Outcomes {
     };
   }
 
-  /** Whether the job, this worker or the task says `idempotent: false`. Any of them suffices: see jobs/domain/at-most-once.ts. */
+  /** Whether the attempt, this worker or the task says `idempotent: false`. Any of them suffices: see jobs/domain/at-most-once.ts. */
   #isAtMostOnce(session: WorkerSession, options: JobOptions | undefined, laneId: number): boolean {
     const { lanes } = this.#options;
     const task = lanes.byId(laneId)?.task ?? "";

@@ -189,6 +189,34 @@ describe("Stops", () => {
     assert.equal(nowMs, startedMs + 4_000 + ATTEMPT_TIMEOUT_MS_DEFAULT);
   });
 
+  for (const [reason, timeout] of [
+    ["timed_out", (attemptTimeoutMs: number) => ({ attemptTimeoutMs })],
+    ["heartbeat_timed_out", (heartbeatTimeoutMs: number) => ({ heartbeatTimeoutMs })],
+  ] as const) {
+    it(`keeps the timeout and grace with which an attempt began, also after a reconnect: ${reason}`, async () => {
+      const task = { ...timeout(5_000), cancelGraceMs: 300 };
+      const staying = await anAttempt({}, { task });
+      const moving = await anAttempt({}, { task });
+      await clock.advance(1);
+      const unlimited = await anAttempt({}, { task: {} });
+      const reconnect = ({ id, lane, jobId }: typeof moving) =>
+        dispatch.join({ id, queues: [lane.queue], presented: [{ jobId, attempt: 1 }] });
+      await clock.advance(1);
+      await dispatch.lane("stops-deployed", { ...timeout(1_000), cancelGraceMs: 7 });
+      const [moved, movedUnlimited] = [await reconnect(moving), await reconnect(unlimited)];
+      const later = await anAttempt({}, { task: timeout(1_000) });
+      const counts = () => [staying, moved, movedUnlimited, later].map(({ stops }) => stops.length);
+
+      pass(1_000);
+      assert.deepEqual(counts(), [0, 0, 0, 1]);
+      pass(4_000);
+
+      assert.deepEqual(counts(), [1, 1, 0, 1]);
+      for (const { stops } of [staying, moved])
+        assert.deepEqual([stops[0]?.reason, stops[0]?.graceMs], [reason, 300]);
+    });
+  }
+
   it("takes a new usual timeout while attempts run", async () => {
     let usualMs = ATTEMPT_TIMEOUT_MS_DEFAULT;
     const configured = new Stops({

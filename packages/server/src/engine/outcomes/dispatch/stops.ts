@@ -3,6 +3,8 @@
  *
  * A stop has two stages. First the worker is told to abort the handler. If no outcome arrives within the grace period, the server ends the
  * attempt itself. Otherwise a handler that ignores the abort would keep its job running for ever.
+ *
+ * The `options` of an attempt include those that its task had when it began, so nothing here reads the task's current definition.
  */
 import { OVERDUE_MS_MAX, TRANSFER_MS_MAX } from "@baton/sdk/internal";
 
@@ -16,7 +18,6 @@ import type { Database } from "../../../db/db.ts";
 import { withPatientRetry } from "../../../db/retry.ts";
 import { fenceOf } from "../../jobs/domain/job.ts";
 import type { ReportedOutcome } from "../domain/outcome.ts";
-import type { TaskDefinition } from "../../queues/domain/task-view.ts";
 import { jobHeard } from "../store/job-notes.ts";
 import type { StopNotice } from "../../jobs/transactions/effects.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
@@ -165,10 +166,7 @@ export class Stops {
   }
 
   #stop(session: WorkerSession, leased: LeasedAttempt, reason: StopReason, message: string): void {
-    const graceMs =
-      leased.options?.cancelGraceMs ??
-      this.#options.lanes.task(leased.lane.namespaceId, leased.lane.task)?.cancelGraceMs ??
-      CANCEL_GRACE_MS_DEFAULT;
+    const graceMs = leased.options?.cancelGraceMs ?? CANCEL_GRACE_MS_DEFAULT;
     leased.stop = { reason, endsAtMs: this.#options.now() + graceMs + STOP_SLACK_MS };
     const holdsPermits = this.#options.lanes.limits.areCounted(
       leased.lane.namespaceId,
@@ -196,11 +194,10 @@ export class Stops {
       return leased.stop.endsAtMs + overdueMs + (leased.transfer ? TRANSFER_MS_MAX : 0);
     }
     if (leased.isCancelRequested) return Number.NEGATIVE_INFINITY;
-    const task = this.#options.lanes.task(leased.lane.namespaceId, leased.lane.task);
     return Math.min(
       leased.deadlineAtMs ?? Number.POSITIVE_INFINITY,
-      timesOutAtMs(leased, task, this.#usualTimeoutMs),
-      fallsSilentAtMs(leased, task),
+      timesOutAtMs(leased, this.#usualTimeoutMs),
+      fallsSilentAtMs(leased),
     );
   }
 
@@ -209,8 +206,7 @@ export class Stops {
     if (leased.isCancelRequested) return "cancelled";
     const dueAtMs = this.#dueAtMs(leased);
     if (dueAtMs === leased.deadlineAtMs) return "deadline_exceeded";
-    const task = this.#options.lanes.task(leased.lane.namespaceId, leased.lane.task);
-    return dueAtMs === timesOutAtMs(leased, task, this.#usualTimeoutMs)
+    return dueAtMs === timesOutAtMs(leased, this.#usualTimeoutMs)
       ? "timed_out"
       : "heartbeat_timed_out";
   }
@@ -246,24 +242,17 @@ function afterTransfer(atMs: number, transfer: LeasedAttempt["transfer"]): numbe
   return Math.max(atMs, transfer.sinceMs + (transfer.isUnderWay ? TRANSFER_MS_MAX : 0));
 }
 
-function timesOutAtMs(
-  { options, startedAtMs, transfer }: LeasedAttempt,
-  task: TaskDefinition | undefined,
-  usualMs: number,
-): number {
+function timesOutAtMs({ options, startedAtMs, transfer }: LeasedAttempt, usualMs: number): number {
   if (startedAtMs === undefined) return Number.POSITIVE_INFINITY;
-  const timeoutMs = options?.attemptTimeoutMs ?? task?.attemptTimeoutMs ?? usualMs;
+  const timeoutMs = options?.attemptTimeoutMs ?? usualMs;
   return timeoutMs > 0
     ? afterTransfer(startedAtMs, transfer) + timeoutMs
     : Number.POSITIVE_INFINITY;
 }
 
-function fallsSilentAtMs(
-  { options, startedAtMs, heardAtMs, transfer }: LeasedAttempt,
-  task: TaskDefinition | undefined,
-): number {
+function fallsSilentAtMs({ options, startedAtMs, heardAtMs, transfer }: LeasedAttempt): number {
   if (startedAtMs === undefined) return Number.POSITIVE_INFINITY;
-  const timeoutMs = options?.heartbeatTimeoutMs ?? task?.heartbeatTimeoutMs ?? 0;
+  const timeoutMs = options?.heartbeatTimeoutMs ?? 0;
   return timeoutMs > 0 ? afterTransfer(heardAtMs, transfer) + timeoutMs : Number.POSITIVE_INFINITY;
 }
 

@@ -183,7 +183,10 @@ async function endsOf(
   if (rows.length === 0) return [];
   const lanes = await lanesAtMostOnce(tx, [...new Set(rows.map((row) => row.lane_id))], workerId);
   return rows.map((row) => {
-    const once = { isAtMostOnce: isAtMostOnce(row.options) || lanes.has(row.lane_id) };
+    const once = {
+      isAtMostOnce:
+        isAtMostOnce(row.options) || isAtMostOnce(row.task_options) || lanes.has(row.lane_id),
+    };
     return {
       jobId: row.id,
       attempt: row.attempt,

@@ -2,6 +2,8 @@
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import { isAtMostOnce } from "../../jobs/domain/at-most-once.ts";
+import { attemptOptions } from "../../jobs/domain/attempt-options.ts";
+import { continuedHistory } from "../../jobs/store/attempt-options.ts";
 import type { QueueView } from "../domain/queue-view.ts";
 import type { TaskDefinition } from "../domain/task-view.ts";
 import { ANYWHERE } from "../../jobs/domain/worker-selector.ts";
@@ -230,15 +232,17 @@ export async function taskPut(
   // Sorted, so that two workers that define the same tasks lock the rows in the same order, and cannot deadlock.
   const sorted = [...definitions].sort((a, b) => (a.name < b.name ? -1 : 1));
   await db.query(sql`
-    insert into baton.task (namespace_id, name, definition)
-    select ${namespaceId}::integer, task.name, task.definition
+    insert into baton.task (namespace_id, name, definition, attempt_options)
+    select ${namespaceId}::integer, task.name, task.definition,
+           jsonb_build_array(jsonb_build_object('since', baton.clock(), 'options', task.options))
       from unnest(
              ${sorted.map((definition) => definition.name)}::text[],
-             ${sorted.map(({ name: _name, updatedAt: _updatedAt, ...definition }) => JSON.stringify(definition))}::json[]
-           ) with ordinality as task(name, definition, n)
+             ${sorted.map(({ name: _name, updatedAt: _updatedAt, ...definition }) => JSON.stringify(definition))}::json[],
+             ${sorted.map((definition) => JSON.stringify(attemptOptions(undefined, definition) ?? {}))}::jsonb[]
+           ) with ordinality as task(name, definition, options, n)
      order by task.n
     on conflict (namespace_id, name) do update
-       set definition = excluded.definition, updated_at = baton.clock()
+       set definition = excluded.definition, updated_at = baton.clock(), attempt_options = ${continuedHistory}
      where not ${isNewOnly}::boolean and task.definition::text <> excluded.definition::text`);
 }
 

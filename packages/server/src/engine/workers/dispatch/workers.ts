@@ -17,6 +17,7 @@ import {
 import { partsOf } from "../../../base/parts.ts";
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
+import { attemptOptions, type AttemptOptions } from "../../jobs/domain/attempt-options.ts";
 import { fenceOf, type AttemptRef } from "../../jobs/domain/job.ts";
 import type { SchedulingPolicy } from "../domain/scheduling-policy.ts";
 import { POISON_CRASHES } from "../../lease/domain/poison-jobs.ts";
@@ -159,12 +160,12 @@ export class Workers {
 
   /** The attempt timeout of a task, for jobs that set none; 0 is no limit. */
   usualTimeoutMs({ namespaceId, task }: Pick<Lane, "namespaceId" | "task">): number {
-    const { lanes, usualAttemptTimeoutMs } = this.#options;
-    return (
-      lanes.task(namespaceId, task)?.attemptTimeoutMs ??
-      usualAttemptTimeoutMs?.() ??
-      ATTEMPT_TIMEOUT_MS_DEFAULT
-    );
+    return this.#options.lanes.task(namespaceId, task)?.attemptTimeoutMs ?? this.defaultTimeoutMs;
+  }
+
+  /** The timeout of attempts whose job and task set none; 0 is no limit. */
+  get defaultTimeoutMs(): number {
+    return this.#options.usualAttemptTimeoutMs?.() ?? ATTEMPT_TIMEOUT_MS_DEFAULT;
   }
 
   /** Groups of connected workers that can run a lane. */
@@ -253,7 +254,7 @@ export class Workers {
       const ref = has.get(fenceOf(job.id, job.attempt));
       if (ref === undefined) continue;
       const runningMs = ref.runningMs ?? (ref.isTimedFromLease === true ? job.leasedAgoMs : 0);
-      this.#track(session, { ...job, runningMs });
+      this.#track(session, { ...job, runningMs }, job.taskOptions);
     }
     // A worker discards its unsent outcomes of stale attempts. An attempt that it has given up (`isLost`) is therefore not named, or its
     // report would never arrive, and the user would see `worker_lost` instead of the cause, such as a blocked event loop.
@@ -365,7 +366,9 @@ export class Workers {
   /** Gives a worker jobs that are leased to it. */
   send(session: WorkerSession, jobs: readonly JobDelivery[]): void {
     if (jobs.length === 0) return;
-    for (const job of jobs) this.#track(session, job);
+    const { lanes } = this.#options;
+    for (const job of jobs)
+      this.#track(session, job, lanes.task(job.lane.namespaceId, job.lane.task));
     this.#options.spans?.leased(jobs, session.name);
     session.sink.jobs(session.deadline?.withTimeouts(jobs) ?? jobs);
     if (session.sink.isFull) session.group?.recount();
@@ -457,6 +460,7 @@ export class Workers {
               ...toAssignment(row, lane),
               inputBytes: row.input_bytes,
               leasedAgoMs: row.leased_ago_ms,
+              taskOptions: row.task_options ?? undefined,
             },
           ];
     });
@@ -484,7 +488,7 @@ export class Workers {
           session.prefetch({ ...job, input });
           if (job.isCancelRequested) session.recall();
         } else {
-          this.#track(session, job);
+          this.#track(session, job, job.taskOptions);
           delivered.push({ ...job, input });
         }
       }
@@ -499,13 +503,15 @@ export class Workers {
     return new Map(rows.map((row) => [row.id, row.input]));
   }
 
-  #track(session: WorkerSession, job: Assignment): void {
+  /** @param ofTask the options of the job's task when the attempt began, which it keeps */
+  #track(session: WorkerSession, job: Assignment, ofTask: AttemptOptions | undefined): void {
     const nowMs = this.#options.now();
     // The session may still track an earlier attempt of this job, which ended without this server's knowledge. Its slots must be freed.
     const earlier = session.held.get(job.id);
     const started = earlier === undefined ? [] : session.letGo(earlier, nowMs);
     for (const leased of started) this.#onLeased(leased);
-    this.#onLeased(session.hold(job, nowMs));
+    const options = attemptOptions(job.options, ofTask);
+    this.#onLeased(session.hold(options === job.options ? job : { ...job, options }, nowMs));
   }
 
   /** Finds or creates a worker's group. The key has everything that decides which lanes a worker can run, and how it gets their jobs. */
@@ -588,6 +594,7 @@ export class Workers {
 interface SizedAssignment extends Assignment {
   readonly inputBytes: number;
   readonly leasedAgoMs: number;
+  readonly taskOptions: AttemptOptions | undefined;
 }
 
 const NO_GROUPS: readonly WorkerGroup[] = [];
