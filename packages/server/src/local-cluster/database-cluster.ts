@@ -301,8 +301,8 @@ function environmentOf(home: string): NodeJS.ProcessEnv {
   return { PATH: process.env["PATH"], HOME: home, LC_ALL: "C", TZ: "UTC" };
 }
 
-/** Offers to install what is missing. @returns the directory of PostgreSQL's programs */
-async function requirePrograms(): Promise<string> {
+/** Offers to install what is missing. @returns the directory of PostgreSQL's programs. @throws CliError missing_program */
+export async function requirePrograms(): Promise<string> {
   const found = findPrograms();
   if (found !== undefined) return found;
   const install = ["apt-get", "install", "--yes", ...PACKAGES];

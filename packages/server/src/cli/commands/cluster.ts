@@ -14,6 +14,8 @@ import {
   startCluster,
   stopCluster,
 } from "../../local-cluster/local-cluster.ts";
+import { requirePrograms } from "../../local-cluster/database-cluster.ts";
+import { requireProxy } from "../../local-cluster/local-proxy.ts";
 import { parseInteger, parseOneMore } from "../input/option-values.ts";
 import { countText } from "../../base/count-text.ts";
 import { note, writeLine, writeView } from "../output/output.ts";
@@ -174,6 +176,9 @@ function startCommand(): Command {
     });
     const before = await readPlan(directory);
     const plan = await nextPlan(before, usual, flags);
+    // Checked before the stop, or a missing program would leave the user without any cluster.
+    if (plan.databases.length > 0) await requirePrograms();
+    if (plan.proxy) requireProxy();
     // What runs has other names and ports.
     if (before !== undefined && plan !== before) await stopWithSteps(directory);
     const steps = openSteps();
