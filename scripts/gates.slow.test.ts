@@ -232,8 +232,13 @@ proves(
       [`${SERVER}/base/zz.test.ts`]:
         'import { describe, it, test } from "node:test";\n\n' +
         'describe("a", () => {\n  it("b", async () => {});\n});\ntest("c", async () => {});\n',
+      "packages/sdk/dist/index.bundler.mjs": "export const stale = 1;\n",
+      "test/zz-built.ts": 'import * as sdk from "@baton/sdk";\n\nexport const a = sdk.task;\n',
     },
-    allows: { "tests of node:test without await": /zz\.test\.ts.*floating/ },
+    allows: {
+      "tests of node:test without await": /zz\.test\.ts.*floating/,
+      "an import that only the sources of a built package satisfy": /zz-built\.ts/,
+    },
   },
 );
 
