@@ -7,6 +7,7 @@ import { aDirectory } from "../../test/a-directory.ts";
 import {
   checkCluster,
   checkTls,
+  loneServerWarning,
   refuseLoneServer,
   refusePlainAddress,
   refuseUnnamedDatabase,
@@ -40,6 +41,15 @@ describe("a server that is told to join a cluster", () => {
       });
     });
   }
+
+  it("is warned of running alone by its start, and not before that can be refused", (t) => {
+    const { warnings } = loadConfig({ environment: JOINING, directory: aDirectory(t) });
+    const first = configOf(t, { ...JOINING, BOOTSTRAP: "true" });
+
+    assert.doesNotMatch(warnings.join("\n"), /JOIN_ADDR/);
+    assert.match(loneServerWarning(first) ?? "", /JOIN_ADDR, this server joins no cluster/);
+    assert.equal(loneServerWarning(configOf(t, { ...JOINING, ...SHARED })), undefined);
+  });
 
   const started: Readonly<Record<string, readonly [Texts, isReportedAlone: boolean]>> = {
     "as the first server": [{ ...JOINING, BOOTSTRAP: "true" }, false],

@@ -24,6 +24,18 @@ export function refuseLoneServer({ profile, databaseUrl, compatibility }: JoinCo
   );
 }
 
+/** The warning for a server that starts alone although a setting speaks of a cluster. It is true only once nothing has refused the start. */
+export function loneServerWarning({
+  databaseUrl,
+  compatibility: { joinSetting },
+}: JoinConfig): string | undefined {
+  if (databaseUrl !== undefined || joinSetting === undefined) return undefined;
+  return (
+    `Despite ${joinSetting}, this server joins no cluster: it has a database and jobs of its own. ` +
+    "To form a cluster, give all servers the same DATABASE_URL."
+  );
+}
+
 /**
  * The default data directory is in the working directory, which a deployment replaces with all its jobs. A temporary database is lost sooner.
  * Staging counts as deployed once it accepts other machines. On loopback it is the quick start of a clone, which names no directory.

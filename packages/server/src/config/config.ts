@@ -85,6 +85,8 @@ export interface CompatibilityConfig {
   readonly decisionLog?: string | undefined;
   /** The server was told to join a cluster. Without an address, it was only told that it is not the first server. */
   readonly join?: { readonly from: string; readonly hasAddress: boolean } | undefined;
+  /** The key or variable that speaks of joining a cluster, even if this server is the first one. */
+  readonly joinSetting?: string | undefined;
 }
 
 export interface Config extends SharedConfig {

@@ -96,9 +96,13 @@ describe("settings of other schedulers", () => {
           environment: { CONFIG_PATH: file, ...variables },
           directory,
         });
-        // Like the text of a warning, `join.from` names the file or the variable.
-        const { join, ...others } = config.compatibility;
-        const compatibility = { ...others, hasJoinAddress: join?.hasAddress };
+        // Like the text of a warning, `join.from` and `joinSetting` name the file or the variable.
+        const { join, joinSetting, ...others } = config.compatibility;
+        const compatibility = {
+          ...others,
+          hasJoinAddress: join?.hasAddress,
+          isJoinSet: joinSetting !== undefined,
+        };
         return { config: { ...config, compatibility }, warningCount: warnings.length };
       } catch (error) {
         assert.ok(error instanceof AppError, String(error));
@@ -142,8 +146,8 @@ describe("settings of other schedulers", () => {
     assert.equal(config.access?.tokens?.secret, SECRET);
     assert.equal(config.tls?.clientCertificates, "required");
     assert.equal(config.metricsPrefix, "conductor");
-    assert.equal(warnings.length, 3);
-    assert.match(warnings.join("\n"), /join_addr .* joins no cluster.*same DATABASE_URL/);
+    assert.equal(warnings.length, 2);
+    assert.match(config.compatibility.joinSetting ?? "", /join_addr/);
     assert.match(warnings.join("\n"), /NODE_ID is not set/);
     assert.match(warnings.join("\n"), /no effect: security\.raft_tls\.enabled, .*server_name\.$/);
   });

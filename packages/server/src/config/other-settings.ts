@@ -41,10 +41,9 @@ export function translateOthers(values: OtherValues, sink: SettingSink): Compati
     if (entry !== undefined) sink.put(name, { ...entry, read: () => respell(name, entry, sink) });
   }
   const isTemporary = translateStorage(values, sink);
-  const join = translateJoin(values, sink);
   return {
     isTemporary,
-    ...(join && { join }),
+    ...translateJoin(values),
     grpcPort: translateAddress(values, sink),
     maxAttempts: values.parsed("retry.max_attempts", whole(1, MAX_ATTEMPTS_MAX)),
     retryBaseMs: values.parsed("retry.initial_backoff", duration(RETRY_BASE_MS_MAX)),
@@ -166,22 +165,19 @@ function translateStorage(values: OtherValues, sink: SettingSink): boolean {
 }
 
 /** Servers join through the database: one that bootstraps may have its own, one that joins needs the cluster's. */
-function translateJoin(values: OtherValues, sink: SettingSink): CompatibilityConfig["join"] {
+function translateJoin(values: OtherValues): Pick<CompatibilityConfig, "join" | "joinSetting"> {
   const isFirst = values.flag("cluster.bootstrap");
   const address = values.take("cluster.join_addr");
-  const joining = address ?? (isFirst === false ? values.peek("cluster.bootstrap") : undefined);
-  if (joining === undefined) return undefined;
-  if (sink.textOf("DATABASE_URL") === undefined) {
-    sink.warn(
-      `Despite ${joining.from}, this server joins no cluster: it has a database and jobs of its own. ` +
-        "To form a cluster, give all servers the same DATABASE_URL.",
-    );
-  }
+  const joinSetting = (
+    address ?? (isFirst === false ? values.peek("cluster.bootstrap") : undefined)
+  )?.from;
+  if (joinSetting === undefined) return {};
   // All servers often share one file with the address, and the first server overrides only `bootstrap`.
-  if (isFirst === true) return undefined;
-  if (address !== undefined && hasValue(address)) return { from: address.from, hasAddress: true };
+  if (isFirst === true) return { joinSetting };
+  if (address !== undefined && hasValue(address))
+    return { joinSetting, join: { from: address.from, hasAddress: true } };
   const from = isFirst === false ? values.peek("cluster.bootstrap")?.from : undefined;
-  return from === undefined ? undefined : { from, hasAddress: false };
+  return from === undefined ? { joinSetting } : { joinSetting, join: { from, hasAddress: false } };
 }
 
 /** False for an entry that names an unset variable, such as `${CLUSTER_JOIN_ADDR}` on a single server. */

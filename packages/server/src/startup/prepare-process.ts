@@ -7,6 +7,7 @@ import { ServerTls } from "../api/server-tls.ts";
 import { AppError } from "../base/errors.ts";
 import {
   checkTls,
+  loneServerWarning,
   refuseLoneServer,
   refusePlainAddress,
   refuseUnnamedDatabase,
@@ -36,6 +37,8 @@ export async function prepareProcess({
     refusePlainAddress(config);
     refuseUnnamedDatabase(config, process.env["NODE_ENV"]);
     await requireFreePorts(config);
+    const warning = loneServerWarning(config);
+    if (warning !== undefined) logger.warn(warning);
     for (const { check, message, remedy } of checkTls(config))
       logger.warn({ check }, `${message} ${remedy}`);
   }
