@@ -2389,6 +2389,7 @@ create table baton.task (
   name text not null,
   definition json not null,
   updated_at timestamp with time zone default baton.clock() not null,
+  attempt_options jsonb default '[]'::jsonb not null,
   constraint task_pkey PRIMARY KEY (namespace_id, name)
 );
 CREATE INDEX task_notify ON baton.task USING btree (namespace_id) WHERE ((definition ->> 'notify'::text) IS NOT NULL);
