@@ -12,6 +12,7 @@ cluster:
 # metrics:
 #   port: 9090
 
+# Without a policy, each server prefers the least loaded of its own workers. With one, servers compare all workers.
 # scheduler:
 #   scheduling_policy: least-loaded
 

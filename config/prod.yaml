@@ -30,4 +30,5 @@ security:
     secret_key: ${CONDUCTOR_JWT_SECRET:-}
 
 scheduler:
+  # Compares the workers of all servers. Without this key, jobs start sooner: docs/server-reference.md#scheduling-policy
   scheduling_policy: capacity-aware

@@ -17,4 +17,5 @@ security:
     enabled: true
 
 scheduler:
+  # Compares the workers of all servers. Without this key, jobs start sooner: docs/server-reference.md#scheduling-policy
   scheduling_policy: capacity-aware

@@ -56,7 +56,7 @@ export const SUITES: readonly Suite[] = [
     name: "fault injection",
     tests: [
       "test/torture/{clock-step,database-faults,distant-database,idle-worker,late-connection,leases}.slow.test.ts",
-      "test/torture/{operators,rolling,slowness,stale-lease,stalls,streams,two-servers,vanished-host}.slow.test.ts",
+      "test/torture/{operators,rolling,scheduling-policies,slowness,stale-lease,stalls,streams,two-servers,vanished-host}.slow.test.ts",
       `${SERVER}/torture/laws/*.slow.test.ts`,
     ],
     inputs: [

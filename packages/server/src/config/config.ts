@@ -126,7 +126,8 @@ export interface Config extends SharedConfig {
   readonly metricsPrefix: string;
   readonly metricsExtraPrefix?: string | undefined;
   readonly serverName: string;
-  readonly schedulingPolicy: SchedulingPolicy;
+  /** Absent: least-loaded, among the workers of this server only. */
+  readonly schedulingPolicy: SchedulingPolicy | undefined;
   /** How long a server that was told to stop still serves calls. */
   readonly stopDelayMs: number;
   readonly clockDifferenceMsMax: number;

@@ -353,10 +353,10 @@ const SETTINGS = {
     }),
   BATON_SCHEDULING_POLICY: z
     .enum(SCHEDULING_POLICIES)
-    .default("least-loaded")
+    .optional()
     .meta({
       description:
-        "How a server chooses among its workers with free slots: least-loaded, round-robin, capacity-aware (most free slots), priority (least-loaded for priority 7 and above, otherwise random) or random.",
+        "How a job's worker is chosen among the workers of all servers: least-loaded, round-robin, capacity-aware (most free slots), priority (least-loaded for priority 7 and above, otherwise random) or random. Give all servers the same value. Default: a server prefers the least loaded of its own workers, which is faster.",
       otherKeys: ["scheduler.scheduling_policy"],
     }),
   BATON_STOP_DELAY_MS: whole(0, 30_000)

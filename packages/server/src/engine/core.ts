@@ -26,6 +26,7 @@ import { WaitReasonReader } from "./diagnosis/dispatch/wait-reason-reader.ts";
 import type { JobSpans } from "./workers/dispatch/job-spans.ts";
 import { Lanes } from "./queues/dispatch/lanes.ts";
 import { Leaser } from "./assignment/dispatch/leaser.ts";
+import { Turns } from "./assignment/dispatch/turns.ts";
 import { Notifier } from "./cluster/dispatch/notifier.ts";
 import { isShutOut } from "./cluster/store/server.ts";
 import { ServerLease } from "./cluster/dispatch/server-lease.ts";
@@ -80,7 +81,7 @@ export interface EngineOptions {
   readonly isListening?: (() => boolean) | undefined;
   /** How long a drained or stopping server keeps its workers, while load balancers drop it. @default 0 */
   readonly stopDelayMs?: number | undefined;
-  /** How a job's worker is chosen. @default least-loaded */
+  /** How a job's worker is chosen among those of all servers. @default least-loaded, among the workers of this server */
   readonly schedulingPolicy?: SchedulingPolicy | undefined;
   /** How long idempotency keys are kept. */
   readonly idempotencyMs: () => number;
@@ -219,13 +220,17 @@ export function wireDispatch(core: Core) {
   const lanes = new Lanes(db, core.reads);
   const announcer = new Announcer(lanes, onError);
   const { announce } = announcer;
-  const workers = new Workers({ ...core, lanes });
+  const workers = new Workers({ ...core, lanes, hasOthers });
   const check = new SubmitCheck({ ...core, lanes });
   const onListKey = (laneId: number): void =>
     void incidentNoteTasks(db, "order_list_key", [laneId]).catch(onError);
   const placement = new JobStarter({ ...core, workers, announce, onListKey });
   const submissions = new Submissions({ ...core, check, workers, placement });
-  const leaser = new Leaser({ ...core, lanes, workers, announce });
+  const serverId = (): number => lease.id;
+  const notifier = new Notifier({ db, serverId, hasOthers, onError });
+  const wakeOthers = (laneIds: readonly number[]): void => notifier.lanes(laneIds);
+  const turns = new Turns({ ...core, workers, serverId, wakeOthers });
+  const leaser = new Leaser({ ...core, lanes, workers, announce, turns });
   const prefetcher = new Prefetcher({ ...core, workers, announce });
   const areResultsAwaited = (): boolean => watchers.areJobsWatched;
   const outcomes = new Outcomes({
@@ -250,8 +255,6 @@ export function wireDispatch(core: Core) {
     onError,
   });
   const dueService = new DueService({}, (error, loop) => logFailure(core.logger, error, loop));
-  const serverId = (): number => lease.id;
-  const notifier = new Notifier({ db, serverId, hasOthers, onError });
   announcer.connect({
     leaser,
     prefetcher,

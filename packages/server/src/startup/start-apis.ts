@@ -71,7 +71,7 @@ export async function startApis(
     config,
     sources: {
       ...engine.counting,
-      schedulingPolicy: config.schedulingPolicy,
+      schedulingPolicy: config.schedulingPolicy ?? "least-loaded",
       calls,
       databases: database.measures,
       replica: database.replica,

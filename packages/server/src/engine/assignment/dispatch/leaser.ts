@@ -6,7 +6,8 @@
  * empty, and is not searched until the next wake-up or poll. So a wrong mark leaves jobs waiting beside idle workers.
  *
  * The jobs of batch handlers are passed to the `BatchLeaser`, and poison jobs are chosen by the `PoisonJobLeaser`. A new job that finds a
- * free slot and no backlog can bypass this file: its insert leases it (`Workers.reserveFor`).
+ * free slot and no backlog can bypass this file: its insert leases it (`Workers.reserveFor`). If a scheduling policy
+ * holds across servers, `Turns` decides for which workers this server leases.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -38,6 +39,7 @@ import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { LeaseOffer, PoolOf, WorkerGroup } from "../../workers/dispatch/worker-group.ts";
 import { toDelivery } from "../../workers/dispatch/worker-session.ts";
 import {
+  release,
   reservedAhead,
   reservedSlot,
   type ReservedSlot,
@@ -45,6 +47,7 @@ import {
 import type { Workers } from "../../workers/dispatch/workers.ts";
 import { BatchLeaser } from "../../batches/dispatch/batch-leaser.ts";
 import { PoisonJobLeaser } from "./poison-job-leaser.ts";
+import type { Turns } from "./turns.ts";
 import { UnfitJobs } from "./unfit-jobs.ts";
 
 /** How long a group waits after a lease has failed. */
@@ -54,6 +57,8 @@ export interface LeaserOptions extends LoopDependencies {
   readonly lanes: Lanes;
   readonly workers: Workers;
   readonly now: () => number;
+  /** Absent: the workers of other servers are never considered. */
+  readonly turns?: Turns | undefined;
 }
 
 export class Leaser {
@@ -180,7 +185,7 @@ export class Leaser {
       if (pass !== undefined) await pass;
       const offer = group.nextLease(LEASE_LANES_MAX, LEASE_BATCH_MAX, poolOf);
       if (offer === undefined) return;
-      await this.#withPartners(group, offer, () => this.#leaseOnce(group, offer));
+      await this.#withPartners(group, offer, () => this.#useOffer(group, offer));
       if (group.deadline) await this.#unfit.passOver(offer.lanes, group.deadline);
     }
   }
@@ -204,13 +209,25 @@ export class Leaser {
     }
   }
 
-  async #leaseOnce(group: WorkerGroup, offer: LeaseOffer): Promise<void> {
+  /** Leases for the slots of an offer, unless the scheduling policy must compare them with those of other servers first. */
+  #useOffer(group: WorkerGroup, offer: LeaseOffer): Promise<void> {
+    const { turns } = this.#options;
+    const looked = this.#nextLanes(group, offer.lanes);
+    if (turns === undefined || !turns.applyTo(group, offer, looked))
+      return this.#leaseOnce(group, offer, looked);
+    for (const slot of slotsOf(offer)) release(slot);
+    return turns.take(group, looked, {
+      among: this.#bad.others,
+      lease: (lane, workers) => this.#leaseOnce(group, { ...offer, workers, ahead: [] }, [lane]),
+      wake: (lane) => this.wakeLanes([lane]),
+    });
+  }
+
+  /** @param looked the lanes to search */
+  async #leaseOnce(group: WorkerGroup, offer: LeaseOffer, looked: readonly Lane[]): Promise<void> {
     const { now } = this.#options;
     // The offer has reserved its slots. Every path below must deliver or unreserve them, or the workers lose that capacity.
-    const looked = this.#nextLanes(group, offer.lanes);
-    const slots = offer.workers
-      .map((session) => reservedSlot(session, offer.slots))
-      .concat(offer.ahead.map(reservedAhead));
+    const slots = slotsOf(offer);
     const [first] = looked;
     const declared = first && group.batches.get(first.task);
     if (first && declared) return this.#leaseBatches(first, declared, slots);
@@ -465,6 +482,10 @@ export class Leaser {
 interface Leased extends TimedSearch<LeaseRow> {
   /** Whether lanes with limits may have more jobs that could start. */
   readonly hasMoreLimited: boolean;
+}
+
+function slotsOf({ workers, slots, ahead }: LeaseOffer): readonly ReservedSlot[] {
+  return workers.map((session) => reservedSlot(session, slots)).concat(ahead.map(reservedAhead));
 }
 
 /** Matches rows to slots by worker. By index alone, one job that was not leased would shift the others to the wrong workers. */

@@ -65,6 +65,6 @@ export class LanePools {
 }
 
 /** A worker with a deadline takes only jobs that fit, and a batch handler only batches. Each needs a lease of its own. */
-function takesAnyJob(group: WorkerGroup, lane: Lane): boolean {
+export function takesAnyJob(group: WorkerGroup, lane: Lane): boolean {
   return group.deadline === undefined && !group.takesBatches(lane);
 }

@@ -19,7 +19,7 @@ import type { SlotCounter, WorkerSession } from "./worker-session.ts";
 const LATELY_MS = 250;
 
 /** A chooser, with the workers among which it chooses. */
-export interface WorkerPool extends Candidates<WorkerGroup> {
+export interface WorkerPool extends Candidates<WorkerSession, WorkerGroup> {
   readonly chooser: WorkerChooser;
 }
 
@@ -43,6 +43,20 @@ export type PoolOf = (lanes: readonly Lane[]) => WorkerPool | undefined;
 interface Waiter {
   readonly isOver: () => boolean;
   readonly resolve: () => void;
+}
+
+/** What decides which lanes a worker can run. */
+export type Abilities = Pick<WorkerGroup, "namespaceId" | "tasks" | "queues" | "slots" | "labels">;
+
+/** Whether a worker, or each worker of a group, can run the jobs of a lane. */
+export function canRun(worker: Abilities, lane: Lane): boolean {
+  return (
+    worker.namespaceId === lane.namespaceId &&
+    worker.tasks.has(lane.task) &&
+    worker.queues.has(lane.queue) &&
+    lane.slots <= worker.slots &&
+    hasLabels(worker.labels, lane.wants.requires)
+  );
 }
 
 export class WorkerGroup implements BacklogCounter, SlotCounter {
@@ -110,13 +124,7 @@ export class WorkerGroup implements BacklogCounter, SlotCounter {
   }
 
   canRun(lane: Lane): boolean {
-    return (
-      this.namespaceId === lane.namespaceId &&
-      this.tasks.has(lane.task) &&
-      this.queues.has(lane.queue) &&
-      lane.slots <= this.slots &&
-      hasLabels(this.labels, lane.wants.requires)
-    );
+    return canRun(this, lane);
   }
 
   /** Whether its workers get the jobs of a lane in batches, which only the leaser forms. */

@@ -45,8 +45,10 @@ export interface WorkersOptions {
   readonly db: Database;
   readonly lanes: Lanes;
   readonly now: () => number;
-  /** @default least-loaded */
+  /** @default least-loaded, among the workers of this server only */
   readonly schedulingPolicy?: SchedulingPolicy | undefined;
+  /** Whether another server is running. @default none is */
+  readonly hasOthers?: (() => boolean) | undefined;
   /** The timeout of attempts whose job and task set none; 0 is no limit. @default ATTEMPT_TIMEOUT_MS_DEFAULT */
   readonly usualAttemptTimeoutMs?: (() => number) | undefined;
   readonly onError: (error: unknown) => void;
@@ -147,6 +149,12 @@ export class Workers {
 
   get count(): number {
     return this.#byId.size;
+  }
+
+  /** The policy that chooses among the workers of all servers. Undefined if none is set, or if this server is the only one. */
+  get clusterPolicy(): SchedulingPolicy | undefined {
+    const { schedulingPolicy, hasOthers } = this.#options;
+    return schedulingPolicy !== undefined && hasOthers?.() === true ? schedulingPolicy : undefined;
   }
 
   groups(): IterableIterator<WorkerGroup> {
@@ -303,10 +311,11 @@ export class Workers {
   /**
    * Reserves a slot, or else room in a prefetch buffer, for a job that is about to be inserted as running.
    *
-   * A group with a backlog in any lane is skipped, because the new job would overtake queued ones.
+   * A group with a backlog in any lane is skipped, because the new job would overtake queued ones. Under a {@link clusterPolicy}, the
+   * job is always queued, because its worker may be at another server.
    */
   reserveFor(lane: Lane, priority?: number): ReservedSlot | undefined {
-    if (lane.hasBacklog) return undefined;
+    if (lane.hasBacklog || this.clusterPolicy !== undefined) return undefined;
     const free = this.pools.pick(lane, this.groupsOf(lane), priority);
     if (free !== undefined) {
       free.reserve(lane.slots);

@@ -1,4 +1,4 @@
-/** How a server chooses among its workers with free slots, by the names that `proto.MasterService` servers use. */
+/** How the worker of a job is chosen among those with free slots, by the names that `proto.MasterService` servers use. */
 export const SCHEDULING_POLICIES = [
   "least-loaded",
   "round-robin",

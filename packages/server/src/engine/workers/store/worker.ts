@@ -418,6 +418,15 @@ export async function workerPrune(db: Db, daysKept: number, limit: number): Prom
   return rows.length;
 }
 
+/** For an outer row named `worker`: selects the `count` of its running jobs, and the `slots` that they take. */
+export const workerRunning = sql`
+    select coalesce(sum(held.count), 0)::int as count, coalesce(sum(held.handlers * ${slotsTaken}), 0)::int as slots
+      from (select job.lane_id, count(*) as count, ${handlerCount} as handlers
+              from baton.job
+             where ${runsWith(sql`array[worker.id]`)}
+             group by job.lane_id) as held
+      join baton.lane on lane.id = held.lane_id`;
+
 /** Connected workers of a namespace first, then detached ones, then those gone in the last hour; at most 10,000. */
 export async function workerList(db: Db, namespaceId: number): Promise<readonly WorkerView[]> {
   const rows = await db.query<{
@@ -454,14 +463,7 @@ export async function workerList(db: Db, namespaceId: number): Promise<readonly 
            -- Prefetched jobs take none yet.
            least(running.slots, worker.slots) as busy_slots
       from baton.worker
-     cross join lateral (
-             select coalesce(sum(held.count), 0)::int as count, coalesce(sum(held.handlers * ${slotsTaken}), 0)::int as slots
-               from (select job.lane_id, count(*) as count, ${handlerCount} as handlers
-                       from baton.job
-                      where ${runsWith(sql`array[worker.id]`)}
-                      group by job.lane_id) as held
-               join baton.lane on lane.id = held.lane_id
-           ) as running
+     cross join lateral (${workerRunning}) as running
       join baton.server on server.id = worker.server_id
      where worker.namespace_id = ${namespaceId}
        and (worker.gone_at is null or worker.gone_at > baton.clock() - interval '1 hour')
