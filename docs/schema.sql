@@ -1505,6 +1505,14 @@ create table baton.lane (
 );
 CREATE INDEX lane_held ON baton.lane USING btree (id) WHERE is_held;
 
+create table baton.lane_turn (
+  lane_id integer not null,
+  rotation integer not null,
+  version bigint not null,
+  turns jsonb not null,
+  constraint lane_turn_pkey PRIMARY KEY (lane_id)
+);
+
 create table baton.leadership (
   is_only boolean default true not null,
   server_id bigint,
@@ -2680,6 +2688,7 @@ alter table baton.inactive_limit_state add constraint inactive_limit_state_names
 alter table baton.job_limit add constraint job_limit_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.known_error add constraint known_error_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.lane add constraint lane_namespace_id_queue_fkey FOREIGN KEY (namespace_id, queue) REFERENCES baton.queue(namespace_id, name);
+alter table baton.lane_turn add constraint lane_turn_lane_id_fkey FOREIGN KEY (lane_id) REFERENCES baton.lane(id) ON DELETE CASCADE;
 alter table baton.limit_change add constraint limit_change_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.limit_key add constraint limit_key_limit_id_fkey FOREIGN KEY (limit_id) REFERENCES baton.job_limit(id) ON DELETE CASCADE;
 alter table baton.loop_report add constraint loop_report_server_id_fkey FOREIGN KEY (server_id) REFERENCES baton.server(id) ON DELETE CASCADE;
