@@ -127,6 +127,24 @@ describe("an erasure beside other work", () => {
     assert.deepEqual(await tablesWith(baton.pool, "late-marker"), []);
   });
 
+  it("keeps a run while the list of risks has its unread messages", async () => {
+    const { client } = baton;
+    await client.workflows.put({ name: "deaf", steps: { only: { wait: { signal: "go" } } } });
+    const run = await client.runs.start("deaf", null, { tags: ["buyer:unread"] });
+    await client.runs.send(run.id, { name: "paid", payload: "unread-marker" });
+    await client.runs.signal(run.id, { name: "go" });
+    await run.result();
+
+    const dryRun = await erase("buyer:unread", { isDryRun: true });
+    const first = await erase("buyer:unread", { cancelUnfinished: true });
+    await client.dismissRisk("messages_unread", { name: run.id });
+    const second = await erase("buyer:unread");
+
+    const kept = ["run unresolved"];
+    assert.deepEqual([dryRun, first, second].map(keptBy), [kept, kept, []]);
+    assert.deepEqual(await tablesWith(baton.pool, "unread-marker"), []);
+  });
+
   it("reports the jobs that have the log lines of a batch with a child run's step", async () => {
     const { client } = baton;
     const mail = task({

@@ -126,7 +126,7 @@ async function eraseSome(
   found: readonly Work[],
 ): Promise<{ readonly steps: readonly Erased[]; readonly handled: readonly Work[] }> {
   const { namespaceId, isDryRun } = erasure;
-  const deletion = { namespaceId, isDryRun, deletesInDoubt: false };
+  const deletion = { namespaceId, isDryRun, deletesInDoubt: false, keepsUnread: true } as const;
   const steps: Erased[] = [];
   const handled: Work[] = [];
   let deletedCount = 0;

@@ -93,6 +93,18 @@ const subjectId = sql`case when kind in ('runs_failed', 'messages_unread', 'repa
 /** Selects the `id`, `namespace_id` and `at` of the jobs and runs that are in the list of risks through an incident. */
 export const listedWork = sql`select ${subjectId} as id, namespace_id, at from baton.incident where ${subjectId} is not null and ${isOpen}`;
 
+/** Whether the list of risks has one of these subjects of a kept kind. */
+export async function incidentIsListed(
+  db: Db,
+  { kind, namespaceId = 0, subjects }: Incident,
+): Promise<boolean> {
+  const rows = await db.query(sql`
+    select from baton.incident
+     where kind = ${kind} and namespace_id = ${namespaceId} and subject = any(${subjects.map(stored)}::text[]) and ${isOpen}
+     limit 1`);
+  return rows.length > 0;
+}
+
 /**
  * An incident of a kept kind stays for `daysKept`, and after that until it is dismissed or its job or run is gone.
  *

@@ -13,6 +13,7 @@ import {
   deleteLockedJobs,
   type Deletion,
 } from "../../../engine/changes/transactions/delete-jobs.ts";
+import { incidentIsListed } from "../../../engine/risks/store/risk.ts";
 import * as store from "../store/run-remove.ts";
 
 /** The runs, and the jobs, that one call deletes at most. */
@@ -21,6 +22,8 @@ export const DELETED_MAX = 1_000;
 export interface RunDeletion extends Omit<Deletion, "leavesHooks"> {
   /** As Conductor removes an execution: its children stay, and only unresolved steps hold it up. */
   readonly isAlone?: true;
+  /** An unread message may report a payment, so an erasure keeps the run until a person has dismissed that risk. */
+  readonly keepsUnread?: true;
 }
 
 export interface DeletedRun {
@@ -72,7 +75,7 @@ async function reasonToKeep(
   tx: Db,
   topId: string,
   tree: readonly string[],
-  { isAlone, deletesInDoubt }: RunDeletion,
+  { namespaceId, isAlone, deletesInDoubt, keepsUnread }: RunDeletion,
 ): Promise<keyof typeof WHY | undefined> {
   const use = await store.runTreeUse(tx, topId, tree);
   // The run has the only list of its remaining effects, such as a charge that was never refunded.
@@ -82,6 +85,8 @@ async function reasonToKeep(
   if (use.has_live_work) return "unfinished";
   if (use.is_blocking) return "blocks_key";
   if (use.is_in_doubt && !deletesInDoubt) return "in_doubt";
+  const unread = { kind: "messages_unread", namespaceId, subjects: tree } as const;
+  if (keepsUnread && (await incidentIsListed(tx, unread))) return "unresolved";
   const hooks = use.dead_job_ids.length === 0 ? [] : await hookCopies(tx, use.dead_job_ids);
   return hooks.some(({ finishedId }) => finishedId === null) ? "hook_unfinished" : undefined;
 }
