@@ -7,6 +7,7 @@ import { task, type BulkChanges } from "@baton/sdk";
 
 import { openDatabase, type Database } from "../../src/db/db.ts";
 import { undeliveredKeep } from "../../src/engine/background/store/undelivered.ts";
+import { runInProcess } from "../cli-in-process.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";
 import { tablesWith } from "./a-customer.ts";
@@ -219,5 +220,19 @@ describe("an erasure beside other work", () => {
 
     assert.deepEqual([whileLive, afterwards].map(keptBy), [["run shared"], ["run shared"]]);
     assert.equal((await client.listJobs({ tag: "buyer:payee" })).jobs.length, 1);
+  });
+
+  it("does not look complete in the CLI after kept work, a second tag or an unknown tag", async () => {
+    const cli = (...args: string[]) =>
+      runInProcess(["erase", "--yes", ...args], { env: { BATON_ADDRESS: baton.address } });
+    const { id } = await baton.client.enqueue(await baton.aTask(), null, { tags: ["buyer:cli"] });
+
+    const kept = await cli("--tag", "buyer:cli");
+    const two = await cli("--tag", "buyer:cli", "--tag", "buyer:none");
+    const unknown = await cli("--tag", "buyer:none");
+
+    assert.deepEqual([kept.exitCode, two.exitCode, unknown.exitCode], [1, 2, 0]);
+    assert.match(kept.stdout, new RegExp(`job ${id}: unfinished`));
+    assert.match(unknown.stderr, /Nothing has this tag/);
   });
 });

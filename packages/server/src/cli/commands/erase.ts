@@ -1,4 +1,4 @@
-import type { Command } from "commander";
+import { InvalidArgumentError, type Command } from "commander";
 
 import { countText } from "../../base/count-text.ts";
 import { CliError } from "../../base/shell/cli-error.ts";
@@ -19,7 +19,7 @@ export function createCommand(): Command {
     "erase",
     "Erases all work that has a tag, and all that it has started. Without --yes it is a dry run.",
   )
-    .requiredOption("--tag <tag>", "such as customer:42")
+    .requiredOption("--tag <tag>", "such as customer:42", onlyTag)
     .option("--cancel-unfinished", "cancel unfinished work, instead of keeping it")
     .option("--reason <text>", "shown with the bulk change")
     .option("--yes", "erase it")
@@ -40,12 +40,15 @@ export function createCommand(): Command {
           `${erased}: ${countText(changedCount, "item")} (jobs, runs with their steps and children, and app events).`,
         );
         await writeLine(`${kept}: ${countText(skippedCount, "item")}.`);
-        for (const one of skipped) await writeLine(`  ${skippedText(one)}`);
+        for (const one of skipped)
+          await writeLine(`  ${skippedText({ ...one, kind: one.kind ?? "job" })}`);
         if (skippedCount > skipped.length)
           await writeLine(`  and ${skippedCount - skipped.length} more`);
         await writeLine("Copies can remain in:");
         for (const place of outOfReach) await writeLine(`  ${place}`);
-        if (isDryRun) note("Nothing was changed. Add --yes to erase.");
+        if (report.state === "done" && changedCount + skippedCount === 0)
+          note("Nothing has this tag. If you expected work, check the spelling and the namespace.");
+        else if (isDryRun) note("Nothing was changed. Add --yes to erase.");
       }
       if (report.state === "stopped")
         throw new CliError("change_refused", "The erasure was stopped before its end.");
@@ -55,4 +58,10 @@ export function createCommand(): Command {
           `The erasure has kept ${countText(skippedCount, "item")}. Deal with each, and repeat it. The page "Erasure" of the manual explains the reasons.`,
         );
     });
+}
+
+/** Commander keeps only the last value of a repeated option, so the first customer would silently stay. */
+function onlyTag(tag: string, earlier: string | undefined): string {
+  if (earlier === undefined) return tag;
+  throw new InvalidArgumentError("An erasure takes one tag. Run the command once for each.");
 }
