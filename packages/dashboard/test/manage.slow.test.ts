@@ -374,6 +374,24 @@ describe("managing in the dashboard", { skip: whyNoBrowser() }, () => {
     );
   });
 
+  it("erases a tag after a dry run, and warns of what it has kept", async (test) => {
+    const tags = ["customer:42"];
+    await (await site.client.enqueue(echo, 1, { tags })).result();
+    await site.client.enqueue(echo, 2, { tags, delay: "1d" });
+    const page = await site.visit(test, "bulk");
+
+    await click(page, "Erase a tag");
+    await field(page, "Tag").fill("customer:42");
+    await confirm(page, "Show what would be erased");
+    await page.getByText("1 would be erased · 1 would be kept").waitFor();
+    await click(page, "Erase");
+    await confirm(page, "Erase it");
+
+    await page.getByText("The erasure has kept 1 item").waitFor();
+    await untilRow(page, /It has not finished/);
+    await assertAccessible(page);
+  });
+
   it("lists a limit that steps wait for", async (test) => {
     const limit = { name: "bank", key: "eu", rate: { count: 1, perMs: 3_600_000 } };
     const pay = durable({

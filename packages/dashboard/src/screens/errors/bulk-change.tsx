@@ -8,7 +8,7 @@ import { forgetLeftLists, namedJobs, SHOWN_ROWS_MAX } from "../../api/job-list.t
 import type { BulkChangeWithJobs } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
-import { numberText } from "../../parts/count-text.ts";
+import { counted, numberText } from "../../parts/count-text.ts";
 import { Table } from "../../parts/list-table.tsx";
 import { Fault, Note } from "../../parts/note.tsx";
 import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
@@ -58,7 +58,7 @@ export function BulkChangeScreen() {
       <Skipped change={data} />
       {data.kind === "erase" ? (
         <Section title="Where copies can remain">
-          <ul>
+          <ul className={styles.places}>
             {data.outOfReach.map((place) => (
               <li key={place}>{place}</li>
             ))}
@@ -97,17 +97,27 @@ function Progress({ change }: { readonly change: BulkChangeWithJobs }) {
   const { kind, state, matchedCount, isPartial, changedCount, skippedCount } = change;
   const looked = changedCount + skippedCount;
   const isRunning = state === "running";
+  const would = change.isDryRun === true && "would be ";
   return (
     <div role="status" className={styles.progress}>
       <p>
-        <strong>{numberText(changedCount)}</strong> {change.isDryRun === true && "would be "}
+        <strong>{numberText(changedCount)}</strong> {would}
         {BULK_DONE[kind]}
         {isRunning &&
           ` of ${numberText(Math.max(matchedCount, looked))}${isPartial ? " or more" : ""}`}
         {skippedCount > 0 && (
-          <span className={table.soft}> · {numberText(skippedCount)} skipped</span>
+          <span className={table.soft}>
+            {" "}
+            · {numberText(skippedCount)} {would}
+            {kind === "erase" ? "kept" : "skipped"}
+          </span>
         )}
       </p>
+      {kind === "erase" && change.isDryRun !== true && skippedCount > 0 && (
+        <Note look="warning" title={`The erasure has kept ${counted(skippedCount, "item")}`}>
+          <p>Deal with each item below, and then erase the tag again.</p>
+        </Note>
+      )}
       {isRunning && (
         <progress
           aria-label="Progress"
@@ -151,7 +161,8 @@ const SKIP_WORDS: Readonly<Record<BulkChangeWithJobs["skipped"][number]["reason"
   hook_unfinished:
     "The job's failure hook has not finished. Delete the job when the hook has ended",
   unfinished: "It has not finished. Cancel it, or wait for its end",
-  unresolved: "The run has unresolved steps. Undo or dismiss them first",
+  unresolved:
+    "It has unresolved steps, or a message or signal that was not read. Handle that, and dismiss it",
   shared: "It also serves others. Check it, then use its own page",
   event_needed: "A delivery, or work that has not succeeded, still needs the event",
   starter_kept: "The job or run that has started it can still run again, and would start it twice",
@@ -163,7 +174,10 @@ function Skipped({ change }: { readonly change: BulkChangeWithJobs }) {
   const shown = change.skipped.slice(0, SHOWN_ROWS_MAX);
   if (shown.length === 0) return null;
   return (
-    <Section title="Skipped" beside={<More shown={shown.length} all={change.skippedCount} />}>
+    <Section
+      title={change.kind === "erase" ? "Kept" : "Skipped"}
+      beside={<More shown={shown.length} all={change.skippedCount} />}
+    >
       <Table heads={[shown.some(({ kind }) => kind !== null) ? "Work" : "Job", "Why"]}>
         {shown.map(({ jobId, kind, name, reason }) => (
           <tr key={`${name} ${jobId}`} className={table.row}>

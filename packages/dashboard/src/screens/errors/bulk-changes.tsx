@@ -77,7 +77,7 @@ function ChangeRow({ change }: { readonly change: BulkChange }) {
         <Time at={createdAt} />
       </td>
       <td className={table.number} data-label="changed">
-        {numberText(changedCount)}
+        {numberText(change.isDryRun === true ? 0 : changedCount)}
       </td>
     </tr>
   );

@@ -92,7 +92,13 @@ function SteerRunsDialog({ kind, runs, filter, onClose }: SteerRunsProps) {
         {error !== null && <Fault error={error} title="That did not work" />}
         {preview.isPending && <p>Counting …</p>}
         {preview.data?.items.length === 0 && <p>No run matches.</p>}
-        {!change.isIdle && <Outcome done={done} isRunning={change.isPending} />}
+        {!change.isIdle && (
+          <Outcome
+            done={done}
+            isRunning={change.isPending}
+            words={kind === "delete" ? ["deleted", "kept"] : ["changed", "refused"]}
+          />
+        )}
         {isAsking ? (
           <Question
             kind={kind}
