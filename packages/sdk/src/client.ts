@@ -289,7 +289,7 @@ export interface Client {
   /** Lets another server lead. @returns the new leader @throws BatonError no_other_server */
   stepDown(): Promise<ServerView>;
   /**
-   * Takes a server out, for maintenance: its workers connect to others, and it is not ready.
+   * Takes a server out, for maintenance: its workers connect to others, and it is not ready. It is safe to stop once `servers()` shows `isDrained`.
    *
    * @param server name or id
    * @throws BatonError server_not_found, no_other_server

@@ -940,6 +940,8 @@ describe("client", () => {
       grpcAddress: "h:9000",
       httpAddress: "http://h:8080",
       clockAheadMs: 0,
+      isDrained: false,
+      dependentWorkers: [],
     };
     const client = await aClient(t, {
       workers: { list: answers({ workers: [worker] }) },

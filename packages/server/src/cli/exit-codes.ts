@@ -29,7 +29,7 @@ export const EXIT_MEANINGS: readonly (readonly [ExitCode, string])[] = [
   [EXIT.cancelled, "the awaited job or run was cancelled"],
   [EXIT.notFound, "job, task, queue, worker, schedule, calendar, workflow, run or step not found"],
   [EXIT.conflict, "conflict with the state of the job or run, or with another job or schedule"],
-  [EXIT.timedOut, "timeout: no answer, or the job or run did not end in time"],
+  [EXIT.timedOut, "timeout: no answer, or the job, run or drain did not end in time"],
   [EXIT.effectsAtRisk, "doctor --fail-on: an effect may be wrong, missing or doubled"],
   [EXIT.stalled, "doctor --fail-on: work is stalled"],
   [EXIT.failures, "doctor --fail-on: work has failed"],

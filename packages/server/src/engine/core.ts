@@ -297,7 +297,7 @@ export function wireDispatch(core: Core) {
     leaseRenewals: new LeaseRenewals(core),
     departure: new WorkerDeparture({
       workerEndpoint: workerEndpoint,
-      hasOthers,
+      hasOthers: () => lease.hasSuccessor,
       stopDelayMs: core.stopDelayMs ?? 0,
     }),
   };

@@ -116,7 +116,8 @@ function leaseLoops(core: Core, { workerEndpoint, departure }: Dispatch): Loops 
   const renewOnce = async (): Promise<void> => {
     // The renewal fails when other servers have declared this one dead. Its workers must reconnect, because the cluster no longer counts
     // them as connected here.
-    if (!(await lease.renew().catch((error: unknown) => failIfReset(core, error)))) {
+    const renewal = lease.renew(workerEndpoint.isDraining);
+    if (!(await renewal.catch((error: unknown) => failIfReset(core, error)))) {
       workerEndpoint.close("server_lease_lost");
       // A restore can also have removed this server's row. Then the server must fail, and not rejoin: its caches and its memory of running
       // attempts would describe rows that no longer exist.
@@ -135,9 +136,9 @@ function leaseLoops(core: Core, { workerEndpoint, departure }: Dispatch): Loops 
     }
     if (lease.isDraining !== isDraining) {
       isDraining = lease.isDraining;
-      logger.info({ isDraining }, isDraining ? "drained on request" : "takes workers again");
-      if (!isDraining) departure.cancel();
-      else if (!core.stopping.signal.aborted) void departure.begin("server_draining");
+      logger.info({ isDraining }, isDraining ? "draining on request" : "takes workers again");
+      if (!isDraining) departure.undrain();
+      else if (!core.stopping.signal.aborted) departure.drain();
     }
     const times = { serverLeaseMs: lease.serverLeaseMs, workerLeaseMs: lease.workerLeaseMs };
     if (!isDeepStrictEqual(times, logged)) logger.info(times, "lease times of the cluster");

@@ -165,10 +165,11 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     prune: pruneJobs,
     retire: () => {
       turnUnready();
-      return dispatch.departure.begin("server_shutdown");
+      return dispatch.departure.shutDown();
     },
     drain: () => {
       turnUnready();
+      void dispatch.departure.shutDown();
       workerEndpoint.close("server_shutdown");
       // Without this timer, an unreachable database would block the shutdown forever, because writes of outcomes are retried without end.
       // The delay is longer than calls and outcomes normally take to finish.

@@ -310,6 +310,8 @@ describe("ServerService", () => {
       grpcAddress: "h:9000",
       httpAddress: "http://h:8080",
       clockAheadMs: 0,
+      isDrained: false,
+      dependentWorkers: [],
     };
     await using bench = await startGrpc({ serverList: async () => [server] });
 

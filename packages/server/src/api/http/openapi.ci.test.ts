@@ -493,6 +493,8 @@ function fullOperations(): Operations {
         grpcAddress: "h:9000",
         httpAddress: "http://h:8080",
         clockAheadMs: 0,
+        isDrained: false,
+        dependentWorkers: [],
       },
     ],
   });

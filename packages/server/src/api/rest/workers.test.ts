@@ -47,6 +47,8 @@ describe("GET /api/v1/servers", () => {
       grpcAddress: "h:9000",
       httpAddress: "http://h:8080",
       clockAheadMs: 0,
+      isDrained: false,
+      dependentWorkers: [],
     };
     const app = anHttpApp({
       serverList: async () => [{ ...server, startedAt: at, renewedAt: at }],

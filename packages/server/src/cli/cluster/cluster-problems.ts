@@ -32,6 +32,6 @@ export function clusterProblems(
 function noLeaderText(servers: readonly Server[]): string {
   const [first] = servers;
   return first !== undefined && servers.every(({ isDraining }) => isDraining)
-    ? `All servers are drained, so no job runs. Start another one, or run: baton cluster undrain ${first.name}`
+    ? `All servers are drained, so none leads, and load balancers send them no workers. Start another one, or run: baton cluster undrain ${first.name}`
     : "The cluster has no leader. One is elected within seconds.";
 }

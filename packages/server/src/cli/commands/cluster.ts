@@ -7,6 +7,7 @@ import { loopsText } from "../cluster/loops-text.ts";
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { INSTALLATIONS, nextPlan, usualPlan } from "../../local-cluster/cluster-plan.ts";
 import { clusterProblems } from "../cluster/cluster-problems.ts";
+import { awaitDrained, drainState, drainText } from "../cluster/server-drain.ts";
 import { clusterText } from "../cluster/cluster-screen.ts";
 import {
   defaultClusterDirectory,
@@ -14,7 +15,7 @@ import {
   startCluster,
   stopCluster,
 } from "../../local-cluster/local-cluster.ts";
-import { parseInteger, parseOneMore } from "../input/option-values.ts";
+import { parseDuration, parseInteger, parseOneMore } from "../input/option-values.ts";
 import { countText } from "../../base/count-text.ts";
 import { note, writeLine, writeView } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
@@ -22,6 +23,10 @@ import { forTerminal, printable } from "../output/terminal.ts";
 import { agoText } from "../output/time-text.ts";
 import { openSteps } from "../run/dev-screen.ts";
 import { usageError } from "../../base/shell/cli-error.ts";
+
+interface DrainFlags extends ClientFlags {
+  readonly wait?: number;
+}
 
 interface DirectoryFlags {
   readonly directory?: string;
@@ -66,6 +71,7 @@ function statusCommand(): Command {
     const counts = Map.groupBy(workers, ({ health }) => health);
     const text = [...counts].map(([health, { length }]) => `${length} ${health}`).join(", ");
     await writeLine(`Workers: ${text === "" ? "none" : text}.`);
+    for (const server of alive) if (server.isDraining) await writeLine(drainText(server));
     if (loops.length > 0) await writeLine(`\n${loopsText(loops)}`);
     if (refusals.length > 0) {
       await writeLine("\nRejected in the last day:");
@@ -91,12 +97,19 @@ function drainCommand(): Command {
     "Drains a server: its workers move to other servers and its readiness check fails.",
   )
     .argument("<server>", "name or id")
-    .action(async (name: string, flags: ClientFlags) => {
-      const server = await useClient(flags, (client) => client.drainServer(name));
+    .option(
+      "--wait <duration>",
+      "wait until the server is safe to stop; exit with 8 if it is not after this time",
+      parseDuration,
+    )
+    .action(async (name: string, { wait, ...flags }: DrainFlags) => {
+      const server = await useClient(flags, async (client) => {
+        const draining = await client.drainServer(name);
+        return wait === undefined ? draining : awaitDrained(client, draining.name, wait);
+      });
       if (flags.json) return writeView(server);
-      await writeLine(
-        `${printable(server.name)} is draining. You can stop it when it has no workers left.`,
-      );
+      await writeLine(drainText(server));
+      if (!server.isDrained) note("To wait until it is safe to stop, add --wait 2m.");
     });
 }
 
@@ -114,8 +127,9 @@ const SERVER_COLUMNS: readonly Column<ServerView>[] = [
   { head: "SERVER", cell: ({ name }) => name },
   {
     head: "ROLE",
-    cell: ({ term, isDraining }) =>
-      term !== undefined ? `leader, term ${term}` : isDraining ? "drained" : "follower",
+    cell: (server) =>
+      drainState(server) ??
+      (server.term === undefined ? "follower" : `leader, term ${server.term}`),
     style: ({ term }) => (term === undefined ? undefined : "green"),
   },
   { head: "GRPC", cell: ({ grpcAddress = "" }) => grpcAddress },

@@ -1,6 +1,7 @@
 import type { ServerView } from "@baton/sdk";
 import type { Command } from "commander";
 
+import { drainState } from "../cluster/server-drain.ts";
 import type { Column } from "../output/table.ts";
 import { agoText } from "../output/time-text.ts";
 import { tableCommand } from "../resource-commands.ts";
@@ -18,7 +19,7 @@ const COLUMNS: readonly Column<ServerView>[] = [
   { head: "ID", cell: ({ id }) => id },
   {
     head: "STATE",
-    cell: ({ isAlive }) => (isAlive ? "alive" : "gone"),
+    cell: (server) => (server.isAlive ? (drainState(server) ?? "alive") : "gone"),
     style: ({ isAlive }) => (isAlive ? "green" : "red"),
   },
   { head: "VERSION", cell: ({ version }) => version },

@@ -55,6 +55,8 @@ function aServer(id: string, different: Partial<ServerView> = {}): ServerView {
     isDraining: false,
     grpcAddress: `${id}:9000`,
     clockAheadMs: 0,
+    isDrained: false,
+    dependentWorkers: [],
     ...different,
   };
 }

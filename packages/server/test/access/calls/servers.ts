@@ -16,6 +16,15 @@ function withoutFigures(call: Call): Call {
   return { ...call, ask };
 }
 
+/** For answers with times and counts that move by themselves. */
+function withoutDigits(call: Call): Call {
+  const ask: Call["ask"] = async (...given) => {
+    const answer = await call.ask(...given);
+    return { ...answer, text: answer.text.replaceAll(/\d+/g, "0") };
+  };
+  return { ...call, ask };
+}
+
 /** The leases and grace periods of earlier tests' workers can end between two calls. Refusals stay whole. */
 function withoutRisks(call: Call): Call {
   const ask: Call["ask"] = async (...given) => {
@@ -29,11 +38,9 @@ function withoutRisks(call: Call): Call {
 export const SERVER_CASES = {
   isReady: { same: [rest("GET /ready")], others: [rest("HEAD /ready"), rest("GET /api/health")] },
   serverList: {
-    shows: [rest("GET /api/v1/servers"), rpc(ServerServiceService.list, nothing)].map((call) => ({
-      ...call,
-      sign: () => '"workerCount":1',
-    })),
+    // These callers may see all namespaces. engine/server-drain.ci.test.ts has one that may not.
     same: [
+      ...[rest("GET /api/v1/servers"), rpc(ServerServiceService.list, nothing)].map(withoutDigits),
       rest("GET /cluster/status"),
       rpc(MasterServiceService.joinCluster, () => ({ nodeId: "test-server", address: "m:1" })),
     ],

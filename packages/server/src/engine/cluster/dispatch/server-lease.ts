@@ -123,6 +123,11 @@ export class ServerLease implements LeaseTerms {
     return (this.#renewal?.other_count ?? 0) > 0;
   }
 
+  /** Whether another server is alive and not draining, and so could take this one's workers. */
+  get hasSuccessor(): boolean {
+    return this.#renewal?.has_successor === true;
+  }
+
   /**
    * Whether this server performs the cluster-wide duties. A leader that cannot renew its lease stops by itself. Otherwise a server that is
    * cut off would still report itself as the leader beside its successor. After a leader has died, there is none for some seconds.
@@ -151,14 +156,20 @@ export class ServerLease implements LeaseTerms {
     this.#addresses = addresses;
   }
 
-  /** Renews it. @returns false when this server was declared dead */
-  async renew(): Promise<boolean> {
+  /**
+   * Renews it.
+   *
+   * @param isClosed whether a drain turns new workers away
+   * @returns false when this server was declared dead
+   */
+  async renew(isClosed = false): Promise<boolean> {
     const sentAtMs = this.#now();
     const [renewal] = await serverRenew(this.#db, this.#id, {
       ...this.#addresses,
       nowMs: Date.now(),
       originId: this.#lineage.originId,
       leaseMs: this.trustedMs,
+      isClosed,
     });
     if (renewal === undefined) return false;
     // The lease counts from when the renewal was sent. Counted from a slow response, it would last longer here than the other servers

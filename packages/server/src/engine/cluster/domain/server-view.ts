@@ -9,7 +9,10 @@ export const Server = resource(
     version: Type.String(),
     startedAt: instant(),
     renewedAt: instant(),
-    workerCount: Type.Integer(),
+    workerCount: Type.Integer({
+      description:
+        "Connected workers; during a drain, those that depend on the server. Of all namespaces, unless the caller is restricted to some: then of the request's namespace.",
+    }),
     isAlive: Type.Boolean(),
     term: optional(
       Type.Integer({
@@ -17,7 +20,15 @@ export const Server = resource(
       }),
     ),
     isDraining: Type.Boolean({
-      description: "A drained server accepts no workers and cannot be the leader.",
+      description:
+        "A drain was requested: the server moves its workers away, is not ready, and cannot be the leader.",
+    }),
+    isDrained: Type.Boolean({
+      description: "The drain is complete: no worker depends on the server, so it is safe to stop.",
+    }),
+    dependentWorkers: Type.Array(Type.String(), {
+      description:
+        "During a drain, the names of up to 20 workers that have not arrived at another server. Needs workers:read.",
     }),
     grpcAddress: optional(Type.String({ description: "host:port. null: it has just started." })),
     httpAddress: optional(Type.String()),

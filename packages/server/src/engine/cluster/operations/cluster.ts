@@ -85,11 +85,10 @@ export const CLUSTER = {
     run: ({ reads, namespaceId }: EngineContext) =>
       read(reads, () => refusalList(reads, namespaceId)),
   }),
-  /** Servers are shared by all namespaces; only the workers of this one are counted. */
+  /** Servers are shared by all namespaces; a caller that is restricted to namespaces sees only the workers of this one. */
   serverList: operation({
     ...READS,
-    run: ({ reads, namespaceId }: EngineContext) =>
-      read(reads, () => serverList(reads, namespaceId)),
+    run: (context: EngineContext) => read(context.reads, () => serverList(context.reads, context)),
   }),
   /** Hands leadership to another server. @returns the new leader @throws AppError no_other_server */
   leaderStepDown: operation({
@@ -112,13 +111,13 @@ export const CLUSTER = {
     object: itself,
     audited: (_outcome, _server, isDraining) => (isDraining ? {} : { operation: "serverUndrain" }),
     run: async (context: EngineContext, wanted: string, isDraining: boolean) => {
-      const { db, namespaceId } = context;
-      const alive = (await withRetry(db, () => serverList(db, namespaceId))).filter(
+      const { db } = context;
+      const alive = (await withRetry(db, () => serverList(db, context))).filter(
         ({ isAlive }) => isAlive,
       );
       const server = alive.find(({ id, name }) => id === wanted || name === wanted);
       if (server === undefined) throw serverNotFound(wanted);
-      // A drained server sends its workers away and accepts none. If the last undrained server were drained too, no job would start.
+      // The drain of the last server in service could never complete, and load balancers would have no server left.
       if (isDraining && !alive.some((other) => other.id !== server.id && !other.isDraining)) {
         throw noOtherServer();
       }
@@ -159,8 +158,8 @@ async function requireOwnWorker(
   throw new AppError("permission_denied", message);
 }
 
-async function requireServer({ db, namespaceId }: EngineContext, id: string): Promise<ServerView> {
-  const servers = await withRetry(db, () => serverList(db, namespaceId));
+async function requireServer(context: EngineContext, id: string): Promise<ServerView> {
+  const servers = await withRetry(context.db, () => serverList(context.db, context));
   const server = servers.find((candidate) => candidate.id === id);
   if (server === undefined) throw serverNotFound(id);
   return server;

@@ -17,6 +17,7 @@ describe("a server that stops", () => {
       httpAddress: undefined,
       nowMs: 0,
       leaseMs: 5_000,
+      isClosed: false,
       originId: await originAdopt(db),
     };
     await serverRenew(db, serverId, facts);

@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 
+import { isPermitted, type Scope } from "../../../base/scope.ts";
 import type { Db } from "../../../db/db.ts";
 import { errorCode } from "../../../db/error-code.ts";
 import { lastMigration } from "../../../db/migrate.ts";
@@ -11,7 +12,10 @@ import { sql } from "../../../db/sql.ts";
 import type { ServerView } from "../domain/server-view.ts";
 import { leadershipPassed } from "./leadership.ts";
 import { incidentInsert } from "../../risks/store/risk.ts";
-import { detached, lockedWorkers } from "../../workers/store/worker.ts";
+import { dependsOn, detached, lockedWorkers } from "../../workers/store/worker.ts";
+
+/** How many of the workers that depend on a draining server are named. */
+const DEPENDENT_NAMES_MAX = 20;
 
 /** What a server writes with each renewal. */
 export interface ServerFacts {
@@ -28,6 +32,8 @@ export interface ServerFacts {
    * shorter setting.
    */
   readonly leaseMs: number;
+  /** Whether it has acted on a drain, and turns new workers away. */
+  readonly isClosed: boolean;
 }
 
 /** The lease times that the cluster has stored. */
@@ -40,6 +46,8 @@ export interface StoredLeases {
 export interface Renewal extends StoredLeases {
   /** How many others are alive. */
   readonly other_count: number;
+  /** Whether another server is alive and not draining. */
+  readonly has_successor: boolean;
   /** The term of this server's leadership; null if it is not the leader. */
   readonly term: number | null;
   readonly is_draining: boolean;
@@ -98,7 +106,7 @@ export function isShutOut(error: unknown): error is Error {
 export function serverRenew(
   db: Db,
   serverId: number,
-  { grpcAddress, httpAddress, nowMs, originId, leaseMs }: ServerFacts,
+  { grpcAddress, httpAddress, nowMs, originId, leaseMs, isClosed }: ServerFacts,
 ): Promise<readonly Renewal[]> {
   return db.query(
     sql`
@@ -107,6 +115,7 @@ export function serverRenew(
          set renewed_at = baton.clock(),
              renewal_count = renewal_count + 1,
              lease_ms = greatest(server_lease_ms, ${leaseMs}::integer),
+             is_closed = is_draining and ${isClosed}::boolean,
              grpc_address = ${grpcAddress ?? null}::text,
              http_address = ${httpAddress ?? null}::text,
              clock_ahead_ms = ${nowMs}::bigint - (extract(epoch from clock_timestamp()) * 1000)::bigint
@@ -125,6 +134,8 @@ export function serverRenew(
     )
     select (select count(*) from baton.server as other
              where other.stopped_at is null and other.id <> renewed.id) as other_count,
+           exists (select from baton.server as other
+                    where other.stopped_at is null and not other.is_draining and other.id <> renewed.id) as has_successor,
            coalesce((select term from taken),
                     (select term from baton.leadership where server_id = renewed.id)) as term,
            is_draining, renewal_count, server_lease_ms, worker_lease_ms,
@@ -143,7 +154,10 @@ export function serverRenew(
 /** Marks a server as drained, or ends that. The server acts on it after its next renewal. @returns whether it is alive */
 export async function serverDrain(db: Db, serverId: number, isDraining: boolean): Promise<boolean> {
   const rows = await db.query(sql`
-    update baton.server set is_draining = ${isDraining} where id = ${serverId} and stopped_at is null returning id`);
+    update baton.server
+       set is_draining = ${isDraining}, is_closed = is_closed and ${isDraining}::boolean
+     where id = ${serverId} and stopped_at is null
+    returning id`);
   return rows.length > 0;
 }
 
@@ -241,8 +255,22 @@ export async function serverPrune(db: Db, daysKept: number, limit: number): Prom
   return rows.length;
 }
 
-/** @param namespaceId whose workers are counted */
-export async function serverList(db: Db, namespaceId: number): Promise<readonly ServerView[]> {
+/** Whether a running server is draining or drained. */
+export const hasDrain = sql`exists (select from baton.server where stopped_at is null and is_draining)`;
+
+export async function drainExists(db: Db): Promise<boolean> {
+  return (await db.query(sql`select where ${hasDrain}`)).length > 0;
+}
+
+/**
+ * Lists the servers. For a caller that is restricted to namespaces, only the workers of the scope's namespace are counted and named.
+ * `isDrained` always considers all workers.
+ */
+export async function serverList(
+  db: Db,
+  { namespaceId, caller }: Pick<Scope, "namespaceId" | "caller">,
+): Promise<readonly ServerView[]> {
+  const isSeen = sql`(${caller.namespaces === undefined}::boolean or worker.namespace_id = ${namespaceId})`;
   const rows = await db.query<{
     id: number;
     name: string;
@@ -253,6 +281,8 @@ export async function serverList(db: Db, namespaceId: number): Promise<readonly 
     worker_count: number;
     term: number | null;
     is_draining: boolean;
+    is_drained: boolean;
+    dependent_names: readonly string[];
     grpc_address: string | null;
     http_address: string | null;
     clock_ahead_ms: number;
@@ -260,10 +290,21 @@ export async function serverList(db: Db, namespaceId: number): Promise<readonly 
     select id, name, version, started_at, renewed_at, stopped_at is null as is_alive,
            is_draining, grpc_address, http_address, clock_ahead_ms,
            (select term from baton.leadership where leadership.server_id = server.id) as term,
-           (select count(*) from baton.worker
-             where worker.server_id = server.id and worker.namespace_id = ${namespaceId}
-               and gone_at is null and detached_at is null) as worker_count
+           stopped_at is null and is_draining and is_closed and dependent.total = 0 as is_drained,
+           coalesce(dependent.names[1:${DEPENDENT_NAMES_MAX}::integer], '{}') as dependent_names,
+           case when is_draining then dependent.seen_count
+                else (select count(*) from baton.worker
+                       where worker.server_id = server.id and ${isSeen} and gone_at is null and detached_at is null)
+           end as worker_count
       from baton.server
+     cross join lateral (
+             select count(*) as total, count(*) filter (where ${isSeen}) as seen_count,
+                    array_agg(worker.name || case when worker.namespace_id = ${namespaceId} then '' else ' (namespace ' || namespace.name || ')' end
+                              order by worker.name) filter (where ${isSeen}) as names
+               from baton.worker
+               join baton.namespace on namespace.id = worker.namespace_id
+              where server.is_draining and server.stopped_at is null and ${dependsOn(sql`server.name`)}
+           ) as dependent
      where stopped_at is null or stopped_at > baton.clock() - interval '1 hour'
      order by stopped_at is not null, id
      limit 1000`);
@@ -277,6 +318,8 @@ export async function serverList(db: Db, namespaceId: number): Promise<readonly 
     workerCount: row.worker_count,
     term: row.term ?? undefined,
     isDraining: row.is_draining,
+    isDrained: row.is_drained,
+    dependentWorkers: isPermitted(caller, "workers:read") ? row.dependent_names : [],
     grpcAddress: row.grpc_address ?? undefined,
     httpAddress: row.http_address ?? undefined,
     clockAheadMs: row.clock_ahead_ms,

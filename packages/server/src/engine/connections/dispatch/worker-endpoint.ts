@@ -57,6 +57,7 @@ import type {
 import type { Outcomes } from "../../outcomes/dispatch/outcomes.ts";
 import type { Reports } from "../../outcomes/dispatch/reports.ts";
 import { batchCalls } from "../../background/dispatch/batch-calls.ts";
+import { DrainGate } from "./drain-gate.ts";
 import { HelloQueue } from "./hello-queue.ts";
 import { admits, referToNewerWorker } from "./opaque-jobs.ts";
 import { PrefetchBuffer } from "../../workers/dispatch/prefetch-buffer.ts";
@@ -116,7 +117,8 @@ export interface WorkerWelcome {
 /**
  * Why a server accepts no workers.
  *
- * - `server_draining`, `server_shutdown`: the server's load balancer has had time to drop it. See worker-departure.ts.
+ * - `server_draining`, `server_shutdown`: the server's load balancer has had time to drop it. See worker-departure.ts. A draining server
+ *   still accepts the workers that depend on it.
  * - `server_lease_lost`: a worker that connected now would be registered under a server that counts as dead.
  */
 export type ClosedReason = "server_draining" | "server_shutdown" | "server_lease_lost";
@@ -140,6 +142,9 @@ export class WorkerEndpoint {
 
   /** Workers that chose this server, and may as well choose another one. */
   readonly #movable = new WeakSet<WorkerSession>();
+  /** Workers that serve only the system queue, as a server's own worker does. */
+  readonly #system = new WeakSet<WorkerSession>();
+  readonly #drainGate: DrainGate;
   /** How many checks in a row have found a surplus of workers on this server that had not shrunk since the check before. */
   #surplusCount = 0;
   #lastSurplus = 0;
@@ -148,9 +153,15 @@ export class WorkerEndpoint {
 
   constructor(options: WorkerEndpointOptions) {
     this.#options = options;
+    this.#drainGate = new DrainGate(options);
   }
 
-  /** Whether workers can connect. */
+  /** Whether a drain turns new workers away. */
+  get isDraining(): boolean {
+    return this.#closedFor.has("server_draining");
+  }
+
+  /** Whether any worker can connect. */
   get isOpen(): boolean {
     return this.#closedFor.size === 0;
   }
@@ -191,8 +202,11 @@ export class WorkerEndpoint {
     if (problem !== undefined) throw new AppError("invalid_argument", problem.message);
     const { db, workers, serverId, now } = this.#options;
     if (this.#closedFor.has("server_lease_lost")) throw leaseLost();
-    if (!this.isOpen)
-      throw new AppError("unavailable", "The server is shutting down or drained. Connect again.");
+    if (this.#closedFor.has("server_shutdown"))
+      throw new AppError("unavailable", "The server is shutting down. Connect again.");
+    const isSystem = hello.queues.length > 0 && hello.queues.every((one) => one === SYSTEM_QUEUE);
+    const isAdmittedToDrain = this.isDraining;
+    if (isAdmittedToDrain && !isSystem) await this.#drainGate.admit(namespaceId, hello);
     if (workers.count >= WORKERS_PER_SERVER_MAX || this.#arriving.size > WORKERS_PER_SERVER_MAX) {
       throw new AppError(
         "resource_exhausted",
@@ -266,9 +280,8 @@ export class WorkerEndpoint {
     awaitManifest(this.#options, session, hello);
     const isPinned = hello.isPolling === true || hello.isPinned === true;
     // A server's own worker, which serves only the system queue, cannot connect elsewhere either.
-    if (!isPinned && !queues.every((queue) => queue === SYSTEM_QUEUE)) {
-      this.#movable.add(session);
-    }
+    if (isSystem) this.#system.add(session);
+    else if (!isPinned) this.#movable.add(session);
     try {
       // The stream may have ended during the statements. Then the row is detached below.
       if (sink.isOver) throw streamEnded();
@@ -293,16 +306,32 @@ export class WorkerEndpoint {
         }),
       );
       for (const { items } of session.leasedBatches.values()) secrets.share([...items]);
-      // A `close` during the registration has missed this session, which had not joined yet. Without `!this.isOpen`, the worker would stay
-      // on a drained server and get jobs there. Another id means that this server was declared dead and has rejoined, so the row names the
-      // dead id. `dropReplacedOnce` would close that session too, about a second later, so the test of the id only does it sooner.
-      if (registeredServerId !== serverId() || !this.isOpen) throw leaseLost();
+      // A `close` or a drain that began during the registration has missed this session, which had not joined yet. Without the test of
+      // `isClosed`, the worker would stay here and get jobs. Another id means that this server was declared dead and has rejoined, so the row
+      // names the dead id. `dropReplacedOnce` would close that session too, about a second later, so the test of the id only does it sooner.
+      const isClosed = [...this.#closedFor].some(
+        (reason) => reason !== "server_draining" || !isAdmittedToDrain,
+      );
+      if (registeredServerId !== serverId() || isClosed) throw leaseLost();
     } catch (error) {
       workers.leave(session);
       await db.unlessDown(this.#detach(session.key));
       throw error;
     }
-    return this.#connection(session, secrets, inputs, caller);
+    const connection = this.#connection(session, secrets, inputs, caller);
+    // A server's own worker ends with the server. It only finishes its jobs, or the server would never become safe to stop.
+    if (isSystem && this.isDraining) connection.drain();
+    return connection;
+  }
+
+  /** Begins or ends turning new workers away for a drain. Workers of the system queue reconnect, which decides whether they get jobs. */
+  setDraining(isDraining: boolean): void {
+    if (isDraining === this.isDraining) return;
+    if (isDraining) this.refuseNew("server_draining");
+    else this.reopen("server_draining");
+    const all = Array.from(this.#options.workers.all());
+    const system = all.filter((session) => this.#system.has(session));
+    this.dismiss(system, isDraining ? "server_draining" : "rebalanced");
   }
 
   /** Accepts no further workers until {@link reopen} is called with this reason. Connected workers stay. */
@@ -323,20 +352,25 @@ export class WorkerEndpoint {
 
   /** How many connected workers can choose another server. */
   get movableCount(): number {
-    return this.#movableSessions().length;
+    return this.movableSessions().length;
   }
 
-  /**
-   * Tells workers that can choose their server to connect to another one. They keep what they run. Those that run the least go first,
-   * because a worker gets no jobs while it connects.
-   */
+  /** Tells workers that can choose their server to connect to another one. They keep what they run. */
   sendAway(reason: string, count: number = Infinity): void {
-    const movable = this.#movableSessions().toSorted((a, b) => a.held.size - b.held.size);
-    for (const session of movable.slice(0, count)) this.#options.workers.close(session, reason);
+    this.dismiss(this.movableSessions().slice(0, count), reason);
   }
 
-  #movableSessions(): readonly WorkerSession[] {
-    return Array.from(this.#options.workers.all()).filter((session) => this.#movable.has(session));
+  /** Tells these workers to connect anew, unless their sessions have ended. */
+  dismiss(sessions: readonly WorkerSession[], reason: string): void {
+    for (const session of sessions)
+      if (!session.isClosed) this.#options.workers.close(session, reason);
+  }
+
+  /** The workers that can choose their server. Those that run the least come first, because a worker gets no jobs while it connects. */
+  movableSessions(): readonly WorkerSession[] {
+    return Array.from(this.#options.workers.all())
+      .filter((session) => this.#movable.has(session))
+      .toSorted((a, b) => a.held.size - b.held.size);
   }
 
   /**

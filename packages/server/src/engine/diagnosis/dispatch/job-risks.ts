@@ -17,6 +17,8 @@ import type { ErrorGroupView } from "../../jobs/domain/job-statistics.ts";
 import { hasLabels, readSelector, TEMPLATES_LABEL } from "../../jobs/domain/worker-selector.ts";
 import { splitCodeVersions } from "../../jobs/domain/code-versions.ts";
 import { missingTimeText } from "../../jobs/domain/time-fit.ts";
+import { drainExists } from "../../cluster/store/server.ts";
+import { DRAIN_ADVICE } from "../domain/wait-reasons.ts";
 import { laneFacts } from "../store/wait-facts.ts";
 import { deadLanes, errorGroups, GROUPED_JOBS_MAX } from "../store/error-group.ts";
 import { jobNeeds } from "../../lease/store/time-fit.ts";
@@ -148,6 +150,7 @@ export function waitingJobs(lanes: Lanes, workers: Workers): RiskSource {
         db,
         troubled.map(({ id }) => id),
       );
+      const advice = missing.length > 0 && (await drainExists(db)) ? ` ${DRAIN_ADVICE}` : "";
       const found = new Map<string, Found>();
       for (const head of troubled) {
         const { id, namespace, task, queue, since } = head;
@@ -157,7 +160,9 @@ export function waitingJobs(lanes: Lanes, workers: Workers): RiskSource {
         const first = found.get(key);
         const lack =
           head.workers.length === 0 ? "takes them" : "has the labels and slots that they need";
-        const cause = unfit.has(id) ? `. ${unfit.get(id)}` : `, and no connected worker ${lack}.`;
+        const cause = unfit.has(id)
+          ? `. ${unfit.get(id)}`
+          : `, and no connected worker ${lack}.${advice}`;
         found.set(key, {
           kind,
           ...{ namespace, task, queue, since },

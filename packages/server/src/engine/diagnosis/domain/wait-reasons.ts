@@ -38,6 +38,10 @@ import { TICK_AWAITED } from "../../jobs/domain/job.ts";
 import { MISMATCH_CODE, RISKS } from "../../risks/domain/risks.ts";
 import type { WaitReasonKind, WaitReason } from "../../jobs/domain/wait-reason-view.ts";
 
+/** Accompanies the statement that jobs have no worker, while a server is drained. Their workers may be running, but unable to connect. */
+export const DRAIN_ADVICE =
+  "A server is drained, which keeps out workers that reach no other server. `baton cluster` shows it, and `baton cluster undrain` ends the drain.";
+
 /** What decides whether jobs of one task in one queue can start. Workers count while they are connected and take jobs. */
 export interface LaneFacts {
   /** The pauses of the lane's queue, task and namespace. */
@@ -65,6 +69,8 @@ export interface LaneFacts {
   readonly isReserved?: boolean | undefined;
   /** How often this job was lost with its worker, if it is a poison job. */
   readonly crashCount?: number | undefined;
+  /** Whether a running server is draining or drained. */
+  readonly hasDrain?: boolean | undefined;
   readonly batch?: TaskBatch | undefined;
   readonly times?: WorkerTimes | undefined;
   /** The time that this job needs, if its workers have deadlines. */
@@ -328,11 +334,24 @@ function pauseText({ kind, name, by, reason, until }: Pause): string {
   return `The ${kind} "${name}" is paused${who}${end}${why}.`;
 }
 
+/** The reason that lies with the workers, which mentions a drain if that may keep them out. */
+function workerReason(job: WaitingJob, lane: LaneFacts, namespace: string): WaitReason | undefined {
+  const reason = workerShortage(job, lane, namespace);
+  if (reason === undefined || lane.workerCount > 0 || lane.hasDrain !== true) return reason;
+  if (reason.kind === "workers_paused") return reason;
+  // The advice comes first, because many messages end with a command.
+  return { ...reason, message: `${DRAIN_ADVICE} ${reason.message}` };
+}
+
 /**
- * The reason that lies with the workers. The first case that applies wins. Paused workers and missing versions come before "no worker has
+ * What the workers lack. The first case that applies wins. Paused workers and missing versions come before "no worker has
  * the task", whose advice to start any worker would not help with them.
  */
-function workerReason(job: WaitingJob, lane: LaneFacts, namespace: string): WaitReason | undefined {
+function workerShortage(
+  job: WaitingJob,
+  lane: LaneFacts,
+  namespace: string,
+): WaitReason | undefined {
   const { task, queue, createdAt } = job;
   const { slots = 1 } = lane;
   const since = later(lane.workerSeenAt, createdAt);

@@ -51,10 +51,11 @@ export const HEALTH = {
       connectionCount,
       checkSetup,
       namespaceId,
+      caller,
     }: EngineContext): Promise<DiagnosisView> =>
       read(reads, async () => {
         const found = await risks.find(undefined, { shouldRetry: true });
-        const servers = await serverList(reads, namespaceId);
+        const servers = await serverList(reads, { namespaceId, caller });
         const findings = [
           ...(checkSetup?.(servers.filter(({ isAlive }) => isAlive).length) ?? []),
           ...(await checkDatabase(reads, {

@@ -20,6 +20,7 @@ import { isWorkerPaused } from "../../pauses/store/pause.ts";
 import { keepersOf } from "../../limits/store/reservation.ts";
 import { overdueHolderOf } from "../../limits/store/overdue-attempt.ts";
 import { blockerOf } from "../../ordering/store/dead-ticket.ts";
+import { hasDrain } from "../../cluster/store/server.ts";
 import { isOpen } from "../../workers/store/worker.ts";
 
 /** Facts about jobs of one task in one queue. */
@@ -90,6 +91,7 @@ export async function laneFacts(
     free_slots_max: number;
     slots_kept: number | null;
     is_reserved: boolean;
+    has_drain: boolean;
     task_queues: readonly string[];
     paused_workers: readonly string[];
     worker_seen_at: Date | null;
@@ -142,7 +144,7 @@ export async function laneFacts(
          and exists (select from baton.job where job.lane_id = lane.id and job.is_in_line and job.state = 'queued')
     )
     select serving.queue, serving.task, serving.wants, serving.worker_count, serving.slot_count, serving.worker_seen_at, serving.paused_workers,
-           serving.longest_ms, serving.left_ms,
+           serving.longest_ms, serving.left_ms, ${hasDrain} as has_drain,
            (select json_agg(pause order by pause.at)
               from baton.pause
              where pause.namespace_id = ${namespaceId}
@@ -190,6 +192,7 @@ export async function laneFacts(
       slotCount: row.slot_count,
       freeSlotsMax: row.free_slots_max,
       taskQueues: row.task_queues,
+      ...(row.has_drain && { hasDrain: true }),
       pausedWorkers: row.paused_workers,
       workerSeenAt: row.worker_seen_at ?? undefined,
       ...(row.longest_ms !== null && {

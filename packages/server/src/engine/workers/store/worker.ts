@@ -15,6 +15,7 @@ import { splitCodeVersions } from "../../jobs/domain/code-versions.ts";
 import { HIDDEN_LABELS } from "../../jobs/domain/worker-selector.ts";
 import type { WorkerHello } from "../domain/worker-hello.ts";
 import { handlerCount } from "../../jobs/store/batch-membership.ts";
+import { SYSTEM_QUEUE } from "../../jobs/domain/new-job.ts";
 import { runsWith } from "../../jobs/store/lease-batch.ts";
 import { slotsTaken } from "../../queues/store/lane.ts";
 import { isWorkerPaused } from "../../pauses/store/pause.ts";
@@ -265,6 +266,32 @@ export function workerAbsent(
             or (server.id = ${serverId} and worker.id <> all(${bigintArray(presentIds)}::bigint[])))`,
     "worker_absent",
   );
+}
+
+/**
+ * The condition that a worker depends on the server with this name: its lease runs, and it has not arrived at another server. The name is
+ * compared because a server that was declared dead continues under a new id. A worker of the system queue ends with its server, so it
+ * counts only while it has jobs.
+ */
+export function dependsOn(serverName: Statement): Statement {
+  return sql`(
+    worker.gone_at is null
+    and worker.server_id in (select namesake.id from baton.server as namesake where namesake.name = ${serverName})
+    and (worker.queues <> array[${SYSTEM_QUEUE}::text] or exists (select from baton.job where ${runsWith(sql`array[worker.id]`)})))`;
+}
+
+/** Whether the worker with this id depends on the server. See {@link dependsOn}. */
+export async function workerBelongsTo(
+  db: Db,
+  serverId: number,
+  namespaceId: number,
+  instance: string,
+): Promise<boolean> {
+  const rows = await db.query(sql`
+    select from baton.worker
+     where namespace_id = ${namespaceId} and instance = ${instance}
+       and ${dependsOn(sql`(select name from baton.server where id = ${serverId})`)}`);
+  return rows.length > 0;
 }
 
 export async function workerDrain(db: Db, workerId: number): Promise<void> {
