@@ -849,11 +849,19 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
   it("takes one of several servers out for maintenance, and back", async (test) => {
     const path = `${baton.url}/api/v1/servers`;
     const items = await itemsOf<object>("servers");
-    const second = { ...items[0], id: "2", name: "server-2", term: null, isDraining: false };
+    const second = {
+      ...items[0],
+      id: "2",
+      name: "server-2",
+      term: null,
+      isDraining: false,
+      isDrained: false,
+    };
     const page = await visit(test, "/ui/");
     await page.route(path, (route) => route.fulfill({ json: { items: [...items, second] } }));
     await page.route(`${path}/server-2/*`, (route) => {
       second.isDraining = !route.request().url().endsWith("undrain");
+      second.isDrained = second.isDraining;
       return route.fulfill({ json: second });
     });
     await page.getByRole("link", { name: "Cluster" }).click();

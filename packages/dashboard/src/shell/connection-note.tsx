@@ -1,16 +1,20 @@
-import { useSyncExternalStore } from "react";
-import { connectionStore } from "../api/client.ts";
+import { notifyManager, useQueryClient, type Query } from "@tanstack/react-query";
+import { useCallback, useEffect, useSyncExternalStore } from "react";
+import { connectionStore, Refusal } from "../api/client.ts";
 import { Note } from "../parts/note.tsx";
 import { instantText } from "../parts/time-text.ts";
 import { usePreference } from "../preferences.ts";
 import styles from "./connection-note.module.css";
 
-/** While the server does not answer: how old everything on the screen is. */
+const RETRY_MS = 5_000;
+
+/** While the server does not answer, or answers with errors of its own: how old the data on the screen is. */
 export function ConnectionNote() {
   const { isLost, heardAtMs } = useSyncExternalStore(
     connectionStore.subscribe,
     connectionStore.get,
   );
+  const oldAtMs = useOldData();
   const zone = usePreference("zone");
   return (
     <div role="status" className={styles.place}>
@@ -22,6 +26,47 @@ export function ConnectionNote() {
           </p>
         </Note>
       )}
+      {!isLost && oldAtMs !== undefined && (
+        <Note look="warning" title="This page is out of date">
+          <p>
+            The server cannot read the current data. What you see is as of{" "}
+            {instantText(oldAtMs, zone).slice(11)}. Trying again.
+          </p>
+        </Note>
+      )}
     </div>
   );
+}
+
+/** The status of a query's last refresh, if that has failed and left earlier data on the screen; otherwise 0. */
+function failedStatus({ state: { data, error } }: Query): number {
+  return data !== undefined && error instanceof Refusal ? error.status : 0;
+}
+
+/** When the oldest data on the screen was read whose refresh has failed with a 5xx status; undefined if there is none. */
+function useOldData(): number | undefined {
+  const client = useQueryClient();
+  const cache = client.getQueryCache();
+  // The cache also notifies while other components render, when React allows no update.
+  const subscribe = useCallback(
+    (onChange: () => void) => cache.subscribe(notifyManager.batchCalls(onChange)),
+    [cache],
+  );
+  const oldAtMs = useSyncExternalStore(subscribe, () => {
+    const old = cache.findAll({ type: "active", predicate: (one) => failedStatus(one) >= 500 });
+    return old.length === 0 ? undefined : Math.min(...old.map(({ state }) => state.dataUpdatedAt));
+  });
+  const isOld = oldAtMs !== undefined;
+  // Some queries are refreshed only once a minute, or never, and would keep the warning up after an outage. Other failures keep their
+  // own pace, because a read that has timed out is expensive.
+  useEffect(() => {
+    if (!isOld) return undefined;
+    const predicate = (one: Query): boolean => [502, 503].includes(failedStatus(one));
+    const timer = setInterval(
+      () => void client.refetchQueries({ type: "active", predicate }, { cancelRefetch: false }),
+      RETRY_MS,
+    );
+    return () => clearInterval(timer);
+  }, [client, isOld]);
+  return oldAtMs;
 }

@@ -3,7 +3,7 @@ import { Link } from "@tanstack/react-router";
 import type { ReactNode } from "react";
 
 import { OFTEN, servers, workers } from "../../api/queries.ts";
-import type { Server, Worker } from "../../gen/api.ts";
+import type { Pause, Server, Worker } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Table } from "../../parts/list-table.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
@@ -11,11 +11,11 @@ import { Page, Section } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
 import { isSystemWorker } from "../../system-work.ts";
-import { PauseButton } from "../queues/pause-button.tsx";
 import { codeVersionsText } from "./code-versions.ts";
 import { Presence } from "./presence.tsx";
 import { Refused } from "./refused.tsx";
 import { Mismatches, Servers } from "./servers.tsx";
+import { drainReason, DrainWorker, useWorkerPause } from "./worker-drain.tsx";
 import styles from "./cluster.module.css";
 
 /** The processes: who runs jobs, and who hands them out. */
@@ -25,6 +25,7 @@ export function Cluster() {
   const error = workerList.error ?? serverList.error;
   const own = workerList.data?.filter((worker) => !isSystemWorker(worker)) ?? [];
   const system = workerList.data?.filter(isSystemWorker).filter(isConnected) ?? [];
+  const drained = serverList.data?.filter((server) => server.isAlive && server.isDraining) ?? [];
   const isMissing = workerList.data === undefined || serverList.data === undefined;
   return (
     <Page title="Cluster">
@@ -33,6 +34,12 @@ export function Cluster() {
         <Section title="Workers">
           {!own.some(isConnected) ? (
             <Empty title="No worker is connected">
+              {drained.length > 0 && (
+                <p>
+                  A drain of {visibleText(drained.map(({ name }) => name).join(", "))} keeps out
+                  workers that reach no other server. To let them in, select End maintenance below.
+                </p>
+              )}
               <p>
                 Jobs wait until a worker connects. <code>baton worker</code> starts one with the
                 built-in tasks.
@@ -70,9 +77,9 @@ export function Cluster() {
 }
 
 const isConnected = ({ state }: Worker): boolean => state !== "gone";
-/** Not heard of for a while, or only just back. */
-const hasTrouble = ({ health }: Worker): boolean =>
-  ["suspected", "failed", "recovered"].includes(health);
+/** Not heard of for a while, or only just back. A drain matters more than a recent reconnection. */
+const hasTrouble = ({ state, health }: Worker): boolean =>
+  health === "recovered" ? state === "active" : ["suspected", "failed"].includes(health);
 const isAlive = (server: Server): boolean => server.isAlive;
 
 /** A folded list of servers or workers that are gone. */
@@ -86,7 +93,13 @@ function Gone({ count, children }: { readonly count: number; readonly children: 
   );
 }
 
+function Reason({ pause }: { readonly pause: Pause | undefined }) {
+  if (pause === undefined) return null;
+  return <div className={`${table.faint} ${styles.long}`}>{drainReason(pause)}</div>;
+}
+
 function Workers({ workers: all }: { readonly workers: readonly Worker[] }) {
+  const pauseOf = useWorkerPause();
   return (
     <Table heads={["Worker", "State", "Slots", "Tasks", "Seen", { name: "Drain", isHidden: true }]}>
       {all.map((worker) => (
@@ -96,7 +109,7 @@ function Workers({ workers: all }: { readonly workers: readonly Worker[] }) {
               <strong>{visibleText(worker.name)}</strong>
             </Link>
             <div className={table.faint}>
-              {worker.host} · process {worker.pid} · {worker.sdk}
+              {worker.host} · process {worker.pid} · {worker.sdk} · via {visibleText(worker.server)}
             </div>
           </td>
           <td>
@@ -104,6 +117,7 @@ function Workers({ workers: all }: { readonly workers: readonly Worker[] }) {
               state={hasTrouble(worker) ? worker.health : worker.state}
               isGood={worker.state === "active" && !hasTrouble(worker)}
             />
+            <Reason pause={pauseOf(worker)} />
           </td>
           <td className={table.noWrap}>
             <meter
@@ -129,15 +143,7 @@ function Workers({ workers: all }: { readonly workers: readonly Worker[] }) {
             <Time at={worker.seenAt} />
           </td>
           <td className={table.buttons}>
-            {isConnected(worker) && (
-              <PauseButton
-                kind="worker"
-                name={worker.name}
-                isPaused={worker.state === "paused"}
-                look="quiet"
-                words="Drain"
-              />
-            )}
+            <DrainWorker worker={worker} pause={pauseOf(worker)} look="quiet" />
           </td>
         </tr>
       ))}

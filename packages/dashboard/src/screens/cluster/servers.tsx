@@ -1,4 +1,5 @@
 import { useState } from "react";
+import { useIdentity } from "../../api/identity.ts";
 import { drainServer } from "../../api/queries.ts";
 import { useChange } from "../../api/use-change.ts";
 import type { Server } from "../../gen/api.ts";
@@ -14,13 +15,14 @@ import { Presence } from "./presence.tsx";
 import styles from "./cluster.module.css";
 
 export function Servers({ servers: all }: { readonly servers: readonly Server[] }) {
+  const isRestricted = useIsRestricted();
   return (
     <Table
       heads={[
         "Server",
         "State",
         "Version",
-        { name: "Workers", className: table.number },
+        { name: isRestricted ? "Workers of this namespace" : "Workers", className: table.number },
         "Started",
         { name: "Drain", isHidden: true },
       ]}
@@ -35,17 +37,25 @@ export function Servers({ servers: all }: { readonly servers: readonly Server[] 
           </td>
           <td>
             <Presence state={roleOf(server)} isGood={server.isAlive && !server.isDraining} />
+            {server.isAlive && server.isDraining && (
+              <div className={`${table.faint} ${styles.long}`}>{drainText(server, all)}</div>
+            )}
           </td>
           <td className={table.soft}>{server.version}</td>
-          <td className={table.number} data-label="workers">
+          <td
+            className={table.number}
+            data-label={isRestricted ? "workers of this namespace" : "workers"}
+          >
             {server.workerCount}
           </td>
           <td className={`${table.soft} ${table.noWrap}`}>
             <Time at={server.startedAt} />
           </td>
           <td className={table.buttons}>
-            {/* The only server has to stay. */}
-            {server.isAlive && all.length > 1 && <DrainServer server={server} />}
+            {/* The only server has to stay, but its drain can be ended. */}
+            {server.isAlive && (server.isDraining || all.length > 1) && (
+              <DrainServer server={server} isLast={!hasSuccessor(server, all)} />
+            )}
           </td>
         </tr>
       ))}
@@ -53,10 +63,30 @@ export function Servers({ servers: all }: { readonly servers: readonly Server[] 
   );
 }
 
-function roleOf({ isAlive: lives, term, isDraining }: Server): string {
+/** Whether the user may see only some namespaces. */
+function useIsRestricted(): boolean {
+  return (useIdentity()?.namespaces ?? null) !== null;
+}
+
+function hasSuccessor({ id }: Server, all: readonly Server[]): boolean {
+  return all.some((other) => other.id !== id && !other.isDraining);
+}
+
+function roleOf({ isAlive: lives, term, isDraining, isDrained }: Server): string {
   if (!lives) return "gone";
-  if (term !== null) return "leads";
-  return isDraining ? "drained" : "alive";
+  if (isDraining) return isDrained ? "drained" : "draining";
+  return term === null ? "alive" : "leads";
+}
+
+/** Whether a server under a drain is safe to stop, and why not. */
+function drainText(server: Server, all: readonly Server[]): string {
+  const { isDrained, dependentWorkers, workerCount } = server;
+  if (!hasSuccessor(server, all)) return "Not safe to stop: no other server is in service.";
+  if (isDrained) return "Safe to stop.";
+  if (dependentWorkers.length === 0) return "Not safe to stop yet.";
+  const moreCount = workerCount - dependentWorkers.length;
+  const more = moreCount > 0 ? ` and ${moreCount} more` : "";
+  return `Not safe to stop. These workers have not moved: ${visibleText(dependentWorkers.join(", "))}${more}.`;
 }
 
 /** Above this, the times that servers write confuse people. Jobs are safe: the database's clock decides. */
@@ -85,18 +115,27 @@ export function Mismatches({ servers: all }: { readonly servers: readonly Server
   );
 }
 
+interface DrainServerProps {
+  readonly server: Server;
+  /** No other server is in service. */
+  readonly isLast: boolean;
+}
+
 /** Takes a server out before its machine is stopped. */
-function DrainServer({ server: { name, isDraining } }: { readonly server: Server }) {
+function DrainServer({ server: { name, isDraining }, isLast }: DrainServerProps) {
   const [isAsking, setAsking] = useState(false);
   const drain = useChange(() => drainServer(name, !isDraining));
   const words = isDraining ? "End maintenance" : "Drain";
+  const needsSuccessor = isLast && !isDraining ? "No other server could take over" : undefined;
+  const obstacle = useIsRestricted() ? "You need access to all namespaces" : needsSuccessor;
   return (
     <>
       <Button
         needs="servers:change"
         look={isDraining ? "plain" : "quiet"}
         onClick={() => (isDraining ? drain.mutate() : setAsking(true))}
-        disabled={drain.isPending}
+        disabled={drain.isPending || obstacle !== undefined}
+        title={obstacle}
         aria-label={`${words} ${visibleText(name)}`}
       >
         {words}
@@ -105,7 +144,7 @@ function DrainServer({ server: { name, isDraining } }: { readonly server: Server
       {isAsking && (
         <ChangeDialog
           title={`Drain ${visibleText(name)}?`}
-          consequence="The server's workers connect to other servers, and keep their running jobs. The server reports itself as not ready, so load balancers send it no requests."
+          consequence="The server's workers connect to other servers, and keep their running jobs. A worker that reaches no other server stays, and is named here. The server reports itself as not ready, so load balancers send it no requests. Stop it only when it shows as drained."
           action="Drain"
           onClose={() => setAsking(false)}
           onConfirm={() => drain.mutate()}

@@ -7,9 +7,9 @@ import { Empty } from "../../parts/note.tsx";
 import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
 import { Time } from "../../parts/time.tsx";
 import { JobTable } from "../jobs/job-table.tsx";
-import { PauseButton } from "../queues/pause-button.tsx";
 import { codeVersionsText } from "./code-versions.ts";
 import { Presence } from "./presence.tsx";
+import { drainReason, DrainWorker, useWorkerPause } from "./worker-drain.tsx";
 import filters from "../jobs/jobs.module.css";
 import styles from "./cluster.module.css";
 
@@ -21,6 +21,7 @@ export function WorkerScreen() {
   const { id } = useParams({ from: "/workers/$id" });
   const { data, error } = useQuery({ ...workers, ...OFTEN });
   const running = useInfiniteQuery(jobs({ state: ["running"] }, RUNNING_MAX)).data?.pages[0];
+  const pauseOf = useWorkerPause();
   if (data === undefined) return <Unread title="Worker" error={error} />;
   // Jobs know their workers by name.
   const worker = data.find((one) => one.id === id) ?? data.find((one) => one.name === id);
@@ -33,9 +34,11 @@ export function WorkerScreen() {
     );
   const { name, state, health, tasks, queues, labels } = worker;
   const own = running?.items.filter((job) => job.worker === name) ?? [];
+  const pause = pauseOf(worker);
   const facts = {
     Slots: `${worker.busySlots} of ${worker.slots} in use`,
     Health: health,
+    Drain: pause !== undefined && drainReason(pause),
     Process: `${visibleText(worker.host)}, pid ${worker.pid}`,
     SDK: visibleText(worker.sdk),
     "Code version": (
@@ -57,11 +60,7 @@ export function WorkerScreen() {
       title={visibleText(name)}
       above={above}
       beside={<Presence state={state} isGood={state === "active"} />}
-      actions={
-        state !== "gone" && (
-          <PauseButton kind="worker" name={name} isPaused={state === "paused"} words="Drain" />
-        )
-      }
+      actions={<DrainWorker worker={worker} pause={pause} look="plain" />}
     >
       <FactList facts={facts} />
       <Section title="Tasks">
