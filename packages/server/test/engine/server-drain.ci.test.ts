@@ -74,13 +74,13 @@ describe("the drain of a server", () => {
     const { one, two, client, pay, starts, gate, aWorker, second, drain } = await aCluster(t);
     const stranded = aWorker("stranded", two.address);
     await stranded.start();
-    const jobs = await Promise.all(["a", "b", "c"].map((order) => client.submit(pay, order)));
+    const jobs = await Promise.all(["a", "b", "c"].map((order) => client.enqueue(pay, order)));
     await until(() => starts.length === 3);
 
     await client.drainServer("two");
     await until(async () => (await client.workers()).some(({ health }) => health === "recovered"));
     const early = await drain("1ms");
-    jobs.push(await client.submit(pay, "d"));
+    jobs.push(await client.enqueue(pay, "d"));
     await until(() => starts.length === 4);
     gate.resolve();
     await Promise.all(jobs.map((job) => job.result()));
@@ -101,7 +101,7 @@ describe("the drain of a server", () => {
     await client.drainServer("one");
     await until(async () => (await client.servers()).some(({ isDrained }) => isDrained));
     await aWorker("mover", `${one.address},${two.address}`).start();
-    const job = await client.submit(pay, "a");
+    const job = await client.enqueue(pay, "a");
     await until(() => starts.length === 1);
     await client.undrainServer("one");
 
@@ -129,7 +129,7 @@ describe("the drain of a server", () => {
     await first.drain();
     await client.drainServer("two");
     await until(async () => (await second()).isDrained);
-    const job = await client.submit(pay, "a");
+    const job = await client.enqueue(pay, "a");
     const started = aWorker("late", two.address).start();
 
     await until(async () => (await client.refusals()).some(({ name }) => name === "late"));
