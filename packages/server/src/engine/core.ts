@@ -300,7 +300,7 @@ export function wireDispatch(core: Core) {
     leaseRenewals: new LeaseRenewals(core),
     departure: new WorkerDeparture({
       workerEndpoint: workerEndpoint,
-      hasOthers,
+      hasOthers: () => lease.hasSuccessor,
       stopDelayMs: core.stopDelayMs ?? 0,
     }),
   };
