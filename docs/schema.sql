@@ -2257,6 +2257,7 @@ create table baton.server (
   renewal_count bigint default 0 not null,
   lease_ms integer default 5000 not null,
   last_migration integer,
+  is_closed boolean default false not null,
   constraint server_pkey PRIMARY KEY (id)
 );
 CREATE INDEX server_alive ON baton.server USING btree (id) WHERE (stopped_at IS NULL);

@@ -731,26 +731,32 @@ func (x *ListServersResponse) GetServers() []*Server {
 }
 
 type Server struct {
-	state       protoimpl.MessageState `protogen:"open.v1"`
-	Id          string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Name        string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Version     string                 `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
-	StartedAt   *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
-	RenewedAt   *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=renewed_at,json=renewedAt,proto3" json:"renewed_at,omitempty"`
-	WorkerCount int32                  `protobuf:"varint,6,opt,name=worker_count,json=workerCount,proto3" json:"worker_count,omitempty"`
-	IsAlive     bool                   `protobuf:"varint,7,opt,name=is_alive,json=isAlive,proto3" json:"is_alive,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Id        string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Name      string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Version   string                 `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`
+	StartedAt *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
+	RenewedAt *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=renewed_at,json=renewedAt,proto3" json:"renewed_at,omitempty"`
+	// Connected workers; during a drain, those that depend on the server.
+	// Of all namespaces, unless the caller is restricted to some: then of the call's namespace.
+	WorkerCount int32 `protobuf:"varint,6,opt,name=worker_count,json=workerCount,proto3" json:"worker_count,omitempty"`
+	IsAlive     bool  `protobuf:"varint,7,opt,name=is_alive,json=isAlive,proto3" json:"is_alive,omitempty"`
 	// The election term, which grows whenever another server leads. Only the leader has one.
 	Term int64 `protobuf:"varint,8,opt,name=term,proto3" json:"term,omitempty"`
-	// A draining server takes no workers, and does not lead.
+	// A drain was requested: the server moves its workers away, is not ready, and does not lead.
 	IsDraining bool `protobuf:"varint,9,opt,name=is_draining,json=isDraining,proto3" json:"is_draining,omitempty"`
 	// host:port
 	GrpcAddress string `protobuf:"bytes,10,opt,name=grpc_address,json=grpcAddress,proto3" json:"grpc_address,omitempty"`
 	// A URL with its scheme.
 	HttpAddress string `protobuf:"bytes,11,opt,name=http_address,json=httpAddress,proto3" json:"http_address,omitempty"`
 	// By how much the server's clock is ahead of the database's; negative when it is behind.
-	ClockAheadMs  int64 `protobuf:"varint,12,opt,name=clock_ahead_ms,json=clockAheadMs,proto3" json:"clock_ahead_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ClockAheadMs int64 `protobuf:"varint,12,opt,name=clock_ahead_ms,json=clockAheadMs,proto3" json:"clock_ahead_ms,omitempty"`
+	// The drain is complete: no worker depends on the server, so it is safe to stop.
+	IsDrained bool `protobuf:"varint,13,opt,name=is_drained,json=isDrained,proto3" json:"is_drained,omitempty"`
+	// During a drain, the names of up to 20 workers that have not arrived at another server.
+	DependentWorkers []string `protobuf:"bytes,14,rep,name=dependent_workers,json=dependentWorkers,proto3" json:"dependent_workers,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Server) Reset() {
@@ -865,6 +871,20 @@ func (x *Server) GetClockAheadMs() int64 {
 		return x.ClockAheadMs
 	}
 	return 0
+}
+
+func (x *Server) GetIsDrained() bool {
+	if x != nil {
+		return x.IsDrained
+	}
+	return false
+}
+
+func (x *Server) GetDependentWorkers() []string {
+	if x != nil {
+		return x.DependentWorkers
+	}
+	return nil
 }
 
 type ListRefusalsRequest struct {
@@ -2189,7 +2209,7 @@ const file_baton_v1_admin_proto_rawDesc = "" +
 	"\x06server\x18\x01 \x01(\tR\x06server\"\x14\n" +
 	"\x12ListServersRequest\"A\n" +
 	"\x13ListServersResponse\x12*\n" +
-	"\aservers\x18\x01 \x03(\v2\x10.baton.v1.ServerR\aservers\"\x9b\x03\n" +
+	"\aservers\x18\x01 \x03(\v2\x10.baton.v1.ServerR\aservers\"\xe7\x03\n" +
 	"\x06Server\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -2206,7 +2226,10 @@ const file_baton_v1_admin_proto_rawDesc = "" +
 	"\fgrpc_address\x18\n" +
 	" \x01(\tR\vgrpcAddress\x12!\n" +
 	"\fhttp_address\x18\v \x01(\tR\vhttpAddress\x12$\n" +
-	"\x0eclock_ahead_ms\x18\f \x01(\x03R\fclockAheadMs\"\x15\n" +
+	"\x0eclock_ahead_ms\x18\f \x01(\x03R\fclockAheadMs\x12\x1d\n" +
+	"\n" +
+	"is_drained\x18\r \x01(\bR\tisDrained\x12+\n" +
+	"\x11dependent_workers\x18\x0e \x03(\tR\x10dependentWorkers\"\x15\n" +
 	"\x13ListRefusalsRequest\"E\n" +
 	"\x14ListRefusalsResponse\x12-\n" +
 	"\brefusals\x18\x01 \x03(\v2\x11.baton.v1.RefusalR\brefusals\"\xaa\x01\n" +

@@ -444,6 +444,7 @@ type ServerServiceClient interface {
 	// Lets another server lead, and returns it.
 	StepDown(ctx context.Context, in *StepDownRequest, opts ...grpc.CallOption) (*Server, error)
 	// Takes a server out: its workers connect to others, it does not lead, and it is not ready.
+	// It is safe to stop once List shows is_drained.
 	Drain(ctx context.Context, in *DrainServerRequest, opts ...grpc.CallOption) (*Server, error)
 	// Ends the drain of a server.
 	Undrain(ctx context.Context, in *UndrainServerRequest, opts ...grpc.CallOption) (*Server, error)
@@ -541,6 +542,7 @@ type ServerServiceServer interface {
 	// Lets another server lead, and returns it.
 	StepDown(context.Context, *StepDownRequest) (*Server, error)
 	// Takes a server out: its workers connect to others, it does not lead, and it is not ready.
+	// It is safe to stop once List shows is_drained.
 	Drain(context.Context, *DrainServerRequest) (*Server, error)
 	// Ends the drain of a server.
 	Undrain(context.Context, *UndrainServerRequest) (*Server, error)

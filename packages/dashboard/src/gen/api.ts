@@ -1815,12 +1815,17 @@ export type Server = {
   readonly version: string;
   readonly startedAt: string;
   readonly renewedAt: string;
+  /** Connected workers; during a drain, those that depend on the server. Of all namespaces, unless the caller is restricted to some: then of the request's namespace. */
   readonly workerCount: number;
   readonly isAlive: boolean;
   /** Leadership term; increases with each leader change. null: not the leader. */
   readonly term: number | null;
-  /** A drained server accepts no workers and cannot be the leader. */
+  /** A drain was requested: the server moves its workers away, is not ready, and cannot be the leader. */
   readonly isDraining: boolean;
+  /** The drain is complete: no worker depends on the server, so it is safe to stop. */
+  readonly isDrained: boolean;
+  /** During a drain, the names of up to 20 workers that have not arrived at another server. Needs workers:read. */
+  readonly dependentWorkers: readonly (string)[];
   /** host:port. null: it has just started. */
   readonly grpcAddress: string | null;
   readonly httpAddress: string | null;

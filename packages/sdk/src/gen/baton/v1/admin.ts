@@ -100,12 +100,18 @@ export interface Server {
   name: string;
   version: string;
   startedAt: Date | undefined;
-  renewedAt: Date | undefined;
+  renewedAt:
+    | Date
+    | undefined;
+  /**
+   * Connected workers; during a drain, those that depend on the server.
+   * Of all namespaces, unless the caller is restricted to some: then of the call's namespace.
+   */
   workerCount: number;
   isAlive: boolean;
   /** The election term, which grows whenever another server leads. Only the leader has one. */
   term: number;
-  /** A draining server takes no workers, and does not lead. */
+  /** A drain was requested: the server moves its workers away, is not ready, and does not lead. */
   isDraining: boolean;
   /** host:port */
   grpcAddress: string;
@@ -113,6 +119,10 @@ export interface Server {
   httpAddress: string;
   /** By how much the server's clock is ahead of the database's; negative when it is behind. */
   clockAheadMs: number;
+  /** The drain is complete: no worker depends on the server, so it is safe to stop. */
+  isDrained: boolean;
+  /** During a drain, the names of up to 20 workers that have not arrived at another server. */
+  dependentWorkers: string[];
 }
 
 export interface ListRefusalsRequest {
@@ -1196,6 +1206,8 @@ function createBaseServer(): Server {
     grpcAddress: "",
     httpAddress: "",
     clockAheadMs: 0,
+    isDrained: false,
+    dependentWorkers: [],
   };
 }
 
@@ -1236,6 +1248,12 @@ export const Server: MessageFns<Server> = {
     }
     if (message.clockAheadMs !== 0) {
       writer.uint32(96).int64(message.clockAheadMs);
+    }
+    if (message.isDrained !== false) {
+      writer.uint32(104).bool(message.isDrained);
+    }
+    for (const v of message.dependentWorkers ?? []) {
+      writer.uint32(114).string(v!);
     }
     return writer;
   },
@@ -1349,6 +1367,22 @@ export const Server: MessageFns<Server> = {
             message.clockAheadMs = longToNumber(reader.int64());
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.isDrained = reader.bool();
+            continue;
+          }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.dependentWorkers.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1378,6 +1412,8 @@ export const Server: MessageFns<Server> = {
     message.grpcAddress = object.grpcAddress ?? "";
     message.httpAddress = object.httpAddress ?? "";
     message.clockAheadMs = object.clockAheadMs ?? 0;
+    message.isDrained = object.isDrained ?? false;
+    message.dependentWorkers = object.dependentWorkers?.map((e) => e) || [];
     return message;
   },
 };
@@ -3362,7 +3398,10 @@ export const ServerServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Takes a server out: its workers connect to others, it does not lead, and it is not ready. */
+    /**
+     * Takes a server out: its workers connect to others, it does not lead, and it is not ready.
+     * It is safe to stop once List shows is_drained.
+     */
     drain: {
       name: "Drain",
       requestType: DrainServerRequest as typeof DrainServerRequest,
@@ -3435,7 +3474,10 @@ export const ServerServiceService = {
     responseSerialize: (value: Server): Buffer => Buffer.from(Server.encode(value).finish()),
     responseDeserialize: (value: Buffer): Server => Server.decode(value),
   },
-  /** Takes a server out: its workers connect to others, it does not lead, and it is not ready. */
+  /**
+   * Takes a server out: its workers connect to others, it does not lead, and it is not ready.
+   * It is safe to stop once List shows is_drained.
+   */
   drain: {
     path: "/baton.v1.ServerService/Drain" as const,
     requestStream: false as const,
@@ -3467,7 +3509,10 @@ export interface ServerServiceServer extends UntypedServiceImplementation {
   diagnose: handleUnaryCall<DiagnoseRequest, Diagnosis>;
   /** Lets another server lead, and returns it. */
   stepDown: handleUnaryCall<StepDownRequest, Server>;
-  /** Takes a server out: its workers connect to others, it does not lead, and it is not ready. */
+  /**
+   * Takes a server out: its workers connect to others, it does not lead, and it is not ready.
+   * It is safe to stop once List shows is_drained.
+   */
   drain: handleUnaryCall<DrainServerRequest, Server>;
   /** Ends the drain of a server. */
   undrain: handleUnaryCall<UndrainServerRequest, Server>;
@@ -3550,7 +3595,10 @@ export interface ServerServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: Server) => void,
   ): ClientUnaryCall;
-  /** Takes a server out: its workers connect to others, it does not lead, and it is not ready. */
+  /**
+   * Takes a server out: its workers connect to others, it does not lead, and it is not ready.
+   * It is safe to stop once List shows is_drained.
+   */
   drain(request: DrainServerRequest, callback: (error: ServiceError | null, response: Server) => void): ClientUnaryCall;
   drain(
     request: DrainServerRequest,
