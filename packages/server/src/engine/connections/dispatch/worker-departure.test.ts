@@ -5,14 +5,16 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { aDatabase } from "../../../../test/database.ts";
 import { aWorkerDoor } from "../../../../test/engine/a-worker-door.ts";
+import { testCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
 import { DEFAULT_NAMESPACE } from "../../../base/scope.ts";
 import { refusalList } from "../../cluster/store/refusal.ts";
 import { WorkerDeparture } from "./worker-departure.ts";
 
 async function aServer(t: TestContext, stopDelayMs: number, workerCount: number) {
-  const db = await aDatabase(t);
-  const { door, stream } = await aWorkerDoor(db, t, { name: "stopping" });
+  const cleanup = testCleanup(t);
+  const db = await aDatabase(cleanup);
+  const { door, stream } = await aWorkerDoor(db, cleanup, { name: "stopping" });
   const workers = Array.from({ length: workerCount }, () => stream());
   await Promise.all(workers.map(({ connection }) => connection));
   const cluster = { hasOthers: true };
@@ -21,7 +23,7 @@ async function aServer(t: TestContext, stopDelayMs: number, workerCount: number)
     stopDelayMs,
     hasOthers: () => cluster.hasOthers,
   });
-  t.after(() => departure.undrain());
+  cleanup.after(() => departure.undrain());
   const goneCount = (): number => workers.filter(({ goodbyes }) => goodbyes.length > 0).length;
   return { db, door, departure, cluster, stream, workers, goneCount };
 }
