@@ -26,6 +26,8 @@ interface Calling {
   readonly attempt?: CallingAttempt;
   readonly startedBy?: () => string | undefined;
   readonly followUps?: FollowUps | undefined;
+  /** The caller has named the job, as `ctx.enqueue` does. So the call is that job's even after its handler has returned. */
+  readonly isJobNamed?: boolean;
 }
 
 /** Registered, because a task's bundle can have its own copy of this package beside the worker's. */
@@ -55,7 +57,8 @@ export function asCallingJob<Result>(
   const calling = callingAttempt.getStore();
   // In its own context, the attempt may be inside a `ctx.transaction`.
   const { followUps } = calling?.attempt === attempt ? calling : attempt;
-  return callingAttempt.run({ ...calling, startedBy: () => jobId, followUps }, calls);
+  const named: Calling = { ...calling, startedBy: () => jobId, followUps, isJobNamed: true };
+  return callingAttempt.run(named, calls);
 }
 
 /** Runs a part of a handler whose calls have keys of their own. */
@@ -65,7 +68,10 @@ export function withFollowUps<Result>(followUps: FollowUps, calls: () => Result)
 
 /** What gives keys to the requests that begin now. */
 export function callingFollowUps(): FollowUps | undefined {
-  const followUps = callingAttempt.getStore()?.followUps;
+  const calling = callingAttempt.getStore();
+  const followUps = calling?.followUps;
+  // When one branch of a `Promise.all` fails the handler, the others run on. Without keys, the retry would create their jobs again.
+  if (calling?.isJobNamed === true) return followUps;
   return followUps?.isOpen === true && callingJob() !== undefined ? followUps : undefined;
 }
 

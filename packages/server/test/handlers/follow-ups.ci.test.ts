@@ -42,6 +42,23 @@ describe("a follow-up job", () => {
     assert.deepEqual([ids.length, new Set(ids).size], [9, 3]);
   });
 
+  it("is created once by a branch that runs on after its handler has failed", async () => {
+    const child = await aTask((cents: number) => cents);
+    const retried = Promise.withResolvers<void>();
+    const branches: Promise<string>[] = [];
+
+    await resultOf(async (_input, ctx) => {
+      const branch = retried.promise.then(async () => (await ctx.enqueue(child, 900)).id);
+      branches.push(branch);
+      if (ctx.job.attempt === 1) throw new Error("another branch has failed");
+      retried.resolve();
+      await branch;
+    });
+
+    const ids = await Promise.all(branches);
+    assert.deepEqual([ids.length, new Set(ids).size], [2, 1]);
+  });
+
   it("is created once if the handler repeats a failed call", async () => {
     const child = task({ name: randomUUID(), run: () => null });
     const answers: string[][] = [];
