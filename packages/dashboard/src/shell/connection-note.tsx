@@ -1,4 +1,4 @@
-import { notifyManager, useQueryClient, type Query } from "@tanstack/react-query";
+import { notifyManager, useQuery, useQueryClient, type Query } from "@tanstack/react-query";
 import { useCallback, useEffect, useSyncExternalStore } from "react";
 import { connectionStore, Refusal } from "../api/client.ts";
 import { Note } from "../parts/note.tsx";
@@ -56,17 +56,17 @@ function useOldData(): number | undefined {
     const old = cache.findAll({ type: "active", predicate: (one) => failedStatus(one) >= 500 });
     return old.length === 0 ? undefined : Math.min(...old.map(({ state }) => state.dataUpdatedAt));
   });
-  const isOld = oldAtMs !== undefined;
   // Some queries are refreshed only once a minute, or never, and would keep the warning up after an outage. Other failures keep their
   // own pace, because a read that has timed out is expensive.
-  useEffect(() => {
-    if (!isOld) return undefined;
-    const predicate = (one: Query): boolean => [502, 503].includes(failedStatus(one));
-    const timer = setInterval(
-      () => void client.refetchQueries({ type: "active", predicate }, { cancelRefetch: false }),
-      RETRY_MS,
-    );
-    return () => clearInterval(timer);
-  }, [client, isOld]);
+  const predicate = (one: Query): boolean => [502, 503].includes(failedStatus(one));
+  useQuery({
+    queryKey: ["refresh of old data"],
+    queryFn: () =>
+      client
+        .refetchQueries({ type: "active", predicate }, { cancelRefetch: false })
+        .then(() => null),
+    enabled: oldAtMs !== undefined,
+    refetchInterval: RETRY_MS,
+  });
   return oldAtMs;
 }

@@ -63,7 +63,7 @@ export function validatorUse(
 /** Whether a step gets the whole input in every run, and stops the steps after it if it fails. */
 function alwaysGetsInput(step: StepDefinition, inputSchema: unknown): boolean {
   if ((step.if ?? step.when ?? step.each) !== undefined || step.optional === true) return false;
-  const fields = Object.keys(Object(memberAt(inputSchema, "properties")));
+  const fields = Object.keys(memberAt(inputSchema, "properties") ?? {});
   const isPassed = (field: string) => memberAt(step.input, field) === `\${input.${field}}`;
   return step.input === "${input}" || (fields.length > 0 && fields.every(isPassed));
 }

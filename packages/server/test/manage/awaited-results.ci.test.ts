@@ -35,7 +35,7 @@ async function aServer(t: TestContext) {
         "update baton.job_wait set submitted_at = submitted_at - interval '1 hour', began_at = began_at - interval '1 hour'",
       ),
     /** Ends the retention of all finished jobs, and waits until the server has looked at them. */
-    async expire() {
+    expire: async () => {
       await pool.query("update baton.job_expiry set delete_at = now()");
       await until(async () => !(await has("baton.job_expiry where delete_at <= now()")));
     },

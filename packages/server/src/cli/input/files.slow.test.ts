@@ -195,14 +195,14 @@ describe("files", () => {
     for (const file of ["shop", "blog", "shop"]) await baton(`import crontab ${file}`);
     await baton("import crontab -", line("wiki"));
 
-    const refused = await baton("import crontab -", line("mail"));
+    const refusal = await baton("import crontab -", line("mail"));
     const unchanged = await commands();
     const { stderr } = await baton("import crontab - --no-prune", line("mail"));
     const kept = await commands();
     await baton("import crontab - --prune", line("mail"));
 
     assert.match(
-      refused.stderr,
+      refusal.stderr,
       /create echo-nightly-4, and leave echo-nightly-3 .*--prune.*--no-prune/,
     );
     assert.deepEqual(unchanged, kept.slice(0, 3));
