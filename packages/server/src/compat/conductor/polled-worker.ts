@@ -153,7 +153,7 @@ export class PolledWorker {
 
   /** Whether there may be jobs for a poll that waits. */
   get hasBacklog(): boolean {
-    return this.#connected().hasBacklog;
+    return this.#connected().polling.hasBacklog;
   }
 
   /** Gives jobs back whose client has gone. */
@@ -183,7 +183,7 @@ export class PolledWorker {
   }
 
   #openSlots(by: number): void {
-    if (!this.#isOver && by !== 0) this.#connected().openSlots(by);
+    if (!this.#isOver && by !== 0) this.#connected().polling.openSlots(by);
   }
 
   #sink(): WorkerSink {

@@ -149,7 +149,8 @@ export class PolledWorkers {
     );
     if (since.some(({ outcome }) => outcome !== "snoozed")) return ref;
     if (!isWaiting) return { jobId, attempt: job.attempt };
-    const attempt = await (await this.connectionFor(operations, ref, workerId)).take(jobId);
+    const { polling } = await this.connectionFor(operations, ref, workerId);
+    const attempt = await polling.take(jobId);
     return attempt === undefined ? ref : { jobId, attempt };
   }
 

@@ -108,14 +108,14 @@ export class PulledJobs {
     const connection = await this.#workers.connectionFor(operations, ref);
     this.#workers.forget(ref);
     this.#drop(ref);
-    return connection.polledOutcome({ ...ref, ...outcome });
+    return connection.polling.outcome({ ...ref, ...outcome });
   }
 
   /** Keeps a line that a job's worker says. @throws AppError job_not_found */
   async log(operations: Operations, jobId: string, message: string): Promise<void> {
     const ref = await this.refOf(operations, jobId);
     const connection = await this.#workers.connectionFor(operations, ref);
-    await connection.polledLogs(ref, [
+    await connection.polling.logs(ref, [
       { ...ref, at: new Date(), level: "info", message, fields: undefined },
     ]);
   }

@@ -173,14 +173,14 @@ export async function resetCallbacks(
     if (jobId === undefined || task.isPolled !== true || hasEnded(task)) continue;
     const { job } = (await operations.entryPlace({ runId, number })) ?? {};
     if (job?.state !== "scheduled") continue;
-    const connection = await workers.connectionFor(operations, await attemptOf(operations, jobId));
-    const attempt = await connection.take(jobId);
+    const { polling } = await workers.connectionFor(operations, await attemptOf(operations, jobId));
+    const attempt = await polling.take(jobId);
     if (attempt === undefined) continue;
     const error = reportedError("IN_PROGRESS", {
       ...reportSoFar(task, job),
       callbackAfterSeconds: 0,
     });
-    await connection.polledOutcome({ jobId, attempt, kind: "snoozed", delayMs: 0, error });
+    await polling.outcome({ jobId, attempt, kind: "snoozed", delayMs: 0, error });
   }
 }
 
@@ -219,13 +219,13 @@ async function updateJob(
   const named: AttemptRef = { jobId, attempt };
   if (result.extendLease === true) {
     await keepJobLogs(operations, workers, named, result.logs ?? []);
-    await (await workers.connectionFor(operations, named)).polledHeartbeat(named);
+    await (await workers.connectionFor(operations, named)).polling.heartbeat(named);
     return true;
   }
   const report = async (ref: AttemptRef): Promise<boolean> => {
-    const connection = await workers.connectionFor(operations, ref, result.workerId);
+    const { polling } = await workers.connectionFor(operations, ref, result.workerId);
     workers.forget(ref);
-    return connection.polledOutcome({
+    return polling.outcome({
       ...ref,
       ...outcomeOf(result),
       ...(result.status === "COMPLETED" && { result: JSON.stringify(result.outputData ?? {}) }),
@@ -394,8 +394,8 @@ async function keepJobLogs(
   logs: Logs,
 ): Promise<void> {
   if (logs.length === 0) return;
-  const connection = await workers.connectionFor(operations, { jobId, attempt });
-  await connection.polledLogs(
+  const { polling } = await workers.connectionFor(operations, { jobId, attempt });
+  await polling.logs(
     { jobId, attempt },
     logs.map(({ log, createdTime }) => ({
       jobId,

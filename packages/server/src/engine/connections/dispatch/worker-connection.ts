@@ -2,9 +2,8 @@
  * Handles what a connected worker sends: outcomes, progress, logs and heartbeats. The API adapters call it for each message of a stream.
  *
  * Everything that a handler reports passes the worker's redactor before it is stored, so that no secret reaches the database. A report
- * about an attempt that is not leased to this worker changes nothing, with two exceptions. A polling worker, which only the compatibility
- * APIs have, may report on the attempts of other sessions. And a late report of a blocked event loop is added to the lost attempt as its
- * cause.
+ * about an attempt that is not leased to this worker changes nothing, with two exceptions. A polling worker may report on the attempts of
+ * other sessions (polling-adapter.ts). And a late report of a blocked event loop is added to the lost attempt as its cause.
  */
 import { hasOpaque } from "@baton/sdk/internal";
 
@@ -16,15 +15,15 @@ import { withRetry } from "../../../db/retry.ts";
 import { fenceOf, type AttemptRef, type JobError, type NewLogLine } from "../../jobs/domain/job.ts";
 import { BLOCKED_MS_MIN, type RiskKind } from "../../risks/domain/risks.ts";
 import { remainingLeaseMs, type LeaseTerms } from "../../workers/domain/worker-hello.ts";
-import { jobHear, logCount, type ProgressReport } from "../../outcomes/store/job-notes.ts";
+import type { ProgressReport } from "../../outcomes/store/job-notes.ts";
 import { overdueAttemptPut } from "../../limits/store/overdue-attempt.ts";
 import { incidentNote } from "../../risks/store/risk.ts";
-import { secretInputs } from "../../secrets/store/secret.ts";
 import { valuesOwn } from "../../jobs/store/value-owner.ts";
 import { workerDeadline } from "../../workers/store/worker.ts";
 import type { AttemptOutcome, Outcomes } from "../../outcomes/dispatch/outcomes.ts";
-import type { Reports } from "../../outcomes/dispatch/reports.ts";
+import { lastLogLine, type Reports } from "../../outcomes/dispatch/reports.ts";
 import { requireValues } from "../../jobs/dispatch/require-values.ts";
+import { PollingAdapter } from "./polling-adapter.ts";
 import type { WorkerSecrets } from "./worker-secrets.ts";
 import type { LeasedAttempt, WorkerSession } from "../../workers/dispatch/worker-session.ts";
 
@@ -40,7 +39,6 @@ export interface ConnectionDependencies {
   readonly reports: Reports;
   readonly now: () => number;
   readonly lease: LeaseTerms;
-  readonly take: (jobId: string) => Promise<number | undefined>;
   readonly refer: (ref: AttemptRef) => Promise<void>;
   readonly passOn: (refused: AttemptOutcome) => Promise<AttemptOutcome>;
   readonly onTransfer: (leased: LeasedAttempt, isUnderWay: boolean) => void;
@@ -59,11 +57,14 @@ const VALUE_CODES: ReadonlySet<string> = new Set(["value_not_found", "payload_to
 
 /** One worker's open stream. */
 export class WorkerConnection {
+  /** For a worker whose hello had `isPolling`. */
+  readonly polling: PollingAdapter;
   readonly #dependencies: ConnectionDependencies;
   readonly #notedAtMs = new Map<string, number>();
 
   constructor(dependencies: ConnectionDependencies) {
     this.#dependencies = dependencies;
+    this.polling = new PollingAdapter(dependencies, this);
   }
 
   get name(): string {
@@ -178,46 +179,11 @@ export class WorkerConnection {
         foreign.push({ jobId, attempt });
       } else if (leased.logLineCount <= LOG_LINES_PER_ATTEMPT_MAX) {
         leased.logLineCount += 1;
-        kept.push(leased.logLineCount > LOG_LINES_PER_ATTEMPT_MAX ? lastLine(line) : line);
+        kept.push(leased.logLineCount > LOG_LINES_PER_ATTEMPT_MAX ? lastLogLine(line) : line);
       }
     }
     this.#disown(foreign);
     await this.#dependencies.reports.logs(kept);
-  }
-
-  // Workers that poll report to any server. So the next three methods also accept attempts that another session has leased.
-
-  /** Records one outcome. @returns false when it was refused */
-  async polledOutcome(outcome: AttemptOutcome): Promise<boolean> {
-    // If another session has delivered the job, this one does not know its secrets, and reads them from the job's input.
-    const redacted = this.#isLeased(outcome)
-      ? [outcome]
-      : (await this.#secretsOf(outcome)).outcomes([outcome]);
-    return (await this.#dependencies.db.unlessDown(this.outcomes(redacted))).length === 0;
-  }
-
-  /** Starts the heartbeat timeout of an attempt anew. */
-  async polledHeartbeat(ref: AttemptRef): Promise<void> {
-    if (this.#isLeased(ref)) return this.progress([{ ...ref, value: undefined }]);
-    const { db, session } = this.#dependencies;
-    await withRetry(db, () => jobHear(db, session.namespaceId, { ...ref, id: ref.jobId }));
-  }
-
-  /** Keeps log lines of one attempt, unless it is over. */
-  async polledLogs(ref: AttemptRef, lines: readonly NewLogLine[]): Promise<void> {
-    if (this.#isLeased(ref)) return this.logs(lines);
-    const { db, session, reports } = this.#dependencies;
-    // The secrets are read before the count, which also checks that the attempt runs. In the other order, the attempt could end in between.
-    // The attempt's input would then not be found, and the log lines would be stored without redaction.
-    const secrets = await this.#secretsOf(ref);
-    const count = await withRetry(db, () =>
-      logCount(db, session.namespaceId, { ...ref, id: ref.jobId }),
-    );
-    if (count === undefined || count > LOG_LINES_PER_ATTEMPT_MAX) return;
-    const room = LOG_LINES_PER_ATTEMPT_MAX - count;
-    const kept = secrets.logs(lines.slice(0, room + 1));
-    await reports.logs(kept.map((line, index) => (index < room ? line : lastLine(line))));
-    await reports.logsWritten();
   }
 
   /** Prolongs the worker's lease. @returns how long it lasts, in milliseconds, counted from when the worker sent this */
@@ -253,25 +219,10 @@ export class WorkerConnection {
     this.#dependencies.session.group?.recount();
   }
 
-  /** Changes how many jobs a polling worker asks for. `by` can be negative. */
-  openSlots(by: number): void {
-    this.#heard();
-    this.#dependencies.session.openSlots(by);
-  }
-
   /** Lets the worker take this many jobs of functions beyond its slots. */
   lend(slots: number): void {
     this.#dependencies.session.prefetched?.lend(slots);
     this.#dependencies.session.wakePrefetcher?.();
-  }
-
-  /**
-   * For Conductor's API only: leases one waiting job to this worker, without sending it, so that an outcome can be recorded for it.
-   * @returns its attempt; undefined if the job is not waiting
-   */
-  take(jobId: string): Promise<number | undefined> {
-    this.#heard();
-    return this.#dependencies.take(jobId);
   }
 
   /** Snoozes the attempt of a function whose checkpoint answer has opaque values that this worker's SDK cannot read. */
@@ -286,11 +237,6 @@ export class WorkerConnection {
     const leased = session.find(ref.jobId, ref.attempt);
     if (error && leased) outcomes.end(session, leased, { kind: "retry", error });
     return error !== undefined;
-  }
-
-  /** Whether jobs may be ready that the worker can run. */
-  get hasBacklog(): boolean {
-    return (this.#dependencies.session.group?.backlogCount ?? 0) > 0;
   }
 
   /** Sets the worker's deadline: it gets only jobs whose attempts time out within this time. @throws AppError invalid_argument */
@@ -358,11 +304,6 @@ export class WorkerConnection {
     return this.#dependencies.session.find(jobId, attempt) !== undefined;
   }
 
-  async #secretsOf(ref: AttemptRef): Promise<WorkerSecrets> {
-    const { db, session, secrets } = this.#dependencies;
-    return secrets.of(await withRetry(db, () => secretInputs(db, session.namespaceId, [ref])));
-  }
-
   #heard(): void {
     this.#dependencies.session.heard(this.#dependencies.now());
   }
@@ -378,13 +319,4 @@ export class WorkerConnection {
       "This worker does not own the attempt.",
     );
   }
-}
-
-function lastLine(line: NewLogLine): NewLogLine {
-  return {
-    ...line,
-    level: "warn",
-    message: `This attempt wrote more than ${LOG_LINES_PER_ATTEMPT_MAX} lines; the rest is not kept.`,
-    fields: undefined,
-  };
 }

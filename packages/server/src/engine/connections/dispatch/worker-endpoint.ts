@@ -43,7 +43,6 @@ import {
   type WorkerKey,
 } from "../../workers/store/worker.ts";
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
-import { takeJob } from "../../limits/transactions/permits.ts";
 import {
   NO_SECRET_KEYS,
   readSecrets,
@@ -484,7 +483,6 @@ export class WorkerEndpoint {
       reports,
       now,
       lease,
-      take: (jobId) => withRetry(db, () => takeJob(db, session.namespaceId, jobId, session.id)),
       refer: (ref) => referToNewerWorker(this.#options, session, ref),
       passOn: (refused) => inputs.passOn(refused),
       onTransfer: (leased, isUnderWay) => workers.noteTransfer(leased, isUnderWay, now()),

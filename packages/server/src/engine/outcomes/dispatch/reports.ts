@@ -3,7 +3,12 @@
  * some. A report that cannot be written is dropped, so that it does not block those of other jobs.
  */
 import { Batcher } from "../../../base/batcher.ts";
-import { BATCH_BYTES_MAX, LOG_PENDING_BYTES_MAX, LOG_PENDING_MAX } from "../../../base/limits.ts";
+import {
+  BATCH_BYTES_MAX,
+  LOG_LINES_PER_ATTEMPT_MAX,
+  LOG_PENDING_BYTES_MAX,
+  LOG_PENDING_MAX,
+} from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
 import { isolate } from "../../../db/isolate.ts";
 import { withPatientRetry } from "../../../db/retry.ts";
@@ -143,4 +148,14 @@ export class Reports {
       (_note, error) => onError(error),
     ).catch(onError);
   }
+}
+
+/** What is stored instead of the first line that exceeds the limit of its attempt. */
+export function lastLogLine(line: NewLogLine): NewLogLine {
+  return {
+    ...line,
+    level: "warn",
+    message: `This attempt wrote more than ${LOG_LINES_PER_ATTEMPT_MAX} lines; the rest is not kept.`,
+    fields: undefined,
+  };
 }
