@@ -12,16 +12,7 @@ import {
   type ConductorWorkflow,
 } from "../domain/definition.ts";
 import { memberOf } from "../domain/references.ts";
-import {
-  beside,
-  isFork,
-  isInside,
-  isTask,
-  orderOf,
-  shownReference,
-  type Path,
-  type Task,
-} from "./task.ts";
+import { beside, isFork, isTask, orderOf, shownReference, type Path, type Task } from "./task.ts";
 
 export type Payload = Readonly<Record<string, unknown>>;
 
@@ -144,10 +135,6 @@ export class TaskList {
 
   isSkipped(reference: string): boolean {
     return this.#index.skipped.has(reference);
-  }
-
-  isOpenInside(path: Path): boolean {
-    return this.open.values().some((task) => isInside(task.path, path));
   }
 
   /** Adds a task, or notes that it has changed. @param payloads JSON texts */
