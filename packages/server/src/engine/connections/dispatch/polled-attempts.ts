@@ -1,12 +1,12 @@
 /**
  * Takes over the attempts that clients have polled from a server that is gone.
  *
- * A polling client, such as a Conductor worker, has no stream. It does not notice the loss of the server, and continues its task. Without a
- * connection its lease would expire, and the task would run a second time. So another server reconnects on its behalf, and watches the
- * timeouts of its attempts until they have ended.
+ * A polling client has no stream. It does not notice the loss of the server, and continues its task. Without a connection its lease would
+ * expire, and the task would run a second time. So another server reconnects on its behalf, and watches the timeouts of its attempts until
+ * they have ended.
  *
- * This applies only to workers whose hello had `outlivesServer`, which only Conductor's HTTP API sets. The jobs of other polling workers
- * are taken back at the end of their lease, like those of any worker.
+ * This applies only to workers whose hello had `outlivesServer`. The jobs of other polling workers are taken back at the end of their
+ * lease, like those of any worker.
  */
 import { AppError } from "../../../base/errors.ts";
 import { POLLING_LEASE_MS } from "../../../base/limits.ts";

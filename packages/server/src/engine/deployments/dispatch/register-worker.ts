@@ -71,7 +71,7 @@ export async function registerWorker(
   };
   await requireTaskRoom(dependencies, namespaceId, hello.tasks);
   // These workers run tasks whose definitions belong to someone else. If their hello became a manifest and won an election, it would
-  // replace the stored options of those tasks with its own, which may be no more than a name. `isPolling` marks a Conductor worker.
+  // replace the stored options of those tasks with its own, which may be no more than a name.
   // `keepsDefinitions` is set for the server's own worker and for those of compat/master, and any hello may ask for it.
   if (hello.isPolling === true || (hello.keepsDefinitions === true && hello.manifest === undefined))
     return standAside();

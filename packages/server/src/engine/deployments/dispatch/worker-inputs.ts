@@ -6,7 +6,7 @@
  *   is snoozed.
  * - If only another version's schema accepts the input, the job is snoozed, and waits for a worker of that version.
  *
- * A polling worker, such as one of Conductor, is no version of the application's code, so all its jobs pass unchanged.
+ * A polling worker is no version of the application's code, so all its jobs pass unchanged.
  *
  * The checks can wait for the database. Jobs still leave in the order in which they came, because the session assumes that the worker
  * starts them in that order. The next sink is connections/dispatch/worker-secrets.ts.

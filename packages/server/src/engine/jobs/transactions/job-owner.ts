@@ -31,7 +31,7 @@ export interface OwnedJob {
   readonly hasStreams?: true | undefined;
   /** A finished job with this id continues with its next attempt. If that job is still live, this one gets a new id and the same key. */
   readonly isAgain?: boolean | undefined;
-  /** Defaults for a task without a definition. Only steps of translated Conductor workflows have them. */
+  /** Defaults for a task without a definition. Only steps of translated workflows have them. */
   readonly taskDefaults?: Pick<JobSpec, "maxAttempts"> | undefined;
   /** The options of the run, if the task names a workflow. */
   readonly run?: RunOptions | undefined;

@@ -271,8 +271,8 @@ export async function jobLease(
 }
 
 /**
- * Leases one job that is not running, whatever its queue position, so that an outcome can be recorded for it. Only Conductor's API does
- * that: when a client reports on a task that waits, and when the callbacks of an execution are reset.
+ * Leases one job that is not running, whatever its queue position, so that an outcome can be recorded for it. Only polling workers do
+ * that, such as when a client reports on a job that it has snoozed before.
  *
  * @returns undefined if the job has started or ended meanwhile
  */

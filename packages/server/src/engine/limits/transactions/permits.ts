@@ -62,8 +62,8 @@ export async function decideStarts(tx: Transaction, jobs: readonly NewJob[]): Pr
 }
 
 /**
- * Leases a job whose outcome has already arrived. Only the Conductor API does this, to report on a task that is not running, such as one
- * that was snoozed by `IN_PROGRESS`. It takes its permits even if none are free: no handler runs, and the job's end gives them back.
+ * Leases a job whose outcome has already arrived. A polling client can report on a job that is not running, such as one that it has
+ * snoozed. The job takes its permits even if none are free: no handler runs, and the job's end gives them back.
  *
  * @returns its attempt; undefined when the job is no longer waiting to start
  */
@@ -140,8 +140,8 @@ async function freedByItems(
 }
 
 /**
- * Records the reservations of snoozed jobs, and deletes those of jobs whose attempts have failed. Only the Conductor API sets `keptLimit`,
- * the name of the limit in which a snoozed task keeps its reservation. See store/reservation.ts.
+ * Records the reservations of snoozed jobs, and deletes those of jobs whose attempts have failed. `keptLimit` is the name of the limit in
+ * which a snoozed job keeps its reservation. See store/reservation.ts.
  *
  * A failed job that kept its reservation would keep another job from starting for the whole delay before its retry.
  */

@@ -45,8 +45,8 @@ export interface AttemptOutcome extends AttemptRef, ReportedOutcome {
   /** For a snooze: the job's limit keys let no other job start until the snooze ends. */
   readonly closesLimits?: boolean | undefined;
   /**
-   * For a snooze by a Conductor worker (`IN_PROGRESS`): the name of the task's limit in which the job keeps a reservation until it runs
-   * again.
+   * For a snooze by a polling worker: the name of the task's limit in which the job keeps a reservation until it runs again. See
+   * limits/store/reservation.ts.
    */
   readonly keptLimit?: string | undefined;
   /** Set on a failed outcome if the worker's validator has refused the input, so that the handler was never called. */

@@ -157,7 +157,6 @@ export function decideOutcome(
     case "retry":
     case "timed_out": {
       const counts = { failureCount: failureCount + 1 };
-      // `isTimeoutFatal` is set only by translated definitions, for Conductor's timeout policy `TIME_OUT_WF`.
       // Only the attempt timeout can be fatal. A missed heartbeat has the same outcome with another code, and is still retried.
       const isTooLong = reported.kind === "timed_out" && error?.code === "timed_out";
       if (isTooLong && ended.retry.isTimeoutFatal === true && !ended.isCancelRequested) {

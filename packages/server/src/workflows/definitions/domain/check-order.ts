@@ -40,7 +40,7 @@ export function* orderProblems(
         "warning",
       ];
     }
-    // A translated Conductor workflow (`dialect` is set) states its whole order, and may refer to later steps, so `crossings` does not
+    // A translated workflow (`dialect` is set) states its whole order, and may refer to later steps, so `crossings` does not
     // apply to it. The test of `compensates` only saves work: a compensation has no `needs`, is in no block and comes after `finallyFrom`,
     // so `crossings` would find nothing.
     if (dialect === undefined && compensates === undefined)

@@ -39,7 +39,7 @@ export interface PutOptions extends Precondition {
   readonly isNewOnly?: boolean | undefined;
   /**
    * Saves the definition under this version number instead of the next one, and replaces a definition that has that number. Only
-   * Conductor's API sets it.
+   * a compatibility API sets it.
    */
   readonly version?: number | undefined;
   /** Of a function: the steps that its code has dropped. */

@@ -7,7 +7,7 @@ import { type Program, isOutline } from "../domain/program.ts";
 import { programInsert } from "../store/workflow.ts";
 
 /**
- * Whether `given` is the outline of the same Conductor definition that schema 0075 has stored as a translation into steps. Clients
+ * Whether `given` is the outline of the same definition that schema 0075 has stored as a translation into steps. Clients
  * register their definitions at each start, and that must not replace the translation. An outline always gets the interpreter, so the
  * children that an execution from before the upgrade starts later would follow the present rules instead of those of their parent.
  */

@@ -27,7 +27,7 @@ export interface PutWorkflowOptions extends Precondition {
   readonly isNewOnly?: boolean | undefined;
   /** Keeps the `cancelOn` and `signalOn` that the definition lacks. @default isNewOnly */
   readonly keepsRules?: boolean | undefined;
-  /** The version to write, instead of the next one. An existing definition with that number is replaced. Only Conductor's API sets it. */
+  /** The version to write, instead of the next one. An existing definition with that number is replaced. Only a compatibility API sets it. */
   readonly version?: number | undefined;
 }
 
@@ -82,7 +82,7 @@ async function putVersion(
   }: PutWorkflowOptions & { readonly latest: WorkflowRow | undefined },
 ): ReturnType<typeof putWorkflow> {
   const { name } = definition;
-  // The same Conductor definition is stored as a translation into steps, which the children of its running executions still need.
+  // The same definition is stored as a translation into steps, which the children of its running executions still need.
   if (latest !== undefined && isOutlineOf(latest.definition, definition))
     return { workflow: latest, isNew: false };
   const text = JSON.stringify(definition);

@@ -1,7 +1,7 @@
 /**
- * Retries and time limits for the waits and child runs of Conductor workflows that were translated into steps. The engine retries and times
+ * Retries and time limits for the waits and child runs of workflows that were translated into steps. The engine retries and times
  * out jobs, but for these steps the run does it itself, with timers. They are set by the field `attempts` (`StepAttempts`), which is meant
- * only for translations. Interpreted Conductor runs do not use this file.
+ * only for translations. Interpreted runs do not use this file.
  *
  * All graphs use `failAttempt`, also for a job that has failed. A step without `attempts`, as every job step is, fails there at once.
  */
@@ -27,9 +27,8 @@ export function attemptTimedOut(run: RunDraft, step: number): void {
 }
 
 /**
- * Stops the whole run because a step or branch has timed out under Conductor's policy `TIME_OUT_WF` (`isTimeoutFatal`). That can also be a
- * job which the engine has timed out. That step or branch is marked as failed even if it is optional, so that a retry of the run repeats
- * it.
+ * Stops the whole run after the timeout of a step or branch whose retry policy has `isTimeoutFatal`. That can also be a job which the
+ * engine has timed out. That step or branch is marked as failed even if it is optional, so that a retry of the run repeats it.
  */
 export function timeOut(run: RunDraft, step: number, error: JobError, branch = 0): void {
   const fork = run.state.forks[step];
@@ -51,7 +50,7 @@ export function failAttempt(run: RunDraft, step: number, error: JobError, output
   const { action, attempts } = run.stepAt(step);
   const count = (state.retries?.[step]?.count ?? 0) + 1;
   const isLast = attempts === undefined || count >= attempts.count;
-  // Under Conductor's rules a cancellation is a final error, and so is `FAILED_WITH_TERMINAL_ERROR` unless it comes from a child run.
+  // The dialect says which errors are final, such as a cancellation.
   // `isStopped` is for a child run that fails or times out after its parent was stopped; `workEnded` settles one that ends as cancelled. If
   // the step began a backoff all the same, the stopped run could not end before that was over.
   if (isLast || facts.dialect.isFinalError(error, action.kind === "run") || run.isStopped(step)) {

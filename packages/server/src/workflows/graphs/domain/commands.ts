@@ -103,7 +103,7 @@ export function resetAll(run: RunDraft): void {
   apply(run, { kind: "retried", isAll: true, instructions }, { canRefuse: false });
 }
 
-/** Puts the run back into its initial state, for a restart, or for a repeat under Conductor's rules. Buffered signals stay. */
+/** Puts the run back into its initial state, for a restart, or for a repeat of a translated workflow. Buffered signals stay. */
 export function beginAgain(run: RunDraft): void {
   const { state, program } = run;
   const { signals, signalIds, hasRows, hasTimers } = state;
@@ -259,7 +259,7 @@ function apply(
   const renewed = command.kind === "rerun" ? rerun(run, command.step, holds) : [];
   const reset = [...undone, ...repeated, ...(command.kind === "skipped" ? [command.step] : [])];
   const kept = command.kind === "redriven" ? { ...command, step: step ?? 0 } : undefined;
-  // Under Conductor's rules, a redrive is the operator's permission to run its job again even if that is not idempotent.
+  // In a translated workflow, a redrive is the operator's permission to run its job again even if that is not idempotent.
   if (kept !== undefined && run.facts.dialect.isRepairPlain)
     freeKey(run, stepAddressOf(run, kept.step, kept.branch));
   resetSteps(run, { reset, continued, kept, holds, isRerun: isAll(command) });

@@ -1,7 +1,7 @@
 /**
  * Decides what follows from the run events of a graph: which steps start, and whether the run ends. It has no I/O: the caller stores the
  * new state and carries out the rest in one transaction. docs/workflow-reference.md has the rules. The items of an `each` with `steps`, and
- * Conductor workflows that were translated into steps, are graphs too. Durable functions and interpreted runs have other deciders.
+ * workflows that were translated into steps, are graphs too. Durable functions and interpreted runs have other deciders.
  *
  * A decision first records the events. Then it advances the touched steps, always the first in the program, until none can go on or its
  * budget is spent. The stored states of the steps alone say what is left to do, so any later decision can do it.

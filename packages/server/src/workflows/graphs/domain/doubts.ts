@@ -35,7 +35,7 @@ export function doubtEnded(run: RunDraft, step: number, ended: Ended): void {
     ended.isInDoubt === true ||
     ended.hasOnlyDoubts === true ||
     (state.doubts ?? state.jobIds) !== undefined;
-  // `isRepairPlain` marks a translated Conductor workflow, whose jobs have no derived keys by which to store doubts.
+  // `isRepairPlain` marks a translated workflow, whose jobs have no derived keys by which to store doubts.
   if (!isConcerned || facts.dialect.isRepairPlain) return;
   const address = stepAddressOf(run, step, ended.branch);
   if (ended.childId !== undefined) return doubtChild(run, address, ended);

@@ -218,7 +218,7 @@ export function branchEnded(
   // both.
   if (stopForLeftovers(run, step, ended, isUndoable) || isCancelled)
     return void (fork.again ??= []).push(branch);
-  // A cancelled branch gives its error to the fork only under Conductor's rules (`hasErrorOfItem`).
+  // A cancelled branch gives its error to the fork only in a translated workflow (`hasErrorOfItem`).
   const isCause = state === "dead" || run.facts.dialect.hasErrorOfItem;
   branchFailed(run, step, action, branch, isCause ? errorOf(ended) : undefined);
 }
@@ -231,7 +231,7 @@ function branchFailed(
   error: JobError | undefined,
 ): void {
   const fork = forkAt(run, step);
-  // `optionalIf` is for translated Conductor workflows. The failure of an item for which it is true does not count.
+  // `optionalIf` is for translated workflows. The failure of an item for which it is true does not count.
   if (optionalIf !== undefined) {
     const item = run.values.listOf(step)[branch] ?? null;
     if (run.values.isTrue(optionalIf, { item })) return;

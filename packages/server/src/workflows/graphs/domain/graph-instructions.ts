@@ -25,7 +25,7 @@ export interface Instructed {
 type Told = readonly [step: GraphStep, instruction: Instruction | undefined];
 
 /**
- * Call it before the reset. Executions of Conductor keep Conductor's rules, under which a reset repeats every step that it meets.
+ * Call it before the reset. In a translated workflow, a reset repeats every step that it meets.
  *
  * @param canRefuse false if no operator would hear a refusal. A step that cannot be kept is then held, and the run asks when it comes there.
  */

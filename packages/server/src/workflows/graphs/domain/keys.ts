@@ -3,7 +3,7 @@
  * change when the step was undone or is rerun, or the provider would ignore the new charge as a duplicate.
  *
  * So a key is a hash of the run, the step address, and the number of times that this address and the blocks around it were undone or rerun.
- * A run stores nothing for its keys until its first repair or compensation. The jobs of translated Conductor workflows get no such key.
+ * A run stores nothing for its keys until its first repair or compensation. The jobs of translated workflows get no such key.
  */
 import { hash } from "node:crypto";
 

@@ -112,7 +112,7 @@ function endLoop(run: RunDraft, step: number, action: LoopAction, loop: Loop): v
     : [];
   const kept = loop.kept.map((one) => (typeof one === "number" ? rows[one] : one));
   const loopIndex = iteration - 1;
-  // Only translated Conductor loops have `outputs`. They get Conductor's form, with one member for each iteration.
+  // Only translated loops have `outputs`. Their output has one member for each iteration.
   const output =
     action.outputs === undefined
       ? { iterations: iteration, last: kept.at(-1) ?? null, kept }

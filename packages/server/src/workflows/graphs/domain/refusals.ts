@@ -28,7 +28,7 @@ export function refusalOf(run: GraphRun, command: Repair): string | undefined {
     return `A child run of step ${run.stepAt(risky).name} has unfinished compensations. Retry that run first.`;
   }
   const { name, action } = run.stepAt(step);
-  // `isRepairPlain` marks a translated Conductor workflow. Conductor accepts more commands, so some refusals in this file leave it out.
+  // `isRepairPlain` marks a translated workflow. It accepts more commands, so some refusals in this file leave it out.
   const hasInput = command.kind === "rerun" && command.input !== undefined;
   const takesInput = ["job", "run", "each"].includes(action.kind) && !isCompensation(run, command);
   if (hasInput && !takesInput && !facts.dialect.isRepairPlain)

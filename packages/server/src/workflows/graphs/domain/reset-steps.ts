@@ -112,7 +112,7 @@ export function resetSteps(
   const proceed = (step: number): void => {
     const { action } = run.stepAt(step);
     const fork = state.forks[step];
-    // Under Conductor's rules (`isRepairPlain`), a retry starts a new child run instead of continuing the failed one.
+    // In a translated workflow (`isRepairPlain`), a retry starts a new child run instead of continuing the failed one.
     const isAnew = (branch?: number): boolean =>
       facts.dialect.isRepairPlain && (kept?.step !== step || kept.branch !== branch);
     if (fork !== undefined)
@@ -143,7 +143,7 @@ export function resetSteps(
         any.includes(step) && any.some((one) => steps.get(one) === "succeeded");
       // A step in a case that its switch did not choose stays skipped. If it became pending, it would run beside the chosen case.
       if (wiped.has(next) || isUnchosen(run, next) || (isStartedByOther && !isRerun)) continue;
-      // Under Conductor's rules, a retry resets only the later steps that the failure has blocked.
+      // In a translated workflow, a retry resets only the later steps that the failure has blocked.
       if (isRerun || !facts.dialect.isRepairPlain || steps.get(next) === "blocked") wipe(next);
       else if (steps.get(next) === "skipped") changed.add(next);
     }

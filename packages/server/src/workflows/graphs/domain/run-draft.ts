@@ -278,7 +278,7 @@ export class RunDraft extends GraphRun<DialectFacts> {
 
   /**
    * Fails a step. With `failFast` that stops the run, unless the step or a block around it tolerates the failure, or the step is in
-   * `finally`. An `optional` step ends as `ignored`. A permissive step, which is for translated Conductor workflows, ends as `failed` and
+   * `finally`. An `optional` step ends as `ignored`. A permissive step, which is for translated workflows, ends as `failed` and
    * does not stop the run.
    *
    * @param output JSON text; see {@link RunValues.hasOutput}

@@ -60,7 +60,7 @@ function noteVariables(
   step: number,
   names: ReadonlySet<string>,
 ): boolean {
-  // `isRepairPlain` marks a translated Conductor workflow, whose variables a reset does not restore.
+  // `isRepairPlain` marks a translated workflow, whose variables a reset does not restore.
   if (names.size === 0 || facts.dialect.isRepairPlain) return false;
   const before = (all: object = {}): object =>
     Object.fromEntries(Object.entries(all).filter(([name]) => names.has(name)));

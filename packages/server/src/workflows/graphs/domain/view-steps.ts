@@ -110,7 +110,7 @@ export function viewSteps(
     const shown = shownState(program, states, number);
     if (shown !== "pending" && shown !== "blocked") return shown;
     // After an `end` step has made the run succeed, the remaining steps before `finally` never run. They are shown as skipped, instead of
-    // pending for ever, except in a translated Conductor workflow (`dialect`). `skips` has the steps that an operator has skipped, which
+    // pending for ever, except in a translated workflow (`dialect`). `skips` has the steps that an operator has skipped, which
     // stay pending in the state until their block starts.
     const isLeftOut = state.ending?.state === "succeeded" && number < program.finallyFrom;
     const isSkipped = (isLeftOut && program.dialect === undefined) || state.skips?.includes(number);

@@ -2,7 +2,7 @@
  * Runs the steps that wait for a time, a signal or an approval. A signal that arrives before its step waits is buffered in the run's state.
  * A decision about an approval is a signal too, but is never buffered: it counts only for the request that is waiting at that moment.
  *
- * Functions and Conductor's interpreter use the buffer and the duplicate check of this file too.
+ * Functions and interpreters use the buffer and the duplicate check of this file too.
  */
 import { storableText } from "../../../base/cut-text.ts";
 import type { ExpressionContext } from "../../../base/expression/evaluate-expression.ts";
@@ -105,7 +105,7 @@ function dueOf(
   throw new StepProblem("not_an_instant", `until ${read.problem}, got ${JSON.stringify(text)}`);
 }
 
-/** The time of a wait is over. A sleep succeeds. A wait for a signal fails, except under Conductor's rules (`isTimeoutSuccess`). */
+/** The time of a wait is over. A sleep succeeds. A wait for a signal fails, except in a translated workflow (`isTimeoutSuccess`). */
 export function waitOver(run: RunDraft, step: number): void {
   const { action } = run.stepAt(step);
   const signal = action.kind === "wait" ? action.signal : undefined;
@@ -156,7 +156,7 @@ export function signalled(
     );
   remember(run, id);
   if (waiting === undefined) {
-    // A signal with an error, which only Conductor's API sends, is meant to fail a step that waits at this moment. It is dropped, so that
+    // A signal with an error, which only a compatibility API sends, is meant to fail a step that waits at this moment. It is dropped, so that
     // it cannot fail a later one.
     return error === undefined ? buffer(run, signal, payload) : undefined;
   }

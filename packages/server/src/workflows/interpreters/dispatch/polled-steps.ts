@@ -1,5 +1,5 @@
 /**
- * Finds the run, step name and loop iteration of a job, which Conductor's poll endpoint sends to a worker with the job. It is used for jobs
+ * Finds the run, step name and loop iteration of a job, which a polling worker gets with the job. It is used for jobs
  * without a journal entry, such as those of a graph. For an interpreted run, `entryPlace` answers instead.
  *
  * This file is an optimisation of that lookup. All calls of one event-loop tick share one statement. Runs are cached, so the later steps of

@@ -1,5 +1,5 @@
 /**
- * Operations that read the journals of interpreted runs, and add notes to their entries. Only Conductor's compatibility API calls them. It
+ * Operations that read the journals of interpreted runs, and add notes to their entries. Only the interpreter's own API calls them. It
  * builds its views of executions and tasks from them. Only a decision changes the heads and payloads of entries.
  */
 import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";

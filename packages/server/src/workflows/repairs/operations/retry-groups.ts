@@ -151,7 +151,7 @@ async function examine(
 /**
  * A bulk retry refuses child runs, which match only if the filter names a workflow, a parent or run ids. `retryRun` accepts most of them,
  * even if the parent has since done the work in another way, as with a fallback step; the child would then do it a second time. An item of
- * an `each` or a child under Conductor's rules also continues its parent, which the filter may not match (`reopenParent`).
+ * an `each` or a translated or interpreted child also continues its parent, which the filter may not match (`reopenParent`).
  */
 function misplacedText({ parentId }: RunSummary): string | undefined {
   return parentId === undefined ? undefined : `It is a step of run ${parentId}. Retry that run.`;

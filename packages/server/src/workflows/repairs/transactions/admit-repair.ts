@@ -70,7 +70,7 @@ export async function admitRepair(
   if (!hasLeftovers(row.state)) {
     requireIndependent(row, program);
     // The parent has already repeated or skipped the work of a superseded child, so a retry could pay a second time. A rerun asks for that
-    // repetition, and Conductor's rules allow it.
+    // repetition, and the rules of translated and interpreted runs allow it.
     const mayRepeat =
       repair.kind === "rerun" || deciderOf(row.state, program).reopensParent(dependencies, program);
     if (isSuperseded && !mayRepeat)

@@ -49,7 +49,7 @@ export interface ReadTree extends RunTree {
 
 /**
  * @param repair undefined for a restart
- * @returns undefined if the repair has no questions: it follows Conductor's rules, or only finishes compensations
+ * @returns undefined if the repair has no questions: its run is translated or interpreted, or it only finishes compensations
  * @throws RefusedChange if the facts are still changing
  */
 export async function readTree(
@@ -197,7 +197,7 @@ class TreeReader {
 
   /**
    * @param repair the run's own repair. Without one, the run may be in any state, and is described as for a retry.
-   * @returns undefined for a run under Conductor's rules, and for a repaired run that only finishes its compensations
+   * @returns undefined for a translated or interpreted run, and for a repaired run that only finishes its compensations
    */
   async survey(
     row: RepairedRunRow,

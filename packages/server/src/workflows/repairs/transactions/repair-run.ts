@@ -3,7 +3,7 @@
  * its tree, records the command, and lets the run decide. Any refusal rolls all of that back, so a run that had ended stays ended. A dry run
  * takes the same steps, and is always rolled back.
  *
- * The commands of Conductor's API for interpreted runs (`commanded`) use the same transaction, without the plan of other runs.
+ * The commands for a run's interpreter (`commanded`) use the same transaction, without the plan of other runs.
  */
 import { cutText, storableText } from "../../../base/cut-text.ts";
 import { AppError } from "../../../base/errors.ts";
@@ -243,8 +243,8 @@ function commandOf(repair: Repair | Command, by: Approver | undefined): NewRunCo
 }
 
 /**
- * Continues the parent's step that had failed because of this run. That applies to an item of an `each`, and to children under Conductor's
- * rules. If the parent refuses, only the savepoint is rolled back, and the child goes on alone.
+ * Continues the parent's step that had failed because of this run. That applies to an item of an `each`, and to translated and
+ * interpreted children. If the parent refuses, only the savepoint is rolled back, and the child goes on alone.
  *
  * @param planned the plan of the child's repair
  */

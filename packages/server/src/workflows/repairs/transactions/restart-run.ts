@@ -1,7 +1,7 @@
 /**
  * Begins a run anew under the same id, with new idempotency keys, so all of its steps take effect again. So it asks about every effect that may
- * still stand. It can change the run's input or version, and so move the run to another limit. Only Conductor's API asks for the latest version or another
- * correlation id.
+ * still stand. It can change the run's input or version, and so move the run to another limit. Only a compatibility API asks for the
+ * latest version or another correlation id.
  */
 import { inputRefusal } from "../../runs/domain/input-refusal.ts";
 import { runCommandSupersede } from "../../runs/store/run-command.ts";

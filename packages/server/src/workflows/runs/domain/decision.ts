@@ -1,7 +1,7 @@
 /**
  * The input and the output of a decision. A decider gets a run's state, run events (`RunEvent`) and `RunFacts`. It answers with the new
  * state and the work to start or stop (`Decided`), or asks for values that it must read first (`Needs`). The transaction around it does all
- * I/O. Only the decider of graphs answers with `Needs`. Durable functions and Conductor's interpreted runs get the same run events.
+ * I/O. Only the decider of graphs answers with `Needs`. Durable functions and interpreted runs get the same run events.
  *
  * Jobs, timers and child runs name their step with `packStep`, which includes the execution. So the late end of a job from before a retry
  * cannot complete the retried step.
@@ -106,7 +106,7 @@ export type RunEvent =
 
 export type Ended = Extract<RunEvent, { readonly kind: "ended" }>;
 
-/** A change that only the run's interpreter understands. It comes from Conductor's API. */
+/** A change that only the run's interpreter understands. It comes from the interpreter's own API. */
 export interface Command {
   readonly kind: "commanded";
   readonly command: object;
@@ -123,7 +123,7 @@ export class UnchangedRun extends Error {}
 
 /**
  * `wait` ends a wait, and `wake` only makes the run decide again. `step_timeout` and `step_retry` belong to steps with `attempts`, a field
- * for translated Conductor workflows.
+ * for translated workflows.
  */
 export type TimerKind =
   | "wait"

@@ -359,8 +359,8 @@ export interface RunState extends Inherited, RunNotices {
   deferred?: Repair[];
   isRestarting?: boolean;
   /**
-   * Of steps with `attempts`: how many have failed, and whether the next one is still to start. `attempts` is a field for translated
-   * Conductor workflows.
+   * Of steps with `attempts`: how many have failed, and whether the next one is still to start. `attempts` is a field for
+   * translated workflows.
    */
   retries?: Record<number, { readonly count: number; isDelayed: boolean }>;
   /** Why steps failed. */

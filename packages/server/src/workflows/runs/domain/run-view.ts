@@ -55,7 +55,7 @@ export interface StepWorkView {
   readonly branch: number | undefined;
 }
 
-/** Where the job of a step belongs. Only the workers that poll through Conductor's API get it. */
+/** Where the job of a step belongs. Only polling workers get it. */
 export interface StepContext {
   readonly runId: string;
   readonly workflow: string;

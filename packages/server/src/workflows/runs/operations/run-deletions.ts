@@ -17,7 +17,7 @@ export const RUN_DELETIONS = {
     run: (context: WorkflowContext, runId: string) =>
       deleteWholeRun(context, runId, { deletesInDoubt: true }),
   }),
-  /** Deletes a run and its jobs, and leaves its children. Only Conductor's API calls it. */
+  /** Deletes a run and its jobs, and leaves its children. Only a compatibility API calls it. */
   runRemove: operation({
     ...DELETES,
     run: (context: WorkflowContext, runId: string) =>

@@ -97,7 +97,7 @@ export const RUN_READS = {
       );
     },
   }),
-  /** The jobs and child runs of all its steps, up to 20,000, in the order in which they were made. Only Conductor's API calls it. */
+  /** The jobs and child runs of all its steps, up to 20,000, in the order in which they were made. Only a compatibility API calls it. */
   runWorkList: operation({
     ...READS_RUN,
     payloads: "none",
@@ -147,7 +147,7 @@ export const RUN_READS = {
   }),
   /**
    * For each running job, in order: its run, workflow and step; undefined if its run has ended. Only compatibility APIs call it, when a
-   * worker polls through Conductor's API or to check a caller's namespace.
+   * worker polls, or to check a caller's namespace.
    *
    * @param jobs at most 10,000
    */

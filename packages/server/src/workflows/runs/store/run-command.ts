@@ -3,8 +3,8 @@
  * history shows.
  *
  * The log also marks child runs as superseded: a run above has repeated or skipped their work. A repair of such a child is refused, because
- * it would do the same work a second time. Exempt are a rerun, a child under Conductor's rules, and a child that only has compensations to
- * finish (`admitRepair` in `repairs`).
+ * it would do the same work a second time. Exempt are a rerun, a translated or interpreted child, and a child that only has compensations
+ * to finish (`admitRepair` in `repairs`).
  */
 import { COUNTED_REPAIRS } from "@baton/sdk/internal";
 

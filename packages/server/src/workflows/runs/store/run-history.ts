@@ -1,6 +1,6 @@
 /**
  * Statements that read the past of a graph's steps for display: failures and approvals from `baton.run_step`, and the jobs and child runs
- * of a step. Baton's own views of Conductor's interpreted runs use them too. Durable functions have records instead.
+ * of a step. Baton's own views of interpreted runs use them too. Durable functions have records instead.
  */
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { integerArray } from "../../../db/array-parameter.ts";

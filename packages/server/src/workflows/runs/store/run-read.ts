@@ -219,7 +219,7 @@ export interface RunContextRow {
   readonly loops: Readonly<Record<number, { readonly iteration: number }>> | null;
 }
 
-/** The workflow, correlation id and loop iterations of live runs, which workers that poll through Conductor's API get with their jobs. */
+/** The workflow, correlation id and loop iterations of live runs, which polling workers get with their jobs. */
 export function runContexts(
   db: Db,
   namespaceId: number,

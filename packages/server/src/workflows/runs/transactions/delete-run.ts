@@ -20,7 +20,7 @@ import * as store from "../store/run-remove.ts";
 export const DELETED_MAX = 1_000;
 
 export interface RunDeletion extends Omit<Deletion, "leavesHooks"> {
-  /** As Conductor removes an execution: its children stay, and only unresolved steps hold it up. */
+  /** Deletes only this run: its children stay, and only unresolved steps hold it up. */
   readonly isAlone?: true;
   /** An unread message may report a payment, so an erasure keeps the run until a person has dismissed that risk. */
   readonly keepsUnread?: true;

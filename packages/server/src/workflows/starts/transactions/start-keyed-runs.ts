@@ -299,8 +299,8 @@ async function claimKeys(
       assert(holder !== undefined, "the row of a key is locked since its claim");
       // The run has won its key, in this try or in an earlier one. It is no duplicate of itself.
       if (holder.job_id === jobId) continue;
-      // This kind of key, from Conductor's strategy `FAIL_ON_RUNNING`, counts only while its run is unfinished. Nothing frees it at the
-      // run's end, so the next start takes it over here.
+      // A key with `isFreedAtEnd` counts only while its run is unfinished. Nothing frees it at the run's end, so the next start takes it
+      // over here.
       if (isFreedAtEnd && (await runOutcome(tx, namespaceId, holder.job_id)) !== "running") {
         await idempotencyRelease(tx, namespaceId, [{ key, jobId: holder.job_id }]);
         await idempotencyClaim(tx, namespaceId, [claim], keepMs);

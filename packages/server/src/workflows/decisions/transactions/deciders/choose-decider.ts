@@ -23,7 +23,7 @@ export function deciderOf(state: Partial<RunState>, program?: Program): Decider 
 /**
  * The decider for a decision, which may be the run's first.
  *
- * A Conductor definition that 0.1.0 has translated into steps can be run by two deciders, and a started run keeps the one that it began
+ * A definition that 0.1.0 has translated into steps can be run by two deciders, and a started run keeps the one that it began
  * with. A new run gets the interpreter, unless its parent uses translated steps.
  */
 export async function chooseDecider(

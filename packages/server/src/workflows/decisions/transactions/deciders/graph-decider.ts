@@ -1,5 +1,5 @@
 /**
- * The decider of graphs, which include the items of an `each` with `steps`, and Conductor workflows that run as translated steps. The rules
+ * The decider of graphs, which include the items of an `each` with `steps`, and workflows that run as translated steps. The rules
  * are in `decide` of graphs/domain, which has no I/O. This file calls it in a loop: it reads the stored values that `decide` asks for,
  * starts child runs, and feeds back what is known at once, such as the failure of a child that cannot start.
  */

@@ -1,6 +1,6 @@
 /**
- * The decider of interpreted runs, which are Conductor's executions. It gives the interpreter the run's journal and a `LockedRunHost`, and
- * turns what the interpreter has done into the writes that all runs share.
+ * The decider of interpreted runs. It gives the interpreter the run's journal and a `LockedRunHost`, and turns what the interpreter has
+ * done into the writes that all runs share.
  */
 import assert from "node:assert/strict";
 

@@ -1,4 +1,4 @@
-/** A Conductor execution that 0.1.0 (schema 0075) has translated into steps passes its older rules on to the children that it waits for. */
+/** A run that 0.1.0 (schema 0075) has translated into steps passes its older rules on to the children that it waits for. */
 import type { Transaction } from "../../../../db/transaction.ts";
 import { runFull } from "../../../runs/store/run-read.ts";
 import type { RunRow } from "../../../runs/store/run.ts";
