@@ -677,6 +677,14 @@ proves(theGate("house rules"), {
     files: { [`${SERVER}/base/zz-system.ts`]: "export const system = process.platform;\n" },
     says: /zz-system\.ts: line 1: only .* may ask for the operating system/,
   },
+  "a further file of the engine that names Conductor": {
+    files: { [`${SERVER}/engine/jobs/domain/zz-poll.ts`]: "// Only Conductor needs this.\n" },
+    says: /zz-poll\.ts: line 1: Conductor stays in compat/,
+  },
+  "a file that is listed as naming Conductor, and does not": {
+    files: { [`${SERVER}/engine/limits/store/reservation.ts`]: "export {};\n" },
+    says: /reservation\.ts: remove it from CONDUCTOR_FILES/,
+  },
   "a file name that says nothing": {
     files: { [`${SERVER}/api/utils.ts`]: "export {};\n" },
     says: /api\/utils\.ts: name the file/,

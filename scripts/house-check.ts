@@ -20,6 +20,38 @@ const PLATFORM_FILES = [
 const PLATFORM_QUESTION =
   /\b(?:process|os|sys)\.(?:platform|arch)\b|\bos\.(?:name|uname|type)\b|\bplatform\.system\b|"(?:win32|darwin)"|\b(?:platform|arch)\b.*\} (?:from "node:(?:os|process)"|= process;)/;
 
+/**
+ * The files of the engine and of workflows that name Conductor, because stored data, a message or the reason for a special case does.
+ * Do not add to this list. What only Conductor needs belongs in `compat`.
+ */
+const CONDUCTOR_FILES = [
+  "engine/cluster/store/lineage.ts",
+  "engine/jobs/domain/check-spec.ts",
+  "engine/jobs/domain/new-job.ts",
+  "engine/jobs/domain/secret-use.ts",
+  "engine/jobs/operations/job-policy.ts",
+  "engine/limits/store/reservation.ts",
+  "engine/retention/store/kept.ts",
+  "engine/submit/dispatch/owned-jobs.ts",
+  "workflows/decisions/transactions/child-runs.ts",
+  "workflows/definitions/domain/compile-workflow.ts",
+  "workflows/definitions/domain/definition.ts",
+  "workflows/definitions/domain/dialect.ts",
+  "workflows/definitions/domain/program.ts",
+  "workflows/definitions/domain/translated-fields.ts",
+  "workflows/graphs/domain/start-work.ts",
+  "workflows/interpreters/domain/interpreter.ts",
+  "workflows/messages/transactions/send-message.ts",
+  "workflows/repairs/operations/run-changes.ts",
+  "workflows/repairs/transactions/ask-tree.ts",
+  "workflows/repairs/transactions/guard-repair.ts",
+  "workflows/runs/domain/opaque-input.ts",
+  "workflows/runs/domain/run-history.ts",
+  "workflows/runs/domain/run-schemas.ts",
+  "workflows/starts/dispatch/keyed-run.ts",
+  "workflows/starts/operations/run-starts.ts",
+];
+
 type Rule = (file: string, text: string) => readonly string[];
 
 const RULES: readonly Rule[] = [
@@ -76,6 +108,17 @@ const RULES: readonly Rule[] = [
     if (!isProduct || PLATFORM_FILES.includes(file)) return [];
     return lines(text, PLATFORM_QUESTION).map(
       (line) => `line ${line}: only ${PLATFORM_FILES.join(", ")} may ask for the operating system`,
+    );
+  },
+
+  function conductor(file, text) {
+    const isChecked = /^packages\/server\/src\/(engine|workflows)\/(?!.*\.test\.ts$)/.test(file);
+    if (!isChecked || !CODE.test(file)) return [];
+    const mentions = lines(text, /conductor/i);
+    if (CONDUCTOR_FILES.includes(file.replace("packages/server/src/", "")))
+      return mentions.length > 0 ? [] : ["remove it from CONDUCTOR_FILES in house-check.ts"];
+    return mentions.map(
+      (line) => `line ${line}: Conductor stays in compat; move the code, or state the general rule`,
     );
   },
 
