@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"math/rand/v2"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -120,7 +119,7 @@ func (l *Link) reconnectDelay(failureCount int) time.Duration {
 	if l.isIdle() && l.now()-l.lease.answeredAt >= patientAfter {
 		limit = patientReconnectMax
 	}
-	return rand.N(min(limit, reconnectBase<<min(failureCount-1, 8)))
+	return transport.Backoff(failureCount, reconnectBase, limit)
 }
 
 // isRefusal is true for the answers that another try would get again.

@@ -84,9 +84,15 @@ func Pause(ctx context.Context, failures int) bool {
 	select {
 	case <-ctx.Done():
 		return false
-	case <-time.After(rand.N(min(time.Second, 100*time.Millisecond<<min(failures-1, 4)))):
+	case <-time.After(Backoff(failures, 100*time.Millisecond, time.Second)):
 		return true
 	}
+}
+
+// Backoff returns a random delay below a bound. The bound is first after one failure, and doubles with each further one up to limit.
+func Backoff(failures int, first, limit time.Duration) time.Duration {
+	// In a long outage, the shift would overflow.
+	return rand.N(min(limit, first<<min(failures-1, 16)))
 }
 
 // Repeating returns the channel as a connection for generated clients, whose unary calls go through [Repeat].

@@ -17,6 +17,7 @@ export { HIDDEN_IN_VALUE, ODD_SPACE, ZERO_WIDTH } from "./portable/hidden-charac
 export { stderrLogger, valueText } from "./base/logger.ts";
 export { optionNames } from "./base/option-names.ts";
 export { readOptions } from "./time/time-options.ts";
+export { backoffMs } from "./base/backoff.ts";
 export { retryDelayMs } from "./jobs/retry-delay.ts";
 export {
   ACCEPTED,

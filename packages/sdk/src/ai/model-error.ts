@@ -1,4 +1,5 @@
 /** Decides whether a failed model call waits, is retried or fails at once. */
+import { backoffMs } from "../base/backoff.ts";
 import { memberAt } from "../base/member-at.ts";
 import { controlOf, Fatal, RateLimited, RetryAfter } from "../jobs/control-errors.ts";
 import { messageOf } from "../worker/job-error.ts";
@@ -36,10 +37,9 @@ export function modelError(thrown: unknown, attempt: number): Error {
   if (isRefused || isPermanent || TOO_LARGE.test(message))
     return new Fatal(message, { code: "model_refused", cause: thrown });
   const askedMs = askedMsOf(thrown);
-  const backoffMs = (baseMs: number): number =>
-    Math.min(BACKOFF_MS_MAX, baseMs * 2 ** (attempt - 1));
+  const ownMs = (firstMs: number): number => backoffMs(attempt - 1, firstMs, BACKOFF_MS_MAX);
   // Each wait is recorded, so endless short ones would fill the history.
-  const waitMs = Math.min(RETRY_AFTER_MS_MAX, Math.max(askedMs ?? backoffMs(1_000), backoffMs(1)));
+  const waitMs = Math.min(RETRY_AFTER_MS_MAX, Math.max(askedMs ?? ownMs(1_000), ownMs(1)));
   if (status === 429) return new RateLimited(waitMs, message);
   if (askedMs === undefined) return thrown instanceof Error ? thrown : new Error(message);
   // The name is the code of the step's failure.

@@ -1,4 +1,5 @@
 /** The part of the client that is about bulk changes. */
+import { backoffMs } from "../base/backoff.ts";
 import { BatonError } from "../base/errors.ts";
 import { pause, withTimeout } from "../base/timeout.ts";
 import { toView, type View } from "../base/view.ts";
@@ -109,10 +110,10 @@ async function awaitEnd(
 ): Promise<BulkChange> {
   const read = readWaitOptions(options);
   const over = await withTimeout(read, async (signal) => {
-    for (let pollMs = POLL_MS_MIN; ; pollMs = Math.min(2 * pollMs, POLL_MS_MAX)) {
+    for (let polls = 0; ; polls += 1) {
       const change = await get(id);
       if (change.state !== "running") return change;
-      await pause(pollMs, signal);
+      await pause(backoffMs(polls, POLL_MS_MIN, POLL_MS_MAX), signal);
       if (signal.aborted) return undefined;
     }
   });

@@ -1,6 +1,7 @@
 /** Server streams that survive the loss of their server. */
 import { status as Rpc, type ClientReadableStream } from "@grpc/grpc-js";
 
+import { backoffMs } from "../base/backoff.ts";
 import { BatonError } from "../base/errors.ts";
 import { WATCH_END_MS_MAX, WATCH_HEALTHY_MS, WATCH_OUTAGE_MS_MAX } from "../base/limits.ts";
 import { pause } from "../base/timeout.ts";
@@ -133,7 +134,7 @@ export async function* resumed<Response>(
       throw toBatonError(end, to.connection.address);
     }
     failures += 1;
-    const delayMs = Math.min(2_000, 100 * 2 ** (failures - 1)) * Math.random();
+    const delayMs = backoffMs(failures - 1, 100, 2_000) * Math.random();
     await pause(delayMs, signal);
   }
 }

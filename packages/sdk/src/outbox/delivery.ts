@@ -9,6 +9,7 @@
  *
  * Entries that cannot affect each other are sent together, and so share commits. For the others, see line.ts.
  */
+import { backoffMs } from "../base/backoff.ts";
 import { Semaphore } from "../base/memory/semaphore.ts";
 import { BatonError } from "../base/errors.ts";
 import { RECOVERY_MS_MAX } from "../base/limits.ts";
@@ -198,7 +199,7 @@ function isWait({ code }: Pick<Failure, "code">): boolean {
 }
 
 function retryOf({ attempts }: ClaimedEntry, reason: Pick<Failure, "code" | "message">): Failure {
-  const retryInMs = Math.min(RETRY_MS_MAX, 250 * 2 ** (attempts - 1));
+  const retryInMs = backoffMs(attempts - 1, 250, RETRY_MS_MAX);
   return { ...reason, retryInMs, isRequestVoid: false };
 }
 

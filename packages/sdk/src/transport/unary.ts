@@ -1,6 +1,7 @@
 /** One request, one answer, with a deadline, and with repetition where repeating is safe. */
 import type { CallOptions, ClientUnaryCall, Metadata, ServiceError } from "@grpc/grpc-js";
 
+import { backoffMs } from "../base/backoff.ts";
 import { BatonError } from "../base/errors.ts";
 import {
   CALL_TIMEOUT_MS_DEFAULT,
@@ -159,7 +160,7 @@ function withoutStackTraces<Result>(work: () => Result): Result {
 
 /** Full jitter between 0 and 100 ms, doubling to 1 s. */
 export function repeatDelayMs(failures: number, random: number): number {
-  return Math.min(1_000, 100 * 2 ** (failures - 1)) * random;
+  return backoffMs(failures - 1, 100, 1_000) * random;
 }
 
 /** Whether Baton is down, slow or overloaded, and sending the call again cannot execute it twice. */

@@ -1,4 +1,5 @@
 /** Requests and event streams over `fetch`. Every request must be safe to repeat: it reads, or it has an id. */
+import { backoffMs } from "../base/backoff.ts";
 import { BatonError, refuse } from "../base/errors.ts";
 import { gatewayCause } from "../base/gateway.ts";
 import { CALL_TIMEOUT_MS_DEFAULT, RECOVERY_MS_MAX } from "../base/limits.ts";
@@ -280,7 +281,7 @@ const CODE_BY_STATUS: Readonly<Record<number, string>> = {
 
 /** Exponential with jitter, so that readers do not all return at once after a restart. */
 function repeatDelayMs(failures: number): number {
-  return (Math.min(REPEAT_DELAY_MS * 2 ** failures, REPEAT_DELAY_MS_MAX) * (1 + Math.random())) / 2;
+  return (backoffMs(failures, REPEAT_DELAY_MS, REPEAT_DELAY_MS_MAX) * (1 + Math.random())) / 2;
 }
 
 /** A call's last try may have had only a millisecond left. Its timeout alone would hide why the tries before it have failed. */

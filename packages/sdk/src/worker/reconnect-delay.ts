@@ -1,3 +1,4 @@
+import { backoffMs } from "../base/backoff.ts";
 import {
   RECONNECT_BASE_MS,
   RECONNECT_MAX_MS,
@@ -15,5 +16,5 @@ import {
  */
 export function reconnectDelayMs(failures: number, outageMs: number, random: number): number {
   const maxMs = outageMs < RECONNECT_PATIENT_AFTER_MS ? RECONNECT_MAX_MS : RECONNECT_PATIENT_MAX_MS;
-  return Math.min(maxMs, RECONNECT_BASE_MS * 2 ** (failures - 1)) * random;
+  return backoffMs(failures - 1, RECONNECT_BASE_MS, maxMs) * random;
 }

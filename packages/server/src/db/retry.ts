@@ -1,5 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { backoffMs } from "@baton/sdk/internal";
+
 import { AppError } from "../base/errors.ts";
 import { DATABASE_WAIT_MS_MAX } from "../base/limits.ts";
 import {
@@ -39,7 +41,7 @@ export async function withRetry<Result>(
   const startMs = performance.now();
   let isRepeat = false;
   let unwritableCount = 0;
-  for (let waitMs = FIRST_WAIT_MS; ; waitMs = Math.min(waitMs * 2, WAIT_MS_MAX)) {
+  for (let failures = 0; ; failures += 1) {
     try {
       return await withinMs(work(isRepeat), waitMsMax - (performance.now() - startMs));
     } catch (error) {
@@ -47,6 +49,7 @@ export async function withRetry<Result>(
       if (isUnwritable(error)) unwritableCount += 1;
       const isOut = isDatabaseDown(error) || unwritableCount >= UNWRITABLE_TRIES_MAX;
       if (patienceMs === undefined && isOut) throw asUnavailable(error);
+      const waitMs = backoffMs(failures, FIRST_WAIT_MS, WAIT_MS_MAX);
       if (performance.now() - startMs + waitMs > waitMsMax) throw asUnavailable(error);
       await wait(waitMs, abandoned, error);
       isRepeat = true;

@@ -6,6 +6,7 @@ import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { BatonEvent } from "@baton/sdk";
+import { backoffMs } from "@baton/sdk/internal";
 
 import { SLOW_POLL_MS } from "../base/limits.ts";
 import type { Database } from "../db/db.ts";
@@ -167,7 +168,7 @@ export class EventFeed<Fed extends Item> {
         await undeliveredKeep(db, { ...unsent(loop, item), error });
         return this.#setAside(`event ${item.id}`, item, error);
       }
-      await sleep(Math.min(RETRY_MS * 2 ** (attempt - 1), RETRY_MS_MAX), undefined, {
+      await sleep(backoffMs(attempt - 1, RETRY_MS, RETRY_MS_MAX), undefined, {
         signal: stopping,
       });
       return this.#deliver([item]).catch((again: unknown) => {

@@ -8,6 +8,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { LeaseLost, WorkerStopped, type TaskContext } from "@baton/sdk";
+import { backoffMs } from "@baton/sdk/internal";
 
 import { fatal } from "../faults.ts";
 import { untilAborted } from "../until-aborted.ts";
@@ -80,7 +81,7 @@ async function prepare(run: Run, finished: AbortSignal): Promise<void> {
     await container.create(signal);
     void keepRenewing(run, finished);
     obstacle = "the container of an earlier attempt has not stopped";
-    for (let pollMs = runner.pollMsMin; ; pollMs = Math.min(2 * pollMs, POLL_MS_MAX)) {
+    for (let polls = 0; ; polls += 1) {
       const all = await runner.list(spec.jobLabels);
       signal.throwIfAborted();
       if (all.some(({ labels }) => Number(labels[LABEL.attempt]) > ctx.fence.attempt)) {
@@ -89,7 +90,7 @@ async function prepare(run: Run, finished: AbortSignal): Promise<void> {
       const earlier = all.filter(({ labels }) => Number(labels[LABEL.attempt]) < ctx.fence.attempt);
       if (earlier.length === 0) return;
       for (const { id } of earlier) await runner.remove(id);
-      await pause(pollMs, signal);
+      await pause(backoffMs(polls, runner.pollMsMin, POLL_MS_MAX), signal);
     }
   } catch (error) {
     ctx.signal.throwIfAborted();
@@ -115,7 +116,7 @@ async function waitForExit(run: Run): Promise<Exit> {
   let hint = [outputEnded.signal];
   let deadline: AbortSignal | undefined;
   let hasWarned = false;
-  for (let pollMs = runner.pollMsMin; ; pollMs = Math.min(2 * pollMs, POLL_MS_MAX)) {
+  for (let polls = 0; ; polls += 1) {
     const status = await throughOutage(run, ctx.signal, () => container.status());
     if (status.kind === "exited") return status;
     ctx.signal.throwIfAborted();
@@ -130,8 +131,9 @@ async function waitForExit(run: Run): Promise<Exit> {
       const message = `The container ran for more than ${spec.timeoutMs} ms.`;
       throw new ContainerFailure("container_timed_out", message);
     }
+    const pollMs = backoffMs(polls, runner.pollMsMin, POLL_MS_MAX);
     await pause(pollMs, AbortSignal.any([ctx.signal, deadline ?? startDeadline, ...hint]));
-    if (hint.length > 0 && outputEnded.signal.aborted) [hint, pollMs] = [[], runner.pollMsMin / 2];
+    if (hint.length > 0 && outputEnded.signal.aborted) [hint, polls] = [[], -1];
   }
 }
 

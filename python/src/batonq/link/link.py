@@ -12,6 +12,7 @@ from typing import Any
 
 import grpc
 
+from ..backoff import backoff
 from ..endpoint import Endpoint
 from ..errors import BatonError
 from ..gen import wire
@@ -214,7 +215,7 @@ class Link:
             # Sixty tries take about a minute. A returning server waits only seconds for a worker
             # that holds jobs.
             is_patient = failure_count >= 60 and not self._attempts.by_job
-            delay_max_s = 10 if is_patient else min(2, 0.2 * 2 ** min(failure_count, 4))
+            delay_max_s = 10 if is_patient else backoff(failure_count, 0.2, 2)
             failure_count += 1
             await asyncio.sleep(random.uniform(0, delay_max_s))
 

@@ -14,6 +14,7 @@ from typing import Any
 import grpc
 from google.protobuf.message import Message
 
+from ..backoff import backoff
 from ..client.api import Payload
 from ..endpoint import Endpoint
 from ..errors import BatonError
@@ -158,7 +159,7 @@ def _is_permanent(entry: Entry, code: str) -> bool:
 
 
 def retry_of(entry: Entry, error: BatonError) -> Refusal:
-    seconds = min(_RETRY_SECONDS_MAX, 0.25 * 2 ** min(entry.attempts - 1, 10))
+    seconds = backoff(entry.attempts - 1, 0.25, _RETRY_SECONDS_MAX)
     message = shortened(error.message, 2_000).replace("\0", "")
     # Only the code is stored, and a rate limit or a busy server must not look like a refusal.
     is_rate = "isRate" in error.details

@@ -1,6 +1,7 @@
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { backoffMs } from "@baton/sdk/internal";
 import pg from "pg";
 
 import { AppError } from "../../base/errors.ts";
@@ -53,13 +54,13 @@ export async function untilAnswering(
   const { silenceMsMax, signal } = options;
   const timeoutMs = Math.min(silenceMsMax, CONNECT_TIMEOUT_MS_MAX);
   let silentSince = Date.now();
-  for (let waitMs = 10; ; waitMs = Math.min(waitMs * 2, 200)) {
+  for (let polls = 0; ; polls += 1) {
     const answer = await connectOnce(server, timeoutMs);
     if (answer === "ready") return "ready";
     if (answer === "busy") silentSince = Date.now();
     if (!(await isAlive(server.pid))) return "gone";
     if (Date.now() - silentSince > silenceMsMax) return "silent";
-    await sleep(waitMs, undefined, { ...(signal && { signal }) });
+    await sleep(backoffMs(polls, 10, 200), undefined, { ...(signal && { signal }) });
   }
 }
 

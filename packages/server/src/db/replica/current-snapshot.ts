@@ -4,6 +4,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { backoffMs } from "@baton/sdk/internal";
 import type pg from "pg";
 
 import { READ_MS_MAX } from "../../base/limits.ts";
@@ -35,7 +36,7 @@ export async function inCurrentSnapshot<Result>(
   const options = { role, statementMsMax: READ_MS_MAX, lockMsMax: REPLAY_MS_MAX };
   const settings = new Statement([settingsOfRead(client, options)], []);
   const endMs = performance.now() + REPLAY_MS_MAX;
-  for (let pollMs = POLL_MS.min; ; pollMs = Math.min(2 * pollMs, POLL_MS.max)) {
+  for (let polls = 0; ; polls += 1) {
     const isLast = performance.now() >= endMs;
     try {
       return await inTransaction(statementsOn(client), async (tx) => {
@@ -46,7 +47,7 @@ export async function inCurrentSnapshot<Result>(
     } catch (error) {
       if (isLast || !(error instanceof Fault && error.state === "behind")) throw error;
     }
-    await sleep(pollMs);
+    await sleep(backoffMs(polls, POLL_MS.min, POLL_MS.max));
   }
 }
 

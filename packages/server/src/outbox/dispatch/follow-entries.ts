@@ -1,4 +1,6 @@
 /** Lets calls name a job or run by the id of its outbox entry: before the entry is taken, and when the id is an alias. */
+import { backoffMs } from "@baton/sdk/internal";
+
 import { isStream } from "../../app/pipeline.ts";
 import { AppError } from "../../base/errors.ts";
 import { isUuid } from "../../base/job-id.ts";
@@ -78,7 +80,7 @@ async function awaitTaken(
   watch: AbortSignal | undefined,
 ): Promise<Location> {
   const untilMs = performance.now() + WAIT_MS;
-  for (let pollMs = POLL_MS.min; ; pollMs = Math.min(POLL_MS.max, 2 * pollMs)) {
+  for (let polls = 0; ; polls += 1) {
     const location = await entries.locate(scope, id);
     const { state, detail: reason } = location;
     if (state === "set_aside") {
@@ -93,7 +95,7 @@ async function awaitTaken(
       throw new AppError("unavailable", `The wait for outbox entry ${id} was interrupted.`);
     if (!isEarly && !(isExpected && watch !== undefined))
       throw new AppError("outbox_pending", `Outbox entry ${id} ${why}`, { isExpected });
-    await new Hint().wait(pollMs, watch);
+    await new Hint().wait(backoffMs(polls, POLL_MS.min, POLL_MS.max), watch);
   }
 }
 

@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import nullcontext
 from typing import Literal, NamedTuple
 
+from ...backoff import backoff
 from ...errors import BatonError
 from ...gateway import current_headers, gateway_cause, with_credential
 from ...network import RANDOM, Routes
@@ -211,4 +212,4 @@ def in_doubt(error: BatonError) -> BatonError:
 
 def backoff_seconds(failures: int) -> float:
     """Exponential with jitter, so that clients do not all return at once after a restart."""
-    return min(0.05 * 2.0 ** min(failures, 10), 2) * RANDOM.uniform(0.5, 1)
+    return backoff(failures, 0.05, 2) * RANDOM.uniform(0.5, 1)

@@ -5,6 +5,8 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 
+import { backoffMs } from "@baton/sdk/internal";
+
 import { operation, resultOfItems } from "../../../base/operation.ts";
 import { checkLimit, refuse, type PageOptions } from "../../../base/pages.ts";
 import { withRetry } from "../../../db/retry.ts";
@@ -96,7 +98,7 @@ async function moveAll(
     }
   };
   const startMs = performance.now();
-  for (let pollMs = POLL_MS.min; ; pollMs = Math.min(POLL_MS.max, 2 * pollMs)) {
+  for (let polls = 0; ; polls += 1) {
     for (const runId of waiting) await begin(runId);
     const moves = await withRetry(db, () => runMoves(db, [...checked.values()]));
     const byId = new Map(moves.map((move) => [move.id, move]));
@@ -109,6 +111,6 @@ async function moveAll(
     const tookMs = performance.now() - startMs;
     if (tookMs > BUSY_MS_MAX) waiting.clear();
     if (waiting.size + checked.size === 0 || tookMs > CALL_MS_MAX) return refusals;
-    await sleep(pollMs);
+    await sleep(backoffMs(polls, POLL_MS.min, POLL_MS.max));
   }
 }
