@@ -13,9 +13,6 @@ const METHODS = [
   "WorkerService.RenewLease",
   "WorkerService.LoadJobCheckpoint",
   "WorkerService.SaveJobCheckpoint",
-  "WorkflowService.Put",
-  "ScheduleService.Apply",
-  "AppEventService.ApplySubscriptions",
   "ValueService",
   // For `batonq workflows check`.
   "DeploymentService.Check",
