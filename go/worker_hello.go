@@ -52,14 +52,13 @@ func newHello(options WorkerOptions, declared *declarations) (*batonpb.Hello, er
 		Sdk:      transport.SDK,
 		LeaseMs:  milliseconds(options.Lease),
 		Manifest: &batonpb.Manifest{
-			Source:            source,
-			Version:           options.Version,
-			CodeVersion:       cmp.Or(options.CodeVersion, os.Getenv("BATON_CODE_VERSION")),
-			Subscriptions:     declared.subscriptions,
-			Schedules:         declared.schedules,
-			RestartGraceMs:    proto.Int32(clampedInt32(int(milliseconds(cmp.Or(options.RestartGrace, restartGraceDefault))))),
-			ProtectsOlderWork: proto.Bool(true),
-			StopsIfRefused:    proto.Bool(true),
+			Source:         source,
+			Version:        options.Version,
+			CodeVersion:    cmp.Or(options.CodeVersion, os.Getenv("BATON_CODE_VERSION")),
+			Subscriptions:  declared.subscriptions,
+			Schedules:      declared.schedules,
+			RestartGraceMs: proto.Int32(clampedInt32(int(milliseconds(cmp.Or(options.RestartGrace, restartGraceDefault))))),
+			StopsIfRefused: proto.Bool(true),
 		},
 	}
 	if options.Prefetch == 0 {

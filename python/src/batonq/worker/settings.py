@@ -231,7 +231,6 @@ class Settings:
             prunes=["task", "subscription", "schedule"] if plain.get("prune") else prunes,
             database_schema=self.database_schema,
             restart_grace_ms=plain.get("restartGraceMs", _RESTART_GRACE_MS_DEFAULT),
-            protects_older_work=True,
             stops_if_refused=True,
         )
 

@@ -46,7 +46,6 @@ export function manifestOf(
       codeVersion,
       databaseSchema,
       restartGraceMs,
-      protectsOlderWork: true,
       stopsIfRefused: true,
       workflows,
       subscriptions,
