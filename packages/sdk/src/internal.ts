@@ -70,7 +70,6 @@ export {
   payloadFields,
   markedFields,
   openFields,
-  setField,
   unescapeFields,
 } from "./values/message-payloads.ts";
 export {

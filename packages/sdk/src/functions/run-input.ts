@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
+import { isObject } from "../base/member-at.ts";
 import { invalidInput, validate } from "../base/schema.ts";
 import { fromTagged, toTagged, untaggable } from "../base/tagged-json.ts";
 import { Fatal } from "../jobs/control-errors.ts";
@@ -119,8 +120,4 @@ function withFirstDefaults(value: unknown, first: unknown, given: unknown): unkn
   for (const key of Object.keys(value).filter((one) => Object.hasOwn(first, one)))
     Reflect.set(value, key, withFirstDefaults(value[key], first[key], given[key]));
   return value;
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null;
 }

@@ -4,7 +4,7 @@
  */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
-import { memberAt } from "../base/member-at.ts";
+import { isObject, memberAt } from "../base/member-at.ts";
 import { isDeepStrictEqual } from "../base/runtime.ts";
 import { jsonSchemaOf } from "../base/schema.ts";
 import type { StepDefinition, StepDefinitions, WorkflowDefinition } from "./workflow-definition.ts";
@@ -135,7 +135,3 @@ function hasKind(part: unknown, kinds: readonly unknown[], seen = new Set<unknow
 }
 
 const PARTS_MAX = 2_000;
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null;
-}

@@ -3,7 +3,7 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import { BatonError } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
-import { memberAt } from "../base/member-at.ts";
+import { isObject, memberAt } from "../base/member-at.ts";
 import { isDeepStrictEqual } from "../base/runtime.ts";
 import { invalidInput, jsonSchemaOf, validate, type Validation } from "../base/schema.ts";
 import { integerProblem, readValue } from "../values/large-integers.ts";
@@ -103,8 +103,4 @@ function commonPart(first: unknown, second: unknown): unknown {
       .filter(([key, value]) => key !== "default" || isDeepStrictEqual(value, second[key]))
       .map(([key, value]) => [key, commonPart(value, second[key])]),
   );
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null;
 }

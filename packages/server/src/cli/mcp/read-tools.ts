@@ -3,19 +3,11 @@ import type { LogLine } from "@baton/sdk";
 import { z } from "zod";
 
 import { RUN_STATES } from "../../workflows/runs/domain/run-schemas.ts";
+import { JOB_STATES } from "../input/filter-options.ts";
 import { findingPage, HOLDS_PAGE } from "../output/manual-link.ts";
 import { clientTool, type ClientTool } from "./client-tool.ts";
 import { reasonOf } from "../../base/error-reason.ts";
 
-const JOB_STATES = [
-  "waiting",
-  "scheduled",
-  "queued",
-  "running",
-  "succeeded",
-  "dead",
-  "cancelled",
-] as const;
 /** Logs can only be read from their start. */
 const LINES_READ_MAX = 100_000;
 
