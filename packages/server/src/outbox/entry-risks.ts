@@ -1,7 +1,7 @@
 import { outdatedWarning } from "@baton/sdk/internal";
 
 import type { RiskSource } from "../engine/risks/dispatch/risk-reader.ts";
-import type { Repair } from "../engine/risks/domain/risk-list.ts";
+import type { SuggestedCommand } from "../engine/risks/domain/risk-list.ts";
 import { poolOf } from "./store/outbox.ts";
 import { entriesStuck, outboxIsReadable } from "./store/stuck-entry.ts";
 import { outboxProblem } from "../db/application/outbox-proof.ts";
@@ -42,7 +42,7 @@ export const OUTDATED_RISK: RiskSource = {
   },
 };
 
-function repairsOf(id: string): readonly Repair[] {
+function repairsOf(id: string): readonly SuggestedCommand[] {
   const entry = { operands: [id], isGlobal: true } as const;
   return [
     { summary: "Once the cause is fixed, submit it again", name: "outbox retry", ...entry },

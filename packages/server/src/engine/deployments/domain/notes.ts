@@ -8,7 +8,7 @@
  */
 import { commandText } from "../../../base/shell/command-line.ts";
 import { show } from "../../../base/names.ts";
-import type { Repair } from "../../risks/domain/risk-list.ts";
+import type { SuggestedCommand } from "../../risks/domain/risk-list.ts";
 import type { RiskKind } from "../../risks/domain/risks.ts";
 import { liveByTarget, mayBeOfClient, mayPruneTask, shownOverrides } from "./elect.ts";
 import {
@@ -45,7 +45,7 @@ export interface Note {
   readonly successor?: string | undefined;
   readonly message: string;
   /** The command that ends the difference. */
-  readonly repair?: Repair;
+  readonly repair?: SuggestedCommand;
   /** `repair` as a command line. */
   readonly command?: string;
   readonly sinceMs?: number;
@@ -82,7 +82,7 @@ export function datedNotes(
 }
 
 /** The repair that deletes a leftover. @param name the command, such as `tasks delete` */
-export function removal(name: string, operand: string): Repair {
+export function removal(name: string, operand: string): SuggestedCommand {
   return { summary: "If the running code is current, delete it", name, operands: [operand] };
 }
 
@@ -299,7 +299,7 @@ function overruled({ manifests, choices }: ElectionInput): readonly Note[] {
 export function choiceNote({
   source,
   version,
-}: Choice): Pick<Note, "message"> & { readonly repair: Repair } {
+}: Choice): Pick<Note, "message"> & { readonly repair: SuggestedCommand } {
   return {
     message: `An operator has made ${show(version)} the current version of ${show(source)}, so the declarations of its other versions do not apply.`,
     repair: {
@@ -326,7 +326,7 @@ export function titleOf({
 export function overrideNote(
   override: Override,
   manifests: readonly Manifest[],
-): Note & { readonly repair: Repair } {
+): Note & { readonly repair: SuggestedCommand } {
   const { kind, name, target, ownHash } = override;
   const declarations = manifests.values().flatMap((one) => one.declarations);
   const event =
@@ -341,7 +341,7 @@ export function overrideNote(
   };
 }
 
-function reset({ kind, name }: Named): Repair {
+function reset({ kind, name }: Named): SuggestedCommand {
   return {
     summary: "Replace what is stored with what the code declares",
     name: "deployments reset",

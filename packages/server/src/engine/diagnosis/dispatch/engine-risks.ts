@@ -5,7 +5,7 @@
 import { PAUSES_MAX, SECRETS_MAX } from "../../../base/limits.ts";
 import { DECLARED_KINDS, NEEDS, workflowOfTarget } from "../../deployments/domain/manifest.ts";
 import { resumeCommand } from "../../pauses/domain/pause.ts";
-import type { Repair } from "../../risks/domain/risk-list.ts";
+import type { SuggestedCommand } from "../../risks/domain/risk-list.ts";
 import { jobsPolledBeforeRestore } from "../../cluster/store/lineage.ts";
 import { refusalRisks } from "../../cluster/store/refusal.ts";
 import { lostValueList } from "../../risks/store/lost-value.ts";
@@ -100,7 +100,7 @@ const MISMATCHED: RiskSource = {
  * The repair that gives up a mismatched job. For a run it is a forced cancel: after an ordinary cancel, a function compensates in another
  * job with the same input, which would wait as well.
  */
-function giveUp(jobId: string, runId: string | undefined): Repair {
+function giveUp(jobId: string, runId: string | undefined): SuggestedCommand {
   if (runId === undefined)
     return {
       summary: "If you submit the work again, cancel this job",

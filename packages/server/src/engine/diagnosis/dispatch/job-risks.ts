@@ -9,7 +9,7 @@ import {
   FOUND_MAX,
   GROUPS_MAX,
   type Found,
-  type Repair,
+  type SuggestedCommand,
   type RiskQuery,
 } from "../../risks/domain/risk-list.ts";
 import { BEHIND_MS_MIN } from "../../risks/domain/risks.ts";
@@ -85,7 +85,7 @@ function deadGroup(namespace: string, group: ErrorGroupView, isPartial: boolean)
     "finished-before": end.toISOString(),
     yes: true,
   };
-  const redrive: Repair = {
+  const redrive: SuggestedCommand = {
     summary: "Once the cause is fixed, and unless the work was done otherwise, run it again",
     name: "dlq redrive",
     ...(count === 1 ? { operands: [jobId] } : { flags }),

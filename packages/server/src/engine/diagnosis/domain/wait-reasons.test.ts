@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { waitReasonsOf, type WaitingJob, type LaneFacts } from "./wait-reasons.ts";
+import { waitReasonsOf, type ExplainedJob, type LaneFacts } from "./wait-reasons.ts";
 
 const CREATED = new Date("2026-11-22T10:00:00Z");
 const LATER = new Date("2026-11-22T11:00:00Z");
 const END = new Date("2026-11-22T12:00:00Z");
 
-const queued: WaitingJob = {
+const queued: ExplainedJob = {
   task: "mail",
   queue: "default",
   state: "queued",
@@ -35,7 +35,7 @@ describe("why a job does not run", () => {
   });
 
   const cases: Readonly<
-    Record<string, readonly [Partial<WaitingJob>, Partial<LaneFacts>, readonly unknown[]]>
+    Record<string, readonly [Partial<ExplainedJob>, Partial<LaneFacts>, readonly unknown[]]>
   > = {
     "that no worker has its task": [
       {},

@@ -105,7 +105,7 @@ export interface LimitFacts {
 }
 
 /** What a wait reason depends on in the job itself. */
-export interface WaitingJob {
+export interface ExplainedJob {
   readonly task: string;
   readonly queue: string;
   readonly state: JobState;
@@ -121,7 +121,7 @@ const QUEUES_SHOWN_MAX = 5;
 
 /** The reasons why a job does not run; none when it runs, has ended, or is about to start. A scheduled job gets only its time. */
 export function waitReasonsOf(
-  job: WaitingJob,
+  job: ExplainedJob,
   lane: LaneFacts,
   namespace: string,
 ): readonly WaitReason[] {
@@ -155,7 +155,7 @@ function deadlineReason({ need, times }: LaneFacts): WaitReason | undefined {
   return message === undefined ? undefined : { kind: "time_missing", message };
 }
 
-function timeReason({ attempt, runAt, createdAt, error }: WaitingJob): WaitReason {
+function timeReason({ attempt, runAt, createdAt, error }: ExplainedJob): WaitReason {
   const at = runAt === undefined ? "later" : `at ${runAt.toISOString()}`;
   if (attempt === 0) {
     return {
@@ -335,7 +335,11 @@ function pauseText({ kind, name, by, reason, until }: Pause): string {
 }
 
 /** The reason that lies with the workers, which mentions a drain if that may keep them out. */
-function workerReason(job: WaitingJob, lane: LaneFacts, namespace: string): WaitReason | undefined {
+function workerReason(
+  job: ExplainedJob,
+  lane: LaneFacts,
+  namespace: string,
+): WaitReason | undefined {
   const reason = workerShortage(job, lane, namespace);
   if (reason === undefined || lane.workerCount > 0 || lane.hasDrain !== true) return reason;
   if (reason.kind === "workers_paused") return reason;
@@ -348,7 +352,7 @@ function workerReason(job: WaitingJob, lane: LaneFacts, namespace: string): Wait
  * the task", whose advice to start any worker would not help with them.
  */
 function workerShortage(
-  job: WaitingJob,
+  job: ExplainedJob,
   lane: LaneFacts,
   namespace: string,
 ): WaitReason | undefined {
@@ -468,7 +472,7 @@ function workerShortage(
 }
 
 /** The reason for a job that has suitable workers: their slots are busy, or the free ones are reserved for other jobs. */
-function slotReason(job: WaitingJob, lane: LaneFacts, namespace: string): WaitReason | undefined {
+function slotReason(job: ExplainedJob, lane: LaneFacts, namespace: string): WaitReason | undefined {
   const { slots = 1, slotsKept } = lane;
   const command = commandText({ name: "worker", flags: { slots: { blank: "n" } } }, namespace);
   const remedy = `Start more workers, or give them more slots: ${command}`;
@@ -505,7 +509,10 @@ function slotReason(job: WaitingJob, lane: LaneFacts, namespace: string): WaitRe
 }
 
 /** The reason for a job whose workers have free slots: its batch is still filling. Undefined means that the job is about to start. */
-function batchReason({ state }: WaitingJob, { batch, pauses }: LaneFacts): WaitReason | undefined {
+function batchReason(
+  { state }: ExplainedJob,
+  { batch, pauses }: LaneFacts,
+): WaitReason | undefined {
   if (!batch?.waitMs || state !== "queued" || pauses.length > 0) return undefined;
   const jobs = `${batch.size} jobs${batch.key === undefined ? "" : " with its key"}`;
   return {

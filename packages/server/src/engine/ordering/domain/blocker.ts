@@ -1,7 +1,7 @@
 /** The job that blocks an ordered key, and the commands that Baton suggests to an operator for unblocking the key. */
 import type { JobState } from "../../jobs/domain/job.ts";
 import { mayHaveWorked } from "../../jobs/domain/at-most-once.ts";
-import type { Repair } from "../../risks/domain/risk-list.ts";
+import type { SuggestedCommand } from "../../risks/domain/risk-list.ts";
 
 /** The first job of an ordered key. Without a state and a task, it is deleted or does not exist yet. */
 export interface Blocker {
@@ -26,7 +26,9 @@ export function blockerRepairs({
   runState,
   repairCount,
   event,
-}: Blocker): readonly [again: Repair, skip: Repair] | readonly [skip: Repair] {
+}: Blocker):
+  | readonly [again: SuggestedCommand, skip: SuggestedCommand]
+  | readonly [skip: SuggestedCommand] {
   if (event) return eventRepairs(event.name, event.id);
   const skip = { summary: "Go on without it", name: "dlq skip", operands: [jobId] };
   // Only a skip is left if the job is gone, or if its run has neither failed nor been cancelled. A run refuses the redrive of a job whose
@@ -49,7 +51,10 @@ export function blockerRepairs({
 }
 
 /** The commands for a key that a quarantined app event blocks. */
-export function eventRepairs(name: string, id: string): readonly [Repair, Repair] {
+export function eventRepairs(
+  name: string,
+  id: string,
+): readonly [SuggestedCommand, SuggestedCommand] {
   return [
     {
       summary: "Once the cause is fixed, deliver it",

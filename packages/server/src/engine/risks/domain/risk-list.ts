@@ -7,7 +7,7 @@ import { cutText } from "../../../base/cut-text.ts";
 import type { Finding } from "../../../base/finding.ts";
 import { isPermitted, type Caller, type Permission } from "../../../base/scope.ts";
 import { HARMS, RISKS, severityOf, type RiskKind } from "./risks.ts";
-import type { RepairView, RiskView, SubjectView } from "./risk-view.ts";
+import type { SuggestedCommandView, RiskView, SubjectView } from "./risk-view.ts";
 
 /** The most subjects of one kind that a source reads. */
 export const FOUND_MAX = 1_000;
@@ -20,7 +20,8 @@ const NAMESPACES_MAX = 10;
 /** Has room for the reason of a pause, which can end in a command. */
 const TEXT_CHARACTERS_MAX = 2_000;
 
-export interface Repair extends CommandLine {
+/** A command that resolves a subject. The API lists these in the field `repairs`. */
+export interface SuggestedCommand extends CommandLine {
   /** What it does, and when it is safe. */
   readonly summary: string;
   /** The command has no `--namespace`. */
@@ -37,9 +38,9 @@ export interface Found extends Omit<SubjectView, "count" | "since" | "repairs" |
   readonly since?: Date | null | undefined;
   /** A permission that a caller needs to see this subject, besides those of its kind. */
   readonly needs?: Permission;
-  readonly repairs?: readonly Repair[];
+  readonly repairs?: readonly SuggestedCommand[];
   /** A command that repairs this subject and others like it. It is shown only if at least two subjects name the same one. */
-  readonly bulkRepair?: Repair;
+  readonly bulkRepair?: SuggestedCommand;
   /** The name under which `baton risks dismiss` finds it. @default its `name` */
   readonly dismissedAs?: string;
   /** For a subject that can grow, an instant just after its latest part. Its dismissal then hides nothing that the operator has not seen. */
@@ -105,7 +106,7 @@ export function riskViews(found: readonly Found[]): readonly RiskView[] {
           subjects: all.slice(0, SUBJECTS_MAX).map(subjectView),
           repairs: [...bulks.values()]
             // A bulk repair is offered only if two or more subjects share it. A single subject has its own repair.
-            .flatMap(([, second]) => (second ? repairView(second, namespace) : []))
+            .flatMap(([, second]) => (second ? commandView(second, namespace) : []))
             .slice(0, SUBJECTS_MAX),
         };
       }),
@@ -131,8 +132,8 @@ function subjectView(found: Found): SubjectView {
     since: found.since ?? undefined,
     dismissal:
       RISKS[kind].isKept &&
-      repairView(dismissalOf(kind, dismissedAs, dismissedBefore), namespace ?? undefined),
-    repairs: repairs.map((one) => repairView(one, namespace ?? undefined)),
+      commandView(dismissalOf(kind, dismissedAs, dismissedBefore), namespace ?? undefined),
+    repairs: repairs.map((one) => commandView(one, namespace ?? undefined)),
   };
 }
 
@@ -141,7 +142,7 @@ function isCountExact({ count = 1, blockedCount = 0, isCountExact: isExact }: Fo
   return isExact !== false && Math.max(count, blockedCount) < FOUND_MAX;
 }
 
-function dismissalOf(kind: RiskKind, name: string, before: Date | undefined): Repair {
+function dismissalOf(kind: RiskKind, name: string, before: Date | undefined): SuggestedCommand {
   return {
     summary: "If you have dealt with it in another way, remove it from this list",
     name: "risks dismiss",
@@ -154,7 +155,10 @@ function dismissalOf(kind: RiskKind, name: string, before: Date | undefined): Re
  * Writes a repair as a command. It names even the default namespace: `doctor` shows all namespaces, and BATON_NAMESPACE in the reader's
  * shell could otherwise direct the command to another one.
  */
-function repairView(repair: Repair, namespace: string | undefined): RepairView {
+function commandView(
+  repair: SuggestedCommand,
+  namespace: string | undefined,
+): SuggestedCommandView {
   const words = commandWords(repair, repair.isGlobal ? undefined : namespace);
   return { summary: repair.summary, command: shellText(words), words };
 }

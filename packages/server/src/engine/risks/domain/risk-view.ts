@@ -9,12 +9,12 @@ import { HARMS } from "./risks.ts";
 const text = (description?: string) =>
   optional(Type.String({ ...(description && { description }) }));
 
-const Repair = resource({
+const SuggestedCommandSchema = resource({
   summary: Type.String({ description: "What it does, and when it is safe." }),
   command: Type.String({ description: "For a shell." }),
   words: Type.Array(Type.String(), { description: "The same as the arguments of baton." }),
 });
-export type RepairView = View<typeof Repair>;
+export type SuggestedCommandView = View<typeof SuggestedCommandSchema>;
 
 const Subject = resource({
   name: Type.String({ description: "For people. Programs read the other fields." }),
@@ -47,8 +47,8 @@ const Subject = resource({
     Type.Enum(PAUSABLE_KINDS, { type: "string", description: "What is paused under this name." }),
   ),
   id: text("Of an outbox entry, undelivered item, subscription, webhook delivery or stored value."),
-  repairs: Type.Array(Repair, { description: "Alternatives." }),
-  dismissal: optional(Repair),
+  repairs: Type.Array(SuggestedCommandSchema, { description: "Alternatives." }),
+  dismissal: optional(SuggestedCommandSchema),
 });
 export type SubjectView = View<typeof Subject>;
 
@@ -72,7 +72,7 @@ export const RiskSchema = resource(
     }),
     isCountExact: optional(Type.Boolean({ description: "Otherwise count is a lower bound." })),
     subjects: Type.Array(Subject, { description: "The latest 10." }),
-    repairs: Type.Array(Repair, { description: "For many subjects at once." }),
+    repairs: Type.Array(SuggestedCommandSchema, { description: "For many subjects at once." }),
   },
   { $id: "Risk", description: "Work of one kind that needs a person." },
 );
