@@ -96,6 +96,23 @@ describe("the list of risks", () => {
     assert.deepEqual(await kinds(), []);
   });
 
+  it("names the wait reason of a job that has no worker, or whose workers are paused", async () => {
+    await aPlayedWorker(engine, { namespace, name: "w", tasks: [{ name: "pay" }] });
+    await operations.holdSet({ kind: "worker", name: "w" }, { reason: "deploying" });
+    await until(() => [...engine.counting.workers.all()].some((one) => one.isPaused));
+    await operations.submit(["idle", "pay"].map((task) => ({ task, input: "1" })));
+    await db.query(sql`
+      update baton.job set created_at = created_at - interval '30 minutes'
+       where lane_id in (select id from baton.lane where namespace_id = (select id from baton.namespace where name = ${namespace}))`);
+
+    const risks = await operations.riskList();
+
+    const messageOf = (kind: string) =>
+      risks.find((one) => one.kind === kind)?.subjects[0]?.message ?? "";
+    assert.match(messageOf("worker_missing"), /No connected worker has the task "idle"/);
+    assert.match(messageOf("queue_behind"), /for this task is paused/);
+  });
+
   it("shows callers only their namespaces, tasks, kinds and payloads", async (t) => {
     const lost = { kind: "server_lost", subjects: ["a"] } as const;
     await aBlockedKey();

@@ -15,7 +15,6 @@ import { batchesOfJob } from "../../engine/lease/store/batch-history.ts";
 import { queueLimited } from "../../engine/diagnosis/store/wait-facts.ts";
 import { jobsAhead, queueMoments, queueWaiting } from "../../engine/diagnosis/store/pace.ts";
 import { pauseFind } from "../../engine/pauses/store/pause.ts";
-import { laneKey } from "../../engine/queues/transactions/make-lanes.ts";
 import type { WorkflowContext } from "../../workflows/context.ts";
 import { unreadSignalNames } from "../../workflows/mailboxes/transactions/unread-signals.ts";
 import { runGet } from "../../workflows/runs/operations/run-reads.ts";
@@ -47,27 +46,17 @@ export const EXPLANATIONS = {
     ...OF_JOB,
     permission: "jobs:read",
     run: async (context: EngineContext, jobId: string): Promise<Explanation> => {
-      const { holds, namespaceId } = context;
       const job = await requireJob(context, jobId);
       if (!isFinal(job.state) && (await isSetAside(context, `job ${job.id}`)))
         return withRelations(context, "job", explainSetAside("job", job.id));
-      const [facts, limits, crashes, queue] = await Promise.all([
-        holds.facts(namespaceId, [job]),
-        holds.limits(context, [job]),
-        holds.crashes([job]),
+      const [facts, queue] = await Promise.all([
+        context.holds.factsOfJobs(context, [job]),
         aheadOf(context, job),
       ]);
-      const lane = facts.get(laneKey(job));
-      const known = lane && {
-        ...lane,
-        limits: limits.get(job.id),
-        crashCount: crashes.get(job.id),
-        need: (await holds.needs(namespaceId, [job], facts)).get(job.id),
-      };
       return withRelations(
         context,
         "job",
-        explainJob(context.namespace, job, known, queue, Date.now()),
+        explainJob(context.namespace, job, facts.get(job.id), queue, Date.now()),
       );
     },
   }),
@@ -118,22 +107,18 @@ export const EXPLANATIONS = {
         id: firstId,
       }));
       const [facts, limits] = await Promise.all([
-        holds.facts(namespaceId, lanes.slice(0, TASKS_MAX)),
+        // Jobs that never fit end up at the head of their lane.
+        holds.factsOfWorkers(namespaceId, lanes.slice(0, TASKS_MAX)),
         holds.limits(
           context,
           limitedIds.map((id) => ({ id, state: "waiting" })),
         ),
       ]);
-      // Jobs that never fit end up at the head of their lane.
-      const needs = await holds.needs(namespaceId, lanes, facts);
       return explainQueue(
         context.namespace,
         name,
         { pauses, limits: [...limits.values()].flat() },
-        waiting.map(({ task, wants, count, firstId }) => {
-          const lane = facts.get(laneKey({ queue: name, task, wants }));
-          return { task, count, lane: lane && { ...lane, need: needs.get(firstId) } };
-        }),
+        waiting.map(({ task, count, firstId }) => ({ task, count, lane: facts.get(firstId) })),
         moments,
         Date.now(),
       );

@@ -258,10 +258,6 @@ export async function serverPrune(db: Db, daysKept: number, limit: number): Prom
 /** Whether a running server is draining or drained. */
 export const hasDrain = sql`exists (select from baton.server where stopped_at is null and is_draining)`;
 
-export async function drainExists(db: Db): Promise<boolean> {
-  return (await db.query(sql`select where ${hasDrain}`)).length > 0;
-}
-
 /**
  * Lists the servers. For a caller that is restricted to namespaces, only the workers of the scope's namespace are counted and named.
  * `isDrained` always considers all workers.

@@ -1,6 +1,6 @@
 /**
- * The engine's sources of risks, apart from those about dead and waiting jobs, which are in job-risks.ts. Each source reads the rows that
- * show one kind of trouble, and turns them into subjects with their repair commands. risks/dispatch/risk-reader.ts calls them.
+ * The engine's sources of risks, apart from those about dead, queued and stalled jobs, which have files of their own. Each source reads
+ * the rows that show one kind of trouble, and turns them into subjects with suggested commands. risks/dispatch/risk-reader.ts calls them.
  */
 import { PAUSES_MAX, SECRETS_MAX } from "../../../base/limits.ts";
 import { DECLARED_KINDS, NEEDS, workflowOfTarget } from "../../deployments/domain/manifest.ts";
@@ -21,7 +21,8 @@ import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { LoopReports } from "../../cluster/dispatch/loop-reports.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
 import { incidentSource } from "../../risks/dispatch/incident-source.ts";
-import { BLOCKED_KEYS, DEAD_JOBS, waitingJobs } from "./job-risks.ts";
+import { BLOCKED_KEYS, DEAD_JOBS } from "./job-risks.ts";
+import { waitingLanes } from "./lane-risks.ts";
 import type { RiskSource } from "../../risks/dispatch/risk-reader.ts";
 import { PILES } from "../../retention/dispatch/expire-work.ts";
 import { progressRisks } from "./progress-risks.ts";
@@ -32,7 +33,7 @@ export function engineRisks(
   loopReports: LoopReports,
 ): readonly RiskSource[] {
   return [
-    ...[...DEAD_JOBS, BLOCKED_KEYS, waitingJobs(lanes, workers), OF_JOBS, MISMATCHED],
+    ...[...DEAD_JOBS, BLOCKED_KEYS, waitingLanes(lanes, workers), OF_JOBS, MISMATCHED],
     ...progressRisks(workers),
     ...[
       POLLED,

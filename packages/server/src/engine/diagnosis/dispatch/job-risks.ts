@@ -1,7 +1,4 @@
-/**
- * The sources of risks for jobs that need a person: dead jobs by error group, dead jobs that block an ordered key, and queued jobs that
- * have no worker or have waited too long. Healthy waiting must not be reported, because these risks raise alerts.
- */
+/** The sources of risks for dead jobs: their error groups, and the ordered keys that they block. */
 import type { Db } from "../../../db/db.ts";
 import { blockerRepairs } from "../../ordering/domain/blocker.ts";
 import { mayHaveWorked } from "../../jobs/domain/at-most-once.ts";
@@ -12,20 +9,9 @@ import {
   type SuggestedCommand,
   type RiskQuery,
 } from "../../risks/domain/risk-list.ts";
-import { BEHIND_MS_MIN } from "../../risks/domain/risks.ts";
 import type { ErrorGroupView } from "../../jobs/domain/job-statistics.ts";
-import { hasLabels, readSelector, TEMPLATES_LABEL } from "../../jobs/domain/worker-selector.ts";
-import { splitCodeVersions } from "../../jobs/domain/code-versions.ts";
-import { missingTimeText } from "../../jobs/domain/time-fit.ts";
-import { drainExists } from "../../cluster/store/server.ts";
-import { DRAIN_ADVICE } from "../domain/wait-reasons.ts";
-import { laneFacts } from "../store/wait-facts.ts";
 import { deadLanes, errorGroups, GROUPED_JOBS_MAX } from "../store/error-group.ts";
-import { jobNeeds } from "../../lease/store/time-fit.ts";
 import { blockedKeys } from "../../ordering/store/dead-ticket.ts";
-import { isLaneStill, laneHeads, laneQueuedCounts, type LaneHead } from "../store/waiting-lane.ts";
-import type { Lanes } from "../../queues/dispatch/lanes.ts";
-import type { Workers } from "../../workers/dispatch/workers.ts";
 import type { RiskSource } from "../../risks/dispatch/risk-reader.ts";
 
 export const DEAD_JOBS: readonly RiskSource[] = [
@@ -123,122 +109,3 @@ export const BLOCKED_KEYS: RiskSource = {
       repairs: blockerRepairs(blocker),
     })),
 };
-
-/** Finds the lanes that no worker can serve (`worker_missing`), and those whose oldest job has waited too long (`queue_behind`). */
-export function waitingJobs(lanes: Lanes, workers: Workers): RiskSource {
-  // The time for which a batch handler lets its batch fill is intended, and does not count.
-  const isLate = ({ namespaceId, task, waitedMs, workerGapMs }: LaneHead): boolean =>
-    waitedMs >
-    BEHIND_MS_MIN + (lanes.task(namespaceId, task)?.batch?.waitMs ?? 0) + (workerGapMs ?? 0);
-  // Workers with a deadline, such as those that cron starts, come and go. Jobs are meant to wait for the next one.
-  const awaitsNextWorker = (head: LaneHead): boolean =>
-    head.workers.length === 0 && head.isWorkerDue && !isLate(head);
-  return {
-    kinds: ["worker_missing", "queue_behind"],
-    find: async (db, query) => {
-      const heads = await laneHeads(db, query);
-      const unfit = await neverFitting(db, heads, workers);
-      const missing = heads
-        .filter((one) => unfit.has(one.id) || (lacksWorker(one) && !awaitsNextWorker(one)))
-        .slice(0, GROUPS_MAX);
-      const late = heads.filter(
-        (one) => ableWorkers(one).length > 0 && isLate(one) && !unfit.has(one.id),
-      );
-      const troubled = [...missing, ...(await withoutReleased(db, late.slice(0, GROUPS_MAX)))];
-      if (troubled.length === 0) return [];
-      const counts = await laneQueuedCounts(
-        db,
-        troubled.map(({ id }) => id),
-      );
-      const advice = missing.length > 0 && (await drainExists(db)) ? ` ${DRAIN_ADVICE}` : "";
-      const found = new Map<string, Found>();
-      for (const head of troubled) {
-        const { id, namespace, task, queue, since } = head;
-        const kind = missing.includes(head) ? "worker_missing" : "queue_behind";
-        // A task can have several lanes in one queue, which become one subject. The oldest lane comes first, and its fields win.
-        const key = JSON.stringify([kind, namespace, task, queue]);
-        const first = found.get(key);
-        const lack =
-          head.workers.length === 0 ? "takes them" : "has the labels and slots that they need";
-        const cause = unfit.has(id)
-          ? `. ${unfit.get(id)}`
-          : `, and no connected worker ${lack}.${advice}`;
-        found.set(key, {
-          kind,
-          ...{ namespace, task, queue, since },
-          name: `${task} in ${queue}`,
-          ...(kind === "worker_missing" && {
-            message: `Jobs of the task ${task} wait in the queue ${queue} of the namespace ${namespace}${cause}`,
-          }),
-          ...first,
-          blockedCount: (first?.blockedCount ?? 0) + (counts.get(id) ?? 0),
-        });
-      }
-      return [...found.values()];
-    },
-  };
-}
-
-/**
- * Finds the lanes whose oldest job has a timeout longer than any of its workers with deadlines ever had. Such a job would otherwise seem
- * to wait only for the next worker.
- *
- * @returns the explanations, by the id of the lane
- */
-async function neverFitting(
-  db: Db,
-  heads: readonly LaneHead[],
-  workers: Workers,
-): Promise<ReadonlyMap<number, string>> {
-  const reasons = new Map<number, string>();
-  const timed = heads.filter(({ hasDeadlines }) => hasDeadlines).slice(0, GROUPS_MAX);
-  for (const [namespaceId, own] of Map.groupBy(timed, (head) => head.namespaceId)) {
-    const rows = await laneFacts(db, namespaceId, own, false);
-    const needs = await jobNeeds(
-      db,
-      own.map(({ jobId }) => jobId),
-      (task) => workers.usualTimeoutMs({ namespaceId, task }),
-    );
-    for (const { id, jobId, task, queue } of own) {
-      const times = rows.find((row) => row.task === task && row.queue === queue)?.facts.times;
-      const need = needs.get(jobId);
-      const reason = need && times && missingTimeText(need, { ...times, leftMs: undefined });
-      if (reason !== undefined) reasons.set(id, reason);
-    }
-  }
-  return reasons;
-}
-
-function ableWorkers({ wants, workers }: LaneHead): LaneHead["workers"] {
-  const { requires, slots = 1 } = readSelector(wants);
-  return workers.filter((worker) => worker.slots >= slots && hasLabels(worker.labels, requires));
-}
-
-/**
- * Whether a lane counts as `worker_missing`. It does not if its task and queue have workers, and the lane waits for another template or for
- * a code version that no worker has. Those cases are reported as `template_mismatch` and `code_version_missing`, and would raise two
- * alerts. If some worker has the version (`hasVersion`), something else is missing, such as a label, and the lane is reported here.
- */
-function lacksWorker(head: LaneHead): boolean {
-  const { requires } = readSelector(head.wants);
-  if (head.workers.length === 0) return true;
-  if (requires?.[TEMPLATES_LABEL] !== undefined || ableWorkers(head).length > 0) return false;
-  return Object.keys(splitCodeVersions(requires).codeVersions).length === 0 || head.hasVersion;
-}
-
-/**
- * Drops the lanes that only seem late. A job that a limit has just released, or that is being retried, can be old although it has only just
- * become ready. `mayBeReleased` is true for any lane with limits, and for a head that has had an attempt. Such a lane counts as late only
- * if no worker has enough free slots for the job, or if its task has stood still beside free slots.
- */
-async function withoutReleased(db: Db, heads: readonly LaneHead[]): Promise<readonly LaneHead[]> {
-  const late = heads.filter(({ mayBeReleased }) => !mayBeReleased);
-  const unsure = heads.filter(({ mayBeReleased }) => mayBeReleased);
-  for (const head of unsure) {
-    const workerIds = head.wants === "" ? undefined : ableWorkers(head).map(({ id }) => id);
-    const [lane] = await laneFacts(db, head.namespaceId, [{ ...head, workerIds }], false);
-    if (lane && lane.facts.freeSlotsMax < (lane.facts.slots ?? 1)) late.push(head);
-    else if (await isLaneStill(db, head)) late.push(head);
-  }
-  return late;
-}

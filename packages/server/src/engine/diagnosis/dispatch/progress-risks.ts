@@ -1,6 +1,6 @@
 /**
  * The sources that judge jobs by their symptoms. They do not ask why a job does not move, so they also find causes that no rule knows.
- * Queued jobs are judged in job-risks.ts.
+ * Queued jobs are judged in lane-risks.ts.
  */
 import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
 import type { RiskSource } from "../../risks/dispatch/risk-reader.ts";

@@ -17,18 +17,12 @@ import type { JobSpec, SubmitResult } from "../../jobs/domain/job-spec.ts";
 import { queueOf } from "../../jobs/domain/new-job.ts";
 import { POISON_CRASHES } from "../../lease/domain/poison-jobs.ts";
 import type { JobView } from "../../jobs/domain/job-view.ts";
-import {
-  ANYWHERE,
-  hasLabels,
-  readSelector,
-  selectorText,
-} from "../../jobs/domain/worker-selector.ts";
-import type { TimeNeed } from "../../jobs/domain/time-fit.ts";
-import { laneFacts, limitFacts, workerOffers, type LaneFactsRow } from "../store/wait-facts.ts";
+import { selectorText } from "../../jobs/domain/worker-selector.ts";
+import { limitFacts } from "../store/wait-facts.ts";
+import { factsKey, readLaneFacts } from "../transactions/read-lane-facts.ts";
 import { poisonJobCrashes } from "../../lease/store/poison-job.ts";
 import { jobNeeds } from "../../lease/store/time-fit.ts";
 import type { LaneName } from "../../queues/store/lane.ts";
-import { laneKey } from "../../queues/transactions/make-lanes.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
@@ -68,29 +62,49 @@ export class WaitReasonReader {
 
   /** The jobs with every reason why they do not run. An explanation that cannot be read is left out. */
   async explain(scope: Scope, jobs: readonly JobView[]): Promise<readonly JobView[]> {
-    const waiting = jobs.filter(isWaiting);
-    if (waiting.length === 0 || jobs.length > EXPLAINED_MAX) return jobs;
-    const [facts, limits, crashes] = await Promise.all([
-      this.#factsOf(scope.namespaceId, waiting, FACTS_MS_MAX),
-      this.limits(scope, waiting),
-      this.crashes(waiting),
-    ]);
-    const needs = await this.needs(scope.namespaceId, waiting, facts);
+    if (!jobs.some(isWaiting) || jobs.length > EXPLAINED_MAX) return jobs;
+    const facts = await this.factsOfJobs(scope, jobs);
     return jobs.map((job) => {
-      const lane = facts.get(laneKey(job));
-      if (lane === undefined || !isWaiting(job)) return job;
-      const own = {
-        limits: limits.get(job.id),
-        crashCount: crashes.get(job.id),
-        need: needs.get(job.id),
-      };
-      return { ...job, holds: waitReasonsOf(job, { ...lane, ...own }, scope.namespace) };
+      const own = facts.get(job.id);
+      return own === undefined ? job : { ...job, holds: waitReasonsOf(job, own, scope.namespace) };
     });
   }
 
-  /** What decides whether jobs of these lanes can start, by {@link laneKey}. What cannot be read is left out. */
-  facts(namespaceId: number, names: readonly LaneName[]): Promise<ReadonlyMap<string, LaneFacts>> {
-    return this.#factsOf(namespaceId, names, FACTS_MS_MAX);
+  /** All facts about those of these jobs that wait, by their ids. What cannot be read is left out. */
+  async factsOfJobs(
+    scope: Scope,
+    jobs: readonly JobView[],
+  ): Promise<ReadonlyMap<string, LaneFacts>> {
+    const waiting = jobs.filter(isWaiting);
+    const [facts, limits, crashes] = await Promise.all([
+      this.factsOfWorkers(scope.namespaceId, waiting),
+      this.limits(scope, waiting),
+      this.#crashes(waiting),
+    ]);
+    return new Map(
+      Array.from(facts, ([id, lane]) => [
+        id,
+        { ...lane, limits: limits.get(id), crashCount: crashes.get(id) },
+      ]),
+    );
+  }
+
+  /** The facts of these jobs' lanes, with the time that a job needs if its workers have deadlines. By the ids of the jobs. */
+  async factsOfWorkers(
+    namespaceId: number,
+    jobs: readonly (LaneName & { readonly id: string })[],
+  ): Promise<ReadonlyMap<string, LaneFacts>> {
+    const { db, workers } = this.#options;
+    const facts = await this.#factsOfLanes(namespaceId, jobs, FACTS_MS_MAX);
+    const known = jobs.flatMap((job) => {
+      const lane = facts.get(factsKey({ ...job, namespaceId }));
+      return lane === undefined ? [] : [{ id: job.id, lane }];
+    });
+    const timedIds = known.filter(({ lane }) => lane.times).map(({ id }) => id);
+    const needs = await this.#orNone(
+      jobNeeds(db, timedIds, (lane) => workers.usualTimeoutMs(lane)),
+    );
+    return new Map(known.map(({ id, lane }) => [id, { ...lane, need: needs.get(id) }]));
   }
 
   /** Like {@link explain}, for one job. */
@@ -149,11 +163,11 @@ export class WaitReasonReader {
     this.#isWarningRead = true;
     try {
       const names = [...unserved.values()];
-      const facts = await this.#factsOf(namespaceId, names, WARNING_FACTS_MS_MAX);
+      const facts = await this.#factsOfLanes(namespaceId, names, WARNING_FACTS_MS_MAX);
       const now = new Date();
       const warned = [...results];
       for (const [index, name] of unserved) {
-        const lane = facts.get(laneKey(name));
+        const lane = facts.get(factsKey({ ...name, namespaceId }));
         const result = results[index];
         if (lane === undefined || result === undefined) continue;
         const job = { ...name, state: "queued", attempt: 0, createdAt: now } as const;
@@ -174,97 +188,60 @@ export class WaitReasonReader {
   ): Promise<ReadonlyMap<string, readonly LimitFacts[]>> {
     const ids = jobs.filter(isWaiting).map(({ id }) => id);
     if (ids.length === 0) return new Map();
-    const found = await limitFacts(this.#options.db, ids).catch((error: unknown) => {
-      this.#options.onError(error);
-      return new Map<string, readonly LimitFacts[]>();
-    });
+    const found = await this.#orNone(limitFacts(this.#options.db, ids));
     if (tasks === undefined) return found;
     return new Map(
       Array.from(found, ([id, all]) => [id, all.map((one) => limitWithin(tasks, one))]),
     );
   }
 
-  /** The crash counts of those waiting jobs that are poison jobs, by their ids. What cannot be read is left out. */
-  async crashes(jobs: readonly JobView[]): Promise<ReadonlyMap<string, number>> {
+  /** The crash counts of those jobs that are poison jobs, by their ids. What cannot be read is left out. */
+  async #crashes(jobs: readonly JobView[]): Promise<ReadonlyMap<string, number>> {
     // The test of `attempt` only saves the query: a job cannot have crashed more often than it has started.
-    const lost = jobs.filter((job) => isWaiting(job) && job.attempt >= POISON_CRASHES);
+    const lost = jobs.filter((job) => job.attempt >= POISON_CRASHES);
     if (lost.length === 0) return new Map();
     const ids = lost.map(({ id }) => id);
-    return poisonJobCrashes(this.#options.db, ids).catch((error: unknown) => {
-      this.#options.onError(error);
-      return new Map<string, number>();
-    });
+    return this.#orNone(poisonJobCrashes(this.#options.db, ids));
   }
 
-  /** The time that jobs need whose workers have deadlines, by their ids. What cannot be read is left out. */
-  async needs(
-    namespaceId: number,
-    jobs: readonly (LaneName & { readonly id: string })[],
-    facts: ReadonlyMap<string, LaneFacts>,
-  ): Promise<ReadonlyMap<string, TimeNeed>> {
-    const { db, workers, onError } = this.#options;
-    const ids = jobs.filter((job) => facts.get(laneKey(job))?.times).map(({ id }) => id);
-    if (ids.length === 0) return new Map();
-    const needs = jobNeeds(db, ids, (task) => workers.usualTimeoutMs({ namespaceId, task }));
-    return (await needs.catch(onError)) ?? new Map();
-  }
-
-  async #factsOf(
+  /** @returns the facts, by {@link factsKey} */
+  async #factsOfLanes(
     namespaceId: number,
     names: readonly LaneName[],
     ageMsMax: number,
   ): Promise<ReadonlyMap<string, LaneFacts>> {
-    const { lanes, now, onError } = this.#options;
+    const { db, lanes, now } = this.#options;
     const found = new Map<string, LaneFacts>();
-    const missing = new Map<string, LaneName>();
-    for (const { queue, task, wants: selector } of names) {
-      const key = laneKey({ queue, task, wants: selector });
-      const known = this.#known.get(`${namespaceId} ${key}`);
+    const addresses = names.map(({ queue, task, wants }) => ({ namespaceId, queue, task, wants }));
+    for (const key of addresses.map(factsKey)) {
+      const known = this.#known.get(key);
       if (known !== undefined && now() - known.readAtMs <= ageMsMax) found.set(key, known.facts);
-      else missing.set(key, { queue, task, wants: selector });
     }
-    if (missing.size === 0) return found;
-    // If the facts cannot be read, the caller still gets its job, without wait reasons.
-    const rows = await this.#readFacts(namespaceId, [...missing.values()]).catch(
-      (error: unknown) => {
-        onError(error);
-        return [];
-      },
-    );
-    if (this.#known.size + rows.length > LANES_KEPT_MAX) this.#known.clear();
-    for (const row of rows) {
-      const key = laneKey(row);
-      const facts = { ...row.facts, batch: lanes.task(namespaceId, row.task)?.batch };
-      found.set(key, facts);
-      this.#known.set(`${namespaceId} ${key}`, { readAtMs: now(), facts });
-    }
-    return found;
-  }
-
-  async #readFacts(
-    namespaceId: number,
-    names: readonly LaneName[],
-  ): Promise<readonly LaneFactsRow[]> {
-    const { db, lanes } = this.#options;
+    const missing = addresses.filter((address) => !found.has(factsKey(address)));
+    if (missing.length === 0) return found;
     // Only an optimisation: it saves the search for waiting jobs that take several slots, if this server knows no such lane.
     const hasLargeJobs = [...lanes.all()].some(
       (lane) => lane.namespaceId === namespaceId && lane.slots > 1,
     );
-    if (names.every(({ wants: selector = ANYWHERE }) => selector === ANYWHERE)) {
-      return laneFacts(db, namespaceId, names, hasLargeJobs);
+    const read = await this.#orNone(readLaneFacts(db, missing, hasLargeJobs));
+    if (this.#known.size + read.size > LANES_KEPT_MAX) this.#known.clear();
+    for (const address of missing) {
+      const key = factsKey(address);
+      const stored = read.get(key);
+      if (stored === undefined) continue;
+      const facts = { ...stored, batch: lanes.task(namespaceId, address.task)?.batch };
+      found.set(key, facts);
+      this.#known.set(key, { readAtMs: now(), facts });
     }
-    // Some lanes have worker selectors. Labels are matched here, because SQL does not have the rules for comparing versions, and the
-    // statement gets the ids of the matching workers.
-    const workers = await workerOffers(db, namespaceId);
-    const withWorkers = names.map((name) => {
-      const { requires, slots = 1 } = readSelector(name.wants ?? ANYWHERE);
-      if (requires === undefined && slots === 1) return name;
-      const able = workers.filter(
-        (worker) => worker.slots >= slots && hasLabels(worker.labels, requires),
-      );
-      return { ...name, workerIds: able.map(({ id }) => id) };
+    return found;
+  }
+
+  /** Logs a failed read and returns no facts, so that the caller still gets its jobs. */
+  #orNone<Fact>(reading: Promise<ReadonlyMap<string, Fact>>): Promise<ReadonlyMap<string, Fact>> {
+    return reading.catch((error: unknown) => {
+      this.#options.onError(error);
+      return new Map<string, Fact>();
     });
-    return laneFacts(db, namespaceId, withWorkers, hasLargeJobs);
   }
 }
 
@@ -285,6 +262,7 @@ const WITHOUT_WORKER: ReadonlySet<WaitReason["kind"]> = new Set([
   "slots_missing",
 ]);
 
-function isWithoutWorker({ kind }: WaitReason): boolean {
+/** Whether a reason says that no connected worker could run the job, even with free slots. */
+export function isWithoutWorker({ kind }: WaitReason): boolean {
   return WITHOUT_WORKER.has(kind);
 }

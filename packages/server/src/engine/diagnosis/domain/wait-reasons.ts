@@ -1,8 +1,8 @@
 /**
  * Decides why a job does not run, and words each wait reason with its remedy. It has no I/O: dispatch/wait-reason-reader.ts collects the
- * facts. The reasons are shown with jobs, in `baton explain`, and as the warning of a submit. A queued or parked job gets a reason for each
- * pause and each blocker, so that an operator sees them all at once. Of the limits that are merely full, only the one that the job is
- * parked for is shown. At most one reason comes from `workerReason`.
+ * facts. The reasons are shown with jobs, in `baton explain`, as the warning of a submit, and in the list of risks. A queued or parked job
+ * gets a reason for each pause and each blocker, so that an operator sees them all at once. Of the limits that are merely full, only the
+ * one that the job is parked for is shown. At most one reason comes from `workerReason`.
  *
  * A new kind of wait reason needs a member of `WAIT_REASON_KINDS`, a fact, and a case here.
  */
@@ -39,7 +39,7 @@ import { MISMATCH_CODE, RISKS } from "../../risks/domain/risks.ts";
 import type { WaitReasonKind, WaitReason } from "../../jobs/domain/wait-reason-view.ts";
 
 /** Accompanies the statement that jobs have no worker, while a server is drained. Their workers may be running, but unable to connect. */
-export const DRAIN_ADVICE =
+const DRAIN_ADVICE =
   "A server is drained, which keeps out workers that reach no other server. `baton cluster` shows it, and `baton cluster undrain` ends the drain.";
 
 /** What decides whether jobs of one task in one queue can start. Workers count while they are connected and take jobs. */

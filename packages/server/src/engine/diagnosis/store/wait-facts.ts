@@ -2,8 +2,6 @@
  * Statements that read the facts behind wait reasons: a lane's workers, free slots and pauses, and the limit keys that a job waits for.
  * They read the tables and not this server's memory, because a job's workers may be connected to any server. domain/wait-reasons.ts
  * explains each fact and decides what follows.
- *
- * dispatch/job-risks.ts reads `laneFacts` too, to decide whether a lane is a risk.
  */
 import { nameByForm } from "../../../db/dead-entries.ts";
 import { textArray } from "../../../db/array-parameter.ts";
@@ -23,16 +21,16 @@ import { blockerOf } from "../../ordering/store/dead-ticket.ts";
 import { hasDrain } from "../../cluster/store/server.ts";
 import { isOpen } from "../../workers/store/worker.ts";
 
-/** Facts about jobs of one task in one queue. */
-export interface LaneFactsRow extends LaneName {
-  readonly facts: LaneFacts;
+/** The name of a lane, with its namespace. */
+export interface LaneAddress extends LaneName {
+  readonly namespaceId: number;
 }
 
 /** The condition that a worker is given jobs. */
 const takesJobs = sql`(${isOpen} and not ${isWorkerPaused})`;
 
 /** A lane, and the workers that have the labels and slots of its worker selector. */
-export interface LaneWithWorkers extends LaneName {
+interface LaneWithWorkers extends LaneAddress {
   /** Absent: all workers with the lane's task and queue. */
   readonly workerIds?: readonly number[] | undefined;
 }
@@ -40,10 +38,16 @@ export interface LaneWithWorkers extends LaneName {
 /** The labels and slots of the connected workers, to match worker selectors against. */
 export function workerOffers(
   db: Db,
-  namespaceId: number,
-): Promise<readonly { readonly id: number; readonly labels: Labels; readonly slots: number }[]> {
+  namespaceIds: readonly number[],
+): Promise<
+  readonly (Readonly<Record<"id" | "namespaceId" | "slots", number>> & {
+    readonly labels: Labels;
+  })[]
+> {
   return db.query(sql`
-    select id, labels, slots from baton.worker where namespace_id = ${namespaceId} and gone_at is null and detached_at is null`);
+    select id, namespace_id as "namespaceId", labels, slots
+      from baton.worker
+     where namespace_id = any(${namespaceIds}::integer[]) and gone_at is null and detached_at is null`);
 }
 
 /** A row of pauses as JSON. */
@@ -73,15 +77,16 @@ function toPause({ kind, name, at, by, reason, until }: PauseJson): Pause {
  * `is_reserved` needs more than two crashes, because only then is a worker reserved for a poison job (`reservedMs`). With fewer, a job that
  * is about to start would be explained as waiting for poison jobs.
  *
- * @param hasLargeJobs whether jobs of the namespace may take several slots
+ * @param names each lane only once, or its workers would be counted twice
+ * @param hasLargeJobs whether jobs of these namespaces may take several slots
  */
 export async function laneFacts(
   db: Db,
-  namespaceId: number,
   names: readonly LaneWithWorkers[],
   hasLargeJobs: boolean,
-): Promise<readonly LaneFactsRow[]> {
+): Promise<readonly (LaneAddress & { readonly facts: LaneFacts })[]> {
   const rows = await db.query<{
+    namespace_id: number;
     queue: string;
     task: string;
     wants: string;
@@ -100,7 +105,7 @@ export async function laneFacts(
   }>(
     sql`
     with serving as materialized (
-      select name.queue, name.task, name.wants,
+      select name.namespace_id, name.queue, name.task, name.wants,
              count(*) filter (where worker.takes_jobs and worker.listens) as worker_count,
              coalesce(sum(worker.slots) filter (where worker.takes_jobs and worker.listens), 0) as slot_count,
              coalesce(array_agg(worker.id) filter (where worker.takes_jobs and worker.listens), '{}') as worker_ids,
@@ -112,19 +117,20 @@ export async function laneFacts(
              coalesce(array_agg(worker.name order by worker.name) filter (where worker.is_paused and worker.listens), '{}')
                as paused_workers
         from unnest(
+               ${names.map((name) => name.namespaceId)}::integer[],
                ${names.map((name) => name.queue)}::text[],
                ${names.map((name) => name.task)}::text[],
                ${names.map((name) => name.wants ?? ANYWHERE)}::text[],
                ${textArray(names.map(({ workerIds }) => workerIds && `{${workerIds.join(",")}}`))}::text[]
-             ) as name(queue, task, wants, worker_ids)
+             ) as name(namespace_id, queue, task, wants, worker_ids)
         left join lateral (
                select worker.id, worker.name, worker.slots, coalesce(detached_at, gone_at) as seen_at, (name.queue = any(queues) and (name.worker_ids is null or worker.id = any(name.worker_ids::bigint[]))) as listens,
                       worker.ends_at, worker.lifetime_ms, name.queue = any(queues) as has_queue,
                       ${takesJobs} as takes_jobs, (${isOpen} and ${isWorkerPaused}) as is_paused
                  from baton.worker
-                where worker.namespace_id = ${namespaceId} and name.task = any(worker.tasks)
+                where worker.namespace_id = name.namespace_id and name.task = any(worker.tasks)
              ) as worker on true
-       group by name.queue, name.task, name.wants
+       group by name.namespace_id, name.queue, name.task, name.wants
     ),
     -- Once for all lanes: one worker may serve many of them, and hold thousands of jobs.
     running as materialized (
@@ -138,16 +144,16 @@ export async function laneFacts(
     ),
     -- Lanes of jobs that take several slots, and wait.
     large as materialized (
-      select lane.task, lane.queue, ${slotsTaken} as slots
+      select lane.namespace_id, lane.task, lane.queue, ${slotsTaken} as slots
         from baton.lane
-       where ${hasLargeJobs} and lane.namespace_id = ${namespaceId} and lane.wants like '%"slots"%'
+       where ${hasLargeJobs} and lane.namespace_id = any(array(select namespace_id from serving)) and lane.wants like '%"slots"%'
          and exists (select from baton.job where job.lane_id = lane.id and job.is_in_line and job.state = 'queued')
     )
-    select serving.queue, serving.task, serving.wants, serving.worker_count, serving.slot_count, serving.worker_seen_at, serving.paused_workers,
-           serving.longest_ms, serving.left_ms, ${hasDrain} as has_drain,
+    select serving.namespace_id, serving.queue, serving.task, serving.wants, serving.worker_count, serving.slot_count,
+           serving.worker_seen_at, serving.paused_workers, serving.longest_ms, serving.left_ms, ${hasDrain} as has_drain,
            (select json_agg(pause order by pause.at)
               from baton.pause
-             where pause.namespace_id = ${namespaceId}
+             where pause.namespace_id = serving.namespace_id
                and (pause.kind = 'namespace'
                     or (pause.kind = 'queue' and pause.name = serving.queue)
                     or (pause.kind = 'task' and pause.name = serving.task))) as pauses,
@@ -157,7 +163,7 @@ export async function laneFacts(
                       where worker.id = any(serving.worker_ids)), 0)::int as free_slots_max,
            (select max(large.slots)
               from large
-             where (large.task, large.queue) <> (serving.task, serving.queue)
+             where large.namespace_id = serving.namespace_id and (large.task, large.queue) <> (serving.task, serving.queue)
                and exists (select
                              from baton.worker
                             where worker.id = any(serving.worker_ids) and worker.slots >= large.slots
@@ -173,12 +179,13 @@ export async function laneFacts(
                       and lane.task = any(worker.tasks) and lane.queue = any(worker.queues)) as is_reserved,
            array(select distinct unnest(worker.queues) as queue
                    from baton.worker
-                  where worker.namespace_id = ${namespaceId} and serving.task = any(worker.tasks) and ${takesJobs}
+                  where worker.namespace_id = serving.namespace_id and serving.task = any(worker.tasks) and ${takesJobs}
                   order by queue) as task_queues
       from serving`,
     "lane_facts",
   );
   return rows.map((row) => ({
+    namespaceId: row.namespace_id,
     queue: row.queue,
     task: row.task,
     wants: row.wants,

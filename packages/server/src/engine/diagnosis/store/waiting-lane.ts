@@ -2,7 +2,6 @@
 import { sql, type Db, type Statement } from "../../../db/sql.ts";
 import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
 import { BEHIND_MS_MIN } from "../../risks/domain/risks.ts";
-import type { Labels } from "../../jobs/domain/worker-selector.ts";
 import { CODE_LABEL_PREFIX } from "../../jobs/domain/code-versions.ts";
 import { isAsked, isAskedTask, namespaceName, stalledBefore } from "../../risks/store/risk.ts";
 import { isOpen } from "../../workers/store/worker.ts";
@@ -30,8 +29,6 @@ export interface LaneHead {
   /** The lane's worker selector as JSON: the labels and slots that its jobs need. Empty: it has none. */
   readonly wants: string;
   readonly jobId: string;
-  /** Whether its task has had a worker with a deadline. */
-  readonly hasDeadlines: boolean;
   /**
    * If workers with a deadline serve the lane: how long its jobs may have to wait for the next one. That is twice the longest gap between
    * the latest of those workers, and at least an hour.
@@ -45,18 +42,14 @@ export interface LaneHead {
   readonly mayBeReleased: boolean;
   /** Whether any worker has the code version that the lane requires. */
   readonly hasVersion: boolean;
-  /** The workers with the lane's task and queue. For a lane without a worker selector only one is read, because any will do. */
-  readonly workers: readonly {
-    readonly id: number;
-    readonly labels: Labels;
-    readonly slots: number;
-  }[];
+  /** Whether a connected worker has the lane's task and queue. It may be paused, or lack the labels. */
+  readonly isServed: boolean;
 }
 
 /**
  * The lanes with queued jobs that may be in trouble: they have no worker, a worker selector, or an old head. Lanes without workers come
  * first, then the oldest. Paused lanes are left out, because their wait is intended. A lane with a selector is returned however young its
- * head is: only the caller can match labels, and a job that no worker can run would otherwise be reported only once it is late.
+ * head is. Otherwise a job whose labels no worker has would be reported only once it is late.
  *
  * The ready index is sorted by priority first, so the head is the oldest of the first jobs of all priorities. Reading only the very first
  * job would miss low-priority jobs that starve. The search skips through the index, so it costs one probe for each priority in use.
@@ -78,9 +71,8 @@ export function laneHeads(db: Db, query: RiskQuery): Promise<readonly LaneHead[]
                      unnest(tasks) as task, unnest(queues) as queue) as visit
        group by namespace_id, task, queue
     )
-    select id, namespace_id as "namespaceId", ${namespaceName}, queue, task, wants, since, coalesce(workers, '[]') as workers,
+    select id, namespace_id as "namespaceId", ${namespaceName}, queue, task, wants, since, is_served as "isServed",
            job_id as "jobId", date_part('epoch', gap) * 1000 as "workerGapMs", coalesce(ended_at + gap > baton.clock(), false) as "isWorkerDue",
-           (namespace_id, task) in (select worker.namespace_id, unnest(tasks) from baton.worker where ends_at is not null) as "hasDeadlines",
            date_part('epoch', baton.clock() - since) * 1000 as "waitedMs", is_limited or attempt > 0 as "mayBeReleased",
            exists (select from json_each_text(nullif(wants, '')::json -> 'requires') as label, baton.worker
                     where starts_with(label.key, ${CODE_LABEL_PREFIX}::text) and worker.labels ->> label.key = label.value
@@ -95,13 +87,12 @@ export function laneHeads(db: Db, query: RiskQuery): Promise<readonly LaneHead[]
              select since, attempt, job_id from first order by since limit 1) as head
       left join gap using (namespace_id, task, queue)
      cross join lateral (
-             select json_agg(serving) as workers
-               from (select worker.id, labels, slots from baton.worker
-                      where worker.namespace_id = lane.namespace_id and ${isOpen}
-                        and lane.task = any(worker.tasks) and lane.queue = any(worker.queues)
-                      limit case when wants = '' then 1 end) as serving) as served
-     where workers is null or wants <> '' or since < baton.clock() - ${BEHIND_MS_MIN}::integer * interval '1 ms'
-     order by workers is not null, since
+             select exists (select from baton.worker
+                             where worker.namespace_id = lane.namespace_id and ${isOpen}
+                               and lane.task = any(worker.tasks) and lane.queue = any(worker.queues)) as is_served
+             offset 0) as served
+     where not is_served or wants <> '' or since < baton.clock() - ${BEHIND_MS_MIN}::integer * interval '1 ms'
+     order by is_served, since
      limit ${FOUND_MAX}`);
 }
 

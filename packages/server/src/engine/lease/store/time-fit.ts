@@ -82,23 +82,25 @@ export async function nextStepForget(tx: Db, jobId: string): Promise<void> {
 export async function jobNeeds(
   db: Db,
   jobIds: readonly string[],
-  usualTimeoutMs: (task: string) => number,
+  usualTimeoutMs: (lane: { readonly namespaceId: number; readonly task: string }) => number,
 ): Promise<ReadonlyMap<string, TimeNeed>> {
+  if (jobIds.length === 0) return new Map();
   const rows = await db.query<{
     readonly id: string;
+    readonly namespace_id: number;
     readonly task: string;
     readonly timeout_ms: number | null;
     readonly next_step: NextStep | null;
   }>(sql`
-    select job.id, lane.task, job.options->'attemptTimeoutMs' as timeout_ms, job.options->'nextStep' as next_step
+    select job.id, lane.namespace_id, lane.task, job.options->'attemptTimeoutMs' as timeout_ms, job.options->'nextStep' as next_step
       from baton.job
       join baton.lane on lane.id = job.lane_id
      where job.id = any(${jobIds}::uuid[])`);
   const needs = new Map<string, TimeNeed>();
-  for (const { id, task, timeout_ms: ownMs, next_step: step } of rows) {
+  for (const { id, namespace_id: namespaceId, task, timeout_ms: ownMs, next_step: step } of rows) {
     if (step !== null) needs.set(id, { timeoutMs: step.timeoutMs, step: step.name });
     else if (!task.startsWith(FUNCTION_TASK_PREFIX))
-      needs.set(id, { timeoutMs: ownMs ?? usualTimeoutMs(task) });
+      needs.set(id, { timeoutMs: ownMs ?? usualTimeoutMs({ namespaceId, task }) });
   }
   return needs;
 }
