@@ -3,6 +3,7 @@ import { COUNT_MAX } from "../../base/limits.ts";
 import { workflowOfTarget } from "../../engine/deployments/domain/manifest.ts";
 import { gapsUndecided } from "../store/gap.ts";
 import type { RiskSource } from "../../engine/risks/dispatch/risk-reader.ts";
+import { rowSource } from "../../engine/risks/dispatch/row-source.ts";
 import { removal } from "../../engine/deployments/domain/notes.ts";
 import { eventRepairs } from "../../engine/ordering/domain/blocker.ts";
 import {
@@ -12,54 +13,39 @@ import {
 } from "../store/event-risk.ts";
 
 export const EVENT_RISKS: readonly RiskSource[] = [
-  {
-    kinds: ["app_event_quarantined"],
-    find: async (db, query) =>
-      (await eventsQuarantined(db, query)).map((row) => ({
-        kind: "app_event_quarantined",
-        ...row,
-        name: `${row.event} ${row.eventId}`,
-        repairs: eventRepairs(row.event, row.eventId),
-        bulkRepair: {
-          summary: "Once the cause is fixed, deliver all of this name",
-          name: "app-events retry",
-          operands: [row.event],
-          flags: { all: true },
-        },
-      })),
-  },
-  {
-    kinds: ["subscription_undeclared"],
-    find: async (db, query) =>
-      (await subscriptionsUndeclared(db, query)).map((row) => ({
-        kind: "subscription_undeclared",
-        ...row,
-        repairs: [removal("app-events unsubscribe", row.id)],
-      })),
-  },
-  {
-    kinds: ["app_events_missed"],
-    find: async (db, query) =>
-      (await gapsUndecided(db, query)).map(({ target, count, replacement, ...row }) => ({
-        kind: "app_events_missed",
-        ...row,
-        name: `${workflowOfTarget(target) ?? target} on ${row.event}`,
-        detail:
-          `It has missed ${count >= COUNT_MAX ? "at least " : ""}${count} ${count === 1 ? "event" : "events"}.` +
-          (replacement === null
-            ? ""
-            : ` The ${replacement} was active in its place, and may have done the same work.`),
-        repairs: [
-          { summary: "Deliver the missed events", name: "app-events replay", operands: [row.id] },
-          {
-            summary: "Give them up",
-            name: "app-events replay",
-            operands: [row.id],
-            flags: { dismiss: true },
-          },
-        ],
-      })),
-  },
+  rowSource("app_event_quarantined", eventsQuarantined, (row) => ({
+    ...row,
+    name: `${row.event} ${row.eventId}`,
+    repairs: eventRepairs(row.event, row.eventId),
+    bulkRepair: {
+      summary: "Once the cause is fixed, deliver all of this name",
+      name: "app-events retry",
+      operands: [row.event],
+      flags: { all: true },
+    },
+  })),
+  rowSource("subscription_undeclared", subscriptionsUndeclared, (row) => ({
+    ...row,
+    repairs: [removal("app-events unsubscribe", row.id)],
+  })),
+  rowSource("app_events_missed", gapsUndecided, ({ target, count, replacement, ...row }) => ({
+    ...row,
+    name: `${workflowOfTarget(target) ?? target} on ${row.event}`,
+    detail:
+      `It has missed ${count >= COUNT_MAX ? "at least " : ""}${count} ${count === 1 ? "event" : "events"}.` +
+      (replacement === null
+        ? ""
+        : ` The ${replacement} was active in its place, and may have done the same work.`),
+    repairs: [
+      { summary: "Deliver the missed events", name: "app-events replay", operands: [row.id] },
+      {
+        summary: "Give them up",
+        name: "app-events replay",
+        operands: [row.id],
+        flags: { dismiss: true },
+      },
+    ],
+  })),
   {
     kinds: ["run_unsubscribed"],
     explains: ["run"],

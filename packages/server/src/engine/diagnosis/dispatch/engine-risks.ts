@@ -24,6 +24,7 @@ import { incidentSource } from "../../risks/dispatch/incident-source.ts";
 import { BLOCKED_KEYS, DEAD_JOBS } from "./job-risks.ts";
 import { waitingLanes } from "./lane-risks.ts";
 import type { RiskSource } from "../../risks/dispatch/risk-reader.ts";
+import { rowSource } from "../../risks/dispatch/row-source.ts";
 import { PILES } from "../../retention/dispatch/expire-work.ts";
 import { progressRisks } from "./progress-risks.ts";
 
@@ -144,26 +145,16 @@ const DECLARATIONS: RiskSource = {
     }),
 };
 
-const REFUSED_WORKERS: RiskSource = {
-  kinds: ["declaration_refused"],
-  find: async (db, query) =>
-    (await refusalRisks(db, query)).map((row) => ({
-      kind: "declaration_refused",
-      ...row,
-      needs: NEEDS[DECLARED_KINDS.find((kind) => row.name.startsWith(kind)) ?? "task"].read,
-    })),
-};
+const REFUSED_WORKERS = rowSource("declaration_refused", refusalRisks, (row) => ({
+  ...row,
+  needs: NEEDS[DECLARED_KINDS.find((kind) => row.name.startsWith(kind)) ?? "task"].read,
+}));
 
-const NAMESAKES: RiskSource = {
-  kinds: ["task_name_shared"],
-  find: async (db, query) =>
-    (await sharedNames(db, query)).map(({ sources, ...row }) => ({
-      kind: "task_name_shared",
-      ...row,
-      name: row.task,
-      message: `Workers of the namespace ${row.namespace} define the task ${row.task} in different places: ${sources.slice(0, 5).join(", ")}. A job can run any of them.`,
-    })),
-};
+const NAMESAKES = rowSource("task_name_shared", sharedNames, ({ sources, ...row }) => ({
+  ...row,
+  name: row.task,
+  message: `Workers of the namespace ${row.namespace} define the task ${row.task} in different places: ${sources.slice(0, 5).join(", ")}. A job can run any of them.`,
+}));
 
 const OPEN_SECRETS: RiskSource = {
   kinds: ["secret_unrestricted"],
@@ -175,25 +166,20 @@ const OPEN_SECRETS: RiskSource = {
     })),
 };
 
-const UNDELIVERED: RiskSource = {
-  kinds: ["undelivered"],
-  find: async (db, query) =>
-    (await undeliveredRecent(db, query)).map(({ isResending, ...row }) => ({
-      kind: "undelivered",
-      ...row,
-      dismissedAs: row.id,
-      ...(isResending
-        ? { message: "It is being resent." }
-        : {
-            repairs: [{ summary: "Send it again", name: "undelivered resend", operands: [row.id] }],
-            bulkRepair: {
-              summary: "Send all items of the loop again",
-              name: "undelivered resend",
-              flags: { loop: row.loop },
-            },
-          }),
-    })),
-};
+const UNDELIVERED = rowSource("undelivered", undeliveredRecent, ({ isResending, ...row }) => ({
+  ...row,
+  dismissedAs: row.id,
+  ...(isResending
+    ? { message: "It is being resent." }
+    : {
+        repairs: [{ summary: "Send it again", name: "undelivered resend", operands: [row.id] }],
+        bulkRepair: {
+          summary: "Send all items of the loop again",
+          name: "undelivered resend",
+          flags: { loop: row.loop },
+        },
+      }),
+}));
 
 const QUARANTINED: RiskSource = {
   kinds: ["item_set_aside", "item_given_up"],
@@ -213,16 +199,11 @@ const QUARANTINED: RiskSource = {
  * Jobs that a polling worker took before the database was restored. Baton cannot tell whether the worker is still at work or its report
  * was lost. A new attempt could run beside the first, so a person must decide.
  */
-const POLLED: RiskSource = {
-  kinds: ["polled_before_restore"],
-  find: async (db, query) =>
-    (await jobsPolledBeforeRestore(db, query)).map((row) => ({
-      kind: "polled_before_restore",
-      ...row,
-      name: row.jobId,
-      message: `Job ${row.jobId} was polled before the database was restored. If the restore has lost its report, it waits for its timeout.`,
-    })),
-};
+const POLLED = rowSource("polled_before_restore", jobsPolledBeforeRestore, (row) => ({
+  ...row,
+  name: row.jobId,
+  message: `Job ${row.jobId} was polled before the database was restored. If the restore has lost its report, it waits for its timeout.`,
+}));
 
 const LOST_VALUES: RiskSource = {
   kinds: ["value_lost"],

@@ -6,6 +6,7 @@
 import { LOCAL_ADMINISTRATOR } from "../../../base/scope.ts";
 import { incidentSource } from "../../../engine/risks/dispatch/incident-source.ts";
 import type { RiskSource } from "../../../engine/risks/dispatch/risk-reader.ts";
+import { rowSource } from "../../../engine/risks/dispatch/row-source.ts";
 import { SUBJECTS_MAX, type Found } from "../../../engine/risks/domain/risk-list.ts";
 import { codeVersionsMissing } from "../../../engine/workers/store/code-version.ts";
 import { namespaceNames } from "../../../engine/jobs/store/namespace.ts";
@@ -124,18 +125,13 @@ const PAUSED: RiskSource = {
     })),
 };
 
-const FAILED: RiskSource = {
-  kinds: ["runs_failed"],
-  find: async (db, query) =>
-    (await runsFailed(db, query)).map((row) => ({
-      kind: "runs_failed",
-      ...row,
-      name: `${row.workflow} ${row.runId}`,
-      dismissedAs: row.runId,
-      // No command is suggested. Whether a retry repeats an effect depends on the run's steps and its parent, which the run's page and
-      // `explain` show.
-    })),
-};
+const FAILED = rowSource("runs_failed", runsFailed, (row) => ({
+  ...row,
+  name: `${row.workflow} ${row.runId}`,
+  dismissedAs: row.runId,
+  // No command is suggested. Whether a retry repeats an effect depends on the run's steps and its parent, which the run's page and
+  // `explain` show.
+}));
 
 const DEADLOCKED: RiskSource = {
   kinds: ["runs_deadlocked"],
