@@ -1,11 +1,11 @@
 /**
- * The engine's sources of risks, apart from those about dead and waiting jobs, which are in job-risks.ts. Each source reads the rows that
- * show one kind of trouble, and turns them into subjects with their repair commands. risks/dispatch/risk-reader.ts calls them.
+ * The engine's sources of risks, apart from those about dead, queued and stalled jobs, which have files of their own. Each source reads
+ * the rows that show one kind of trouble, and turns them into subjects with suggested commands. risks/dispatch/risk-reader.ts calls them.
  */
 import { PAUSES_MAX, SECRETS_MAX } from "../../../base/limits.ts";
 import { DECLARED_KINDS, NEEDS, workflowOfTarget } from "../../deployments/domain/manifest.ts";
 import { resumeCommand } from "../../pauses/domain/pause.ts";
-import type { Repair } from "../../risks/domain/risk-list.ts";
+import type { SuggestedCommand } from "../../risks/domain/risk-list.ts";
 import { jobsPolledBeforeRestore } from "../../cluster/store/lineage.ts";
 import { refusalRisks } from "../../cluster/store/refusal.ts";
 import { lostValueList } from "../../risks/store/lost-value.ts";
@@ -21,8 +21,10 @@ import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { LoopReports } from "../../cluster/dispatch/loop-reports.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
 import { incidentSource } from "../../risks/dispatch/incident-source.ts";
-import { BLOCKED_KEYS, DEAD_JOBS, waitingJobs } from "./job-risks.ts";
+import { BLOCKED_KEYS, DEAD_JOBS } from "./job-risks.ts";
+import { waitingLanes } from "./lane-risks.ts";
 import type { RiskSource } from "../../risks/dispatch/risk-reader.ts";
+import { rowSource } from "../../risks/dispatch/row-source.ts";
 import { PILES } from "../../retention/dispatch/expire-work.ts";
 import { progressRisks } from "./progress-risks.ts";
 
@@ -32,7 +34,7 @@ export function engineRisks(
   loopReports: LoopReports,
 ): readonly RiskSource[] {
   return [
-    ...[...DEAD_JOBS, BLOCKED_KEYS, waitingJobs(lanes, workers), OF_JOBS, MISMATCHED],
+    ...[...DEAD_JOBS, BLOCKED_KEYS, waitingLanes(lanes, workers), OF_JOBS, MISMATCHED],
     ...progressRisks(workers),
     ...[
       POLLED,
@@ -100,7 +102,7 @@ const MISMATCHED: RiskSource = {
  * The repair that gives up a mismatched job. For a run it is a forced cancel: after an ordinary cancel, a function compensates in another
  * job with the same input, which would wait as well.
  */
-function giveUp(jobId: string, runId: string | undefined): Repair {
+function giveUp(jobId: string, runId: string | undefined): SuggestedCommand {
   if (runId === undefined)
     return {
       summary: "If you submit the work again, cancel this job",
@@ -143,26 +145,16 @@ const DECLARATIONS: RiskSource = {
     }),
 };
 
-const REFUSED_WORKERS: RiskSource = {
-  kinds: ["declaration_refused"],
-  find: async (db, query) =>
-    (await refusalRisks(db, query)).map((row) => ({
-      kind: "declaration_refused",
-      ...row,
-      needs: NEEDS[DECLARED_KINDS.find((kind) => row.name.startsWith(kind)) ?? "task"].read,
-    })),
-};
+const REFUSED_WORKERS = rowSource("declaration_refused", refusalRisks, (row) => ({
+  ...row,
+  needs: NEEDS[DECLARED_KINDS.find((kind) => row.name.startsWith(kind)) ?? "task"].read,
+}));
 
-const NAMESAKES: RiskSource = {
-  kinds: ["task_name_shared"],
-  find: async (db, query) =>
-    (await sharedNames(db, query)).map(({ sources, ...row }) => ({
-      kind: "task_name_shared",
-      ...row,
-      name: row.task,
-      message: `Workers of the namespace ${row.namespace} define the task ${row.task} in different places: ${sources.slice(0, 5).join(", ")}. A job can run any of them.`,
-    })),
-};
+const NAMESAKES = rowSource("task_name_shared", sharedNames, ({ sources, ...row }) => ({
+  ...row,
+  name: row.task,
+  message: `Workers of the namespace ${row.namespace} define the task ${row.task} in different places: ${sources.slice(0, 5).join(", ")}. A job can run any of them.`,
+}));
 
 const OPEN_SECRETS: RiskSource = {
   kinds: ["secret_unrestricted"],
@@ -174,25 +166,20 @@ const OPEN_SECRETS: RiskSource = {
     })),
 };
 
-const UNDELIVERED: RiskSource = {
-  kinds: ["undelivered"],
-  find: async (db, query) =>
-    (await undeliveredRecent(db, query)).map(({ isResending, ...row }) => ({
-      kind: "undelivered",
-      ...row,
-      dismissedAs: row.id,
-      ...(isResending
-        ? { message: "It is being resent." }
-        : {
-            repairs: [{ summary: "Send it again", name: "undelivered resend", operands: [row.id] }],
-            bulkRepair: {
-              summary: "Send all items of the loop again",
-              name: "undelivered resend",
-              flags: { loop: row.loop },
-            },
-          }),
-    })),
-};
+const UNDELIVERED = rowSource("undelivered", undeliveredRecent, ({ isResending, ...row }) => ({
+  ...row,
+  dismissedAs: row.id,
+  ...(isResending
+    ? { message: "It is being resent." }
+    : {
+        repairs: [{ summary: "Send it again", name: "undelivered resend", operands: [row.id] }],
+        bulkRepair: {
+          summary: "Send all items of the loop again",
+          name: "undelivered resend",
+          flags: { loop: row.loop },
+        },
+      }),
+}));
 
 const QUARANTINED: RiskSource = {
   kinds: ["item_set_aside", "item_given_up"],
@@ -212,16 +199,11 @@ const QUARANTINED: RiskSource = {
  * Jobs that a polling worker took before the database was restored. Baton cannot tell whether the worker is still at work or its report
  * was lost. A new attempt could run beside the first, so a person must decide.
  */
-const POLLED: RiskSource = {
-  kinds: ["polled_before_restore"],
-  find: async (db, query) =>
-    (await jobsPolledBeforeRestore(db, query)).map((row) => ({
-      kind: "polled_before_restore",
-      ...row,
-      name: row.jobId,
-      message: `Job ${row.jobId} was polled before the database was restored. If the restore has lost its report, it waits for its timeout.`,
-    })),
-};
+const POLLED = rowSource("polled_before_restore", jobsPolledBeforeRestore, (row) => ({
+  ...row,
+  name: row.jobId,
+  message: `Job ${row.jobId} was polled before the database was restored. If the restore has lost its report, it waits for its timeout.`,
+}));
 
 const LOST_VALUES: RiskSource = {
   kinds: ["value_lost"],
