@@ -2,7 +2,6 @@
  * What Baton's other packages share with the SDK. It is no public API: they depend on the exact version. It loads no generated code,
  * because `npm run gen` uses it.
  */
-export { markedEncoding } from "./base/marked-encoding.ts";
 export { JOB_OPTIONS, optionsAt, RUN_OPTIONS, type RowsAt } from "./jobs/option-table.ts";
 export {
   pickOptions,

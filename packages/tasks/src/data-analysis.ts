@@ -180,7 +180,7 @@ async function readerOf(
 ): Promise<Reader> {
   const format = request.format ?? formatOfName(request.source.file ?? "") ?? "csv";
   if (format === "parquet") return { sql: `read_parquet(${quoted(file.path)})` };
-  if (format === "json") return jsonReader(session, file);
+  if (format === "json") return jsonReader(session, file, request.csv?.encoding);
   const { tableReader } = await import("./analysis/table-reader.ts");
   const nameOf = (option: string): string => `csv.${option}`;
   return tableReader(session, file, { format, options: request.csv, nameOf, signal });

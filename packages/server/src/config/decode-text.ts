@@ -1,18 +1,28 @@
-import { isUtf8 } from "node:buffer";
-import { markedEncoding } from "@baton/sdk/internal";
-
 /**
- * The text of a file as editors save it: UTF-8 or UTF-16, with or without a byte order mark, and with any kind of line end.
+ * The text of a file, without a byte order mark, and with line feeds for all kinds of line end.
  *
- * @throws Error for other encodings: a guess could change a password
+ * @param advice ends the message of a refusal
+ * @throws Error for bytes of another encoding: a guess could change a password
  */
-export function decodeText(bytes: Buffer): string {
-  const encoding = markedEncoding(bytes) ?? "utf-8";
-  const text = new TextDecoder(encoding).decode(bytes).replaceAll(/\r\n?/g, "\n");
-  if (text.includes("\0")) throw new Error("it is neither UTF-8 nor UTF-16. Save it as UTF-8.");
-  if (encoding !== "utf-8" || isUtf8(bytes)) return text;
-  // In a comment it does no harm.
-  const line = text.split("\n").findIndex((one) => one.replace(/(^|\s)#.*/, "").includes("\uFFFD"));
-  if (line >= 0) throw new Error(`line ${line + 1} is not UTF-8. Save the file as UTF-8.`);
-  return text;
+export function decodeText(
+  bytes: Uint8Array,
+  encoding = "UTF-8",
+  advice = "Save it as UTF-8.",
+): string {
+  const decoder = new TextDecoder(encoding, { fatal: true });
+  let text: string;
+  try {
+    text = decoder.decode(bytes);
+  } catch (cause) {
+    const lines = new TextDecoder(encoding).decode(bytes).split("\n");
+    const line = lines.findIndex((one) => one.includes("\uFFFD")) + 1;
+    throw new Error(`line ${line} is not ${encoding}. ${advice}`, { cause });
+  }
+  // The bytes of Latin letters in UTF-16 are valid in most other encodings, with a zero beside each letter.
+  if (text.includes("\0")) throw new Error(`it has zero bytes, as UTF-16 does. ${advice}`);
+  return text.replaceAll(/\r\n?/g, "\n");
 }
+
+/** The advice of a command that has the option `--encoding`. */
+export const ENCODING_ADVICE =
+  "Save it as UTF-8, or set --encoding, for example to windows-1252 or utf-16le.";

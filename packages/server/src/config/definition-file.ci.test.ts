@@ -23,20 +23,16 @@ describe("a definition file", () => {
       isJson: fc.boolean(),
       end: fc.constantFrom("\n", "\r\n", "\r"),
       mark: fc.constantFrom("", "\uFEFF"),
-      encoding: fc.constantFrom("utf8", "utf16le"),
     });
     fc.assert(
-      fc.property(aValue, aStyle, (value, { file, isJson, end, mark, encoding }) => {
+      fc.property(aValue, aStyle, (value, { file, isJson, end, mark }) => {
         const whole = { $schema: "x", ...value };
         const text =
           isJson || file === "a.JSON"
             ? JSON.stringify(whole, undefined, "\t")
             : `---\n${stringify(whole)}---\n`;
 
-        const { definitions, problems, warnings } = read(
-          Buffer.from(mark + text.replaceAll("\n", end), encoding),
-          file,
-        );
+        const { definitions, problems, warnings } = read(mark + text.replaceAll("\n", end), file);
 
         assert.deepEqual(
           [definitions.map((one) => one.value), problems, warnings],
@@ -100,6 +96,8 @@ describe("a definition file", () => {
     ['"a b":\u202F1\nb: 1\n', "a.yaml", /^a.yaml:1:7: .*U\+202F/],
     ["a:\n  - 1\n  -\u00A02\n", "a.yaml", /^a.yaml:3:4: .*U\+00A0/],
     [Buffer.from("a: 1\nb: M\xFCller\n", "latin1"), "a.yaml", /line 2 is not UTF-8/],
+    [Buffer.from("\uFEFFa: 1\n", "utf16le"), "a.yaml", /line 1 is not UTF-8/],
+    [Buffer.from("a: 1\n", "utf16le"), "a.yaml", /zero bytes, as UTF-16/],
     ["[".repeat(100_000), "a.yaml", /^a.yaml/],
   ];
   for (const [text, file, problem] of wrong) {

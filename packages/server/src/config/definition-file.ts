@@ -5,7 +5,7 @@ import { reasonOf } from "../base/error-reason.ts";
 import { AppError } from "../base/errors.ts";
 import { isJsonObject, readJson } from "../base/json/exact-json.ts";
 import { findJsonFault } from "../base/json/json-fault.ts";
-import { decodeText } from "./decode-text.ts";
+import { decodeText, ENCODING_ADVICE } from "./decode-text.ts";
 import { pastedRemarks } from "./pasted-text.ts";
 import { keepTyped, type Remark } from "./yaml-scalars.ts";
 
@@ -45,13 +45,15 @@ export interface DefinitionOptions {
   readonly isAnyName?: boolean;
   /** For a file of which the caller uses only a part. */
   readonly acceptsAmbiguities?: boolean;
+  /** The value of `--encoding`, for a command that has this option. */
+  readonly encoding?: string;
 }
 
 /** A short text with aliases of aliases can mean gigabytes. */
 const ALIASES_MAX = 1_000;
 export const NO_PLACE: Place = { line: 0, column: 0 };
 
-/** Reads YAML or JSON, in UTF-8 or UTF-16. Messages never quote a line, which may hold a secret. */
+/** Reads YAML or JSON. Messages never quote a line, which may hold a secret. */
 export function readDefinitions(
   file: string,
   bytes: Buffer,
@@ -71,7 +73,8 @@ export function readDefinitions(
     ambiguities: [],
   });
   try {
-    const text = decodeText(bytes);
+    const { encoding } = options;
+    const text = decodeText(bytes, encoding, encoding === undefined ? undefined : ENCODING_ADVICE);
     const mayBeJson = /\.json$/i.test(file) || /^\s*[[{]/.test(text);
     const fault = mayBeJson ? findJsonFault(text) : undefined;
     if (fault !== undefined && /\.json$/i.test(file) && options.isAnyName !== true) {

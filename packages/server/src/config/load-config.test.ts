@@ -140,10 +140,6 @@ describe("loadConfig", () => {
   for (const [form, bytes] of Object.entries({
     "a byte order mark and CRLF": Buffer.from(`\uFEFF${TEXT.replaceAll("\n", "\r\n")}`),
     CR: Buffer.from(TEXT.replaceAll("\n", "\r")),
-    "UTF-16LE": Buffer.from(`\uFEFF${TEXT}`, "utf16le"),
-    "UTF-16LE without a mark": Buffer.from(TEXT, "utf16le"),
-    "UTF-16BE": Buffer.from(`\uFEFF${TEXT}`, "utf16le").swap16(),
-    "Latin-1 in a comment": Buffer.concat([Buffer.from("# Köln\n", "latin1"), Buffer.from(TEXT)]),
   })) {
     it(`reads a file with ${form}`, (t) => {
       const directory = aDirectory(t, { "baton.yaml": bytes });
@@ -157,7 +153,7 @@ describe("loadConfig", () => {
   it("does not guess the encoding of a value", (t) => {
     const directory = aDirectory(t, { "baton.yaml": Buffer.from(TEXT, "latin1") });
 
-    assert.throws(() => loadConfig({ environment: {}, directory }), /line 2 is not UTF-8/);
+    assert.throws(() => loadConfig({ environment: {}, directory }), /line 1 is not UTF-8/);
   });
 
   it("names a file that does not exist", () => {

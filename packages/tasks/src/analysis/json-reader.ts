@@ -11,9 +11,13 @@ import { bounded, type SourceFile } from "./source-file.ts";
 /** From here on, a double does not hold every integer. */
 const EXACT_MAX = 2 ** 53;
 
-/** @throws TableError for text that is neither UTF-8 nor UTF-16 */
-export async function jsonReader(session: AnalysisSession, source: SourceFile): Promise<Reader> {
-  const path = quoted(await asUtf8(source));
+/** @throws TableError for bytes of another encoding */
+export async function jsonReader(
+  session: AnalysisSession,
+  source: SourceFile,
+  encoding: string | undefined,
+): Promise<Reader> {
+  const path = quoted(await asUtf8(source, encoding));
   const { connection } = session;
   const plain = `read_json(${path}, sample_size = -1, dateformat = 'iso')`;
   const described = await connection.runAndReadAll(`from ${plain} limit 0`);
@@ -90,13 +94,13 @@ function typeText(
   return within(type, `[${column}]`);
 }
 
-/** DuckDB reads no byte order mark and no UTF-16. */
-async function asUtf8(source: SourceFile): Promise<string> {
+/** DuckDB reads only UTF-8, and no byte order mark. */
+async function asUtf8(source: SourceFile, encoding: string | undefined): Promise<string> {
   for await (const [first = 1, second = 1] of source.bytes()) {
-    if (first < 0xef && first !== 0 && second !== 0) return source.path;
+    if (encoding === undefined && first < 0xef && first !== 0 && second !== 0) return source.path;
     break;
   }
-  const text = new TextStream(source.bytes, "utf-8", "the format");
+  const text = new TextStream(source.bytes, encoding, "csv.encoding");
   await pipeline(bounded(text), createWriteStream(source.copyPath));
   return source.copyPath;
 }

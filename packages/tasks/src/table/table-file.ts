@@ -32,6 +32,7 @@ export async function openTableFile(request: TableRequest): Promise<TableFile> {
   const source =
     request.format === "xlsx" ? await sheetAsCsv(request) : { ...request, warnings: [] };
   const { bytes, options, nameOf, format } = source;
+  await refuseArchive(bytes);
   const text = new TextStream(bytes, options.encoding, nameOf("encoding"));
   const head = { text: "", hasMore: false, countsRecords: format === "xlsx" };
   for await (const chunk of text) {
@@ -39,12 +40,18 @@ export async function openTableFile(request: TableRequest): Promise<TableFile> {
     if (head.hasMore || head.text.length > 8 * HEAD_CHARACTERS) break;
     head.text += chunk;
   }
-  if (head.text.startsWith("PK\u0003\u0004"))
+  const layout = findLayout(head, options, nameOf);
+  return { ...source, text, layout, warnings: [...source.warnings, ...layout.warnings] };
+}
+
+/** Without this check, the message about a workbook would ask for its encoding. */
+async function refuseArchive(bytes: Bytes): Promise<void> {
+  for await (const chunk of bytes()) {
+    if (String.fromCharCode(...chunk.subarray(0, 4)) !== "PK\u0003\u0004") return;
     throw new TableError(
       "The file is a workbook or a ZIP archive, not CSV. If it is xlsx, set that format.",
     );
-  const layout = findLayout(head, options, nameOf);
-  return { ...source, text, layout, warnings: [...source.warnings, ...layout.warnings] };
+  }
 }
 
 async function sheetAsCsv(request: TableRequest): Promise<Omit<TableFile, "text" | "layout">> {

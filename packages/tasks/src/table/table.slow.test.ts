@@ -31,14 +31,14 @@ async function analyse(data: string | Buffer, input: object = {}, directory?: st
 }
 
 /** Without DuckDB, and in chunks of any size. */
-async function valuesOf(bytes: Buffer, chunkBytes: number) {
+async function valuesOf(bytes: Buffer, chunkBytes: number, encoding = "utf-8") {
   const chunks = Array.from({ length: Math.ceil(bytes.length / chunkBytes) }, (_, index) =>
     bytes.subarray(index * chunkBytes, (index + 1) * chunkBytes),
   );
   const file = await openTableFile({
     format: "csv",
     bytes: () => chunks,
-    options: {},
+    options: { encoding },
     nameOf: String,
     signal: new AbortController().signal,
   });
@@ -134,7 +134,9 @@ describe("a table, however it is saved", () => {
         async (more, style) => {
           const rows = [first, ...more];
 
-          const read = await valuesOf(save(rows, style), style.chunkBytes);
+          const encoding = style.encoding === "bom" ? "utf-8" : style.encoding;
+
+          const read = await valuesOf(save(rows, style), style.chunkBytes, encoding);
 
           assert.deepEqual(
             read.table.columns.map(({ name }) => name),
@@ -320,6 +322,11 @@ describe("values of a table", () => {
     ["\uFEFF \r\n\r\n", /^The table is empty/],
     ["n\n1\n", /csv.types names "m"/, { types: { m: "text" } }],
     [Buffer.from("n\n\xC3\xBC\n\xFC\n", "latin1"), /not valid utf-8.*csv.encoding/],
+    [Buffer.from("n\nM\xFCller\n", "latin1"), /not valid utf-8 near "M.ller".*csv.encoding/],
+    [Buffer.from("n\n1\xC3", "latin1"), /not valid utf-8.*csv.encoding/],
+    [Buffer.from("n\n1\n", "utf16le"), /not valid utf-8.*csv.encoding/],
+    ["\uFEFFn\n1\n", /not valid windows-1252/, { encoding: "windows-1252" }],
+    [Buffer.from("PK\x03\x04\xFF", "latin1"), /workbook or a ZIP archive/],
   ];
   for (const [text, message, csv] of malformed) {
     it(`refuses ${JSON.stringify(String(text))}`, async () => {
@@ -330,7 +337,9 @@ describe("values of a table", () => {
   it("says what it detected", async () => {
     const text = "Report\n\nname;price;day\nM\xFCller;9,50;25.03.2026\nB;n/a;\n";
 
-    const { detected, warnings } = await analyse(Buffer.from(text, "latin1"));
+    const { detected, warnings } = await analyse(Buffer.from(text, "latin1"), {
+      csv: { encoding: "latin1" },
+    });
 
     assert.deepEqual(detected, {
       encoding: "windows-1252",
@@ -344,7 +353,7 @@ describe("values of a table", () => {
         { name: "day", type: "DATE", dateFormat: "DMY" },
       ],
     });
-    assert.match(warnings.join("\n"), /Windows-1252.*\nSkipped .*"Report"/);
+    assert.match(warnings.join("\n"), /^Skipped .*"Report"/);
   });
 });
 
@@ -524,10 +533,14 @@ describe("JSON data", () => {
   const read = async (data: string | Buffer, sql = "from data") =>
     (await analyse(data, { format: "json", sql })).rows;
 
-  it("may have a byte order mark, or be UTF-16", async () => {
-    for (const encoding of ["utf8", "utf16le"] as const) {
-      assert.deepEqual(await read(Buffer.from('\uFEFF[{"a":"ü"}]', encoding)), [{ a: "ü" }]);
-    }
+  it("may have a byte order mark, or the encoding that the option names", async () => {
+    const text = '\uFEFF[{"a":"ü"}]';
+    const wide = Buffer.from(text, "utf16le");
+
+    const { rows } = await analyse(wide, { format: "json", csv: { encoding: "utf-16le" } });
+
+    assert.deepEqual([rows, await read(text)], [[{ a: "ü" }], [{ a: "ü" }]]);
+    await assert.rejects(read(wide), refused(/not valid utf-8.*csv.encoding/));
   });
 
   it("keeps long integers and short dates at any depth", async () => {

@@ -55,7 +55,7 @@ export async function profileTable(file: TableFile, rowsMax = Infinity): Promise
   }
   const hasCommas = layout.dialect.delimiter.startsWith(",");
   const { columns, warnings } = chooseTypes(profiled, { options, nameOf, hasCommas, rowCount });
-  const all = [...encodingWarning(file), ...file.warnings, ...warnings];
+  const all = [...file.warnings, ...warnings];
   if (rowCount === 0 && !layout.isEmpty) all.push({ message: NO_ROWS, isAmbiguity: false });
   const hasOneGap = profiled[0]?.profile.valueCount === rowCount - 1;
   if (isComplete && rowCount > 1)
@@ -91,12 +91,6 @@ function requireKind({ name, kind, profile }: ProfiledColumn, { nameOf }: TableF
     `Line ${cell.line} has ${shown(cell.text)} in column ${shown(name)}, but ${nameOf("types")} says ${kind}.`,
     { line: cell.line },
   );
-}
-
-function encodingWarning({ text, options, nameOf }: TableFile): readonly TableWarning[] {
-  if (options.encoding !== undefined || text.encoding !== "windows-1252") return [];
-  const message = `The text is not UTF-8, and is read as Windows-1252. If letters look wrong, set ${nameOf("encoding")}.`;
-  return [{ message, isAmbiguity: false }];
 }
 
 const FOOTER_ROWS_MAX = 3;

@@ -58,18 +58,24 @@ function applyCommand(): Command {
   )
     .argument("<file>", 'YAML or JSON with "calendars", an .ics file, or "-"')
     .option("--name <name>", "name of the calendar of an .ics file (default: the name of the file)")
-    .action(async (file: string, flags: ClientFlags & { readonly name?: string }) => {
-      const { readCalendarFile } = await import("../input/schedule-file.ts");
-      const calendars = await readCalendarFile(file, flags.name);
-      const applied = await useClient(flags, async (client) => {
-        const items: Calendar[] = [];
-        for (const calendar of calendars) items.push(await client.calendars.put(calendar));
-        return items;
-      });
-      if (flags.json) return writeJson({ items: applied });
-      if (applied.length === 0) return note(`${file} has no calendars.`);
-      await writeLine(tableText(COLUMNS, applied));
-    });
+    .option("--encoding <name>", "of the file, such as windows-1252 or utf-16le (default: utf-8)")
+    .action(
+      async (
+        file: string,
+        flags: ClientFlags & { readonly name?: string; readonly encoding?: string },
+      ) => {
+        const { readCalendarFile } = await import("../input/schedule-file.ts");
+        const calendars = await readCalendarFile(file, flags);
+        const applied = await useClient(flags, async (client) => {
+          const items: Calendar[] = [];
+          for (const calendar of calendars) items.push(await client.calendars.put(calendar));
+          return items;
+        });
+        if (flags.json) return writeJson({ items: applied });
+        if (applied.length === 0) return note(`${file} has no calendars.`);
+        await writeLine(tableText(COLUMNS, applied));
+      },
+    );
 }
 
 function deleteCommand(): Command {

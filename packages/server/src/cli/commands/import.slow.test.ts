@@ -111,8 +111,8 @@ describe("baton import conductor", () => {
       aWorkflow("database", "JDBC"),
       { name: "reader", event: "sqs:orders", actions: [] },
     ];
-    // As PowerShell writes files.
-    const text = Buffer.from(`\uFEFF${JSON.stringify(definitions)}`, "utf16le");
+    // As editors on Windows write files.
+    const text = `\uFEFF${JSON.stringify(definitions)}`;
     await writeFile(path.join(folder, "ALL.JSON"), text);
 
     const { runs } = await run(t, "--dir", folder, "--dry-run");

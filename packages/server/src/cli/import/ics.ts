@@ -3,13 +3,13 @@ import path from "node:path";
 import { runInNewContext } from "node:vm";
 
 import type { Calendar } from "@baton/sdk";
-import { markedEncoding } from "@baton/sdk/internal";
 import ICAL from "ical.js";
 
 import { show } from "../../base/names.ts";
 import { isDate, YEAR_END } from "../../base/time/days.ts";
 import { reasonOf } from "../../base/error-reason.ts";
 import { CALENDAR_DATES_MAX } from "../../base/limits.ts";
+import { decodeText, ENCODING_ADVICE } from "../../config/decode-text.ts";
 import { readInput } from "../input/input.ts";
 import { note } from "../output/output.ts";
 import { warn } from "../output/warnings.ts";
@@ -21,6 +21,7 @@ const TIMEOUT_MS = 20_000;
 /** @param name default: that of the file @throws CliError invalid_file, file_unreadable */
 export async function readIcsFile(
   file: string,
+  encoding: string,
   name = path
     .parse(file)
     .name.normalize("NFD")
@@ -28,10 +29,9 @@ export async function readIcsFile(
     .replaceAll(/[^\w.-]+/g, "-"),
 ): Promise<Calendar> {
   const bytes = await readInput(file);
-  // Only dates matter, so titles may be in any encoding.
-  const text = new TextDecoder(markedEncoding(bytes)).decode(bytes).replaceAll(/\r\n?/g, "\n");
   let read: IcsDays | undefined;
   try {
+    const text = decodeText(bytes, encoding, ENCODING_ADVICE);
     runInNewContext("read()", { read: () => (read = readIcs(text)) }, { timeout: TIMEOUT_MS });
   } catch (cause) {
     throw new CliError(

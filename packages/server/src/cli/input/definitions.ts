@@ -58,8 +58,9 @@ export async function readShapedFile<Value extends object>(
   file: string,
   shape: z.ZodType<Value>,
   list: string,
+  options: DefinitionOptions = {},
 ): Promise<ShapedFile<Value>> {
-  const { definitions, problems: ofSyntax } = await readDefinitionFile(file);
+  const { definitions, problems: ofSyntax } = await readDefinitionFile(file, options);
   refuseProblems(ofSyntax);
   const definition = onlyOne(file, definitions, list);
   const given = withPlainOptions(definition.value);

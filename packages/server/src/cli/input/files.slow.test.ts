@@ -43,8 +43,12 @@ describe("files", () => {
       "Payouts\r\n\r\nref;name;zip;amount;day\r\n7;Müller;01234;1.200,50;25.03.2026\r\n8;Ann;98765;n/a;01.04.2026\r\n";
     const baton = inFolder(t, { "pay.CSV": Buffer.from(text, "latin1") });
 
-    const first = await baton("submit pay --file pay.CSV --key-column ref --delay 1h");
-    const again = await baton("submit pay --file pay.CSV --key-column ref --delay 60min");
+    const first = await baton(
+      "submit pay --file pay.CSV --key-column ref --encoding latin1 --delay 1h",
+    );
+    const again = await baton(
+      "submit pay --file pay.CSV --key-column ref --encoding latin1 --delay 60min",
+    );
 
     assert.deepEqual(
       [first.stdout, again.stdout],
@@ -109,8 +113,9 @@ describe("files", () => {
   it("give jobs from JSON Lines in UTF-16", async (t) => {
     const baton = inFolder(t, { "a.jsonl": Buffer.from('\uFEFF{"input":"ü"}\r\n', "utf16le") });
 
+    assert.match((await baton("submit echo --file a.jsonl")).stderr, /not UTF-8.*--encoding/);
     assert.equal(
-      (await baton("submit echo --file a.jsonl --dry-run")).stdout,
+      (await baton("submit echo --file a.jsonl --encoding utf-16le --dry-run")).stdout,
       '{"task":"echo","input":"ü"}\n',
     );
   });
@@ -310,8 +315,12 @@ describe("files", () => {
     const text =
       "BEGIN:VCALENDAR\r\nBEGIN:VEVENT\r\nDTSTART;VALUE=DATE:20271225\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n";
 
-    await inFolder(t, { "holidays.ICS": text })("calendars apply holidays.ICS");
+    const baton = inFolder(t, { "holidays.ICS": Buffer.from(`\uFEFF${text}`, "utf16le") });
 
+    const { stderr } = await baton("calendars apply holidays.ICS");
+    await baton("calendars apply holidays.ICS --encoding utf-16le");
+
+    assert.match(stderr, /line 1 is not UTF-8.*--encoding/);
     assert.deepEqual(await client.calendars.list(), [{ name: "holidays", dates: ["2027-12-25"] }]);
   });
 });

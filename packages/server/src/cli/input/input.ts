@@ -1,7 +1,6 @@
 /** Bytes from a file or from standard input. */
 import { createReadStream } from "node:fs";
 import { readFile, stat } from "node:fs/promises";
-import { TextDecoder } from "node:util";
 
 import { reasonOf } from "../../base/error-reason.ts";
 import { decodeText } from "../../config/decode-text.ts";
@@ -50,27 +49,13 @@ export function isModuleFile(path: string): boolean {
   return /\.[cm]?[jt]s$/i.test(path);
 }
 
-/** Reads UTF-8 or UTF-16, with any kind of line end. @throws CliError file_unreadable, payload_too_large, malformed_json */
+/** Reads UTF-8, with any kind of line end. @throws CliError file_unreadable, payload_too_large, malformed_json */
 export async function readText(path: string, what = path): Promise<string> {
   const bytes = await readInput(path);
   try {
-    const text = decodeText(bytes);
-    // JSON has no comments, in which such bytes do no harm.
-    return what === path || !text.includes("\uFFFD") || bytes.includes(0)
-      ? text
-      : decodeUtf8(bytes, what);
+    return decodeText(bytes);
   } catch (cause) {
-    if (cause instanceof CliError) throw cause;
     throw new CliError("malformed_json", `Cannot read ${what}: ${reasonOf(cause)}`, {}, { cause });
-  }
-}
-
-/** Bytes as text. @throws CliError malformed_json: not UTF-8 */
-export function decodeUtf8(bytes: Uint8Array, what: string): string {
-  try {
-    return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
-  } catch (cause) {
-    throw new CliError("malformed_json", `${what} is not UTF-8`, {}, { cause });
   }
 }
 

@@ -154,7 +154,9 @@ describe("readJobLines", () => {
   });
 
   it("refuses bytes that are not UTF-8", async () => {
-    await assert.rejects(read(Buffer.from([0x22, 0xff, 0x22])), { message: "line 1 is not UTF-8" });
+    await assert.rejects(read(Buffer.from([0x22, 0xff, 0x22])), {
+      message: /^line 1 is not UTF-8\..*--encoding/,
+    });
   });
 
   it("reads the same jobs however the file is cut into chunks", async () => {

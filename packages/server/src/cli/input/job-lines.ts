@@ -8,7 +8,8 @@ import { z } from "zod";
 import { readTyped } from "../../base/json/typed-values.ts";
 import { show, type SpecProblem } from "../../base/names.ts";
 import { parseJsonText, withPlainOptions } from "../output/json-text.ts";
-import { decodeUtf8, INPUT_BYTES_MAX } from "./input.ts";
+import { ENCODING_ADVICE } from "../../config/decode-text.ts";
+import { INPUT_BYTES_MAX } from "./input.ts";
 import { JobObject } from "./job-line-shape.ts";
 import { WrongLines } from "./wrong-lines.ts";
 import { CliError } from "../../base/shell/cli-error.ts";
@@ -100,9 +101,18 @@ type ReadLine =
   | { readonly kind: "empty" }
   | { readonly kind: "wrong"; readonly error: CliError };
 
+function decodeLine(number: number, bytes: Uint8Array): string {
+  try {
+    return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+  } catch (cause) {
+    const message = `line ${number} is not UTF-8. ${ENCODING_ADVICE}`;
+    throw new CliError("malformed_json", message, {}, { cause });
+  }
+}
+
 function readLine({ number, bytes }: Line, defaults: LineDefaults): ReadLine {
   try {
-    const text = withLine(number, () => decodeUtf8(bytes, `line ${number}`));
+    const text = withLine(number, () => decodeLine(number, bytes));
     if (text.trim() === "") return { kind: "empty" };
     return { kind: "job", request: parseLine(number, text, defaults) };
   } catch (error) {

@@ -1,7 +1,5 @@
 /** Where `baton submit --file` takes its jobs from: JSON Lines, or the rows of a table. */
-import { TextDecoder } from "node:util";
-import { markedEncoding } from "@baton/sdk/internal";
-
+import { reasonOf } from "../../base/error-reason.ts";
 import { warn } from "../output/warnings.ts";
 import { readChunks, requireFile, STDIN } from "./input.ts";
 import { checkJobLines, readJobLines, type JobSource, type LineDefaults } from "./job-lines.ts";
@@ -20,9 +18,11 @@ export async function openJobSource(
     const { openJobTable } = await import("./job-table.ts");
     return openJobTable({ path, isRegular, format }, flags, defaults);
   }
-  if (isTableOptionGiven(flags))
+  const { encoding, ...tableFlags } = flags;
+  if (isTableOptionGiven(tableFlags))
     throw usageError("Options for tables need a .csv, .tsv or .xlsx file, or --format.");
-  const chunks = (): AsyncIterable<Buffer> => asJsonLines(path, readChunks(path));
+  const chunks = (): AsyncIterable<Buffer> =>
+    asJsonLines(path, encoding === undefined ? readChunks(path) : readAsUtf8(path, encoding));
   const count = isRegular ? await checkJobLines(chunks(), defaults) : undefined;
   if (count === 0) warn(`${path} has no jobs.`);
   return { count, jobs: () => readJobLines(chunks(), defaults) };
@@ -33,15 +33,24 @@ function formatOf(path: string): NonNullable<TableFlags["format"]> {
   return /\.xls[xm]?$/i.test(path) ? "xlsx" : "jsonl";
 }
 
-/** UTF-8 with line feeds, by what the first chunk shows. Another kind of file gets one error, and not one for each line. */
+async function* readAsUtf8(path: string, encoding: string): AsyncGenerator<Buffer> {
+  try {
+    const decoder = new TextDecoder(encoding, { fatal: true });
+    for await (const chunk of readChunks(path))
+      yield Buffer.from(decoder.decode(chunk, { stream: true }));
+    // Throws if the file ends inside a character.
+    decoder.decode();
+  } catch (cause) {
+    if (cause instanceof CliError) throw cause;
+    const message = `Cannot read ${path} with --encoding ${encoding}: ${reasonOf(cause)}`;
+    throw new CliError("invalid_file", message, { path }, { cause });
+  }
+}
+
+/** With line feeds, by what the first chunk shows. Another kind of file gets one error, and not one for each line. */
 async function* asJsonLines(path: string, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  let decoder: TextDecoder | undefined;
   let hasOnlyReturns: boolean | undefined;
-  for await (const given of chunks) {
-    if (hasOnlyReturns === undefined && markedEncoding(given)?.startsWith("utf-16"))
-      decoder = new TextDecoder(markedEncoding(given));
-    const chunk =
-      decoder === undefined ? given : Buffer.from(decoder.decode(given, { stream: true }));
+  for await (const chunk of chunks) {
     if (hasOnlyReturns === undefined) requireJsonLines(path, chunk.toString());
     hasOnlyReturns ??= !chunk.includes("\n") && /\}\r\{/.test(chunk.toString());
     yield hasOnlyReturns ? Buffer.from(chunk.map((byte) => (byte === 0x0d ? 0x0a : byte))) : chunk;

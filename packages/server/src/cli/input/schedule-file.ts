@@ -60,14 +60,14 @@ export function requestOf({
 /** @param name of the calendar of an .ics file @throws CliError invalid_file, file_unreadable */
 export async function readCalendarFile(
   path: string,
-  name: string | undefined,
+  { name, encoding = "UTF-8" }: { readonly name?: string; readonly encoding?: string },
 ): Promise<readonly Calendar[]> {
   if (/\.(?:ics|ical)$/i.test(path) || (path === "-" && name !== undefined)) {
     const { readIcsFile } = await import("../import/ics.ts");
-    return [await readIcsFile(path, name)];
+    return [await readIcsFile(path, encoding, name)];
   }
   if (name !== undefined)
     throw usageError("--name is for .ics files; other files name their calendars.");
-  const { value } = await readShapedFile(path, CalendarsFile, "calendars");
+  const { value } = await readShapedFile(path, CalendarsFile, "calendars", { encoding });
   return value.calendars;
 }

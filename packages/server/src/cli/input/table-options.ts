@@ -33,7 +33,10 @@ function tableOptions(): readonly Option[] {
     new Option("--delimiter <character>", 'between values; "tab" for a tab'),
     new Option("--quote <character>", 'around values; "" for none'),
     new Option("--escape <character>", "before a quote inside of a value"),
-    new Option("--encoding <name>", "such as windows-1252 or shift_jis"),
+    new Option(
+      "--encoding <name>",
+      "such as windows-1252 or utf-16le, also for JSON Lines (default: utf-8)",
+    ),
     new Option("--header", "the first row names the columns"),
     new Option("--no-header", "the columns are column0, column1 and so on"),
     new Option("--skip-rows <n>", "lines above the header").argParser(parseInteger(0, ROWS_MAX)),
