@@ -12,7 +12,7 @@ export {
 } from "./jobs/option.ts";
 export { chunkText } from "./portable/chunk-text.ts";
 export { activityText, FUNCTION_STEP } from "./portable/run-text.ts";
-export { HIDDEN_IN_VALUE, ODD_SPACE, ZERO_WIDTH } from "./portable/hidden-characters.ts";
+export { HIDDEN_IN_VALUE } from "./portable/hidden-characters.ts";
 export { stderrLogger, valueText } from "./base/logger.ts";
 export { optionNames } from "./base/option-names.ts";
 export { readOptions } from "./time/time-options.ts";

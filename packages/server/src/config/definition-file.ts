@@ -6,7 +6,6 @@ import { AppError } from "../base/errors.ts";
 import { isJsonObject, readJson } from "../base/json/exact-json.ts";
 import { findJsonFault } from "../base/json/json-fault.ts";
 import { decodeText, ENCODING_ADVICE } from "./decode-text.ts";
-import { pastedRemarks } from "./pasted-text.ts";
 import { keepTyped, type Remark } from "./yaml-scalars.ts";
 
 /** Both from 1; 0 where nothing has a place. */
@@ -104,9 +103,8 @@ export function readDefinitions(
           }))),
       ...repeatedKeys(document),
     ]);
-    const pasted = isJson ? [] : pastedRemarks(text, documents);
-    if (faults.length > 0) return refuse(...placed([...pasted, ...faults]));
-    const remarks = isJson ? [] : documents.flatMap(keepTyped);
+    if (faults.length > 0) return refuse(...placed(faults));
+    const remarks = isJson ? [] : documents.flatMap((document) => keepTyped(document, text));
     const ambiguities = placed(remarks.filter(({ isAmbiguity }) => isAmbiguity === true));
     if (ambiguities.length > 0 && options.acceptsAmbiguities !== true)
       return { ...refuse(), problems: ambiguities };
@@ -119,7 +117,7 @@ export function readDefinitions(
         placeOf: (field) => placeAt(offsetOf(document, field)),
       }))
       .filter(({ value }) => value !== null && value !== "");
-    return { definitions, problems: [], warnings: placed([...pasted, ...others]), ambiguities };
+    return { definitions, problems: [], warnings: placed(others), ambiguities };
   } catch (error) {
     const message = /alias count/i.test(reasonOf(error))
       ? `has aliases that repeat its parts more than ${ALIASES_MAX} times`

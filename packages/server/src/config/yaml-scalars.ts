@@ -1,4 +1,5 @@
 /** YAML values that keep all their digits, as those of JSON do, and remarks where YAML changes what was typed. */
+import { HIDDEN_IN_VALUE } from "@baton/sdk/internal";
 import { isPair, visit, type Document } from "yaml";
 
 import { canonicalJson, readNumber } from "../base/json/exact-json.ts";
@@ -21,7 +22,7 @@ const SHORT_RADIX = /^0[xo][\da-f]{1,8}$/i;
 const WHOLE_VALUE = /^(?:[\d.]+|true|false)$/;
 
 /** Replaces the doubles of a document with exact numbers, where they differ. A key becomes text. */
-export function keepTyped(document: Document): readonly Remark[] {
+export function keepTyped(document: Document, fileText: string): readonly Remark[] {
   const remarks: Remark[] = document.warnings.map(({ pos: [at], message }) => ({ at, message }));
   visit(document, {
     Scalar: (role, node, path) => {
@@ -33,6 +34,13 @@ export function keepTyped(document: Document): readonly Remark[] {
           "the value ends at #, which starts a comment; put it in quotes to keep the rest, or put a space after the #",
           !WHOLE_VALUE.test(source),
         );
+      const [start = 0, end = 0] = range ?? [];
+      const hidden = node.type === "PLAIN" && HIDDEN_IN_VALUE.exec(fileText.slice(start, end));
+      if (hidden) {
+        const code = hidden[0].charCodeAt(0).toString(16).toUpperCase().padStart(4, "0");
+        const message = `has the invisible character U+${code}, which YAML reads as part of a name or value; remove it, or type a space`;
+        remarks.push({ at: start + hidden.index, message });
+      }
       if (typeof node.value !== "number") return;
       const text = inJsonSyntax(source);
       // YAML 1.1 has other rules: there, 010 is 8.

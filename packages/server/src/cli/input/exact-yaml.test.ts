@@ -7,7 +7,7 @@ import { yamlText } from "./exact-yaml.ts";
 
 function read(yaml: string): unknown {
   const document = parseDocument(yaml);
-  keepTyped(document);
+  keepTyped(document, yaml);
   return document.toJS();
 }
 
