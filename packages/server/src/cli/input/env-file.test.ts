@@ -8,7 +8,8 @@ import { variablesOf } from "./env-file.ts";
 
 for (const [what, text, expected] of [
   ["an empty value before a space", "A= \r\nexport B=\t\nC=3", { A: "", B: "", C: "3" }],
-  ["escaped quotes", String.raw`A="{\"a\":\"b\\n\"}" # JSON`, { A: String.raw`{"a":"b\n"}` }],
+  ["a # in quotes, and comments", "A='a#b'#c\nB=b #c\nC= #c", { A: "a#b", B: "b", C: "" }],
+  ["JSON in single quotes", String.raw`A='{"a":"\"b"}'`, { A: String.raw`{"a":"\"b"}` }],
   ["a folder of Windows", String.raw`A="\\host\data\" # or "x"`, { A: "\\\\host\\data\\" }],
 ] as const) {
   it(`reads ${what} in an env file`, async (t) => {
@@ -16,5 +17,21 @@ for (const [what, text, expected] of [
     await writeFile(file, text);
 
     assert.deepEqual({ ...variablesOf(file) }, expected);
+  });
+}
+
+for (const [line, message] of [
+  ["A=secret#1", /env:2: # would end the value of A\. /],
+  ["export A = secret#1 # comment", /# would end/],
+  ["A=#secret", /# would end/],
+  ['A="secret#1', /# would end/],
+  [String.raw`A="{\"secret\":1}"`, /would keep its backslash in A\. /],
+  ["BATON_API_KEY secret", /env:2: expected NAME=value/],
+] as const) {
+  it(`refuses ${line} in an env file`, async (t) => {
+    const file = path.join(aDirectory(t), "env");
+    await writeFile(file, `B=1\n${line}\n`);
+
+    assert.throws(() => variablesOf(file), message);
   });
 }

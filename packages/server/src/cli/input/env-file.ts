@@ -1,19 +1,14 @@
-/** `.env` files, which are read only on request. */
+/** `.env` files, which are read only on request. Node's own parser takes the next line for the value of `NAME= `, so dotenv reads them. */
 import { readFileSync } from "node:fs";
-import { parseEnv } from "node:util";
+
+import { parse } from "dotenv";
 
 import { reasonOf } from "../../base/error-reason.ts";
 import { decodeText } from "../../config/decode-text.ts";
-import { warn } from "../output/warnings.ts";
 import { usageError, CliError } from "../../base/shell/cli-error.ts";
 
 export const ENV_FILE_OPTION = "--env-file";
 const SETTING = /^(?:BATON_|DATABASE_URL$)/;
-/** Noncharacters, which stand for `#`, `"` and a backslash while Node parses. */
-const [HASH, QUOTE, BACKSLASH] = ["\uFFFF", "\uFDD0", "\uFDD1"];
-const START = String.raw`^([ \t]*(?:export[ \t]+)?[\w.-]+[ \t]*=)[ \t]*`;
-const EMPTY = new RegExp(`${START}$`, "gm");
-const QUOTED = new RegExp(String.raw`${START}"((?:[^"\\\n]|\\.)*)"(?=[ \t]*(?:#.*)?$)`, "gm");
 
 /** What the files of `--env-file` have said. */
 let loaded: NodeJS.ProcessEnv = {};
@@ -37,7 +32,7 @@ export function loadEnvFiles(argv: readonly string[]): readonly string[] {
           ? given.next().value
           : argument.slice(ENV_FILE_OPTION.length + 1);
       if (!file) throw usageError(`${ENV_FILE_OPTION} needs the name of a file.`);
-      Object.assign(variables, variablesOf(file, warn));
+      Object.assign(variables, variablesOf(file));
     }
   }
   for (const [name, value] of Object.entries(variables)) process.env[name] ??= value;
@@ -54,13 +49,14 @@ export function isFromEnvFile(name: string): boolean {
 /** Those of `.env`. Nobody has asked for this file, so it may be missing or invalid. */
 function defaultFileVariables(): NodeJS.ProcessEnv {
   try {
-    return variablesOf(".env");
+    return parse(readFileSync(".env"));
   } catch {
     return {};
   }
 }
 
-export function variablesOf(file: string, onDoubt?: (message: string) => void): NodeJS.ProcessEnv {
+/** @throws CliError invalid_file */
+export function variablesOf(file: string): NodeJS.ProcessEnv {
   let text: string;
   try {
     text = decodeText(readFileSync(file));
@@ -72,35 +68,25 @@ export function variablesOf(file: string, onDoubt?: (message: string) => void): 
       { cause },
     );
   }
-  // Node ends a value at any `#`, which cuts passwords. A shell does so only after a space.
-  const mended = mendedForNode(text);
-  const cut = parseEnv(mended);
-  const variables: NodeJS.ProcessEnv = {};
-  for (const [key, value] of Object.entries(parseEnv(mended.replaceAll(/(?<=\S)#/g, HASH)))) {
-    // Node leaves it in the name of an empty value.
-    const name = key.replace(/^export\s+/, "");
-    const whole = value?.replaceAll(HASH, "#");
-    variables[name] = whole?.replaceAll(QUOTE, '"').replaceAll(BACKSLASH, "\\");
-    if (whole !== cut[key])
-      onDoubt?.(
-        `${file}: the # in ${name} is read as part of its value. Put the value in quotes, or a space before a comment.`,
-      );
+  const variables = parse(text);
+  for (const [index, line] of text.split("\n").entries()) {
+    const problem = problemOf(line, variables);
+    if (problem !== undefined)
+      throw new CliError("invalid_file", `${file}:${index + 1}: ${problem}`, { path: file });
   }
-  // Node skips a line that it cannot read, or takes it into the next name.
-  const line = text.split("\n").findIndex((one) => {
-    const name = /^\s*(?:export\s+)?(\w+)/.exec(one)?.[1] ?? "";
-    return SETTING.test(name) && !Object.hasOwn(variables, name);
-  });
-  if (line < 0) return variables;
-  throw new CliError("invalid_file", `${file}:${line + 1}: expected NAME=value`, { path: file });
+  return variables;
 }
 
-/** Node takes the next line for the value of `NAME= `, and ends a quoted value at an escaped quote. */
-function mendedForNode(text: string): string {
-  return text.replaceAll(EMPTY, "$1").replaceAll(QUOTED, (line, start: string, value: string) => {
-    if (!value.includes('"')) return line;
-    return `${start}"${value.replaceAll("\\\\", BACKSLASH).replaceAll('\\"', QUOTE)}"`;
-  });
+/** dotenv reports no errors. It skips a line that it cannot read, and would cut or change some passwords. */
+function problemOf(line: string, variables: NodeJS.ProcessEnv): string | undefined {
+  const [, name = "", rest = ""] = /^\s*(?:export\s+)?([\w.-]+)\s*[=:]?(.*)/.exec(line) ?? [];
+  const value = Object.hasOwn(variables, name) ? variables[name] : undefined;
+  if (value === undefined) return SETTING.test(name) ? "expected NAME=value" : undefined;
+  if ((value === "" ? rest : rest.trimStart()).startsWith(`${value}#`))
+    return `# would end the value of ${name}. Put the value in single quotes, or a space before a comment.`;
+  if (rest.trimStart().startsWith('"') && value.includes('\\"'))
+    return `\\" would keep its backslash in ${name}. Put the value in single quotes, without such backslashes.`;
+  return undefined;
 }
 
 /** A warning if `.env` has variables that are not set. @param which all, or only Baton's settings */

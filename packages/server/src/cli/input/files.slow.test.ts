@@ -177,19 +177,6 @@ describe("files", () => {
     assert.match(twice.stderr, /one column for "maxAttempts"/);
   });
 
-  it("of variables keep a # that no space precedes, as a shell does", async (t) => {
-    const baton = inFolder(t, {
-      env: '## names\r\nBATON_SERVER_NAME=node#1 # the first\r\nBATON_LOG_LEVEL="warn"#quiet\r\n',
-    });
-
-    const { stdout, stderr } = await baton("config --env-file env");
-
-    assert.match(stdout, /^server_name +node#1 /m);
-    assert.match(stdout, /^log_level +warn /m);
-    assert.match(stderr, /^warning: env: .*BATON_SERVER_NAME[^\n]*\n$/);
-    assert.doesNotMatch(stderr, /node/);
-  });
-
   it("of cron keep their schedules apart, and lose them only when pruned", async (t) => {
     const line = (folder: string) => `0 3 29 2 * cd /srv/${folder} && echo nightly\n`;
     const baton = inFolder(t, { shop: line("shop"), blog: line("blog") }, { TZ: "Europe/Berlin" });
