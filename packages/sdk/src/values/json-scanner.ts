@@ -41,6 +41,7 @@ export class JsonScanner {
   #word = "";
   #at = 0;
   #memberStart = 0;
+  #escapeStart = 0;
 
   /** @param onWord makes this the scanner of a reader, which takes any valid JSON: the server's further rules do not apply */
   constructor(memberBytesMin: number = Infinity, onWord?: OnWord) {
@@ -68,8 +69,22 @@ export class JsonScanner {
     this.#require(!this.#isInString && this.#open.length === 0 && this.#expected === "comma");
   }
 
+  /** After a syntax error: the byte at which the wrong part starts, and what is valid there. */
+  fault(): {
+    readonly at: number;
+    readonly expected: Expected | "escape" | "text" | "list comma" | "end";
+  } {
+    if (this.#escape !== "") return { at: this.#escapeStart, expected: "escape" };
+    const at = this.#at - this.#word.length;
+    if (this.#isInString) return { at, expected: "text" };
+    if (this.#expected !== "comma") return { at, expected: this.#expected };
+    if (this.#open.length === 0) return { at, expected: "end" };
+    return { at, expected: this.#open.at(-1) === undefined ? "list comma" : "comma" };
+  }
+
   #inString(character: string): void {
     if (this.#escape !== "" || character === "\\") {
+      if (this.#escape === "") this.#escapeStart = this.#at;
       this.#escape += character;
       if (ESCAPE.test(this.#escape)) this.#escape = "";
       this.#require(this.#escape.length < 6);
@@ -100,10 +115,11 @@ export class JsonScanner {
     const [open, expected] = [this.#open, this.#expected];
     const isInList = open.at(-1) === undefined;
     if (character === '"') {
+      if (expected === "name" || expected === "first name") {
+        this.#name = "";
+        this.#expected = "colon";
+      } else this.#beginValue();
       this.#isInString = true;
-      if (expected !== "name" && expected !== "first name") return this.#beginValue();
-      this.#name = "";
-      this.#expected = "colon";
     } else if (character === "{" || character === "[") {
       this.#beginValue();
       this.#requireRule(open.push(character === "{" ? "" : undefined) <= DEPTH_MAX, "less nesting");

@@ -218,6 +218,7 @@ describe("parseJsonText", () => {
     ['{\n  "a" 1\n}', 'expected ":" at line 2, column 7 (character 8), got "1"'],
     ["[1 2]", 'expected "," or "]" at line 1, column 4 (character 3), got "2"'],
     ["[1,2", 'expected "," or "]" at line 1, column 5 (character 4), got the end of the text'],
+    ['["é😀" "b"]', 'expected "," or "]" at line 1, column 8 (character 7), got "\\""'],
     ["nul", 'expected a value at line 1, column 1 (character 0), got "n"'],
     ["1 x", 'expected the end of the text at line 1, column 3 (character 2), got "x"'],
     [
