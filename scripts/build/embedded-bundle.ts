@@ -12,7 +12,7 @@ import { BANNER } from "./vendor.ts";
 
 /** They have many modules, and no state that another copy needs. Drivers and cryptography stay dependencies, which users can update. */
 const BUNDLED =
-  /^(?:@baton\/(?:sdk|tasks\/network)|@bufbuild\/protobuf|@fastify\/type-provider-typebox|ajv|ajv-formats|cronstrue|typebox|yaml|zod)(?:\/|$)/;
+  /^(?:@baton\/(?:sdk|tasks\/network)|@bufbuild\/protobuf|@fastify\/type-provider-typebox|ajv|ajv-formats|cronstrue|eventsource-parser|typebox|yaml|zod)(?:\/|$)/;
 
 export async function bundleEmbeddedServer(root: string, dist: string): Promise<void> {
   const entry = join(dist, "cli/run/run-embedded.js");

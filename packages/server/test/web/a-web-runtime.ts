@@ -7,12 +7,18 @@ import { runInNewContext } from "node:vm";
 
 import { build } from "esbuild";
 
-/** Bundles an entry point of the SDK, and loads it in a new context. An import of any package or of Node fails. */
+/** Bundles an entry point of the SDK, and loads it in a new context. An import of Node, or of any package but the parser of events, fails. */
 export async function loadWithoutNode<Module>(entry: "fetch" | "browser"): Promise<Module> {
   const { outputFiles } = await build({
     entryPoints: [join(import.meta.dirname, `../../../sdk/src/${entry}.ts`)],
     bundle: true,
     packages: "external",
+    alias: {
+      "eventsource-parser": join(
+        import.meta.dirname,
+        "../../../../node_modules/eventsource-parser/dist/index.js",
+      ),
+    },
     platform: "neutral",
     format: "iife",
     globalName: "entry",
