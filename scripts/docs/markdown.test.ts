@@ -26,7 +26,7 @@ describe("readMarkdown", () => {
 
   it("finds links, images, definitions and HTML, with their lines", () => {
     const { links } = readMarkdown(
-      document('[a](b.md "title") ![i](c.png)', "", "[d]: e.md", '<a href="f.md">f</a>'),
+      document('[a](b.md "title") ![i](c.png)', "", "[d]", '<a href="f.md">f</a>', "", "[d]: e.md"),
     );
 
     assert.deepEqual(links, [

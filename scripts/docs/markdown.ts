@@ -1,5 +1,7 @@
 /** As much of Markdown as the checks need: headings, links, code spans and fenced blocks, each with its line. */
-import { slugOf } from "../../packages/server/src/manual/sections.ts";
+import MarkdownIt, { type Token } from "markdown-it";
+
+import { sectionsOf } from "../../packages/server/src/manual/sections.ts";
 
 /** A fenced block: "```ts run" has language ts and word run. */
 export interface Fence {
@@ -25,68 +27,63 @@ export interface Markdown {
   readonly fences: readonly Fence[];
 }
 
+const parser = new MarkdownIt({ html: true });
+
 /** Reads a document. Code in fences and spans holds no links. */
 export function readMarkdown(source: string): Markdown {
-  const { prose, fences } = splitFences(source);
-  const headings = prose.filter(({ text }) => /^#{1,6} /.test(text));
-  const codeSpans = prose.flatMap(({ line, text }) =>
-    [...text.matchAll(/`([^`]+)`/g)].map((match) => ({ line, text: match[1] ?? "" })),
-  );
-  const links = prose.flatMap(({ line, text }) =>
-    linksOf(text.replaceAll(/`[^`]*`/g, "")).map((target) => ({ line, text: target })),
-  );
-  return { headings, anchors: anchorsOf(prose, headings), links, codeSpans, fences };
+  const lines = source.split("\n");
+  const tokens = locatedTokens(source);
+  const find = (textsOf: (token: Token, line: number) => readonly string[]): Located[] =>
+    tokens.flatMap(({ token, line }) => textsOf(token, line).map((text) => ({ line, text })));
+  const named = tokens.flatMap(({ token }) => inHtml(token, /<a\s+(?:id|name)="([^"]+)"/g));
+  return {
+    headings: find(({ type }, line) => (type === "heading_open" ? [lines[line - 1] ?? ""] : [])),
+    anchors: new Set([...sectionsOf(source).map(({ anchor }) => anchor), ...named]),
+    links: find(targetsOf),
+    codeSpans: find(({ type, content }) => (type === "code_inline" ? [content] : [])),
+    fences: tokens
+      .filter(({ token }) => token.type === "fence")
+      .map(({ token, line }) => fenceOf(token, line, lines)),
+  };
 }
 
-function splitFences(source: string): { prose: readonly Located[]; fences: readonly Fence[] } {
-  const prose: Located[] = [];
-  const fences: Fence[] = [];
-  let open: (Fence & { readonly mark: string; readonly lines: string[] }) | undefined;
-  source.split("\n").forEach((text, index) => {
-    const line = index + 1;
-    const fence = /^\s*(`{3,}|~{3,})(.*)$/.exec(text);
-    if (open !== undefined) {
-      const isEnd = fence?.[1]?.startsWith(open.mark) === true && fence[2]?.trim() === "";
-      if (!isEnd) open.lines.push(text);
-      else {
-        fences.push({ ...open, text: open.lines.join("\n") });
-        open = undefined;
-      }
-    } else if (fence !== null) {
-      const [language = "", ...words] = (fence[2] ?? "").trim().split(/\s+/);
-      open = { line, language, words, text: "", mark: fence[1] ?? "", lines: [] };
-    } else {
-      prose.push({ line, text });
-    }
-  });
-  if (open !== undefined) throw new Error(`The code block of line ${open.line} has no end.`);
-  return { prose, fences };
+/** The library knows only the lines of blocks, so the line breaks inside a block are counted. */
+function locatedTokens(source: string): readonly { token: Token; line: number }[] {
+  let line = 1;
+  return parser
+    .parse(source, {})
+    .flatMap((block) => [block, ...(block.children ?? [])])
+    .map((token) => {
+      if (token.map !== null) line = token.map[0] + 1;
+      if (token.type === "softbreak" || token.type === "hardbreak") line += 1;
+      return { token, line };
+    });
 }
 
-/** `[text](target "title")`, `[name]: target`, `<a href="target">` and `<img src="target">`. */
-function linksOf(text: string): readonly string[] {
-  const patterns = [
-    /\]\(\s*<?([^)\s>]+)>?(?:\s+"[^"]*")?\s*\)/g,
-    /^\s*\[[^\]]+\]:\s+<?([^\s>]+)>?/g,
-    /<(?:a|img)\s[^>]*(?:href|src)="([^"]+)"/g,
-  ];
-  return patterns.flatMap((pattern) => [...text.matchAll(pattern)].map((match) => match[1] ?? ""));
+function targetsOf(token: Token): readonly string[] {
+  const target = token.attrGet("href") ?? token.attrGet("src");
+  return target === null
+    ? inHtml(token, /<(?:a|img)\s[^>]*(?:href|src)="([^"]+)"/g)
+    : [String(target)];
 }
 
-/** Anchors as GitHub makes them: `## Where things go?` is `#where-things-go`, a second one gets `-1`. */
-function anchorsOf(prose: readonly Located[], headings: readonly Located[]): ReadonlySet<string> {
-  const counts = new Map<string, number>();
-  const anchors = new Set<string>();
-  for (const { text } of headings) {
-    const slug = slugOf(text);
-    const count = counts.get(slug) ?? 0;
-    counts.set(slug, count + 1);
-    anchors.add(count === 0 ? slug : `${slug}-${count}`);
-  }
-  for (const { text } of prose) {
-    for (const match of text.matchAll(/<a\s+(?:id|name)="([^"]+)"/g)) anchors.add(match[1] ?? "");
-  }
-  return anchors;
+/** The first group of each match, if the token is HTML. */
+function inHtml({ type, content }: Token, pattern: RegExp): readonly string[] {
+  if (!type.startsWith("html_")) return [];
+  return [...content.matchAll(pattern)].map(([, value = ""]) => value);
+}
+
+function fenceOf(
+  { info, content, map, markup }: Token,
+  line: number,
+  lines: readonly string[],
+): Fence {
+  // Markdown lets a block without an end run to the end of the document, which would hide the rest from the checks.
+  const lastLine = map?.[1] ?? line;
+  if (lastLine === line || lines[lastLine - 1]?.includes(markup) !== true)
+    throw new Error(`The code block of line ${line} has no end.`);
+  const [language = "", ...words] = info.trim().split(/\s+/);
+  return { line, language, words, text: content.replace(/\n$/, "") };
 }
 
 /** A table with one cell of each row for each heading. */

@@ -1,9 +1,9 @@
 /** scripts/site/ensure-site.ts fills `dist/build`, and then runs VitePress. */
 import { readFileSync } from "node:fs";
 
+import { slug } from "github-slugger";
 import { defineConfig, type DefaultTheme, type MarkdownRenderer } from "vitepress";
 
-import { slugOf } from "../../packages/server/src/manual/sections.ts";
 import { licensesPlugin } from "../../scripts/build/notices.ts";
 
 const facts: { readonly version: string; readonly sidebar: DefaultTheme.SidebarItem[] } =
@@ -28,7 +28,7 @@ export default defineConfig({
   router: { prefetchLinks: false },
   head: [["link", { rel: "icon", href: "/docs/icon.svg" }]],
   markdown: {
-    anchor: { slugify: slugOf },
+    anchor: { slugify: (heading) => slug(heading) },
     attrs: { disable: true },
     theme: { light: "github-light-default", dark: "github-dark-default" },
     config: keepTextFromVue,

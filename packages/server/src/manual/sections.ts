@@ -1,4 +1,5 @@
 /** Pages, cut at their headings. */
+import Slugger from "github-slugger";
 
 export interface Section {
   readonly title: string;
@@ -13,27 +14,13 @@ export interface Section {
 export function sectionsOf(markdown: string): readonly Section[] {
   const matches = markdown.matchAll(/^ *(`{3,})[^]*?^ *\1|^(#{1,6}) (.+)/gm);
   const headings = [...matches].filter(([, fence]) => fence === undefined);
-  const counts = new Map<string, number>();
-  return headings.map(({ 2: marks = "", 3: title = "", index }, position) => {
-    const slug = slugOf(title);
-    const count = counts.get(slug) ?? 0;
-    counts.set(slug, count + 1);
-    return {
-      title: plainText(title),
-      level: marks.length,
-      anchor: count === 0 ? slug : `${slug}-${count}`,
-      text: markdown.slice(index, headings[position + 1]?.index),
-    };
-  });
-}
-
-/** The anchor that GitHub gives a heading: `Where things go?` is `where-things-go`. */
-export function slugOf(heading: string): string {
-  return withoutLinks(heading.replace(/^#+\s+/, ""))
-    .toLowerCase()
-    .replaceAll(/[^\p{L}\p{N}\s_-]/gu, "")
-    .trim()
-    .replaceAll(/\s/g, "-");
+  const slugger = new Slugger();
+  return headings.map(({ 2: marks = "", 3: title = "", index }, position) => ({
+    title: plainText(title),
+    level: marks.length,
+    anchor: slugger.slug(withoutLinks(title)),
+    text: markdown.slice(index, headings[position + 1]?.index),
+  }));
 }
 
 /** Keeps the text of each link. */
