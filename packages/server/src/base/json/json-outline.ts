@@ -1,4 +1,7 @@
-/** What can be told of JSON without parsing it. The syntax is not checked. */
+/**
+ * What can be told of JSON without parsing it. The syntax is not checked. Parsed JSON takes up to 50 times the memory of its text, and a
+ * flood of parsed bulks has blocked the event loop for seconds. So the server needs these facts before any parser builds values.
+ */
 import { closingQuote } from "@baton/sdk/internal";
 
 export { heldBytesOf, PARSED_FACTOR_MAX, parsedBytesOf } from "@baton/sdk/internal";

@@ -1,4 +1,9 @@
-/** A reverse proxy that shows a server's HTTP API and dashboard below a path of the application. */
+/**
+ * A reverse proxy that shows a server's HTTP API and dashboard below a path of the application.
+ *
+ * Most of this file decides which credentials pass. httpxy's `proxyFetch` could replace only the call of `http.request`, and it parses the
+ * path as a URL, which resolves dot segments. The server must get exactly the path that the application has allowed.
+ */
 import http, { type IncomingMessage } from "node:http";
 import https, { type RequestOptions } from "node:https";
 import { Readable } from "node:stream";

@@ -17,7 +17,10 @@ const DECISION_BYTES_MAX = 4 * RUN_GATHERED_BYTES_MAX;
 const UNSIZED_MAX = 8;
 const CACHED_CHARACTERS_MAX = 16 * 1024 * 1024;
 
-/** Parsed lists and inputs. Without it, a run would read its whole list again for each item. */
+/**
+ * Parsed lists and inputs. Without it, a run would read its whole list again for each item. lru-cache 11.5 would do the same, but would
+ * add 3.2 MiB to every install.
+ */
 export class ValueCache {
   /** The least recently used first. */
   readonly #values = new Map<string, KnownValue>();
