@@ -2,7 +2,6 @@
  * What Baton's other packages share with the SDK. It is no public API: they depend on the exact version. It loads no generated code,
  * because `npm run gen` uses it.
  */
-export { markedEncoding } from "./base/marked-encoding.ts";
 export { JOB_OPTIONS, optionsAt, RUN_OPTIONS, type RowsAt } from "./jobs/option-table.ts";
 export {
   pickOptions,
@@ -13,7 +12,7 @@ export {
 } from "./jobs/option.ts";
 export { chunkText } from "./portable/chunk-text.ts";
 export { activityText, FUNCTION_STEP } from "./portable/run-text.ts";
-export { HIDDEN_IN_VALUE, ODD_SPACE, ZERO_WIDTH } from "./portable/hidden-characters.ts";
+export { HIDDEN_IN_VALUE } from "./portable/hidden-characters.ts";
 export { stderrLogger, valueText } from "./base/logger.ts";
 export { optionNames } from "./base/option-names.ts";
 export { readOptions } from "./time/time-options.ts";

@@ -23,20 +23,16 @@ describe("a definition file", () => {
       isJson: fc.boolean(),
       end: fc.constantFrom("\n", "\r\n", "\r"),
       mark: fc.constantFrom("", "\uFEFF"),
-      encoding: fc.constantFrom("utf8", "utf16le"),
     });
     fc.assert(
-      fc.property(aValue, aStyle, (value, { file, isJson, end, mark, encoding }) => {
+      fc.property(aValue, aStyle, (value, { file, isJson, end, mark }) => {
         const whole = { $schema: "x", ...value };
         const text =
           isJson || file === "a.JSON"
             ? JSON.stringify(whole, undefined, "\t")
             : `---\n${stringify(whole)}---\n`;
 
-        const { definitions, problems, warnings } = read(
-          Buffer.from(mark + text.replaceAll("\n", end), encoding),
-          file,
-        );
+        const { definitions, problems, warnings } = read(mark + text.replaceAll("\n", end), file);
 
         assert.deepEqual(
           [definitions.map((one) => one.value), problems, warnings],
@@ -93,13 +89,10 @@ describe("a definition file", () => {
     ["a: 1\na: 2\n", "a.yml", /^a.yml:2:1: a is there twice/],
     ['{\n"a": 1,\n"a": 2}', "a.json", /^a.json:3:1: a is there twice/],
     ['{\n"a": 1,\n}', "a.Json", /^a.Json:3:1: must be valid JSON/],
-    ["```yaml\na: 1\n```\n", "a.yaml", /^a.yaml:1:1: is a code fence/],
-    ["name:\u00A0a\nb: 1\n", "a.yaml", /^a.yaml:1:6: has a no-break space \(U\+00A0\)/],
-    ["a:\n\tb: 1\n", "a.yaml", /^a.yaml:2:1: has a tab \(U\+0009\)/],
-    ["a:\n  b: 1\n\tc: 2\n", "a.yaml", /^a.yaml:3:1: has a tab/],
-    ['"a b":\u202F1\nb: 1\n', "a.yaml", /^a.yaml:1:7: .*U\+202F/],
-    ["a:\n  - 1\n  -\u00A02\n", "a.yaml", /^a.yaml:3:4: .*U\+00A0/],
+    ["a:\n\tb: 1\n", "a.yaml", /^a.yaml:2:1: Tabs are not allowed/],
     [Buffer.from("a: 1\nb: M\xFCller\n", "latin1"), "a.yaml", /line 2 is not UTF-8/],
+    [Buffer.from("\uFEFFa: 1\n", "utf16le"), "a.yaml", /line 1 is not UTF-8/],
+    [Buffer.from("a: 1\n", "utf16le"), "a.yaml", /zero bytes, as UTF-16/],
     ["[".repeat(100_000), "a.yaml", /^a.yaml/],
   ];
   for (const [text, file, problem] of wrong) {
