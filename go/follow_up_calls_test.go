@@ -65,11 +65,10 @@ func TestFollowUpSendFromBeforeTheLoadedCheckpointIsRefused(t *testing.T) {
 	wantJSON(t, resultOf(s, submit(s, parent, 0, quickRetry)), "true")
 }
 
-func TestFollowUpsOfSkippedTransactionsAndOfLeftBehindCodeAreNotDropped(t *testing.T) {
+func TestFollowUpsOfSkippedTransactionsAreNotDropped(t *testing.T) {
 	s, l, client, event := newWorkerSite(t), newLedger(t), newClientWith(t, baton.Config{}), baton.Event{Name: uniqueName()}
-	parent, left := baton.NewTask[int, int]("parent"), make(chan context.Context, 2)
+	parent := baton.NewTask[int, int]("parent")
 	s.start(baton.WorkerOptions{}, baton.Handle(parent, func(ctx context.Context, job *baton.Job[int]) (int, error) {
-		left <- context.WithoutCancel(ctx)
 		for _, page := range []string{"a", "b"} {
 			_, err := baton.Transaction(ctx, job, page, l.db, func(tx pgx.Tx) (int, error) { return 0, client.EmitTx(ctx, baton.PgxTx(tx), event) })
 			if err != nil || job.Attempt == 1 {
@@ -80,12 +79,30 @@ func TestFollowUpsOfSkippedTransactionsAndOfLeftBehindCodeAreNotDropped(t *testi
 	}))
 
 	resultOf(s, submit(s, parent, 0, quickRetry))
-	for range 2 {
-		_, err := client.Emit(<-left, event)
-		noError(t, err)
-	}
 
 	for l.count("baton_outbox.entry where strpos(options::text, $1) > 0", event.Name) > 0 {
 	}
-	wantJSON(t, l.count("baton.app_event where name = $1", event.Name), "4")
+	wantJSON(t, l.count("baton.app_event where name = $1", event.Name), "2")
+}
+
+func TestFollowUpOfAGoroutineThatOutlivesItsFailedHandlerIsCreatedOnce(t *testing.T) {
+	s := newWorkerSite(t)
+	child, parent := baton.NewTask[int, int]("child"), baton.NewTask[int, bool]("parent")
+	retried, sent := make(chan struct{}), make(chan error, 1)
+	s.start(baton.WorkerOptions{}, baton.Handle(child, echoInput), baton.Handle(parent, func(ctx context.Context, job *baton.Job[int]) (bool, error) {
+		if job.Attempt == 1 {
+			go func() {
+				<-retried
+				_, err := child.Enqueue(context.WithoutCancel(ctx), s.client, 1)
+				sent <- err
+			}()
+			return false, errors.New("again")
+		}
+		close(retried)
+		noError(t, <-sent)
+		next, err := child.Enqueue(ctx, s.client, 1)
+		return err == nil && next.IsDuplicate, err
+	}))
+
+	wantJSON(t, resultOf(s, submit(s, parent, 0, quickRetry)), "true")
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -19,15 +20,20 @@ import (
 	"baton.invalid/baton.git/go/internal/link"
 )
 
+// keysAfterReturn is how long calls get keys after their handler has returned. When one goroutine fails the handler, the others run on, and
+// without keys the retry would repeat their calls. But a goroutine that the handler has left behind may work for others, so the keys do not
+// last. The other SDKs have the same time.
+const keysAfterReturn = time.Minute
+
 type followUpsKey struct{}
 
 // followUps numbers the equal requests of one attempt, so that each of them takes effect.
 type followUps struct {
 	attempt *link.Attempt
-	// hasReturned ends the keys: a goroutine that the handler has left behind may work for others.
-	hasReturned atomic.Bool
-	mutex       sync.Mutex
-	numbers     map[[sha256.Size]byte]*requestNumbers
+	// returnedAt is nil while the handler runs.
+	returnedAt atomic.Pointer[time.Time]
+	mutex      sync.Mutex
+	numbers    map[[sha256.Size]byte]*requestNumbers
 }
 
 type requestNumbers struct {
@@ -39,20 +45,28 @@ type requestNumbers struct {
 // withFollowUps returns the context for a handler, and a function to call when that handler has returned.
 func withFollowUps(ctx context.Context, attempt *link.Attempt) (context.Context, func()) {
 	all := &followUps{attempt: attempt, numbers: map[[sha256.Size]byte]*requestNumbers{}}
-	return context.WithValue(ctx, followUpsKey{}, all), func() { all.hasReturned.Store(true) }
+	return context.WithValue(ctx, followUpsKey{}, all), func() { all.returnedAt.Store(new(time.Now())) }
 }
 
 func followUpsOf(ctx context.Context) *followUps {
-	if all, ok := ctx.Value(followUpsKey{}).(*followUps); ok && !all.hasReturned.Load() {
-		return all
+	all, ok := ctx.Value(followUpsKey{}).(*followUps)
+	if !ok {
+		return nil
 	}
-	return nil
+	if at := all.returnedAt.Load(); at != nil && time.Since(*at) >= keysAfterReturn {
+		return nil
+	}
+	return all
 }
 
-// startedBy returns the id of the job whose handler has this context, or nil. An erasure follows this link, and the server keeps the key of
-// a request while that job can run again.
+// startedBy returns the id of the job whose running handler has this context, or nil. An erasure follows this link, and the server keeps the
+// key of a request while that job can run again.
 func startedBy(ctx context.Context) *string {
-	if all := followUpsOf(ctx); all != nil {
+	return followUpsOf(ctx).startedBy()
+}
+
+func (all *followUps) startedBy() *string {
+	if all != nil && all.returnedAt.Load() == nil {
 		return &all.attempt.Job.JobId
 	}
 	return nil
@@ -105,7 +119,7 @@ func (c *followUpCall) keyedJob(r JobRequest) JobRequest {
 	}
 	lasting := proto.CloneOf(r.spec)
 	r.spec = proto.CloneOf(r.spec)
-	r.spec.StartedBy = &c.followUps.attempt.Job.JobId
+	r.spec.StartedBy = c.followUps.startedBy()
 	if r.spec.IdempotencyKey != "" {
 		return r
 	}
@@ -121,7 +135,7 @@ func (c *followUpCall) keyRun(request *batonpb.StartRunRequest, input []byte) (e
 		return nil
 	}
 	lasting := proto.CloneOf(request)
-	request.StartedBy = &c.followUps.attempt.Job.JobId
+	request.StartedBy = c.followUps.startedBy()
 	if request.IdempotencyKey != "" {
 		return nil
 	}

@@ -1,6 +1,8 @@
 """What a retried handler or step sends, or writes to an outbox."""
 
+import asyncio
 import contextvars
+import time
 
 import pytest
 
@@ -121,7 +123,31 @@ def test_each_step_has_keys_of_its_own(baton):
     assert (len(ids), len(set(ids))) == (4, 2)
 
 
-def test_code_that_a_handler_has_left_behind_gets_no_key(baton):
+def test_a_branch_that_runs_on_after_another_has_failed_the_handler_gets_its_key(baton):
+    retried, branches = asyncio.Event(), []
+
+    async def branch() -> str:
+        await retried.wait()
+        return (await asyncio.to_thread(notify.enqueue, 1)).id
+
+    async def check() -> None:
+        if current_job().attempt == 1:
+            raise ConnectionError
+        retried.set()
+
+    @task(**TWICE)
+    async def settle() -> list[str]:
+        branches.append(asyncio.create_task(branch()))
+        await asyncio.gather(branches[-1], check())
+        return await asyncio.gather(*branches)
+
+    baton.worker([notify, settle])
+    first, second = settle.enqueue().result(60)
+
+    assert first == second
+
+
+def test_code_that_a_handler_has_left_behind_a_minute_ago_gets_no_key(baton, monkeypatch):
     left = []
 
     @task(**TWICE)
@@ -132,5 +158,6 @@ def test_code_that_a_handler_has_left_behind_gets_no_key(baton):
 
     baton.worker([notify, settle])
     settle.enqueue().result(60)
+    monkeypatch.setattr("batonq.client.follow_ups.monotonic", lambda: time.monotonic() + 60)
 
     assert len({context.run(notify.enqueue, 1).id for context in left}) == 2

@@ -49,8 +49,6 @@ export class StepAttempt {
   closesLimitsMs = 0;
   /** The step was aborted for an expired lease, and its code may have returned with half of its work done. */
   isVoid = false;
-  /** Its code has returned or thrown. */
-  hasReturned = false;
   readonly followUps: FollowUps;
   readonly #step: Step;
   readonly #code: StepCode;
@@ -72,7 +70,7 @@ export class StepAttempt {
     this.#step = step;
     this.#code = code;
     this.#facts = facts;
-    this.followUps = new FollowUps(facts.idempotencyKey, this);
+    this.followUps = new FollowUps(facts.idempotencyKey);
   }
 
   get outlastsLease(): boolean {
@@ -116,7 +114,7 @@ export class StepAttempt {
       return this.#span === undefined ? work() : this.#span.run(work);
     });
     void result.then(returned, threw).then((settlement) => {
-      this.hasReturned = true;
+      this.followUps.end();
       if (this.#chunks === undefined) return this.#settle(settlement);
       void afterChunks(this.#chunks, settlement).then((last) =>
         this.#settle(last, settlement.kind === "returned"),

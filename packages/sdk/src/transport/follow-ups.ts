@@ -7,9 +7,11 @@ interface CallNumbers {
   readonly free: number[];
 }
 
-/** The attempt of a handler, of a step or of a `ctx.transaction`. */
+/** How long calls get keys after the end of the code that has begun them. The other SDKs have the same time. */
+const AFTER_END_MS = 60_000;
+
+/** The attempt of a handler. */
 interface Owner {
-  readonly hasReturned: boolean;
   /** From the server, once the handler has loaded the checkpoint of an earlier attempt. */
   readonly keySuffix?: string | undefined;
 }
@@ -22,22 +24,32 @@ export interface TakenKey {
 
 export class FollowUps {
   readonly #ownKey: string;
-  readonly #owner: Owner;
+  readonly #owner: Owner | undefined;
+  #endedAtMs: number | undefined;
   /** By the hash of a call. */
   #numbers: Map<string, CallNumbers> | undefined;
 
-  /** @param ownKey the owner's idempotency key */
-  constructor(ownKey: string, owner: Owner) {
+  /** @param ownKey the idempotency key of the handler, step or `ctx.transaction` */
+  constructor(ownKey: string, owner?: Owner) {
     this.#ownKey = ownKey;
     this.#owner = owner;
   }
 
-  /**
-   * A timer that the code has left behind may work for others, so its calls get no keys. Code that runs on after its timeout still gets
-   * them, because its retry makes the same calls.
-   */
+  /** Notes that the code has returned or thrown. A timeout is no end, because the code can run on, and its retry makes the same calls. */
+  end(): void {
+    this.#endedAtMs = performance.now();
+  }
+
   get isOpen(): boolean {
-    return !this.#owner.hasReturned;
+    return this.#endedAtMs === undefined;
+  }
+
+  /**
+   * When one branch of a `Promise.all` fails the code, the others run on. Without keys, the retry would repeat their calls. But a timer
+   * that the code has left behind may work for others, so the keys do not last.
+   */
+  get givesKeys(): boolean {
+    return this.#endedAtMs === undefined || performance.now() - this.#endedAtMs < AFTER_END_MS;
   }
 
   /**
@@ -47,7 +59,7 @@ export class FollowUps {
    * saved after its commit, and a new entry would then be dropped as its duplicate. So each checkpoint gives entries other keys.
    */
   take(head: string, request: Uint8Array, isInOutbox: boolean): TakenKey {
-    const { keySuffix = "" } = this.#owner;
+    const keySuffix = this.#owner?.keySuffix ?? "";
     const hash = createHash("sha256")
       .update(`${this.#ownKey}\n${head}\n${isInOutbox ? `outbox${keySuffix}` : ""}\n`)
       .update(request)

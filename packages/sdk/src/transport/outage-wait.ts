@@ -26,7 +26,7 @@ interface Calling {
   readonly attempt?: CallingAttempt;
   readonly startedBy?: () => string | undefined;
   readonly followUps?: FollowUps | undefined;
-  /** The caller has named the job, as `ctx.enqueue` does. So the call is that job's even after its handler has returned. */
+  /** The caller has named the job, as `ctx.enqueue` does. So the call is that job's even long after its handler has returned. */
   readonly isJobNamed?: boolean;
 }
 
@@ -70,9 +70,7 @@ export function withFollowUps<Result>(followUps: FollowUps, calls: () => Result)
 export function callingFollowUps(): FollowUps | undefined {
   const calling = callingAttempt.getStore();
   const followUps = calling?.followUps;
-  // When one branch of a `Promise.all` fails the handler, the others run on. Without keys, the retry would create their jobs again.
-  if (calling?.isJobNamed === true) return followUps;
-  return followUps?.isOpen === true && callingJob() !== undefined ? followUps : undefined;
+  return calling?.isJobNamed === true || followUps?.givesKeys === true ? followUps : undefined;
 }
 
 /** The `startedBy` of the requests that begin now: the job or batch of the calling handler. An erasure follows this link. */

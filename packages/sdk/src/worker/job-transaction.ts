@@ -43,8 +43,7 @@ export function jobTransactions(attempt: Owner): HandlerContext["transaction"] {
       largeIntegers: attempt.largeIntegers,
     };
     // A retry skips a transaction that has committed. With the handler's numbers, a later equal call would take the skipped call's key.
-    const call = { hasReturned: false };
-    const followUps = new FollowUps(key, call);
+    const followUps = new FollowUps(key);
     try {
       return trusted(
         await runOnce(database, own, (tx) => withFollowUps(followUps, () => run(trusted(tx)))),
@@ -54,7 +53,7 @@ export function jobTransactions(attempt: Owner): HandlerContext["transaction"] {
       used.delete(name);
       throw error;
     } finally {
-      call.hasReturned = true;
+      followUps.end();
     }
   };
 }

@@ -1,6 +1,6 @@
 /** What a retried handler or step creates and sends with a client of its own, with a real server and SDK workers. */
 import assert from "node:assert/strict";
-import { AsyncResource } from "node:async_hooks";
+import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import { randomUUID } from "node:crypto";
 import { before, describe, it } from "node:test";
 
@@ -228,14 +228,35 @@ describe("an automatic key", () => {
     assert.equal(await count(), 1);
   });
 
-  it("is not given to code that the handler has left behind", async () => {
+  it("is given to a branch that runs on after another has failed the handler", async () => {
     const { call, count } = aJob();
-    const left: (() => Promise<unknown>)[] = [];
+    const retried = Promise.withResolvers<void>();
+    const branches: Promise<unknown>[] = [];
 
     await handle(({ job }) => {
-      left.push(AsyncResource.bind(() => call()));
+      const branch = retried.promise.then(() => call());
+      branches.push(branch);
+      if (job.attempt === 1) return Promise.all([branch, Promise.reject(new Error("again"))]);
+      retried.resolve();
+      return branch;
+    });
+    await Promise.all(branches);
+
+    assert.equal(await count(), 1);
+  });
+
+  it("is not given to code that the handler has left behind a minute ago", async (t) => {
+    const { call, count } = aJob();
+    const left: (() => Promise<unknown>)[] = [];
+    // Only the calls see the later time, because the worker's lease would expire.
+    const aheadMs = new AsyncLocalStorage<number>();
+    const now = performance.now.bind(performance);
+
+    await handle(({ job }) => {
+      left.push(AsyncResource.bind(() => aheadMs.run(60_000, () => call())));
       if (job.attempt === 1) throw new Error("again");
     });
+    t.mock.method(performance, "now", () => now() + (aheadMs.getStore() ?? 0));
     for (const one of left) await one();
 
     assert.equal(await count(), 2);

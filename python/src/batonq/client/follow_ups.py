@@ -1,6 +1,7 @@
 """Keeps a retried handler or step from creating or sending the same things again."""
 
 import json
+import math
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
@@ -8,6 +9,7 @@ from contextvars import ContextVar
 from hashlib import sha256
 from heapq import heappop, heappush
 from threading import Lock
+from time import monotonic
 from typing import Any, Literal
 
 from ..errors import BatonError
@@ -17,6 +19,8 @@ from .submissions import Submission
 
 # These can differ between attempts.
 _CHANGING = frozenset({"delayMs", "runAt", "deadlineMs", "priority"})
+# How long calls get keys after the end of their handler or step. The other SDKs have the same time.
+_AFTER_END_S = 60
 
 
 class FollowUps:
@@ -30,6 +34,19 @@ class FollowUps:
         self._highest = Counter[str]()
         self._free = defaultdict[str, list[int]](list)
         self._lock = Lock()
+        self._ended_at = math.inf
+
+    def end(self) -> None:
+        """Notes that the code has returned or raised."""
+        self._ended_at = monotonic()
+
+    def gives_keys(self) -> bool:
+        """When one branch of a `gather` fails the code, the others run on.
+
+        Without keys, the retry would repeat their calls. But a thread or task that the code has
+        left behind may work for others, so the keys do not last.
+        """
+        return started_by() is not None or monotonic() - self._ended_at < _AFTER_END_S
 
     def take(self, head: object, body: bytes, in_outbox: bool, on_failure: ExitStack) -> str:
         """The server knows the prefix, and does not compare the options of such requests.
@@ -74,8 +91,8 @@ def follow_up_keys(
     A call that raises may have taken effect. Its numbers are given back, because with other numbers
     a repeat of the call would take effect again.
     """
-    # A thread or task that a handler has left behind may work for others.
-    follow_ups = FOLLOW_UPS.get() if started_by() else None
+    calling = FOLLOW_UPS.get()
+    follow_ups = calling if calling and calling.gives_keys() else None
 
     def keyed(one: Submission) -> Submission:
         if follow_ups is None or "idempotencyKey" in one.options:

@@ -177,7 +177,7 @@ class Attempt:
     async def _attempt(self) -> tuple[Any, ...]:
         current_attempt.set(self)
         STARTER.set((self.run_id, lambda: not self._has_returned))
-        FOLLOW_UPS.set(FollowUps(self.idempotency_key))
+        FOLLOW_UPS.set(follow_ups := FollowUps(self.idempotency_key))
         IS_CALLER_RUNNING.set(self._is_running if self._activation.waits_out_outages else None)
         LOG_TARGET.set(self._write_log)
         result: tuple[Any, ...] = ()
@@ -198,6 +198,8 @@ class Attempt:
             self._end(None if self.stopped_by else self._record_error(error, bool(result)))
         else:
             self._end(None if self.is_void else self._record_result(*result))
+        finally:
+            follow_ups.end()
         return result
 
     async def _call(self) -> Any:

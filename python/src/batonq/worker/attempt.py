@@ -266,6 +266,10 @@ class Attempt(JobState):
         WAITER.set(self.host.waiter_of(self.serial))
         LOG_TARGET.set(lambda record: self.log.handle(record))
 
+    def end_follow_ups(self) -> None:
+        if self._follow_ups:
+            self._follow_ups.end()
+
     async def settle(self, work: Awaitable[bytes | None]) -> wire.Outcome:
         """A handler that returns has succeeded, even after a stop. One that fails has stopped."""
         try:
@@ -286,6 +290,8 @@ class Attempt(JobState):
             self.has_returned = True
             if self._chunks:
                 await self.chunks.close()
+        finally:
+            self.end_follow_ups()
         self._report()
         return outcome
 

@@ -44,9 +44,15 @@ async def call_function(
     attempt.fatal = [*task._fatal, *host.fatal]
     if inspect.iscoroutinefunction(task.function):
         return await _until_stopped(attempt, begin)
-    result = await host.threads.run(
-        lambda: host.wrapped(begin), attempt.interrupters, attempt.under_way
-    )
+
+    def in_thread() -> Any:
+        try:
+            return host.wrapped(begin)
+        finally:
+            # An abandoned thread ends later than its attempt.
+            attempt.end_follow_ups()
+
+    result = await host.threads.run(in_thread, attempt.interrupters, attempt.under_way)
     if result is None or isinstance(result, bytes):
         return result
     # A decorator has hidden that the function is asynchronous.

@@ -100,7 +100,7 @@ class JobState:
             refuse(f'the handler has already run the transaction "{name}"; {advice}')
         # A retry skips a transaction that has committed. With the handler's numbers, a later equal
         # call would take the key of the skipped call.
-        outer = FOLLOW_UPS.set(FollowUps(key))
+        outer = FOLLOW_UPS.set(follow_ups := FollowUps(key))
         try:
             return await Database(begin, result, is_async=is_async, attempt=call).run(code, *args)
         except BaseException:
@@ -108,6 +108,7 @@ class JobState:
             del self._transactions[name]
             raise
         finally:
+            follow_ups.end()
             FOLLOW_UPS.reset(outer)
 
 

@@ -87,6 +87,7 @@ export class HandlerRunner {
     void (span === undefined ? begin() : span.run(begin)).then((settlement) => {
       const thrown = thrownBy(settlement);
       span?.end(thrown?.error);
+      attempt.followUps?.end();
       this.#events.onReturned(attempt);
       if (attempt.chunks === undefined) return this.#settle(attempt, settlement, thrown);
       void afterChunks(attempt.chunks, settlement).then((last) =>

@@ -61,7 +61,7 @@ async function run(attempt: Attempt, told: RunMessage): Promise<void> {
       })
       .then(resolve, reject);
   }).catch((error: unknown): Settlement => ({ kind: "threw", error }));
-  attempt.hasReturned = true;
+  attempt.followUps?.end();
   const last = attempt.chunks ? await afterChunks(attempt.chunks, settlement) : settlement;
   const { stopReason, largeIntegers } = attempt;
   const facts = { task: job.task, knownTasks: [], stopReason, resultBytesMax, fatal: [fatal] };
