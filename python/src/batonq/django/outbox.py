@@ -4,6 +4,7 @@ import json
 import time
 from collections.abc import Sequence
 from datetime import datetime, timedelta, timezone
+from hashlib import sha256
 from typing import Any, Literal, NamedTuple
 from urllib.parse import urlencode
 
@@ -28,6 +29,8 @@ from . import sqlite
 from .settings import is_set, outbox_database
 
 _CLOCK_SKEW_MAX = timedelta(days=1)
+# Begins the id in a tag that comes from an automatic key. It names no entry, and has no time.
+_OF_KEY = "00000000-0000-"
 _TABLES = {"postgresql": "baton_outbox.entry", "sqlite": "baton_outbox_entry"}
 
 
@@ -54,6 +57,7 @@ class DjangoOutbox(Outbox):
 
 
 class Undelivered(NamedTuple):
+    id: str
     name: str
     input: str
     options: str
@@ -111,6 +115,10 @@ def _places_of(settings: Settings) -> set[tuple[object, ...]]:
 def insert_tagged(entry: NewEntry) -> str:
     """There is no job or run yet, so the id that this returns becomes its tag."""
     tag = OUTBOX_PREFIX + entry.id
+    if key := entry.options.get("idempotencyKey"):
+        # The entry of a retried handler is a duplicate, so it needs the first attempt's tag.
+        digest = sha256(key.encode()).hexdigest()
+        tag = f"{OUTBOX_PREFIX}{_OF_KEY}{digest[:4]}-{digest[4:8]}-{digest[8:20]}"
     options = {**entry.options, "tags": [*entry.options.get("tags", ()), tag]}
     # The relay could only quarantine it.
     read_options(RunOptions, {"tags": options["tags"]})
@@ -146,8 +154,9 @@ def _await_delivery(tag: str, deadline: float) -> None:
 
 def tagged(collection: str, tag: str) -> str:
     """Raises `job_not_found` or `run_not_found`."""
-    since = {"createdAfter": (written_at(tag) - _CLOCK_SKEW_MAX).isoformat()}
-    query = {"tag": tag, **(since if collection == "jobs" else {})}
+    query = {"tag": tag}
+    if collection == "jobs" and not tag.startswith(OUTBOX_PREFIX + _OF_KEY):
+        query["createdAfter"] = (written_at(tag) - _CLOCK_SKEW_MAX).isoformat()
     while True:
         page = block(default_client()._api.get(f"/{collection}?{urlencode(query)}"))
         if page["items"]:
@@ -206,10 +215,15 @@ def _prove(connection: Any) -> None:
             proof.judge(connection.alias, cursor.fetchone()[0])
 
 
-def find(entry_id: str) -> Undelivered | None:
-    columns = "name, input, cast(options as text), due_at is null, error_code || ': ' || error"
+def find(tag_id: str) -> Undelivered | None:
+    """The newest entry of a tag, which is given without its prefix."""
+    columns = "cast(id as text), name, input, cast(options as text), due_at is null"
+    columns += ", error_code || ': ' || error"
+    where, value = "id = %s", tag_id
+    if tag_id.startswith(_OF_KEY):
+        where, value = "cast(options as text) like %s", f'%"{OUTBOX_PREFIX}{tag_id}"]%'
     with connections[outbox_database()].cursor() as cursor:
-        cursor.execute(f"select {columns} from {_table()} where id = %s", [entry_id])
+        cursor.execute(f"select {columns} from {_table()} where {where} order by 1 desc", [value])
         row = cursor.fetchone()
     return Undelivered(*row) if row else None
 

@@ -1,7 +1,7 @@
 """Django's `TaskResult`, from a job or from an entry of the outbox.
 
 The id of a result is that of its job. In a transaction there is no job yet, so it is `outbox-` and
-the id of the entry, and the job gets it as a tag.
+the id of the entry, or a hash of its automatic key. The job gets it as a tag.
 """
 
 import builtins
@@ -88,7 +88,7 @@ def _of_entry(alias: str, result_id: str, entry: outbox.Undelivered) -> Any:
     options = json.loads(entry.options)
     task = _task(entry.name, alias, options.get("priority"), options.get("queue"))
     call = block(default_client()._api.parse(entry.input.encode()))
-    result = new_result(task, result_id, _as_given(call), enqueued_at=outbox.written_at(result_id))
+    result = new_result(task, result_id, _as_given(call), enqueued_at=outbox.written_at(entry.id))
     if entry.is_quarantined:
         error = TaskError(exception_class_path=_OWN_ERROR, traceback=entry.error or "")
         update(result, status=TaskResultStatus.FAILED, errors=[error])

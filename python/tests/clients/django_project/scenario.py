@@ -74,6 +74,7 @@ def main():
         native_tasks_can_be_transactional()
         a_key_holds_in_and_outside_of_transactions()
         a_retried_handler_submits_once_in_atomic()
+        the_handles_of_a_retried_handler_find_the_first_jobs()
         if connection.vendor == "postgresql":
             tasks_are_found_by_their_path()
             a_time_limit_kills_the_process()
@@ -173,6 +174,14 @@ def a_retried_handler_submits_once_in_atomic():
     last.result(60)
     jobs = block(default_client()._api.get(f"/jobs?task={tasks.pay_out.name}"))["items"]
     assert len(jobs) == 3
+
+
+def the_handles_of_a_retried_handler_find_the_first_jobs():
+    native, of_django = tasks.hand_over.enqueue().result(60)
+
+    assert Path("handed-over").read_text().split() == [native, of_django]
+    assert default_client().job(native).result(60) == Order.objects.count()
+    assert finished(repeat.get_result(of_django)).return_value == "once"
 
 
 def a_key_holds_in_and_outside_of_transactions():

@@ -136,6 +136,16 @@ def pay_out(cents: int) -> None:
 
 
 @batonq.task(max_attempts=2, retry={"base": "1ms"})
+def hand_over() -> list[str]:
+    with transaction.atomic():
+        ids = [count_isolated.enqueue().id, repeat.enqueue("once").id]
+    if batonq.current_job().attempt == 1:
+        Path("handed-over").write_text(" ".join(ids))
+        raise ConnectionError
+    return ids
+
+
+@batonq.task(max_attempts=2, retry={"base": "1ms"})
 def settle() -> None:
     with transaction.atomic():
         for _ in range(2):
