@@ -222,7 +222,8 @@ export async function missingReply(
   const isRead = readIn !== null;
   return new AppError(
     "no_reply",
-    `Run ${runId} has ${event} without ${isRead ? "replying to" : "reading"} the message ${show(name)}.`,
+    `Run ${runId} has ${event} without ${isRead ? "replying to" : "reading"} the message ${show(name)}. ` +
+      "An ask with the same id, as from a retried handler, gets this error again. Repair the run if it has failed, or ask with a new id of your own.",
     { runId, state, isRead },
   );
 }
