@@ -24,9 +24,9 @@ from .guards import refuse_in_function
 from .http.driver import BlockingDriver
 from .http.transport import Request
 from .management import DeletedEvents, Deletions, read_conditions
-from .outbox_entry import entry_of
+from .outbox_entry import entry_of, take_detour
 from .remote import OUTBOX_PREFIX
-from .submissions import ENTRY_NAME, Submission, take_detour, workflow_name
+from .submissions import ENTRY_NAME, Submission, workflow_name
 from .transaction import Transaction
 from .views import view_of
 

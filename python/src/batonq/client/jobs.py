@@ -19,8 +19,9 @@ from .explanation import AwaitedJob, Risk
 from .follow_ups import follow_up_keys
 from .guards import WAITER, refuse_in_function, waiting_for
 from .http.transport import SUBSTITUTES, Request
+from .outbox_entry import take_detour
 from .remote import FINAL_STATES, Remote
-from .submissions import Submission, job_of, job_of_call, take_detour
+from .submissions import Submission, job_of, job_of_call
 from .transaction import submit_in
 from .views import Job, JobFailedError, view_of
 

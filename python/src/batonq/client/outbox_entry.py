@@ -1,6 +1,7 @@
 """A submission as a row of the outbox."""
 
 from base64 import b64encode
+from collections.abc import Callable
 from typing import Any, Literal, NamedTuple
 
 from ..errors import BatonError
@@ -23,6 +24,19 @@ class NewEntry(NamedTuple):
     name: str
     input: str
     options: dict[str, Any]
+
+
+Detour = Callable[[Settings, Literal["job", "run"], list[Submission]], list[NewEntry] | None]
+
+DETOURS: list[Detour] = []
+"""Of frameworks. Each sees what is sent without an outbox, and may store it. It then returns the
+entries, with the ids for their handles."""
+
+
+def take_detour(
+    settings: Settings, kind: Literal["job", "run"], submissions: list[Submission]
+) -> list[NewEntry] | None:
+    return next(filter(None, (detour(settings, kind, submissions) for detour in DETOURS)), None)
 
 
 def entry_of(

@@ -17,9 +17,10 @@ from .follow_ups import follow_up_keys, lasting
 from .guards import waiting_for
 from .http.transport import Request
 from .http.waits import Wait, events
+from .outbox_entry import take_detour
 from .remote import Remote, located
 from .settings import Settings
-from .submissions import Key, Submission, run_of, start_of, take_detour, workflow_name
+from .submissions import Key, Submission, run_of, start_of, workflow_name
 from .transaction import submit_in
 from .views import Run, RunFailedError, SentMessage, view_of
 

@@ -1,7 +1,7 @@
 """Checks and encodes what a caller submits, for clients and for the outbox."""
 
 from base64 import b64encode
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from ..errors import refuse, shown
@@ -18,7 +18,6 @@ from .settings import Settings
 
 if TYPE_CHECKING:
     from .. import Workflow
-    from .outbox_entry import NewEntry
 
 ENTRY_NAME = "*app event"
 """In the outbox, an event is a run of this name, which no workflow can have."""
@@ -42,19 +41,6 @@ class Key(NamedTuple):
     """True or options: a message starts the run if there is none."""
     input: Any = None
     """The JSON input of that run."""
-
-
-Detour = Callable[[Settings, Literal["job", "run"], list[Submission]], "list[NewEntry] | None"]
-
-DETOURS: list[Detour] = []
-"""Of frameworks. Each sees what is sent without an outbox, and may store it. It then returns the
-entries, with the ids for their handles."""
-
-
-def take_detour(
-    settings: Settings, kind: Literal["job", "run"], submissions: list[Submission]
-) -> "list[NewEntry] | None":
-    return next(filter(None, (detour(settings, kind, submissions) for detour in DETOURS)), None)
 
 
 def ask_for_exact_result(task: str, options: dict[str, Any], *, is_read: bool = True) -> None:

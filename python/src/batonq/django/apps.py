@@ -9,8 +9,8 @@ from django.core.signals import setting_changed
 from ..client import configure
 from ..client.defaults import configure_on_first_use
 from ..client.http.transport import SUBSTITUTES
+from ..client.outbox_entry import DETOURS
 from ..client.remote import LOCATORS
-from ..client.submissions import DETOURS
 from .outbox import locate, through_outbox
 from .settings import client_options, embed_options, is_set
 
