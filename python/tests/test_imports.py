@@ -13,8 +13,6 @@ PATHS = {
     ".".join(path.relative_to(SOURCE).with_suffix("").parts).removesuffix(".__init__"): path
     for path in SOURCE.glob("batonq/**/*.py")
 }
-#: `enqueue` and `start` load the default client on first use, so that defining work stays light.
-DEFERRED = {("batonq.tasks", "batonq.client"), ("batonq.functions.workflow", "batonq.client")}
 
 
 def imports_of(module):
@@ -32,10 +30,7 @@ def imports_of(module):
 
 def test_no_imports_form_a_circle():
     # The package's own module loads its names on first use.
-    graph = {
-        module: {one for one in imports_of(module) if (module, one) not in DEFERRED}
-        for module in PATHS.keys() - {"batonq"}
-    }
+    graph = {module: set(imports_of(module)) for module in PATHS.keys() - {"batonq"}}
 
     graphlib.TopologicalSorter(graph).prepare()
 

@@ -46,6 +46,7 @@ if TYPE_CHECKING:
     from .dashboard.asgi import asgi_public_routes as asgi_public_routes
     from .dashboard.wsgi import wsgi_dashboard as wsgi_dashboard
     from .dashboard.wsgi import wsgi_public_routes as wsgi_public_routes
+    from .definitions import Call as Call
     from .duration import Duration as Duration
     from .embed.clients import AsyncEmbeddedBaton as AsyncEmbeddedBaton
     from .embed.clients import EmbeddedBaton as EmbeddedBaton
@@ -81,7 +82,6 @@ if TYPE_CHECKING:
     from .gen.options import RunOptions as RunOptions
     from .middleware import PendingJob as PendingJob
     from .secret_text import secret as secret
-    from .tasks import Call as Call
     from .tasks import Limit as Limit
     from .tasks import Task as Task
     from .tasks import task as task
@@ -104,6 +104,7 @@ else:
         "context": "JobContext JobInfo StepContext StepInfo current_job",
         "dashboard.asgi": "asgi_dashboard asgi_public_routes",
         "dashboard.wsgi": "wsgi_dashboard wsgi_public_routes",
+        "definitions": "Call",
         "duration": "Duration",
         "embed.clients": "AsyncEmbeddedBaton EmbeddedBaton aembed_baton embed_baton",
         "errors": "BatonError Cancelled Fatal LeaseLost RateLimited RetryAfter Snooze TimedOut"
@@ -120,7 +121,7 @@ else:
         "gen.options": "JobOptions RetryPolicy RunOptions",
         "middleware": "PendingJob",
         "secret_text": "secret",
-        "tasks": "Call Limit Task task",
+        "tasks": "Limit Task task",
         "worker.chunks": "StreamWriter",
         "worker.worker": "Worker",
     }

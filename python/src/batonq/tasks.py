@@ -4,7 +4,6 @@ import copy
 import functools
 import inspect
 from collections.abc import Callable, Coroutine, Sequence
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Annotated, Any, Generic, Literal, Protocol, overload
 from weakref import WeakValueDictionary
 
@@ -13,6 +12,7 @@ from typing_extensions import ParamSpec, Required, Self, TypedDict, TypeVar, Unp
 from .app_events.declaration import Declaration, Starts, without_events
 from .batch import Batch, BatchItem, In, ItemSignature, Out, alone, read_batch
 from .celery_names import missing_attribute
+from .definitions import DEFINED, Call, TaskDefinition
 from .discovery import source_of
 from .duration import Duration
 from .errors import refuse, shown
@@ -81,23 +81,11 @@ class TaskOptions(TaskJobOptions, total=False):
     """
 
 
-@dataclass(frozen=True)
-class Call(Generic[R]):
-    """A job that is not yet enqueued. `input` is its JSON value."""
-
-    task: "Task[..., R]"
-    input: Any
-    options: JobOptions
-
-
 _OF_CODE = {"fatal": None, "on_failure": None}
 _MAX_ATTEMPTS_DEFAULT = 10
 
-DEFINED: "dict[str, WeakValueDictionary[str, Task[..., Any]]]" = {}
-"""The tasks of this process, by name and source."""
 
-
-class Task(Generic[P, R, Direct]):
+class Task(TaskDefinition[R], Generic[P, R, Direct]):
     """Made by `@task`. Calling it runs the function here and now."""
 
     _is_work = True

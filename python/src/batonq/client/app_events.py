@@ -3,19 +3,19 @@
 import re
 from collections.abc import AsyncGenerator, Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, Annotated, Any, Literal, NamedTuple
+from typing import Annotated, Any, Literal, NamedTuple
 from urllib.parse import urlencode
 
 from typing_extensions import TypedDict
 
 from ..app_events.declaration import StartOptions, read_entry
+from ..definitions import TaskDefinition, WorkflowDefinition
 from ..duration import Duration
 from ..errors import BatonError, refuse, shown
 from ..gen.options import JobOptions
 from ..json_text import tagged_json, to_json
 from ..options import read_options, with_unique_scope
 from ..secret_text import with_escapes
-from ..tasks import Task
 from ..typed.messages import with_classes
 from ..values import escape
 from .api import Api, Payload, body_of, new_id, segment
@@ -29,10 +29,6 @@ from .remote import OUTBOX_PREFIX
 from .submissions import ENTRY_NAME, Submission, workflow_name
 from .transaction import Transaction
 from .views import view_of
-
-if TYPE_CHECKING:
-    from .. import Workflow
-
 
 Action = Literal["start", "cancel", "signal"]
 Selection = Literal["untaken", "pending", "quarantined"]
@@ -105,8 +101,8 @@ class AppSubscription(NamedTuple):
 class SubscribeOptions(StartOptions, total=False):
     """Exactly one of `task` and `workflow`. The others are as in `on`."""
 
-    task: "Task[..., Any] | str"
-    workflow: "Workflow[..., Any] | str"
+    task: TaskDefinition[Any] | str
+    workflow: WorkflowDefinition[Any] | str
     filter: str
     input: Any
 
@@ -218,7 +214,7 @@ async def subscribe(api: Api, event: str, options: SubscribeOptions) -> AppSubsc
     spec: dict[str, Any] = {**options, "event": event}
     own = {name: spec.pop(name) for name in StartOptions.__annotations__ if name in spec}
     spec["options"] = read_entry(StartOptions, own) or None
-    if isinstance(task := options.get("task"), Task):
+    if isinstance(task := options.get("task"), TaskDefinition):
         spec["task"] = task.name
     if task and spec["options"]:
         spec["options"] = with_unique_scope(spec["options"])

@@ -25,7 +25,8 @@ from .repairs import Decision, RetryPlan
 from .views import Job, LogLine, Run, Schedule, SentMessage, StreamEvent
 
 if TYPE_CHECKING:
-    from .. import Call, Duration, JobOptions, Key, RunOptions, Task, Workflow
+    from .. import Duration, JobOptions, Key, RunOptions
+    from ..definitions import Call, TaskDefinition, WorkflowDefinition
     from ..schedule import ScheduleOptions
     from .settings import ClientOptions
 
@@ -50,7 +51,7 @@ class AsyncClient:
 
     async def enqueue(
         self,
-        task: Task[..., R] | str,
+        task: TaskDefinition[R] | str,
         input: Any = None,
         *,
         tx: Any = ...,
@@ -95,12 +96,12 @@ class AsyncClient:
         """Removes past trouble from that list. The retention of its jobs and runs then counts."""
         await management.dismiss_risk(self._api, kind, filter)
 
-    def job(self, id: str, task: Task[..., R] | None = None) -> AsyncJobHandle[R]:
+    def job(self, id: str, task: TaskDefinition[R] | None = None) -> AsyncJobHandle[R]:
         """Returns the handle of a known id. With its task, the result has that task's type."""
         return AsyncJobHandle(jobs.RemoteJob(self._api, id, task.signature if task else None))
 
     async def find_job(
-        self, task: Task[..., R] | str, **key: Unpack[JobKey]
+        self, task: TaskDefinition[R] | str, **key: Unpack[JobKey]
     ) -> AsyncJobHandle[R] | None:
         """Returns the job of a task that holds a key, or None.
 
@@ -237,7 +238,7 @@ class AsyncRuns:
 
     async def start(
         self,
-        workflow: Workflow[..., R] | str,
+        workflow: WorkflowDefinition[R] | str,
         input: Any = None,
         *,
         tx: Any = ...,
@@ -249,7 +250,7 @@ class AsyncRuns:
         """
         return AsyncRunHandle(await runs.start(self._api, workflow, input, options, tx))
 
-    def handle(self, id: str, workflow: Workflow[..., R] | None = None) -> AsyncRunHandle[R]:
+    def handle(self, id: str, workflow: WorkflowDefinition[R] | None = None) -> AsyncRunHandle[R]:
         """Returns the handle of a known id. With its workflow, the result has that type."""
         return AsyncRunHandle(
             runs.RemoteRun(self._api, id, workflow.signature if workflow else None)

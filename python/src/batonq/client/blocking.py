@@ -26,7 +26,8 @@ from .repairs import Decision, RetryPlan
 from .views import Job, LogLine, Run, Schedule, SentMessage, StreamEvent
 
 if TYPE_CHECKING:
-    from .. import Call, Duration, JobOptions, Key, RunOptions, Task, Workflow
+    from .. import Duration, JobOptions, Key, RunOptions
+    from ..definitions import Call, TaskDefinition, WorkflowDefinition
     from ..schedule import ScheduleOptions
     from .settings import ClientOptions
 
@@ -50,7 +51,7 @@ class Client:
 
     def enqueue(
         self,
-        task: Task[..., R] | str,
+        task: TaskDefinition[R] | str,
         input: Any = None,
         *,
         tx: Any = ...,
@@ -93,11 +94,11 @@ class Client:
         """Removes past trouble from that list. The retention of its jobs and runs then counts."""
         block(management.dismiss_risk(self._api, kind, filter))
 
-    def job(self, id: str, task: Task[..., R] | None = None) -> JobHandle[R]:
+    def job(self, id: str, task: TaskDefinition[R] | None = None) -> JobHandle[R]:
         """Returns the handle of a known id. With its task, the result has that task's type."""
         return JobHandle(jobs.RemoteJob(self._api, id, task.signature if task else None))
 
-    def find_job(self, task: Task[..., R] | str, **key: Unpack[JobKey]) -> JobHandle[R] | None:
+    def find_job(self, task: TaskDefinition[R] | str, **key: Unpack[JobKey]) -> JobHandle[R] | None:
         """Returns the job of a task that holds a key, or None.
 
         Only an `idempotency_key` also finds a finished job.
@@ -233,7 +234,7 @@ class Runs:
 
     def start(
         self,
-        workflow: Workflow[..., R] | str,
+        workflow: WorkflowDefinition[R] | str,
         input: Any = None,
         *,
         tx: Any = ...,
@@ -245,7 +246,7 @@ class Runs:
         """
         return RunHandle(block(runs.start(self._api, workflow, input, options, tx)))
 
-    def handle(self, id: str, workflow: Workflow[..., R] | None = None) -> RunHandle[R]:
+    def handle(self, id: str, workflow: WorkflowDefinition[R] | None = None) -> RunHandle[R]:
         """Returns the handle of a known id. With its workflow, the result has that type."""
         return RunHandle(runs.RemoteRun(self._api, id, workflow.signature if workflow else None))
 

@@ -6,12 +6,12 @@ from contextvars import ContextVar
 from itertools import islice
 from typing import Any
 
+from ..definitions import Call, TaskDefinition
 from ..duration import Duration
 from ..errors import BatonError, refuse
 from ..json_text import to_json
 from ..secret_text import without_escapes
 from ..started_by import started_by
-from ..tasks import Call, Task
 from ..tracing import trace_parent
 from ..warn_once import warn_once
 from .api import Api, body_of, defining, new_id, segment, wait_of
@@ -32,7 +32,7 @@ _BULK_JOBS_MAX = 10_000
 _BULK_BYTES_MAX = 64 * 1024 * 1024
 
 
-SUBMITTED: ContextVar[Mapping[str, Task[..., Any]]] = ContextVar("baton_submitted")
+SUBMITTED: ContextVar[Mapping[str, TaskDefinition[Any]]] = ContextVar("baton_submitted")
 """The tasks of the latest request, for a substitute of the server."""
 
 
@@ -81,7 +81,7 @@ class RemoteJob(Remote):
 
 
 async def enqueue(
-    api: Api, task: Task[..., Any] | str, input: Any, options: Mapping[str, Any], tx: Any = ...
+    api: Api, task: TaskDefinition[Any] | str, input: Any, options: Mapping[str, Any], tx: Any = ...
 ) -> RemoteJob:
     job = job_of(api.settings, task, input, options)
     if tx is not ...:
@@ -92,7 +92,7 @@ async def enqueue(
         return await _submit(api, task, keyed)
 
 
-async def _submit(api: Api, task: Task[..., Any] | str, job: Submission) -> RemoteJob:
+async def _submit(api: Api, task: TaskDefinition[Any] | str, job: Submission) -> RemoteJob:
     _note_submitted([task])
     [sealed] = await api.seal(job.input)
     item, request_id = body_of({"task": job.name, **job.options}, input=sealed), new_id()
@@ -129,7 +129,7 @@ async def enqueue_many(api: Api, given: Iterable[Call[Any]], tx: Any = ...) -> l
 
 
 async def _submit_bulk(
-    api: Api, tasks: Sequence[Task[..., Any] | str], jobs: Sequence[Submission]
+    api: Api, tasks: Sequence[TaskDefinition[Any] | str], jobs: Sequence[Submission]
 ) -> list[RemoteJob]:
     _note_submitted(tasks)
     inputs = await api.seal(*(job.input for job in jobs))
@@ -146,14 +146,14 @@ async def _submit_bulk(
     return [_accepted(api, *pair) for pair in zip(tasks, answer["jobs"], strict=True)]
 
 
-def _note_submitted(tasks: Iterable[Task[..., Any] | str]) -> None:
+def _note_submitted(tasks: Iterable[TaskDefinition[Any] | str]) -> None:
     if SUBSTITUTES:
-        SUBMITTED.set({task.name: task for task in tasks if isinstance(task, Task)})
+        SUBMITTED.set({task.name: task for task in tasks if isinstance(task, TaskDefinition)})
 
 
-async def define_tasks(api: Api, tasks: Sequence[Task[..., Any] | str]) -> bool:
+async def define_tasks(api: Api, tasks: Sequence[TaskDefinition[Any] | str]) -> bool:
     """Defines those that the server lacks. Returns whether any was more than a name."""
-    by_name = {task.name: task for task in tasks if isinstance(task, Task)}
+    by_name = {task.name: task for task in tasks if isinstance(task, TaskDefinition)}
     for name, task in by_name.items():
         path = f"/tasks/{segment('task', name)}"
         # A producer with older code must not replace the definition of a worker.
@@ -162,7 +162,7 @@ async def define_tasks(api: Api, tasks: Sequence[Task[..., Any] | str]) -> bool:
     return bool(by_name)
 
 
-def _rest_definition(task: Task[..., Any]) -> dict[str, Any]:
+def _rest_definition(task: TaskDefinition[Any]) -> dict[str, Any]:
     definition = task.definition()
     return {**definition, "description": definition["description"] or None}
 
@@ -177,10 +177,10 @@ async def _exists(api: Api, path: str) -> bool:
     return True
 
 
-def _accepted(api: Api, task: Task[..., Any] | str, submitted: Any) -> RemoteJob:
+def _accepted(api: Api, task: TaskDefinition[Any] | str, submitted: Any) -> RemoteJob:
     if submitted.get("warning"):
         warning = submitted["warning"]
-        if isinstance(task, Task):
+        if isinstance(task, TaskDefinition):
             is_django = "batonq.django" in sys.modules
             command = "manage.py baton_worker" if is_django else "batonq worker <module>"
             warning = warning.replace("baton worker --tasks <file>", command)

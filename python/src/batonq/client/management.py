@@ -7,10 +7,10 @@ from urllib.parse import urlencode
 
 from typing_extensions import TypedDict
 
+from ..definitions import TaskDefinition
 from ..duration import Duration
 from ..errors import BatonError, refuse, shown
 from ..options import read_options
-from ..tasks import Task
 from .api import Api, body_of, segment, wait_of
 from .http.transport import Request
 from .jobs import RemoteJob
@@ -117,8 +117,8 @@ class Deletions(NamedTuple):
     kept_count: int
 
 
-async def find(api: Api, task: Task[..., Any] | str, key: JobKey) -> RemoteJob | None:
-    if not isinstance(task, Task | str):
+async def find(api: Api, task: TaskDefinition[Any] | str, key: JobKey) -> RemoteJob | None:
+    if not isinstance(task, TaskDefinition | str):
         refuse(f"expected a task made by batonq.task or a task's name, got {shown(task)}")
     name, signature = (task, None) if isinstance(task, str) else (task.name, task.signature)
     query = urlencode({"task": name, **read_options(JobKey, key)}, errors="surrogatepass")

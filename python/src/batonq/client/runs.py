@@ -3,9 +3,10 @@
 import json
 from collections.abc import AsyncIterator, Iterator, Mapping
 from contextlib import aclosing, asynccontextmanager, contextmanager
-from typing import TYPE_CHECKING, Any, Literal, NamedTuple
+from typing import Any, Literal, NamedTuple
 from urllib.parse import urlencode
 
+from ..definitions import WorkflowDefinition
 from ..duration import Duration
 from ..errors import BatonError, refuse, shown
 from ..json_text import to_json
@@ -23,9 +24,6 @@ from .settings import Settings
 from .submissions import Key, Submission, run_of, start_of, workflow_name
 from .transaction import submit_in
 from .views import Run, RunFailedError, SentMessage, view_of
-
-if TYPE_CHECKING:
-    from .. import Workflow
 
 
 class Message(NamedTuple):
@@ -109,7 +107,7 @@ class RemoteRun(Remote):
 
 async def start(
     api: Api,
-    workflow: "Workflow[..., Any] | str",
+    workflow: WorkflowDefinition[Any] | str,
     input: Any,
     options: Mapping[str, Any],
     tx: Any = ...,
@@ -163,7 +161,7 @@ async def state(api: Api, to: Key | str, name: str) -> Any:
     return answer["values"].get(name)
 
 
-async def define_workflow(api: Api, workflow: "Workflow[..., Any] | str") -> bool:
+async def define_workflow(api: Api, workflow: WorkflowDefinition[Any] | str) -> bool:
     """Stores it unless the server has one of that name. Returns whether it was more than a name."""
     if isinstance(workflow, str):
         return False

@@ -1,31 +1,31 @@
 """The operations on schedules that a program makes while it runs."""
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import Any, TypeAlias
 
+from ..definitions import TaskDefinition, WorkflowDefinition
 from ..errors import BatonError
 from ..json_text import tagged_json, to_json
 from ..marks import read_marked
 from ..schedule import read_schedule
 from ..secret_text import with_escapes
-from ..tasks import Task
 from ..values import escape
 from .api import Api, segment
 from .http.transport import Request
 from .submissions import workflow_name
 from .views import Schedule, view_of
 
-if TYPE_CHECKING:
-    from .. import Workflow
-
-Target: TypeAlias = "Task[..., Any] | Workflow[..., Any] | str"
+Target: TypeAlias = TaskDefinition[Any] | WorkflowDefinition[Any] | str
 
 
 async def put(api: Api, name: str, target: Target, options: Mapping[str, Any]) -> Schedule:
     if isinstance(target, str):
         schedule = read_schedule(target, options)
     else:
-        task = target.name if isinstance(target, Task) else f"workflow:{workflow_name(target)}"
+        if isinstance(target, TaskDefinition):
+            task = target.name
+        else:
+            task = f"workflow:{workflow_name(target)}"
         schedule = read_schedule(
             task, target.signature.with_marked_input({**target.options, **options})
         )

@@ -2,22 +2,19 @@
 
 from base64 import b64encode
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, Literal, NamedTuple
+from typing import Any, Literal, NamedTuple
 
+from ..definitions import DEFINED, Call, TaskDefinition, WorkflowDefinition
 from ..errors import refuse, shown
 from ..gen.options import JobOptions, RunOptions
 from ..json_text import tagged_json, to_json
 from ..middleware import PendingJob
 from ..options import read_options, with_unique_scope
 from ..secret_text import with_escapes, with_references, without_given_secrets
-from ..tasks import DEFINED, Call, Task
 from ..typed.shape import EXACT_TAG
 from ..warn_once import warn_once
 from .api import Payload
 from .settings import Settings
-
-if TYPE_CHECKING:
-    from .. import Workflow
 
 ENTRY_NAME = "*app event"
 """In the outbox, an event is a run of this name, which no workflow can have."""
@@ -35,7 +32,7 @@ class Submission(NamedTuple):
 class Key(NamedTuple):
     """Addresses the run that holds a unique key. See docs/messages.md."""
 
-    workflow: "str | Workflow[..., Any]"
+    workflow: str | WorkflowDefinition[Any]
     key: str
     start: bool | RunOptions = False
     """True or options: a message starts the run if there is none."""
@@ -60,10 +57,10 @@ def ask_for_exact_result(task: str, options: dict[str, Any], *, is_read: bool = 
 
 
 def job_of(
-    settings: Settings, task: Task[..., Any] | str, input: Any, given: Mapping[str, Any]
+    settings: Settings, task: TaskDefinition[Any] | str, input: Any, given: Mapping[str, Any]
 ) -> Submission:
     """Raises `invalid_argument` or `invalid_input`."""
-    if isinstance(task, Task):
+    if isinstance(task, TaskDefinition):
         _warn_of_namesakes(task)
         given = {"queue": task._settings.get("queue"), **task.options, **given}
     elif hasattr(task, "definition") and hasattr(task, "name"):
@@ -73,7 +70,7 @@ def job_of(
     name = task if isinstance(task, str) else task.name
     options = read_options(JobOptions, _through_middleware(settings, "job", name, input, given))
     options = with_unique_scope(options)
-    if isinstance(task, Task) and task.signature.result.is_composed:
+    if isinstance(task, TaskDefinition) and task.signature.result.is_composed:
         ask_for_exact_result(name, options)
     if options.get("inputContentType", "application/json").lower() != "application/json":
         if not isinstance(input, bytes):
@@ -82,9 +79,9 @@ def job_of(
     elif isinstance(input, bytes | bytearray):
         refuse("input must be JSON; to send bytes, set the option input_content_type")
     else:
-        value = task.signature.json_of(input) if isinstance(task, Task) else input
+        value = task.signature.json_of(input) if isinstance(task, TaskDefinition) else input
         text = tagged_json("input", value)
-        if isinstance(task, Task):
+        if isinstance(task, TaskDefinition):
             task.signature.arguments_of(with_references(text))
         text = without_given_secrets(text, settings.namespace)
         text = with_references(text) if options.get("fillSecrets") else with_escapes(text)
@@ -102,7 +99,10 @@ def job_of_call(settings: Settings, call: object) -> Submission:
 
 
 def run_of(
-    settings: Settings, workflow: "Workflow[..., Any] | str", input: Any, given: Mapping[str, Any]
+    settings: Settings,
+    workflow: WorkflowDefinition[Any] | str,
+    input: Any,
+    given: Mapping[str, Any],
 ) -> Submission:
     """Raises `invalid_argument` or `invalid_input`."""
     name = workflow_name(workflow)
@@ -137,7 +137,7 @@ def _through_middleware(
     return options
 
 
-def _warn_of_namesakes(task: Task[..., Any]) -> None:
+def _warn_of_namesakes(task: TaskDefinition[Any]) -> None:
     if len(defined := DEFINED[task.name]) > 1:
         queue = task._settings.get("queue")
         sources = [at for at, one in list(defined.items()) if one._settings.get("queue") == queue]
@@ -148,10 +148,10 @@ def _warn_of_namesakes(task: Task[..., Any]) -> None:
             )
 
 
-def workflow_name(workflow: "Workflow[..., Any] | str") -> str:
+def workflow_name(workflow: WorkflowDefinition[Any] | str) -> str:
     if isinstance(workflow, str):
         return workflow
-    if isinstance(workflow, Task):
+    if isinstance(workflow, TaskDefinition):
         refuse(f'"{workflow.name}" is a task, not a workflow. Use enqueue in place of runs.start.')
     if not hasattr(workflow, "definition"):
         refuse(f"expected a workflow or its name, got {shown(workflow)}")

@@ -19,13 +19,14 @@ from typing_extensions import TypeVar, TypeVarTuple, Unpack, is_typeddict
 
 from ..client.submissions import Key
 from ..client.views import SentMessage
+from ..definitions import Call
 from ..duration import Duration
 from ..errors import milliseconds, refuse, shown
 from ..gen.options import CallOptions
 from ..json_text import to_json
 from ..options import read_options
 from ..signature import Signature
-from ..tasks import Call, Task
+from ..tasks import Task
 from ..typed.messages import nested, require_unambiguous, with_classes
 from ..warn_once import warn_once
 from . import specs
@@ -197,13 +198,14 @@ class WorkflowContext:
         If the call fails and blocks an ordered key, `key_on_failure="release"` frees the key once
         the function has caught the failure, and `"keep"` holds it until the run succeeds.
         """
+        called: object = target
         if isinstance(target, Call | RunCall):
             if input is not None:
                 refuse(f"the prepared call {name} has its input, got {shown(input)} too")
-            target, input = target.task if isinstance(target, Call) else target.workflow, target
-        text = specs.input_of(target, input)
+            called, input = target.task if isinstance(target, Call) else target.workflow, target
+        text = specs.input_of(called, input)
         spec = specs.call_of(
-            target,
+            called,
             text,
             options,
             fills_secrets=fill_secrets,
@@ -211,9 +213,9 @@ class WorkflowContext:
             idempotent=idempotent,
             key_on_failure=key_on_failure,
         )
-        spec.result = specs.result_of_target(target) if returns is None else result_type(returns)
-        spec.undo = None if compensate is None else specs.undo_of_call(compensate, target, options)
-        return self._act(name, spec, specs.declared_for(target, idempotent))
+        spec.result = specs.result_of_target(called) if returns is None else result_type(returns)
+        spec.undo = None if compensate is None else specs.undo_of_call(compensate, called, options)
+        return self._act(name, spec, specs.declared_for(called, idempotent))
 
     def sleep(self, name: str, until: Duration | datetime) -> StepFuture[None]:
         """Waits without a worker, for a duration or until an instant with a time zone."""

@@ -9,6 +9,7 @@ from typing import Annotated, Any, Generic, TypeVar
 from typing_extensions import TypedDict
 
 from ..client.submissions import Key, ask_for_exact_result, workflow_name
+from ..definitions import Call
 from ..duration import Duration
 from ..errors import refuse, shown
 from ..fatal_errors import FatalErrors, read_fatal
@@ -17,7 +18,7 @@ from ..json_text import tagged_json, to_json
 from ..options import read_options
 from ..secret_text import with_escapes, with_references
 from ..signature import signature_of
-from ..tasks import Call, Rate, Task
+from ..tasks import Rate, Task
 from .core.step import Code, Request, Spec, UndoCall, UndoCode
 from .results import UNTYPED, ResultType
 from .workflow import RunCall, Workflow

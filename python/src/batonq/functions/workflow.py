@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Generic, Literal
 from typing_extensions import ParamSpec, Required, Self, TypedDict, TypeVar, Unpack
 
 from ..app_events.declaration import CancelOn, Declaration, SignalOn, Starts, without_events
+from ..definitions import WorkflowDefinition
 from ..duration import Duration
 from ..errors import refuse, shown
 from ..gen.options import FunctionJobOptions, RunOptions
@@ -74,7 +75,7 @@ class RunCall(Generic[R]):
     options: RunOptions
 
 
-class Workflow(Generic[P, R]):
+class Workflow(WorkflowDefinition[R], Generic[P, R]):
     """A durable function, made by `@durable`."""
 
     _is_work = True

@@ -10,13 +10,13 @@ from ..client.remote import own_id_of
 from ..client.runs import Message, key_fields
 from ..client.settings import Settings
 from ..client.submissions import Key, Submission, job_of, job_of_call, run_of, start_of
+from ..definitions import Call, TaskDefinition
 from ..errors import refuse, shown
-from ..tasks import Call, Task
 
 
 def job_entry(
     settings: Settings,
-    task: Call[Any] | Task[..., Any] | str,
+    task: Call[Any] | TaskDefinition[Any] | str,
     input: Any,
     options: Mapping[str, Any],
 ) -> NewEntry:

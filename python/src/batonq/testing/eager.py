@@ -18,12 +18,13 @@ from ..client.http.driver import BlockingDriver
 from ..client.http.transport import SUBSTITUTES, Request, Transport
 from ..client.jobs import SUBMITTED
 from ..context import CURRENT_JOB
+from ..definitions import DEFINED
 from ..errors import BatonError, refuse
 from ..gen import wire
 from ..json_text import to_json
 from ..marks import read_marked
 from ..secret_text import replace_references
-from ..tasks import DEFINED, Task
+from ..tasks import Task
 from ..values import escape, open_payload
 from ..worker.handler import JSON_TYPES, arguments_of, result_json
 from ..worker.outcome import is_refusal, outcome_of_error
@@ -162,9 +163,10 @@ class _EagerServer:
 
 
 def _task_named(name: str) -> Task[..., Any]:
-    if given := SUBMITTED.get().get(name):
+    if isinstance(given := SUBMITTED.get().get(name), Task):
         return given
-    tasks = list(DEFINED[name].values()) if name in DEFINED else []
+    defined = list(DEFINED[name].values()) if name in DEFINED else []
+    tasks = [one for one in defined if isinstance(one, Task)]
     if len(tasks) != 1:
         refuse(f'eager mode needs one task with the name "{name}", and has {len(tasks)}')
     return tasks[0]
