@@ -224,7 +224,7 @@ function allMethods(options: GrpcServerOptions, context: MethodContext): readonl
     holdMethods(context),
     secretMethods(context),
     compat?.grpcMethods({ context, serverId, payloadBytesMax, settings }) ?? [],
-  ].flatMap((methods) => Object.values<Method>(methods));
+  ].flat();
 }
 
 /**

@@ -200,8 +200,12 @@ export function runMethods(context: MethodContext, payloadBytesMax: number): rea
       skipDecided: skip,
       planRepair: ({ runId, kind, step, input, decisions, repairCount, questionsId }, operations) =>
         operations.runRepairPlan(runId, {
-          ...{ kind: memberOf(REPAIR_KINDS, kind), step, repairCount, questionsId },
-          ...{ input: newInput(input), decisions: decisionsOf(decisions) },
+          kind: memberOf(REPAIR_KINDS, kind),
+          step,
+          repairCount,
+          questionsId,
+          input: newInput(input),
+          decisions: decisionsOf(decisions),
         }),
       planRedrive: ({ jobId, repairCount }, operations) =>
         operations.redrivePlan(jobId, { repairCount }),

@@ -10,7 +10,7 @@ import { isLivePath } from "../rest/live/cors.ts";
 
 /** Probes name a pod or a machine by its address, which no setting can know; the answers tell nothing but health. */
 const OPEN_ROUTES = new Set(["/health", "/ready", "/actuator/health"]);
-const READING_METHODS = new Set(["GET", "HEAD", "OPTIONS"]);
+export const READING_METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS"]);
 const SHOWN_CHARACTERS_MAX = 200;
 
 /**

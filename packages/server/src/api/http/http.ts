@@ -74,7 +74,7 @@ import { LongRequests } from "./long-requests.ts";
 import { manual } from "./manual.ts";
 import { createNodeServer } from "./node-server.ts";
 import { serveOpenApi } from "./openapi.ts";
-import { answerError, answerRouteNotFound } from "./problem.ts";
+import { answerError, answerRouteNotFound, pathOf } from "./problem.ts";
 import { checkQueryText } from "./query-text.ts";
 import { refuseFirst } from "./refuse-first.ts";
 import { chargeRequests } from "./request-memory.ts";
@@ -192,7 +192,7 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
     const { method } = request;
     const pattern = request.routeOptions.url ?? "unknown";
     // Queries can hold keys, and an approval link is one.
-    const path = pattern.includes(":token") ? pattern : request.url.split("?", 1)[0];
+    const path = pattern.includes(":token") ? pattern : pathOf(request.url);
     const durationMs = Math.round(reply.elapsedTime);
     const status = reply.statusCode < 400 ? "OK" : String(reply.statusCode);
     const route = `${method} ${pattern}`;

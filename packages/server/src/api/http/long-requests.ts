@@ -15,10 +15,6 @@ export class LongRequests {
     this.#countMax = countMax;
   }
 
-  get count(): number {
-    return this.#open.size;
-  }
-
   /** @throws AppError resource_exhausted */
   open(response: ServerResponse): LongRequest {
     if (this.#open.size >= this.#countMax) {

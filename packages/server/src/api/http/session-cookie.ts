@@ -5,9 +5,9 @@
 import type { FastifyReply, FastifyRequest } from "fastify";
 
 import { AppError } from "../../base/errors.ts";
+import { READING_METHODS } from "./allowed-hosts.ts";
 
 const COOKIE = /(?:^|;\s*)baton_session=([^;\s]+)/;
-const READING_METHODS = new Set(["GET", "HEAD", "OPTIONS"]);
 
 /** The session that a browser shows. @throws AppError origin_not_allowed */
 export function sessionOf({ headers, method }: FastifyRequest): string | undefined {

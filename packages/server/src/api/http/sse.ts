@@ -9,7 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { FastifyReply, FastifyRequest } from "fastify";
 import { EVENT_STREAM_RETRY_MS } from "../../base/limits.ts";
 import { inlined, needsInlining } from "../values/inline-values.ts";
-import { asAppError, problemJson } from "./problem.ts";
+import { asAppError, pathOf, problemJson } from "./problem.ts";
 import { DOWNLOAD_BYTES } from "./request-memory.ts";
 import type { RouteOptions } from "./routes.ts";
 
@@ -102,8 +102,7 @@ export async function* viewEvents<View>(
 
 /** The last event of a stream that failed. */
 function problemEvent(error: unknown, request: FastifyRequest): ServerSentEvent {
-  const path = request.url.split("?", 1).join();
-  return { event: "problem", data: problemJson(asAppError(error, request), path) };
+  return { event: "problem", data: problemJson(asAppError(error, request), pathOf(request.url)) };
 }
 
 /** The lines of one event. */

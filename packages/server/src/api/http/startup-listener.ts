@@ -8,7 +8,7 @@ import { asAddressInUse, METRICS_PORT_DEFAULT } from "../ports.ts";
 import type { ServerTls } from "../server-tls.ts";
 import { conductorHealth, PLAIN_TEXT } from "./health.ts";
 import { createNodeServer } from "./node-server.ts";
-import { problemJson, RETRY_AFTER_SECONDS } from "./problem.ts";
+import { pathOf, problemJson, RETRY_AFTER_SECONDS } from "./problem.ts";
 import { refuseTunnel } from "./tunnel.ts";
 
 /** A script may call as soon as `/health` answers. Its requests wait this long for the start, and then get 503. */
@@ -40,7 +40,7 @@ export async function listenDuringStartup(
 async function listenAt(host: string, port: number, tls: ServerTls | undefined): Promise<FreePort> {
   const held = new Map<ServerResponse, NodeJS.Timeout>();
   const server = createNodeServer((request, response) => {
-    const [path = ""] = (request.url ?? "").split("?", 1);
+    const path = pathOf(request.url ?? "");
     response.setHeader("connection", "close");
     if (path === "/health" || path === "/ready" || held.size >= HELD_MAX)
       return answer(path, response);

@@ -18,8 +18,13 @@ export function auditRoutes(app: HttpApp): void {
     operationId: "listAudit",
     summary: "Lists audit records, newest first",
     query: {
-      ...{ caller: text, operation: text, object: text, inNamespace: text },
-      ...{ after: text, before: text, cursor: text },
+      caller: text,
+      operation: text,
+      object: text,
+      inNamespace: text,
+      after: text,
+      before: text,
+      cursor: text,
       limit: Type.Optional(Type.Integer({ minimum: 1, maximum: 1_000 })),
     },
     response: {
@@ -29,7 +34,10 @@ export function auditRoutes(app: HttpApp): void {
     handler: async (request) => {
       const { caller, operation, object, inNamespace, after, before, ...rest } = request.query;
       const filter = {
-        ...{ caller, operation, object, namespace: inNamespace },
+        caller,
+        operation,
+        object,
+        namespace: inNamespace,
         after: parseOptionalInstant("after", after),
         before: parseOptionalInstant("before", before),
       };

@@ -19,9 +19,8 @@ import { RunActivity, RunPage, RunStateSchema } from "../../workflows/runs/domai
 import type { HttpApp } from "../http/app.ts";
 import { viewOf, withoutNulls } from "../http/view-json.ts";
 import { checkChangeFilter, refuseUnset } from "../../requests/change-filter.ts";
-import { parseOptionalInstantOrAge } from "../../requests/instant.ts";
 import { reason } from "./jobs/job-change.ts";
-import { allField, INSTANT } from "./jobs/job-filter.ts";
+import { allField, INSTANT, instantsOf } from "./jobs/job-filter.ts";
 import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
 import { decisionFields, decisionsOf, fact } from "./repairs/decisions.ts";
@@ -123,7 +122,10 @@ export function runListRoutes(app: HttpApp): void {
     handler: ({ query: { limit, cursor, state, step, reason: why, ...filter }, operations }) =>
       forDisplay(operations).unresolvedStepList({
         filter: { ...filter, states: state, ...instantsOf(filter) },
-        ...{ step, reason: why, limit, cursor },
+        step,
+        reason: why,
+        limit,
+        cursor,
       }),
   });
 
@@ -158,19 +160,4 @@ export function runListRoutes(app: HttpApp): void {
       return operations.runMoveMany({ ...options, filter: { ...filter, ...instantsOf(filter) } });
     },
   });
-}
-
-type TimeName = keyof typeof times;
-
-/** @throws AppError invalid_argument */
-function instantsOf(
-  given: Partial<Record<TimeName, string | undefined>>,
-): Record<TimeName, Date | undefined> {
-  const of = (name: TimeName): Date | undefined => parseOptionalInstantOrAge(name, given[name]);
-  return {
-    createdAfter: of("createdAfter"),
-    createdBefore: of("createdBefore"),
-    finishedAfter: of("finishedAfter"),
-    finishedBefore: of("finishedBefore"),
-  };
 }

@@ -28,7 +28,8 @@ export function workHealthRoutes(app: HttpApp): void {
     operationId: "taskHealth",
     summary: "Returns the finished, dead and retrying jobs of each task, with waits and durations",
     description: "The counts of finished jobs are a few seconds behind.",
-    ...{ query, response },
+    query,
+    response,
     handler: (request) =>
       forDisplay(request.operations).taskHealth(
         { period: PERIOD, ...request.query },
@@ -40,7 +41,8 @@ export function workHealthRoutes(app: HttpApp): void {
     operationId: "workflowHealth",
     summary:
       "Returns the finished and failed runs of each workflow, with retrying jobs and durations",
-    ...{ query, response },
+    query,
+    response,
     handler: (request) =>
       forDisplay(request.operations).workflowHealth(
         { period: PERIOD, ...request.query },

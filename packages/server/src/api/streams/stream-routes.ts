@@ -67,20 +67,17 @@ export function streamRoutes(app: HttpApp, options: RouteOptions): void {
 /**
  * Answers a request with the events of a stream. Its Last-Event-ID takes precedence over `query.after`.
  *
- * @param options `signal` closes the connection, without an `end` event
  * @throws AppError before anything is sent
  */
 export async function sendStream(
   reply: FastifyReply,
   operations: Pick<Operations, "streamRead">,
   query: StreamQuery,
-  options: RouteOptions & { readonly signal?: AbortSignal },
+  options: RouteOptions,
 ): Promise<void> {
   const after = positionOf(reply.request.headers["last-event-id"]) ?? query.after;
   using request = options.longRequests.open(reply.raw);
-  const signal = options.signal
-    ? AbortSignal.any([request.signal, options.signal])
-    : request.signal;
+  const { signal } = request;
   const pages = operations.streamRead({ ...query, after }, signal)[Symbol.asyncIterator]();
   // The empty first page: an unknown owner is a plain 404.
   await pages.next();

@@ -6,7 +6,8 @@ import { AppError } from "../../../base/errors.ts";
 import { exactJson } from "../../../base/json/exact-json.ts";
 import { parseJsonText } from "../../../base/json/json-text.ts";
 import { DELAY_MS_MAX } from "../../../base/limits.ts";
-import { checkText, show } from "../../../base/names.ts";
+import { checkText } from "../../../base/names.ts";
+import { memberOf, refuse } from "../../../base/pages.ts";
 import type { SentRecord } from "../../../workflows/functions/domain/checkpoint.ts";
 import {
   RULES,
@@ -63,8 +64,7 @@ export function recordFromMessage(
   const { fillsSecrets, idempotencyKey, warning, sparesBegun } = message;
   if (!isRequest)
     return { record: { ...head, output: json?.text }, returned, warning, sparesBegun };
-  const problem = checkText("idempotency_key", idempotencyKey ?? "", KEY_CHARACTERS_MAX);
-  if (problem !== undefined) throw new AppError("invalid_argument", problem.message);
+  refuse(checkText("idempotency_key", idempotencyKey ?? "", KEY_CHARACTERS_MAX));
   const request = json && exactJson(json.value, json.text);
   const stepLimits = message.limits === undefined ? undefined : limitsOf(message.limits);
   return {
@@ -93,13 +93,12 @@ function headOf(record: wire.StepRecord | undefined): NewRecord {
     ...Object.entries({ name, target, compensates, codeVersion }),
     ...losers,
   ]) {
-    const problem = checkText(`record.${field}`, text, NAME_CHARACTERS_MAX);
-    if (problem !== undefined) throw new AppError("invalid_argument", problem.message);
+    refuse(checkText(`record.${field}`, text, NAME_CHARACTERS_MAX));
   }
   return {
     name,
-    kind: oneOf("kind", WORKER_KINDS, record.kind),
-    state: oneOf("state", WORKER_STATES, record.state),
+    kind: memberOf(WORKER_KINDS, record.kind, "record.kind"),
+    state: memberOf(WORKER_STATES, record.state, "record.state"),
     after: record.after || undefined,
     target: target || undefined,
     attempts: record.attempts || undefined,
@@ -108,7 +107,7 @@ function headOf(record: wire.StepRecord | undefined): NewRecord {
     isUndoable: record.isUndoable || undefined,
     compensates: compensates || undefined,
     codeVersion: codeVersion || undefined,
-    rules: record.rules === undefined ? undefined : oneOf("rules", RULES, record.rules),
+    rules: record.rules === undefined ? undefined : memberOf(RULES, record.rules, "record.rules"),
     failsUnhandled: record.failsUnhandled || undefined,
     isInDoubt: record.isInDoubt,
     isIdempotent: record.isIdempotent,
@@ -119,19 +118,6 @@ function headOf(record: wire.StepRecord | undefined): NewRecord {
     arrival: record.kind === "reply" || record.kind === "race" ? record.arrival : undefined,
     dueMs: record.dueMs && Math.min(Math.max(0, record.dueMs), DUE_MS_MAX),
   };
-}
-
-function oneOf<Member extends string>(
-  field: string,
-  members: readonly Member[],
-  text: string,
-): Member {
-  const member = members.find((one) => one === text);
-  if (member !== undefined) return member;
-  throw new AppError(
-    "invalid_argument",
-    `record.${field} must be one of ${members.join(", ")}, got ${show(text)}`,
-  );
 }
 
 export function recordMessage(record: StepRecord): wire.StepRecord {

@@ -30,7 +30,9 @@ export function manifestFromMessage(message: Manifest, payloadBytesMax: number):
     );
   const declarations = [
     ...workflows.map(({ name, definition, removedSteps }): SentDeclaration => ({
-      ...{ kind: "workflow", name, target: targetOf({ workflow: name }) },
+      kind: "workflow",
+      name,
+      target: targetOf({ workflow: name }),
       read: () => ({ definition: namedDefinition(name, definition), removedSteps }),
     })),
     ...subscriptions.map((spec): SentDeclaration => ({

@@ -49,7 +49,7 @@ export async function openPrivateDoor(
     "grpc.max_send_message_length": -1,
   });
   const methods = workerMethods(context, workerStream(options));
-  for (const method of [...Object.values(methods), ...valueMethods(context)]) method(server);
+  for (const method of [...methods, ...valueMethods(context)]) method(server);
   const directory = await mkdtemp(path.join(await socketFolder(), "baton-"));
   const address = addressOfSocket(socketFile(directory, "system"));
   const closing = new AbortController();

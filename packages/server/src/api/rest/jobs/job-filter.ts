@@ -72,13 +72,10 @@ export function filterOfQuery(query: Static<typeof FilterQuery>): JobFilter {
     queue: query.queue,
     task: query.task,
     tag: query.tag,
-    createdAfter: parseOptionalInstantOrAge("createdAfter", query.createdAfter),
-    createdBefore: parseOptionalInstantOrAge("createdBefore", query.createdBefore),
+    ...instantsOf(query),
     jobIds: query.jobId,
     idPrefix: query.idPrefix,
     errorCode: query.errorCode,
-    finishedAfter: parseOptionalInstantOrAge("finishedAfter", query.finishedAfter),
-    finishedBefore: parseOptionalInstantOrAge("finishedBefore", query.finishedBefore),
     ...(query.hideEndedFunctions &&
       (query.task ?? query.jobId ?? query.idPrefix) === undefined && { hideEndedFunctions: true }),
   };
@@ -90,9 +87,28 @@ export function filterOfBody(given: Static<typeof FilterBody>): JobFilter {
   const { all: _all, ...body } = given;
   return {
     ...withoutNulls(body),
-    createdAfter: parseOptionalInstantOrAge("filter.createdAfter", body.createdAfter),
-    createdBefore: parseOptionalInstantOrAge("filter.createdBefore", body.createdBefore),
-    finishedAfter: parseOptionalInstantOrAge("filter.finishedAfter", body.finishedAfter),
-    finishedBefore: parseOptionalInstantOrAge("filter.finishedBefore", body.finishedBefore),
+    ...instantsOf(body, "filter."),
+  };
+}
+
+type TimeName = "createdAfter" | "createdBefore" | "finishedAfter" | "finishedBefore";
+
+/**
+ * Reads the four times of a filter of jobs or runs. Each can be an instant, or an age such as `24h`.
+ *
+ * @param path put before the name of a field in an error, such as `filter.`
+ * @throws AppError invalid_argument
+ */
+export function instantsOf(
+  given: Partial<Record<TimeName, string | null | undefined>>,
+  path = "",
+): Record<TimeName, Date | undefined> {
+  const of = (name: TimeName): Date | undefined =>
+    parseOptionalInstantOrAge(path + name, given[name]);
+  return {
+    createdAfter: of("createdAfter"),
+    createdBefore: of("createdBefore"),
+    finishedAfter: of("finishedAfter"),
+    finishedBefore: of("finishedBefore"),
   };
 }
