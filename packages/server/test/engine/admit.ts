@@ -3,7 +3,7 @@ import type { Database } from "../../src/db/db.ts";
 import type { NewJob } from "../../src/engine/submit/store/job-insert.ts";
 import { admitJobs, inOwnCommit } from "../../src/engine/submit/transactions/admit-jobs.ts";
 import {
-  isRefusal,
+  isAdmissionRefusal,
   stateOf,
   type Candidate,
   type AdmissionVerdict,
@@ -17,7 +17,7 @@ export async function admit(
 ): Promise<{ readonly results: readonly AdmissionVerdict[] }> {
   let refused: readonly AdmissionVerdict[] | undefined;
   const receiptsOf = (verdicts: readonly AdmissionVerdict[]) => {
-    if (!isAllOrNone || !verdicts.some(isRefusal)) return [];
+    if (!isAllOrNone || !verdicts.some(isAdmissionRefusal)) return [];
     refused = verdicts;
     throw new Error("refused");
   };

@@ -11,11 +11,11 @@ const MEANINGS = {
   415: "The body is not application/json in UTF-8, or it is compressed.",
   429: "A limit was reached. Try again later.",
 } as const;
-type Refusal = keyof typeof MEANINGS;
+type RefusalStatus = keyof typeof MEANINGS;
 
 /** The error responses of a route, for its documentation. The error handler writes them. */
 export function refusals(
-  ...statuses: readonly Refusal[]
+  ...statuses: readonly RefusalStatus[]
 ): Readonly<Record<number, TUnsafe<string>>> {
   return Object.fromEntries(
     statuses.map((status) => [

@@ -65,7 +65,7 @@ export const OUT_OF_REACH = [
 ];
 
 /** Why one job is not changed or deleted: the reason that a bulk change records, and the error that a call for that job gets. */
-export interface Refusal {
+export interface ChangeRefusal {
   readonly reason: SkipReason;
   readonly error: AppError;
 }

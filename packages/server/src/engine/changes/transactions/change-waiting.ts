@@ -12,7 +12,7 @@ import { mergeEffects, type Effects } from "../../jobs/transactions/effects.ts";
 import { limitSearchLock } from "../../limits/store/limit-change.ts";
 import { queueReplacements } from "../../limits/transactions/permits.ts";
 import { logAppend } from "../../outcomes/store/job-notes.ts";
-import type { Refusal, SkipReason } from "../domain/bulk-change.ts";
+import type { ChangeRefusal, SkipReason } from "../domain/bulk-change.ts";
 import { changeNote, type Author, type JobChange } from "../domain/job-change.ts";
 import {
   waitingGet,
@@ -34,7 +34,7 @@ export type MoveToQueue = (
   queue: string,
 ) => Promise<{
   readonly laneIds: readonly number[];
-  readonly refusals: ReadonlyMap<string, Refusal>;
+  readonly refusals: ReadonlyMap<string, ChangeRefusal>;
 }>;
 
 export interface WaitingChange extends Author {
@@ -46,7 +46,7 @@ export interface ChangedJobs {
   /** Includes the jobs that already were as the change asks. */
   readonly changedIds: readonly string[];
   /** By id. A job that is not live is in neither list. */
-  readonly refusals: ReadonlyMap<string, Refusal>;
+  readonly refusals: ReadonlyMap<string, ChangeRefusal>;
   readonly effects: Effects;
 }
 
@@ -62,7 +62,7 @@ export async function changeWaiting(
   // A backlog scan takes this lock before it locks jobs, so the opposite order could deadlock with it.
   if (queue !== undefined) await limitSearchLock(tx, namespaceId, "redrive");
   const locked = await waitingGet(tx, await waitingLock(tx, namespaceId, jobIds), change);
-  const refusals = new Map<string, Refusal>();
+  const refusals = new Map<string, ChangeRefusal>();
   for (const job of locked) {
     const refusal = refusalOf(job, change);
     if (refusal !== undefined) refusals.set(job.id, refusal);
@@ -114,8 +114,8 @@ export async function changeWaiting(
   return { changedIds, refusals, effects };
 }
 
-function refusalOf(job: WaitingJob, { queue }: JobChange): Refusal | undefined {
-  const refused = (reason: SkipReason, why: string): Refusal => ({
+function refusalOf(job: WaitingJob, { queue }: JobChange): ChangeRefusal | undefined {
+  const refused = (reason: SkipReason, why: string): ChangeRefusal => ({
     reason,
     error: new AppError("change_refused", `Cannot change job ${job.id}: ${why}`, {
       jobId: job.id,

@@ -1,7 +1,7 @@
 /** Deletes finished jobs before their retention is over. One function serves a single job, a step of a bulk change, and any loop. */
 import { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
-import type { Refusal, SkipReason, WorkKind } from "../domain/bulk-change.ts";
+import type { ChangeRefusal, SkipReason, WorkKind } from "../domain/bulk-change.ts";
 import * as store from "../store/job-delete.ts";
 import type { ChangedJobs } from "./change-waiting.ts";
 
@@ -28,7 +28,7 @@ export async function deleteJobs(
   { namespaceId, deletesInDoubt, leavesHooks, isDryRun }: Deletion,
 ): Promise<ChangedJobs> {
   const lockedIds = await store.finishedLockMany(tx, namespaceId, jobIds);
-  const refusals = new Map<string, Refusal>();
+  const refusals = new Map<string, ChangeRefusal>();
   for (const job of await store.finishedUses(tx, lockedIds)) {
     const refusal = refusalOf(job, deletesInDoubt);
     if (refusal !== undefined) refusals.set(job.id, refusal);
@@ -86,7 +86,7 @@ async function lockHooks(
   );
 }
 
-function refusalOf(job: store.FinishedUse, deletesInDoubt: boolean): Refusal | undefined {
+function refusalOf(job: store.FinishedUse, deletesInDoubt: boolean): ChangeRefusal | undefined {
   if (job.run_id !== null)
     return refused(
       job.id,
@@ -105,7 +105,7 @@ function refusalOf(job: store.FinishedUse, deletesInDoubt: boolean): Refusal | u
   return undefined;
 }
 
-function refused(jobId: string, reason: SkipReason, why: string): Refusal {
+function refused(jobId: string, reason: SkipReason, why: string): ChangeRefusal {
   const message = `Cannot delete job ${jobId}: ${why}`;
   return { reason, error: new AppError("change_refused", message, { jobId, reason }) };
 }

@@ -6,7 +6,7 @@
  */
 import { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
-import type { Refusal, SkipReason } from "../../changes/domain/bulk-change.ts";
+import type { ChangeRefusal, SkipReason } from "../../changes/domain/bulk-change.ts";
 import type { MoveToQueue } from "../../changes/transactions/change-waiting.ts";
 import { ticketTake } from "../../ordering/store/ticket.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
@@ -23,7 +23,7 @@ type MovingJob = LimitedJob & { readonly before: LimitedJob };
 export function moveToQueueBy(lanes: Lanes): MoveToQueue {
   return async (tx, namespaceId, given, queue) => {
     await lanes.limits.load(tx);
-    const refusals = new Map<string, Refusal>();
+    const refusals = new Map<string, ChangeRefusal>();
     const refuse = (
       jobId: string,
       reason: SkipReason,

@@ -8,9 +8,9 @@ import { AppError } from "../../../base/errors.ts";
 import type { SubmitResult } from "../../jobs/domain/job-spec.ts";
 import { debounceKeyOf, fingerprintOf } from "../../jobs/domain/new-job.ts";
 import {
-  isRefusal,
+  isAdmissionRefusal,
   type Candidate,
-  type Refusal,
+  type AdmissionRefusal,
   type AdmissionVerdict,
 } from "../transactions/candidate.ts";
 import type { CheckedJob } from "./submit-check.ts";
@@ -36,14 +36,14 @@ export function answerOf(
   verdict: AdmissionVerdict | undefined,
 ): SubmitResult | AppError {
   assert(verdict !== undefined, "each job has a verdict");
-  if (isRefusal(verdict)) return refusal(job, verdict);
+  if (isAdmissionRefusal(verdict)) return refusal(job, verdict);
   if (verdict.kind === "accepted")
     return { jobId: job.id, isDuplicate: false, state: verdict.state };
   const { jobId, state = "queued" } = verdict;
   return { jobId, isDuplicate: true, state };
 }
 
-function refusal(job: CheckedJob, result: Refusal): AppError {
+function refusal(job: CheckedJob, result: AdmissionRefusal): AppError {
   if (result.kind === "limit_reached") {
     return new AppError(
       "job_limit_reached",

@@ -32,7 +32,7 @@ import { valuesOwn, refersToValues } from "../../jobs/store/value-owner.ts";
 import { requireValues } from "../../jobs/dispatch/require-values.ts";
 import type { Receipt } from "../../jobs/store/receipt.ts";
 import { inOwnCommit } from "../transactions/admit-jobs.ts";
-import { isRefusal, type AdmissionVerdict } from "../transactions/candidate.ts";
+import { isAdmissionRefusal, type AdmissionVerdict } from "../transactions/candidate.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
 import { answerOf, candidateOf, keysOf } from "./answers.ts";
 import type { JobStarter } from "./start-jobs.ts";
@@ -273,7 +273,7 @@ function receiptsOfCall(
   verdicts: readonly AdmissionVerdict[],
 ): readonly Receipt[] {
   const { jobs, requestId } = call;
-  const isRefused = verdicts.some(isRefusal);
+  const isRefused = verdicts.some(isAdmissionRefusal);
   if (isRefused && jobs.length > 1) refuseBadJobs(answersOf(call, verdicts).problems, jobs.length);
   if (isRefused || requestId === undefined || jobs[0] === undefined) return [];
   const items = jobs.map((job, index) => {

@@ -14,7 +14,8 @@ export interface Candidate<Job extends NewJob = NewJob> extends Submitter {
   readonly onConflict?: "return_existing" | "reject" | undefined;
 }
 
-export type Refusal =
+/** Why admission has not accepted a new job. */
+export type AdmissionRefusal =
   /** Without an id when the holder is unknown, or not for the caller to see. */
   | { readonly kind: "idempotency_conflict" | "unique_conflict"; readonly jobId?: string }
   | { readonly kind: "limit_reached"; readonly message: string };
@@ -26,12 +27,12 @@ export type AdmissionVerdict =
       readonly jobId: string;
       readonly state: string | undefined;
     }
-  | Refusal;
+  | AdmissionRefusal;
 
 /** The verdicts so far, by the ids of the new jobs. Each stage adds those that it decides. */
 export type Verdicts = Map<string, AdmissionVerdict>;
 
-export function isRefusal(verdict: AdmissionVerdict): verdict is Refusal {
+export function isAdmissionRefusal(verdict: AdmissionVerdict): verdict is AdmissionRefusal {
   return verdict.kind !== "accepted" && verdict.kind !== "duplicate";
 }
 

@@ -6,7 +6,7 @@
  */
 import { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
-import type { Refusal } from "../../../engine/changes/domain/bulk-change.ts";
+import type { ChangeRefusal } from "../../../engine/changes/domain/bulk-change.ts";
 import { finishedLockMany, hookCopies } from "../../../engine/changes/store/job-delete.ts";
 import {
   deleteAttached,
@@ -28,7 +28,7 @@ export interface RunDeletion extends Omit<Deletion, "leavesHooks"> {
 
 export interface DeletedRun {
   /** `partly`: call again. `absent`: it is no finished run of the namespace. */
-  readonly outcome: "deleted" | "partly" | "absent" | Refusal;
+  readonly outcome: "deleted" | "partly" | "absent" | ChangeRefusal;
   /** The runs and jobs that this call has deleted. */
   readonly ids: readonly string[];
 }
