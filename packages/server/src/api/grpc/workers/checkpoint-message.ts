@@ -31,13 +31,13 @@ export function recordFromMessage(
   message: wire.NewStepRecord,
   payloadBytesMax: number,
 ): SentRecord {
-  const head = headOf(message.record);
+  const header = headerOf(message.record);
   if (message.release !== undefined)
     return {
-      record: head,
+      record: header,
       release: { closesMs: Math.min(message.release.closesMs, DELAY_MS_MAX) },
     };
-  const isRequest = head.state === "waiting";
+  const isRequest = header.state === "waiting";
   const bytes = isRequest ? message.request : message.record?.output;
   const limits = isRequest
     ? { bytesMax: payloadBytesMax + REQUEST_BYTES_MAX, depthAround: 1 }
@@ -48,7 +48,7 @@ export function recordFromMessage(
     const code = json.code === "payload_too_large" ? json.code : otherCode;
     return {
       record: {
-        ...head,
+        ...header,
         state: "failed",
         isInDoubt: !isRequest || undefined,
         error: { code, message: `${isRequest ? "input" : "result"}: ${json.message}` },
@@ -63,12 +63,12 @@ export function recordFromMessage(
   });
   const { fillsSecrets, idempotencyKey, warning, sparesBegun } = message;
   if (!isRequest)
-    return { record: { ...head, output: json?.text }, returned, warning, sparesBegun };
+    return { record: { ...header, output: json?.text }, returned, warning, sparesBegun };
   refuse(checkText("idempotency_key", idempotencyKey ?? "", KEY_CHARACTERS_MAX));
   const request = json && exactJson(json.value, json.text);
   const stepLimits = message.limits === undefined ? undefined : limitsOf(message.limits);
   return {
-    record: head,
+    record: header,
     limits: stepLimits,
     request,
     fillsSecrets,
@@ -84,7 +84,7 @@ function limitsOf(text: string): unknown {
   return json.kind === "invalid" ? null : json.value;
 }
 
-function headOf(record: wire.StepRecord | undefined): NewRecord {
+function headerOf(record: wire.StepRecord | undefined): NewRecord {
   if (record === undefined || record.name === "")
     throw new AppError("invalid_argument", "record.name is required");
   const { name, target, compensates, error, codeVersion = "" } = record;

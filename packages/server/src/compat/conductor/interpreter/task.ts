@@ -1,6 +1,6 @@
 /** The tasks of an execution, as they are stored. Each attempt is a task. */
 import type { WorkAddress } from "../../../workflows/interpreters/domain/interpreter.ts";
-import type { EntryHead } from "../../../workflows/interpreters/domain/journal.ts";
+import type { EntryHeader } from "../../../workflows/interpreters/domain/journal.ts";
 
 export type Status =
   | "SCHEDULED"
@@ -19,7 +19,7 @@ export type Status =
  */
 export type Path = readonly (number | string)[];
 
-export interface Task extends EntryHead {
+export interface Task extends EntryHeader {
   /** Empty for a task that was skipped before its turn. */
   readonly path: Path;
   /** Without the number of an iteration. */
@@ -88,7 +88,7 @@ export interface Task extends EntryHead {
 /** The types of tasks that a signal can end. */
 export const SIGNALLED: ReadonlySet<string> = new Set(["WAIT", "HUMAN", "HTTP", "EVENT"]);
 
-export function isTask(head: EntryHead): head is Task {
+export function isTask(head: EntryHeader): head is Task {
   return "path" in head;
 }
 

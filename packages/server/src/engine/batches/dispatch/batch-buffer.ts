@@ -185,22 +185,22 @@ export class BatchBuffer {
       most: this.#window,
       ...choice,
     });
-    const heads = all.filter(({ id }) => !this.#missedIds.has(id));
+    const headers = all.filter(({ id }) => !this.#missedIds.has(id));
     const known = this.#items;
-    const unknown = heads.filter(({ id, version }) => known.get(id)?.version !== version);
+    const unknown = headers.filter(({ id, version }) => known.get(id)?.version !== version);
     const ids = withinBytes(unknown).map(({ id }) => id);
     const rows = ids.length === 0 ? [] : await itemsGet(this.#db, ids, this.#readsInput);
     const nowMs = this.#now();
     for (const row of rows) known.set(row.id, this.#toItem(row, startMs, nowMs));
     const firstUnread = unknown[ids.length];
     this.#items = new Map();
-    for (const head of heads) {
+    for (const header of headers) {
       // The read of inputs has reached its size bound here. Stop, so that known jobs further back do not overtake the unread ones.
-      if (head === firstUnread) break;
-      const item = known.get(head.id);
-      if (item?.version === head.version) this.#items.set(head.id, item);
+      if (header === firstUnread) break;
+      const item = known.get(header.id);
+      if (item?.version === header.version) this.#items.set(header.id, item);
       // The job has changed or ended between the two reads.
-      else this.#miss([head.id]);
+      else this.#miss([header.id]);
     }
     this.#batches = formBatches(this.#items.values());
     this.#seenCount = this.#items.size;

@@ -12,24 +12,24 @@ import { firstReady, nameFor, type LaneQuota } from "../../lease/store/job-lease
 import type { ReadyJob } from "../../limits/store/waiting.ts";
 import { batchedTicket } from "../../ordering/store/batched-ticket.ts";
 
-export interface ItemHead {
+export interface ItemHeader {
   readonly id: string;
   /** Changes with every update of the row. */
   readonly version: string;
   readonly input_bytes: number;
 }
 
-const headColumns = sql`job.id, job.xmin::text as version, octet_length(job.input) as input_bytes`;
+const headerColumns = sql`job.id, job.xmin::text as version, octet_length(job.input) as input_bytes`;
 
 /** The first ready jobs of a lane, in their order. Locks nothing. */
-export function itemsReady(db: Db, quota: LaneQuota): Promise<readonly ItemHead[]> {
+export function itemsReady(db: Db, quota: LaneQuota): Promise<readonly ItemHeader[]> {
   return db.query(
-    firstReady([quota], quota.most, { columns: headColumns, lock: sql`` }),
+    firstReady([quota], quota.most, { columns: headerColumns, lock: sql`` }),
     nameFor([quota], "items_ready"),
   );
 }
 
-export interface ItemRow extends ItemHead {
+export interface ItemRow extends ItemHeader {
   /** JSON, if it was asked for or may refer to stored values. */
   readonly input: string | null;
   readonly tags: readonly string[] | null;
@@ -56,7 +56,7 @@ export function itemsGet(
 ): Promise<readonly ItemRow[]> {
   return db.query(
     sql`
-    select ${headColumns}, job.tags, (job.options->>'batchSizeMax')::integer as size_max, ${batchedTicket} as turn,
+    select ${headerColumns}, job.tags, (job.options->>'batchSizeMax')::integer as size_max, ${batchedTicket} as turn,
            case when (${withInput}::boolean and job.input_content_type is null) or strpos(job.input, ${OPAQUE_MARKER}) > 0
                 then job.input end as input,
            -- A redriven job, which has an error but no failure yet, does not wait for its batch to fill a second time.
@@ -80,10 +80,10 @@ export function itemsLock(
   tx: Db,
   laneId: number,
   ids: readonly string[],
-): Promise<readonly (ReadyJob & ItemHead)[]> {
+): Promise<readonly (ReadyJob & ItemHeader)[]> {
   return tx.query(
     sql`
-    select ${headColumns}, job.lane_id, job.queue_position, job.permits
+    select ${headerColumns}, job.lane_id, job.queue_position, job.permits
       from baton.job
      where job.id = any(${uuidArray(ids)}::uuid[])
        and job.state = 'queued'

@@ -2,13 +2,13 @@
  * Words the advice that is shown with an unresolved step: what has happened to the step, and which declaration in the code would let Baton
  * settle such a step by itself. It is only text, and no decision depends on it.
  */
-import { isFinal, isUnsettled, type RecordHead } from "./history.ts";
+import { isFinal, isUnsettled, type RecordHeader } from "./history.ts";
 
 interface Aftermath {
   /** The step's compensation. */
-  readonly undo: RecordHead | undefined;
+  readonly undo: RecordHeader | undefined;
   /** The attempt that was to get its result. */
-  readonly recovery: RecordHead | undefined;
+  readonly recovery: RecordHeader | undefined;
   /** The run has succeeded. */
   readonly isKept: boolean;
 }
@@ -23,7 +23,7 @@ const WITHOUT_ERROR: ReadonlySet<string> = new Set([
 const UNSTORABLE: ReadonlySet<string> = new Set(["invalid_result", "payload_too_large"]);
 
 /** The advice for a step that declares whether it is idempotent, as the steps with a compensation of `durable` do. */
-export function adviceFor(step: RecordHead, { undo, recovery, isKept }: Aftermath): string {
+export function adviceFor(step: RecordHeader, { undo, recovery, isKept }: Aftermath): string {
   const { name } = step;
   if (isUnsettled(undo))
     return `byKey has run for step ${name}, but did not report the step as settled. A request of the step may still be on its way, and take effect later. To prevent this, make byKey return { settled: true } once it has undone the effect or blocked the idempotency key.`;
@@ -60,7 +60,7 @@ export function adviceFor(step: RecordHead, { undo, recovery, isKept }: Aftermat
 
 /** For a step that does not say whether it is idempotent: a transaction, or a step in a stored run of the older form. */
 export function adviceForUndeclared(
-  step: RecordHead,
+  step: RecordHeader,
   { undo, recovery }: Aftermath,
 ): string | undefined {
   if (step.state !== "cancelled" || step.isUndoneByKey === true || (undo ?? recovery) !== undefined)

@@ -1,7 +1,7 @@
 /** A record from a worker's checkpoint, after `checkRecord` has validated it, with what it asks the server to do. */
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
 import type { JobRate } from "../../../engine/limits/domain/limit-view.ts";
-import type { NewRecord, RecordHead } from "./history.ts";
+import type { NewRecord, RecordHeader } from "./history.ts";
 import type { KeyOnFailure } from "../../definitions/domain/program.ts";
 import type { Outgoing } from "../../runs/domain/message.ts";
 
@@ -43,7 +43,7 @@ export interface WakeUp {
 }
 
 /** What the server does for a step that waits. */
-export interface Request extends Pick<RecordHead, "target" | "approvers" | "title" | "details"> {
+export interface Request extends Pick<RecordHeader, "target" | "approvers" | "title" | "details"> {
   readonly outgoing?: Outgoing | undefined;
   readonly job?: JobTarget | undefined;
   readonly delayMs?: number | undefined;

@@ -5,7 +5,7 @@
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { KeyOnFailure } from "../../definitions/domain/program.ts";
 import type { UnresolvedStep } from "../../runs/domain/unresolved.ts";
-import type { RecordHead } from "./history.ts";
+import type { RecordHeader } from "./history.ts";
 
 /**
  * The step number in the address of the function's own jobs and of its ordinary waits. Each address adds a counter to it, see `packStep`.
@@ -124,7 +124,7 @@ interface KeptDecision {
   readonly name: string;
   /** The hash of the request's title, details and approvers. */
   readonly hash: string;
-  readonly decision: NonNullable<RecordHead["decision"]>;
+  readonly decision: NonNullable<RecordHeader["decision"]>;
 }
 
 /** A job that runs the function. */
@@ -145,7 +145,7 @@ export interface Activation {
 
 /** A step whose next record the server adds: a call, sleep, signal, approval or message, or a step that waits for a retry or permits. */
 export interface Wait extends Pick<
-  RecordHead,
+  RecordHeader,
   | "name"
   | "kind"
   | "isUndoable"

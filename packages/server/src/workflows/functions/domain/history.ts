@@ -92,7 +92,7 @@ export const MARKERS_OF_ENDS: ReadonlySet<string> = new Set([
 ]);
 
 /** A record without its output. Absent fields keep the values of the step's earlier records. See `StepRecord` in proto. */
-export interface RecordHead {
+export interface RecordHeader {
   readonly name: string;
   readonly kind: RecordKind;
   readonly state: RecordState;
@@ -137,7 +137,7 @@ export interface RecordHead {
   readonly isAborted?: boolean | undefined;
 }
 
-export interface NewRecord extends RecordHead {
+export interface NewRecord extends RecordHeader {
   /** JSON text. */
   readonly output?: string | undefined;
 }
@@ -159,20 +159,20 @@ export interface RecordedStep extends StepRecord {
 }
 
 /** Whether it is a step of the code that can have effects. */
-export function isAction({ name, kind, compensates }: RecordHead): boolean {
+export function isAction({ name, kind, compensates }: RecordHeader): boolean {
   return isActionKind(kind) && !compensates && !isMarker(name);
 }
 
 /** The resets of steps whose effects may stay, and to which the function has not come back. */
 export function unreachedEffects(
-  steps: ReadonlyMap<string, RecordHead>,
+  steps: ReadonlyMap<string, RecordHeader>,
   resets: ReadonlyMap<string, StepRecord>,
 ): readonly StepRecord[] {
   return [...resets.values()].filter((one) => one.isInDoubt === true && !steps.has(one.name));
 }
 
 /** The idempotency key that the handler of a called task has got. */
-export function jobKeyOf({ kind, key, workId }: RecordHead): string | undefined {
+export function jobKeyOf({ kind, key, workId }: RecordHeader): string | undefined {
   return kind === "task" ? (key ?? workId) : undefined;
 }
 
@@ -247,7 +247,7 @@ export function stepsOf(records: readonly StepRecord[]): ReadonlyMap<string, Rec
  * request too, but only while its wait is open. If the call has already ended, only this test keeps it from starting a second job. It also
  * keeps an attempt from being counted twice.
  */
-export function isOvertaken(record: RecordHead, unknown: RecordHead): boolean {
+export function isOvertaken(record: RecordHeader, unknown: RecordHeader): boolean {
   if (isFinal(unknown)) return true;
   // A step that has not ended can still be cancelled, and a later attempt is always new.
   if (record.state === "cancelled" || (unknown.attempts ?? 0) < (record.attempts ?? 0))

@@ -21,7 +21,7 @@ import {
   WAITS_MAX,
   waitsOf,
 } from "./function-state.ts";
-import { compensationOf, type RecordedStep, type RecordHead } from "./history.ts";
+import { compensationOf, type RecordedStep, type RecordHeader } from "./history.ts";
 import { arrivalsOf, giveBack, handSignal, keepSignal, nextArrival } from "./signals.ts";
 import { posted } from "./publish.ts";
 import { approvedStep } from "../../definitions/domain/approval-signal.ts";
@@ -262,14 +262,14 @@ function hashOf({
   title,
   details,
   approvers,
-}: Pick<RecordHead, "title" | "details" | "approvers">): string {
+}: Pick<RecordHeader, "title" | "details" | "approvers">): string {
   return hash("sha256", JSON.stringify([title, details, approvers]), "base64");
 }
 
 function settleApproval(
   run: FunctionDraft,
   step: number,
-  decision: NonNullable<RecordHead["decision"]>,
+  decision: NonNullable<RecordHeader["decision"]>,
 ): void {
   const { isApproved, comment } = decision;
   const output = JSON.stringify({ by: decision.by, comment });

@@ -20,7 +20,7 @@ import {
   HISTORY_BYTES_MAX,
   RECORDS_MAX,
   type NewRecord,
-  type RecordHead,
+  type RecordHeader,
   type StepRecord,
 } from "../domain/history.ts";
 import { ALL_RUNS } from "../../runs/store/run-tree.ts";
@@ -42,7 +42,7 @@ interface RecordRow {
   readonly revision: number;
   readonly number: number;
   readonly at_ms: number;
-  readonly head: RecordHead;
+  readonly head: RecordHeader;
   readonly output: string | null;
   readonly output_bytes?: number | null;
   readonly output_start?: string;
@@ -431,7 +431,7 @@ export async function runsWaitingIn(
 }
 
 /** The approvals with approvers that a run and the runs below it have asked for. */
-export async function recordedApprovals(db: Db, runId: string): Promise<readonly RecordHead[]> {
+export async function recordedApprovals(db: Db, runId: string): Promise<readonly RecordHeader[]> {
   const rows = await db.query<Pick<RecordRow, "head">>(sql`
     with recursive below as (
       select ${runId}::uuid as id

@@ -9,14 +9,14 @@ import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 
-interface GenerationHead {
+interface GenerationHeader {
   readonly outcome: "succeeded" | "failed" | "cancelled";
   readonly error?: JobError | undefined;
   /** The last job that has run the function. */
   readonly jobId: string | undefined;
 }
 
-interface GenerationEnd extends GenerationHead {
+interface GenerationEnd extends GenerationHeader {
   /** @default the present */
   readonly finishedAt?: Date | undefined;
   /** JSON text. */
@@ -83,7 +83,7 @@ export async function generationTakeRecords(
 interface GenerationRow {
   readonly created_at: Date;
   readonly finished_at: Date;
-  readonly head: GenerationHead;
+  readonly head: GenerationHeader;
   readonly input: string;
   readonly output: string | null;
   readonly record_count: number;

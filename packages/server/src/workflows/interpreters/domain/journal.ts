@@ -1,13 +1,13 @@
 /**
  * The journal of an interpreted run in memory. It tracks the entries that a decision changes, so that only those are written.
  *
- * A journal is cached between decisions. Heads and small payloads stay in memory. Large payloads are read on demand and dropped after the
+ * A journal is cached between decisions. Headers and small payloads stay in memory. Large payloads are read on demand and dropped after the
  * decision, so that a few runs with large outputs do not evict the other journals. journals.ts bounds the cache as a whole.
  */
 import { readJson } from "../../../base/json/exact-json.ts";
 
 /** What an interpreter keeps about one piece of work, without payloads. */
-export interface EntryHead {
+export interface EntryHeader {
   readonly number: number;
   /** Its latest job. */
   readonly jobId?: string | undefined;
@@ -15,9 +15,9 @@ export interface EntryHead {
 
 export type Side = "input" | "output";
 
-/** Payloads are JSON texts. In an entry that was read, null means too large to come with the head. In one to write, it means unchanged. */
+/** Payloads are JSON texts. In an entry that was read, null means too large to come with the header. In one to write, it means unchanged. */
 export interface Entry extends Readonly<Record<Side, string | null>> {
-  readonly head: EntryHead;
+  readonly head: EntryHeader;
 }
 
 /** Reads large payloads, by the numbers of their entries. */
@@ -35,7 +35,7 @@ export const SMALL_PAYLOAD_BYTES_MAX = 2_048;
 const HEAD_CHARACTERS = 400;
 
 export class Journal {
-  readonly #heads = new Map<number, EntryHead>();
+  readonly #heads = new Map<number, EntryHeader>();
   readonly #texts = { input: new Map<number, string>(), output: new Map<number, string>() };
   readonly #changed = new Map<number, Partial<Record<Side, string>>>();
   readonly #removed = new Set<number>();
@@ -56,16 +56,16 @@ export class Journal {
     return this.#characters + this.#heads.size * HEAD_CHARACTERS;
   }
 
-  heads(): IterableIterator<EntryHead> {
+  heads(): IterableIterator<EntryHeader> {
     return this.#heads.values();
   }
 
-  head(number: number): EntryHead | undefined {
+  head(number: number): EntryHeader | undefined {
     return this.#heads.get(number);
   }
 
-  /** Adds an entry, or notes that its head has changed. @param payloads JSON texts; absent ones stay */
-  put(head: EntryHead, payloads: Partial<Record<Side, string>> = {}): void {
+  /** Adds an entry, or notes that its header has changed. @param payloads JSON texts; absent ones stay */
+  put(head: EntryHeader, payloads: Partial<Record<Side, string>> = {}): void {
     const { number } = head;
     this.#heads.set(number, head);
     // Removed entries are deleted after the others are written, so an entry that this decision has removed earlier would be lost.
@@ -120,6 +120,6 @@ export class Journal {
   }
 }
 
-export function readHead(number: number, text: string): EntryHead {
+export function readHeader(number: number, text: string): EntryHeader {
   return Object.assign({ number }, readJson(text));
 }

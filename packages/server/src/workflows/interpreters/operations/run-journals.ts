@@ -1,6 +1,6 @@
 /**
  * Operations that read the journals of interpreted runs, and add notes to their entries. Only Conductor's compatibility API calls them. It
- * builds its views of executions and tasks from them. Only a decision changes the heads and payloads of entries.
+ * builds its views of executions and tasks from them. Only a decision changes the headers and payloads of entries.
  */
 import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
 import { IN_NAMESPACE, itself, operation } from "../../../base/operation.ts";
@@ -9,7 +9,7 @@ import { withRetry } from "../../../db/retry.ts";
 import { OF_WORKER, withoutOutput } from "../../../engine/jobs/operations/job-policy.ts";
 import { runContextOf } from "../dispatch/polled-steps.ts";
 import type { JobProgress } from "../domain/interpreter.ts";
-import type { Entry, EntryHead } from "../domain/journal.ts";
+import type { Entry, EntryHeader } from "../domain/journal.ts";
 import type { RunSummary, StepContext } from "../../runs/domain/run-view.ts";
 import { entryFind, entryListWhole, entryNote, jobProgress } from "../store/run-entry.ts";
 import { runFull, toSummary } from "../../runs/store/run-read.ts";
@@ -33,7 +33,7 @@ export interface EntryRef {
 }
 
 export interface EntryAddress extends Omit<StepContext, "step" | "iteration"> {
-  readonly head: EntryHead;
+  readonly head: EntryHeader;
   readonly job?: JobProgress | undefined;
 }
 

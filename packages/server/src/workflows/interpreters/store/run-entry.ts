@@ -8,7 +8,7 @@ import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { FinalState, JobError } from "../../../engine/jobs/domain/job.ts";
 import type { JobProgress } from "../domain/interpreter.ts";
-import { readHead, SMALL_PAYLOAD_BYTES_MAX, type Entry, type Side } from "../domain/journal.ts";
+import { readHeader, SMALL_PAYLOAD_BYTES_MAX, type Entry, type Side } from "../domain/journal.ts";
 
 interface EntryRow extends Readonly<Record<Side, string | null>> {
   readonly run_id: string;
@@ -17,7 +17,7 @@ interface EntryRow extends Readonly<Record<Side, string | null>> {
 }
 
 function toEntry({ number, head, input, output }: EntryRow): Entry {
-  return { head: readHead(number, head), input, output };
+  return { head: readHeader(number, head), input, output };
 }
 
 /** The entries of runs with their small payloads, by run. */
@@ -99,7 +99,7 @@ export async function entryFind(
      where run_id = ${runId} and number = ${number} and ${ofNamespace(namespaceId, runId)}`,
     "entry_find",
   );
-  return row && { head: readHead(number, row.head), notes: row.notes };
+  return row && { head: readHeader(number, row.head), notes: row.notes };
 }
 
 export interface JournalChanges {

@@ -8,7 +8,7 @@
 import { randomUUID } from "node:crypto";
 
 import type { Db } from "../../../db/db.ts";
-import { Journal, type EntryHead } from "../domain/journal.ts";
+import { Journal, type EntryHeader } from "../domain/journal.ts";
 import type { Program } from "../../definitions/domain/program.ts";
 import { entryList } from "../store/run-entry.ts";
 import type { RunRow } from "../../runs/store/run.ts";
@@ -85,7 +85,7 @@ export class Journals {
     runId: string,
     number: number,
     jobId: string,
-  ): (NonNullable<Kept["run"]> & { readonly head: EntryHead }) | undefined {
+  ): (NonNullable<Kept["run"]> & { readonly head: EntryHeader }) | undefined {
     const { journal, run } = this.#kept.get(runId) ?? {};
     const head = journal?.head(number);
     return run !== undefined && head?.jobId === jobId ? { ...run, head } : undefined;
