@@ -1,4 +1,4 @@
-/** Counts calls of all APIs by method, in plain numbers. Methods are a closed set: a route stands for all of its paths. */
+/** Counts the calls of all APIs by method, for the metrics. A REST route counts under its pattern, so ids in paths add no entries. */
 import { Histogram } from "@baton/sdk/metrics";
 
 const SECONDS_BOUNDS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10];

@@ -19,7 +19,7 @@ export interface ApiReference {
 export interface CompatibilityApis {
   /** Describes those of `ownRoutes` that the API reference page shows. */
   readonly reference: () => ApiReference;
-  /** Those that routes refer to by `$id`. */
+  /** The schemas to which these routes refer by `$id`. */
   readonly schemas: readonly TSchema[];
   /** Routes below `/api` that authenticate their callers themselves. */
   readonly ownRoutes: (
@@ -31,9 +31,9 @@ export interface CompatibilityApis {
       readonly compatSettings?: CompatibilitySettings | undefined;
     },
   ) => void;
-  /** Routes whose requests have their operations. */
+  /** Routes whose callers the HTTP server authenticates, so that their handlers can use `request.operations`. */
   readonly routes: (app: HttpApp, serverId: () => string, settings?: CompatibilitySettings) => void;
-  /** Full names, for the health service. */
+  /** The full names of the gRPC services, for which the health service answers too. */
   readonly grpcServices: readonly string[];
   readonly grpcMethods: (options: {
     readonly context: MethodContext;

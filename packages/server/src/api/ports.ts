@@ -1,4 +1,4 @@
-/** The ports that the server listens on, looked at before anything that takes time is started. */
+/** Checks that the server's ports are free, so that a conflict is reported before the slow steps of the start. */
 import { once } from "node:events";
 import { createServer } from "node:net";
 

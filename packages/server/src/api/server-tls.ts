@@ -1,8 +1,8 @@
 /**
  * TLS of the server's ports. Files are read again every few seconds, so that renewed certificates need no restart.
  *
- * Client certificates are checked here, but judged by the entrance: a handshake that fails tells a client only that its
- * connection was closed, an answer tells it why.
+ * A client with a missing or invalid certificate completes its handshake, and the entrance then refuses its calls with the reason. If the
+ * handshake failed instead, the client would only see a closed connection.
  */
 import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
@@ -83,7 +83,7 @@ export class ServerTls {
   attach(server: Server, door: "HTTP" | "gRPC"): void {
     this.#servers.add(server);
     server.once("close", () => this.#servers.delete(server));
-    // The connections below TLS, for those who speak plain text.
+    // The raw sockets by their remote port. A client that speaks plain HTTP gets its explanation on the raw socket.
     const raw = new Map<number | undefined, Socket>();
     server.on("connection", (socket: Socket) => {
       const { remotePort } = socket;
@@ -144,7 +144,7 @@ export class ServerTls {
       this.#warnOfExpiry();
     } catch (error) {
       const problem = reasonOf(error);
-      // Files are replaced one after the other: the next look may find them whole.
+      // A renewal replaces the certificate and its key one after the other, so the next read may succeed. Each problem is logged once.
       if (problem !== this.#problem) this.#logger.warn({ err: error }, "kept the old certificates");
       this.#problem = problem;
     }

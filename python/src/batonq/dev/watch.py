@@ -1,4 +1,14 @@
-"""Runs this command again as a worker, and replaces that worker whenever its code changes."""
+"""Runs this command again as a worker, and replaces that worker whenever its code changes.
+
+The watcher and each worker share a socket pair. watched.py is the worker's side.
+
+- The worker sends lines of JSON, `[is_ready, files]`. `files` are the source files that it has
+  imported, or failed to import, and the watcher polls them for changes. `is_ready` is true once,
+  when the worker has started.
+- The watcher sends one byte before it stops a worker with SIGTERM. If the socket closes without
+  that byte, the watcher has died, and the worker sends itself SIGTERM. The byte prevents a second
+  signal, which would stop the worker's running jobs.
+"""
 
 import json
 import os
@@ -16,9 +26,11 @@ from .sources import Sources
 from .watched import VARIABLE
 
 _POLL_SECONDS = 0.1
-# In a large project, polling takes at most a fifth of a core.
+# The pause after a scan of the files is this multiple of the scan's duration. So in a large
+# project, polling takes at most a fifth of a core.
 _PAUSE_PER_SCAN = 4
-# A terminal and a launcher such as `uv run` can both pass on one Ctrl-C.
+# A terminal and a launcher such as `uv run` can both pass on one Ctrl-C. Signals within this time
+# count as one, or a single Ctrl-C would stop the running jobs.
 _SAME_SIGNAL_SECONDS = 0.5
 
 
@@ -37,7 +49,10 @@ class Watcher:
         self._signalled_at = 0.0
 
     def run(self, goes_on: Callable[[], bool] = lambda: True) -> None:
-        """Until a signal. It then waits for the running jobs, and a second signal stops them."""
+        """Runs workers until a signal arrives or `goes_on` returns false.
+
+        It then waits for the running jobs. A second signal stops them.
+        """
         with handling(self._on_signal, signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
             self._start()
             while not self._signalled_at and goes_on():
@@ -103,7 +118,8 @@ class _WorkerProcess:
                 [sys.executable, *sys.orig_argv[1:]],
                 env={**os.environ, VARIABLE: str(other.fileno())},
                 pass_fds=[other.fileno()],
-                # For one that drains, Ctrl-C would be the second signal.
+                # A terminal sends Ctrl-C to its whole process group. A replaced worker that is
+                # still finishing its jobs would take that as its second signal, and stop them.
                 start_new_session=True,
             )
 

@@ -51,7 +51,7 @@ export function accessMethods(context: MethodContext): readonly Method[] {
   });
 }
 
-/** A list cannot be absent on the wire: an empty one means all. */
+/** Protobuf cannot tell an empty list from an absent one. So an empty list of namespaces or tasks means that the key has no restriction. */
 function presentNames(names: readonly string[]): readonly string[] | undefined {
   return names.length === 0 ? undefined : names;
 }

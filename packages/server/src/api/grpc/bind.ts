@@ -7,7 +7,12 @@ import { ServerCredentials, type Server } from "@grpc/grpc-js";
 import { AppError } from "../../base/errors.ts";
 import type { ServerTls } from "../server-tls.ts";
 
-/** @param closing ends what accepts TLS connections; grpc-js ends its own listener */
+/**
+ * Lets the server accept connections at an address.
+ *
+ * @param closing closes the listeners that this file opens. grpc-js closes its own listener at its shutdown
+ * @returns the port, or 0 for an address that names a port file
+ */
 export async function bind(
   server: Server,
   address: string,
@@ -45,7 +50,8 @@ function bindError(address: string, error: Error): Error {
 }
 
 /**
- * gRPC's own listener would hide why a client could not connect.
+ * Accepts TLS connections, and hands them to grpc-js after the handshake. The library's own TLS listener does not report failed
+ * handshakes, so the log could not say why a client cannot connect.
  *
  * @param address `host:port`, with an IPv6 host in brackets
  * @param closing ends the listener; open connections belong to the gRPC server

@@ -1,23 +1,24 @@
 /**
- * Decoding of what comes over the wire. Generated codecs put U+FFFD where a text is not UTF-8, and what they throw
- * becomes INTERNAL inside grpc-js; here wrong bytes become a value that the method answers as `invalid_argument`.
+ * Decodes requests strictly. The generated codecs replace invalid UTF-8 with U+FFFD, which would silently change a name or a key. And if a
+ * codec throws, grpc-js answers INTERNAL, as if the server were at fault. These decoders return a `malformed` result in both cases, which
+ * the method answers with `invalid_argument`.
  */
 import { TextDecoder } from "node:util";
 import { hasMarker, mayHaveName } from "@baton/sdk/internal";
 import { TextReader } from "@baton/sdk/contract";
 import { reasonOf } from "../../base/error-reason.ts";
 
-/** A message, or why the bytes are none. */
+/** A decoded message, or the reason why the bytes are not a valid message. */
 export type Decoded<Message> =
   | {
       readonly kind: "ok";
       readonly message: Message;
-      /** It may have opaque values or type notes, or data of their form. */
+      /** Set if the bytes may contain an opaque value or a type note, or user data that looks like one and needs escaping. */
       readonly isMarked?: true;
     }
   | { readonly kind: "malformed"; readonly reason: string };
 
-/** What a reader tells of its place. */
+/** The position of a protobuf reader, and the length of its input. */
 interface Place {
   readonly pos: number;
   readonly len: number;

@@ -1,17 +1,17 @@
 /**
- * Keeps errors within what fits: into trailers, where messages are cut and long lists of bad items summed up, and into
- * an answer, which has room for every item.
+ * Shortens errors to the size that gRPC can carry. A status travels in trailers, and clients refuse trailers above a few KiB. So messages
+ * are cut there, and a long list of invalid items is summarised. An error inside a response message has room for every item.
  */
 import type { RefusedBulk } from "@baton/sdk/contract";
 import { cutText } from "../../base/cut-text.ts";
 import { AppError } from "../../base/errors.ts";
 
-/** Items of a bulk error that are told one by one, where they fit. */
+/** The most invalid items of a bulk that the trailers list one by one. */
 const ITEMS_MAX = 50;
 const ITEM_MESSAGE_CHARACTERS_MAX = 200;
-/** In an answer: 10,000 items of 3 bytes a character stay below half of the largest message. */
+/** The limit for the message of one item in a response. 10,000 items with 3 bytes a character stay below half of the largest message. */
 const ANSWER_MESSAGE_CHARACTERS_MAX = 1_000;
-/** Of the room for a list of items, what the indexes of all may take; the first items themselves get the rest. */
+/** The share of the details that the indexes of all invalid items may take. The rest is for the messages of the first items. */
 const INDEXES_SHARE_MAX = 0.75;
 
 /** One bad item of a bulk call, as `details.items` of `bulk_rejected` holds them. */
@@ -23,7 +23,7 @@ interface Item {
 
 type Details = Readonly<Record<string, unknown>>;
 
-/** JSON in printable ASCII, as metadata wants it. */
+/** JSON in printable ASCII, because gRPC metadata allows no other characters. */
 export function asciiJson(value: unknown): string {
   return JSON.stringify(value).replace(
     /[^ -~]/g,
@@ -32,8 +32,8 @@ export function asciiJson(value: unknown): string {
 }
 
 /**
- * The message, cut at a character so that it takes at most so many bytes percent-encoded, as grpc-js sends it. Half
- * surrogates become U+FFFD: the encoding would throw.
+ * Cuts a message between two characters, so that it has at most `encodedBytesMax` bytes after grpc-js has percent-encoded it. Lone
+ * surrogates become U+FFFD, because the encoding would throw.
  */
 export function boundMessage(message: string, encodedBytesMax: number): string {
   // A UTF-16 unit takes at least one byte, so what lies further behind cannot fit.
@@ -51,9 +51,10 @@ export function boundMessage(message: string, encodedBytesMax: number): string {
 }
 
 /**
- * Details that take at most so many more bytes of ASCII JSON than `{}`. A list of items is cut to its first ones, with
- * `itemCount` and `indexes` (bad indexes as ranges, like "0-9,12", ending in "…" when they do not fit) besides; other details that are too long are left
- * out.
+ * Shortens details so that their ASCII JSON has at most `bytesMax` bytes between its braces.
+ *
+ * A list of invalid items is cut to its first ones, and gets `itemCount` and `indexes`. `indexes` has ranges such as "0-9,12", and ends in
+ * "…" if not all of them fit. Other details that are too long are left out.
  */
 export function boundDetails(details: Details, bytesMax: number, itemsMax = ITEMS_MAX): Details {
   const items = itemsOf(details);

@@ -1,4 +1,4 @@
-/** From errors to what the caller gets: a gRPC status, a message for people, and the trailer `baton-error`. */
+/** Turns errors into what a gRPC caller gets: a status, a readable message, and the trailer `baton-error`. */
 import { randomUUID } from "node:crypto";
 import { Metadata, status as Rpc } from "@grpc/grpc-js";
 import { textFault } from "../../app/text-fault.ts";

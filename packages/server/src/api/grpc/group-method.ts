@@ -1,4 +1,7 @@
-/** A method whose request stands for several calls of another one, and counts as these in rate limits and metrics. See ADR 21. */
+/**
+ * An SDK can combine several concurrent calls, such as submits, into one request: a group. Rate limits and metrics count the calls inside
+ * it. See ADR 21.
+ */
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
 import type { Decoded } from "./decode.ts";
@@ -7,12 +10,12 @@ import { unary, type Method, type MethodContext } from "./methods.ts";
 
 export interface GroupDefinition<Request, Result> {
   readonly path: string;
-  /** Of the method that takes one call. */
+  /** The path of the method for a single call, under which the calls of a group are counted. */
   readonly singlePath: string;
   readonly decode: (bytes: Uint8Array) => Decoded<Request>;
   readonly responseSerialize: (results: readonly Result[]) => Buffer;
   readonly callsOf: (request: Request) => number;
-  /** @returns a result for each call, or none to decline */
+  /** @returns a result for each call. An empty list declines the group, and the client then sends its calls one by one */
   readonly accept: (
     request: Request,
     operations: Operations,
@@ -42,9 +45,9 @@ export function groupMethod<Request, Result>(
       if (requestId === undefined || code === "unavailable") throw error;
       if (code === undefined) context.logger.error({ err: error, path }, "group failed");
     }
-    // Its calls come again, and count then.
+    // The client will send the calls of a declined group again, and the rate limits count them then. So they are refunded here.
     await context.entrance.enter({ ...requestOf(call), calls: 1 - calls });
-    // A proxy may deliver the call twice. This finds what the copy has committed, or fences it.
+    // A proxy may have delivered this request twice. `recover` returns what the other copy has committed, or prevents it from committing.
     return requestId === undefined ? [] : recover(operations, requestId);
   });
 }

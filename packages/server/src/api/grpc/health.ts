@@ -1,7 +1,6 @@
 /**
- * The standard health service, `grpc.health.v1.Health`. One status for the whole server: `""` and every service name it
- * serves have the same. Its own handlers rather than the library's, whose table of watched names grows with each name
- * that a caller makes up.
+ * The standard health service, `grpc.health.v1.Health`. The server has one status, which it reports for `""` and for each of its services.
+ * The library's handlers are not used, because they keep an entry for every name that a caller watches, and callers need no credential.
  */
 import { createRequire } from "node:module";
 import {
@@ -17,7 +16,7 @@ import type { service as healthService, ServingStatus } from "grpc-health-check"
 
 const require = createRequire(import.meta.url);
 
-/** What bytes that are no request ask for. grpc-js would call them a failure of this server. */
+/** Stands in for a request that cannot be decoded, so that its caller gets NOT_FOUND. grpc-js would report a failure of the server. */
 const MALFORMED = { service: "(a malformed request)" };
 
 interface HealthRequest {
@@ -88,7 +87,7 @@ export function addHealth(server: Server, serviceNames: readonly string[]): Heal
   };
 }
 
-/** The same service, with requests that can always be read. */
+/** The same service, with deserializers that return {@link MALFORMED} instead of throwing. */
 function strict(service: ServiceDefinition): ServiceDefinition {
   const read = new Map<string, MethodDefinition<unknown, unknown>>();
   for (const [name, method] of Object.entries<MethodDefinition<unknown, unknown>>(service)) {

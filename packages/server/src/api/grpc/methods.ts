@@ -47,13 +47,13 @@ export interface MethodContext {
 
 export type Reply = (error: ErrorStatus | null, response?: Buffer) => void;
 
-/** Told of the start of a call, also of one that is refused. @returns what is told of its end */
+/** Called at the start of each call, also of a refused one, for logs and traces. @returns a function to call at its end */
 export type WatchCall = (path: string, call: IncomingCall) => ((end: CallEnd) => void) | undefined;
 
 export interface CallEnd {
   /** The name of a gRPC status. */
   readonly status: string;
-  /** Absent: the caller was not let in. */
+  /** Absent if the caller could not be authenticated. */
   readonly operations: Operations | undefined;
   readonly error?: unknown;
 }
@@ -79,7 +79,8 @@ export function unary<Request, Response>(
   const { path, callsOf } = definition;
   const receive = receiver(path, decode);
   const takesBulks = BULK_PATHS.has(path);
-  // Not in the asynchronous function: what that has had in its hands, it may keep until it ends.
+  // The request is decoded outside of `answer`, because an async function can keep its variables alive until it ends. The decoded message
+  // would then stay in memory while the call waits for the database.
   const start = (
     request: Received<Request>,
     call: IncomingCall,
@@ -197,7 +198,7 @@ export function serverStream<Request, Response>(
   };
 }
 
-/** A stream of requests, one answer. `handle` reads the stream and bounds what it takes; bad messages are its to judge. */
+/** A stream of requests, one answer. `handle` must bound how much of the stream it reads ahead, and must handle malformed messages. */
 export function clientStream<Request, Response>(
   context: MethodContext,
   definition: MethodDefinition<Response>,
@@ -238,7 +239,7 @@ export function clientStream<Request, Response>(
 }
 
 const OK = "OK";
-/** Of a message: the initial window of an HTTP/2 stream. */
+/** A larger message is written alone, before the next one is produced. This is the initial window of an HTTP/2 stream. */
 const BUFFERED_BYTES_MAX = 64 * 1024;
 
 /** Resolves when the caller's window has taken the message, or the signal aborts. */

@@ -1,6 +1,7 @@
 /**
- * A proxy routes a WebSocket once, and keeps it through a reload. A client at the wrong installation would thus be refused until its own
- * restart. It gets a GOAWAY, which lets open calls finish: a broken connection would leave their outcome unknown.
+ * Ends a WebSocket that leads to the wrong installation. A proxy routes a WebSocket once, and keeps it when its routes are reloaded. A
+ * client whose namespace has its home elsewhere would thus be refused until it restarts. The client gets a GOAWAY, so its open calls
+ * finish and it connects again. Breaking the connection would leave the outcome of those calls unknown.
  */
 import type { Socket } from "node:net";
 
@@ -14,7 +15,7 @@ export function serveUntilMisrouted(
   socket: Socket,
   isMisrouted: () => boolean,
 ): void {
-  // The library can end only all connections of an injector.
+  // grpc-js can send a GOAWAY only to all connections of an injector, so each connection gets its own injector.
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
   const end = (): void => {
     clearTimeout(timer);

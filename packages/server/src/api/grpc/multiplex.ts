@@ -52,7 +52,7 @@ export function multiplexMethods(context: MethodContext): readonly Method[] {
 class CallStream {
   readonly #context: MethodContext;
   readonly #stream: Stream;
-  /** No further call is executed. */
+  /** Aborts when the stream begins to close. Calls that arrive afterwards are not executed. */
   readonly #closing = new AbortController();
   #results: CallResult[] = [];
   #openCount = 0;
@@ -98,7 +98,7 @@ class CallStream {
         error === null
           ? { id, response, status: 0, message: "", error: "" }
           : { id, ...errorFields(error) };
-      // After the promise callbacks of the same commit.
+      // One commit answers many calls, each in a promise callback. Flushing after those callbacks puts their results into one message.
       if (this.#results.push(result) === 1) process.nextTick(() => this.#flush());
     };
     this.#openCount += 1;

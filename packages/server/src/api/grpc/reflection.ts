@@ -8,7 +8,7 @@ const require = createRequire(import.meta.url);
 
 type Service = Parameters<Server["addService"]>;
 
-/** They have no state, and take a tenth of a second to index, so the servers of a process share them. */
+/** Indexing the descriptors takes a tenth of a second. The reflection services have no state, so the servers of a process share them. */
 let services: readonly Service[] | undefined;
 
 /** Lets callers ask the server for its services and messages. */

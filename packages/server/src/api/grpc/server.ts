@@ -60,7 +60,7 @@ export interface GrpcServerOptions {
   /** @default none */
   readonly compat?: CompatibilityApis | undefined;
   readonly compatSettings?: CompatibilitySettings | undefined;
-  /** Told of calls, except those of workers' streams and health. */
+  /** Called for each call, except for the streams of workers and for health checks. */
   readonly watch?: WatchCall | undefined;
   /** Takes worker streams. */
   readonly workerConnect: WorkerConnect;
@@ -90,9 +90,9 @@ export interface GrpcServer {
    * @throws AppError address_in_use
    */
   listen(address: string): Promise<number>;
-  /** The same without an address, for injected connections. */
+  /** Begins to follow `operations.isReady()` without binding an address, for a server that only gets injected connections. */
   start(): void;
-  /** One look at `operations.isReady()`: sets the health status. `listen` repeats it. */
+  /** Asks `operations.isReady()` once, and sets the health status. `listen` and `start` repeat that. */
   refreshHealth(): Promise<boolean>;
   /**
    * Turns NOT_SERVING, takes no new calls, ends watches with `unavailable` and lets the other calls finish; what is still
@@ -117,9 +117,9 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   const server = new Server({
     interceptors: [callGate(context)],
     "grpc.max_receive_message_length": MESSAGE_BYTES_MAX,
-    // Answers are measured where they are encoded; batches to workers by the dispatcher.
+    // methods.ts checks the size of responses, and the dispatcher bounds the batches for workers.
     "grpc.max_send_message_length": -1,
-    // It dates every message, for a service that is not offered.
+    // Channelz would read the clock for every message, and the server does not offer its service.
     "grpc.enable_channelz": 0,
     "grpc.max_concurrent_streams": STREAMS_PER_CONNECTION_MAX,
     "grpc.keepalive_time_ms": KEEPALIVE_MS,
@@ -228,8 +228,8 @@ function allMethods(options: GrpcServerOptions, context: MethodContext): readonl
 }
 
 /**
- * What grpc-js says of itself, for the whole process, goes to the server's log instead of to the console. That it
- * could not listen is left out: `bind` throws that.
+ * Sends the messages of grpc-js to the server's log instead of the console. This applies to the whole process. The message about a failed
+ * listen is left out, because `bind` throws that error.
  */
 function logThrough(logger: Logger): void {
   const say = (...parts: readonly unknown[]): void => {

@@ -8,7 +8,7 @@ import { REQUEST_RECEIVE_MS_MAX } from "../../base/limits.ts";
 /** How the preface of HTTP/2 begins (RFC 9113 §3.4). No method of HTTP/1 does. */
 const PREFACE = "PRI ";
 
-/** @returns what ends the connections that have sent nothing, since the server's `close` waits for them */
+/** @returns a function that ends the connections which have sent nothing yet. The HTTP server's `close` would wait for them */
 export function sharePort(http: HttpServer, serve: (socket: Socket) => void): () => void {
   if (http instanceof TlsServer) {
     shareByAlpn(http, serve);

@@ -8,7 +8,10 @@ import { AppError } from "../../base/errors.ts";
 import { isLoopback } from "../../config/config.ts";
 import { isLivePath } from "../rest/live/cors.ts";
 
-/** Probes name a pod or a machine by its address, which no setting can know; the answers tell nothing but health. */
+/**
+ * Health probes call a pod or a machine by an address that no setting can list. These routes reveal only the health, so any host may call
+ * them.
+ */
 const OPEN_ROUTES = new Set(["/health", "/ready", "/actuator/health"]);
 export const READING_METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS"]);
 const SHOWN_CHARACTERS_MAX = 200;
@@ -33,7 +36,8 @@ export function createHostCheck(allowedHosts: readonly string[]): (
     if (host !== undefined && !names.has("*") && !isAllowed(nameOf(host))) throw badHost(host);
     if (origin === undefined || READING_METHODS.has(method)) return;
     if (isLivePath(routeOptions.url ?? "")) return;
-    // Pages cannot set this header. It tells apart what a strict referrer policy makes "null".
+    // With a strict referrer policy, a browser sends the origin "null" even for the server's own pages. This header still identifies them,
+    // and a page cannot forge it.
     if (headers["sec-fetch-site"] === "same-origin") return;
     const from = URL.parse(origin)?.host;
     if (from === undefined || from === "" || (from !== host && !isAllowed(nameOf(from)))) {

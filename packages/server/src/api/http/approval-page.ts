@@ -69,7 +69,7 @@ const SIGN_IN =
 const USE_DASHBOARD =
   '<p>Only its approvers can decide about this step, in the <a href="../ui/">dashboard</a>.</p>';
 
-/** Such a visitor cannot sign in here. */
+/** Whether the request is marked as anonymous. Its visitor cannot sign in on this page, and is sent to the dashboard. */
 function isAnonymous({ headers }: FastifyRequest): boolean {
   return headers.authorization === ANONYMOUS_AUTHORIZATION;
 }
@@ -136,7 +136,7 @@ async function sendPage(reply: FastifyReply, make: () => Promise<string>): Promi
     .send(page);
 }
 
-/** Also shows the characters that would hide or reorder an amount. */
+/** Escapes text for HTML. Control and bidirectional characters become visible escapes, because they could hide or reorder an amount. */
 function escapeHtml(text: string): string {
   return text
     .replaceAll(

@@ -1,4 +1,4 @@
-/** What Node answers by itself without a word, answered as every other error is. */
+/** Node answers malformed and slow requests by itself, with an empty body. These functions answer them with a problem document instead. */
 import { randomUUID } from "node:crypto";
 import { STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
@@ -36,7 +36,10 @@ const BROKEN_REQUESTS: Readonly<Record<string, readonly [code: ErrorCode, detail
 };
 const NO_HTTP = ["malformed_request", "expected an HTTP/1.1 request, got something else"] as const;
 
-/** Node's own check of this is off, because its answer has no body. @throws AppError malformed_request */
+/**
+ * Refuses an HTTP/1.1 request without `Host`. Node's own check is off, because its response has no body. @throws AppError
+ * malformed_request
+ */
 export function checkHost({ raw }: FastifyRequest): void {
   if (raw.httpVersion !== "1.1" || raw.headers.host !== undefined) return;
   throw new AppError("malformed_request", "HTTP/1.1 requires a host header, got none");

@@ -32,8 +32,8 @@ const NOT_BUILT =
   "<p>Run <code>npm run build -- dashboard</code> in the clone, then start the server again.</p></html>\n";
 
 /**
- * What the dashboard asks first, by page, as it stands in its `src/api`: the browser reads it while the code is still on its
- * way. A query that the dashboard does not repeat letter by letter only costs a needless read.
+ * The first requests of each page of the dashboard, copied from its `src/api`. The browser preloads them while the scripts are still
+ * loading. If the dashboard's query differs in any character, the preload is only wasted.
  */
 const FIRST_READS: Readonly<Record<string, readonly string[]>> = {
   "": [
@@ -101,7 +101,7 @@ function sendAsset(
   if (coding !== undefined) void reply.header("content-encoding", coding.name);
   return (
     reply
-      // The worker that holds the stream has the policy of its own file, not that of the page.
+      // The dashboard's web worker takes its security policy from the response with its script, and not from the page.
       .header("content-security-policy", PAGE_POLICY)
       .header("cache-control", "public, max-age=31536000, immutable")
       .header("vary", "accept-encoding")
@@ -141,7 +141,7 @@ function preloads(path: string, url: string): string {
       ...new URLSearchParams(own),
     ]);
     query.set("batonValues", "references");
-    // The dashboard sorts, too.
+    // The dashboard sorts its parameters too. A preload is used only if the two URLs are equal.
     query.sort();
     const text = `?${query.toString().replaceAll("&", "&amp;")}`;
     return `<link rel="preload" as="fetch" crossorigin href="../api/v1/${route}${text}" />`;

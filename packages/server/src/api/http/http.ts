@@ -96,7 +96,7 @@ export interface HttpAppOptions extends SessionOptions, SettingsOptions {
   readonly calls?: CallTally | undefined;
   /** Absent: connections are not encrypted. */
   readonly tls?: ServerTls | undefined;
-  /** One that listens already, and passes its requests to `routing`. @default a new one */
+  /** A server that is listening already, and passes its requests to `routing` of the app. @default a new one */
   readonly server?: Server | undefined;
   /** Absent: nothing is logged. Requests are logged at debug, failures of the server at error. */
   readonly logger?: FastifyBaseLogger | undefined;
@@ -151,7 +151,7 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
     serverFactory: (handler) =>
       options.server ?? createNodeServer(handler, options.tls, receiveMsMax),
     exposeHeadRoutes: false,
-    // A machine that is busy is slow to add routes, and that is no reason to fail.
+    // On a busy machine, adding the routes can take longer than the default timeout, which would fail the start.
     pluginTimeout: 0,
     return503OnClosing: false,
     genReqId: requestIdOf,
@@ -184,14 +184,14 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
     return undefined;
   });
   if (options.proxies !== undefined) restoreForwardedPrefix(app, options.proxies);
-  // HTTP lets a server ignore what it does not know; Node would refuse it without a word.
+  // Node refuses a request with an unknown `Expect` header, with an empty response. Such a request is served like any other instead.
   app.server.on("checkExpectation", (request, response) =>
     app.server.emit("request", request, response),
   );
   app.addHook("onResponse", async (request, reply) => {
     const { method } = request;
     const pattern = request.routeOptions.url ?? "unknown";
-    // Queries can hold keys, and an approval link is one.
+    // The log must not have credentials. A query can contain a key, and the path of an approval link is a credential itself.
     const path = pattern.includes(":token") ? pattern : pathOf(request.url);
     const durationMs = Math.round(reply.elapsedTime);
     const status = reply.statusCode < 400 ? "OK" : String(reply.statusCode);

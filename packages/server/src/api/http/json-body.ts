@@ -16,7 +16,7 @@ declare module "fastify" {
   }
 }
 
-/** As its text, and as the strings of its value. */
+/** A body is in memory twice: as its text, and as the strings of its parsed value. */
 const BODY_COPIES = 2;
 
 /**
@@ -71,7 +71,10 @@ const NULL_BODY = new AppError("invalid_argument", "the body must be an object, 
 
 const CHARSET = /;\s*charset\s*=\s*"?([^";\s]*)/i;
 
-/** Bytes that are not JSON in UTF-8 by their own headers would only be called malformed. */
+/**
+ * Refuses a body whose headers say that it is compressed or not UTF-8. The JSON parser would only call it malformed, which hides the
+ * cause.
+ */
 function encodingFault({ headers }: FastifyRequest): AppError | undefined {
   const coding = headers["content-encoding"] ?? "identity";
   if (coding.toLowerCase() !== "identity") {

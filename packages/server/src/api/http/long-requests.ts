@@ -1,7 +1,7 @@
 import type { ServerResponse } from "node:http";
 import { AppError } from "../../base/errors.ts";
 
-/** A request that may last: its signal aborts when its client is gone or the server stops. */
+/** A request that stays open, such as an event stream. Its signal aborts when its client disconnects or the server stops. */
 export interface LongRequest extends Disposable {
   readonly signal: AbortSignal;
 }

@@ -4,7 +4,7 @@ import { Type } from "@fastify/type-provider-typebox";
 import { textFault } from "../../app/text-fault.ts";
 import { AppError, ERRORS, type ErrorCode } from "../../base/errors.ts";
 
-/** What a caller may wait before it repeats a retryable request, in seconds. */
+/** The `Retry-After` of retryable errors, in seconds. */
 export const RETRY_AFTER_SECONDS = 1;
 
 export const Problem = Type.Object(

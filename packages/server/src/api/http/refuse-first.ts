@@ -1,6 +1,6 @@
 /**
- * Answers a caller without permission with that, not with what is wrong in its body. A large body is refused unread. A small one
- * is read first, so that the audit log can name what was asked for.
+ * If a request is both invalid and not permitted, its caller gets the permission error, and not the validation error. A large body is
+ * refused before it is read. A small one is read first, so that the audit log can name what was asked for.
  */
 import type { FastifyRequest } from "fastify";
 import type { OperationName, Operations } from "../../app/operations.ts";

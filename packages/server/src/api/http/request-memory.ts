@@ -29,13 +29,13 @@ import { refusalOf } from "./refuse-first.ts";
 
 declare module "fastify" {
   interface FastifyRequest {
-    /** Its claim on the budget. */
+    /** The request's claim on the memory budget. */
     memory: RequestClaim;
-    /** Whose share it uses. @default that of its caller, or else of its address */
+    /** The caller whose share of the budget the request uses. @default the authenticated caller, or else the client's address */
     claimant?: string;
   }
   interface FastifyContextConfig {
-    /** Its handler calls {@link readBody}. */
+    /** The route's handler reads the body itself, with {@link readBody}. */
     readonly readsBody?: true;
     /** The route's request body is a list of jobs or runs. A large body waits in the bulk queue before it is parsed. */
     readonly isBulk?: true;
@@ -75,11 +75,12 @@ export function chargeRequests(app: HttpApp, budget: MemoryBudget, limits: Value
     };
   });
   app.addHook("onSend", (request, reply, body, done) => {
-    // Here, and not when the response has been read: a slow reader would hold up the bulks of others.
-    // A request that an earlier hook has answered has no claim.
+    // A bulk's turn ends when its response is ready. If it ended when the response has been read, a slow reader would delay the bulks of
+    // others. A request that an earlier hook has answered has no claim.
     const claim: RequestClaim | undefined = request.memory;
     claim?.endBulkTurn();
-    // The response to a change must not be refused, and other APIs hand out jobs with GET.
+    // Only reads of the native API are charged, because a charge can refuse the response. The caller of a change must learn its result,
+    // and compatibility APIs lease jobs with GET.
     const isNative = request.routeOptions.url?.startsWith("/api/v1/") === true;
     if (request.method === "GET" && reply.statusCode === 200 && isNative) {
       const isWhole = typeof body === "string" || body instanceof Uint8Array;
@@ -139,7 +140,7 @@ async function readBulk(
     const expected = Math.max(bytes, announced);
     if (!isLarge && expected > UNQUEUED_BYTES_MAX) {
       isLarge = true;
-      // While it waits, it counts in full. That bounds how many wait.
+      // While an upload waits for its turn, its whole expected size is charged. That bounds how many uploads can wait.
       unparsed.resize(expected);
       const limits = { waitMsMax: UNREAD_MS_MAX, signal: memory.whenLeft() };
       if (!(await upload.awaitTurn(announced || UNANNOUNCED_BULK_BYTES, limits)))
@@ -180,7 +181,8 @@ export async function readBody(
       memory.resize(needed);
       await onProgress?.(needed);
       if (needed > buffer.length) {
-        // Its unused pages take no memory. Joining chunks at the end would take twice the body's size.
+        // The buffer grows in large steps, which is free because its untouched pages take no memory. Joining chunks at the end would take
+        // twice the body's size.
         const larger = Buffer.allocUnsafeSlow(Math.max(needed, Math.min(8 * needed, expected)));
         buffer.copy(larger, 0, 0, bytes);
         if (bytes > 0) freeBuffer(buffer);
@@ -197,7 +199,10 @@ export async function readBody(
   return buffer.subarray(0, bytes);
 }
 
-/** Lasts until the response has ended and the work on it too: a handler keeps its body when the client leaves. */
+/**
+ * The memory of one request. It is released when the response has ended and the handler has too, because a handler still holds the body
+ * after its client has disconnected.
+ */
 class RequestClaim {
   readonly #budget: MemoryBudget;
   readonly #reply: FastifyReply;
@@ -271,13 +276,13 @@ class RequestClaim {
     this.#isOpen = !raw.destroyed && !socket.destroyed;
     if (this.#isOpen) {
       raw.once("close", close);
-      // The responses to pipelined requests do not hear of it.
+      // When a connection closes, the responses to its pipelined requests get no close event. So the socket is watched too.
       socket.setMaxListeners(0).once("close", close);
     }
     return this.#budget.claim(this.caller, "resource_exhausted");
   }
 
-  /** Whose share it uses. */
+  /** The caller whose share of the budget the request uses. */
   get caller(): string {
     const { request } = this.#reply;
     // Absent on public routes.

@@ -21,7 +21,7 @@ export function sessionOf({ headers, method }: FastifyRequest): string | undefin
   );
 }
 
-/** @param session absent: forgets the one before */
+/** Sets the session cookie. @param session absent: deletes the cookie */
 export function setSession(
   request: FastifyRequest,
   reply: FastifyReply,
@@ -39,7 +39,10 @@ export function setSession(
 
 const BEGUN = /(?:^|;\s*)baton_sign_in=([^;\s]+)/;
 
-/** What a browser keeps while its user is at the OpenID provider, which sends it back from another site. */
+/**
+ * Sets the cookie that holds the state of a sign-in while the user is at the OpenID provider. It is `SameSite=Lax`, because the browser
+ * returns from another site, and would not send a strict cookie.
+ */
 export function setBegun(callback: URL, reply: FastifyReply, begun: string): void {
   void reply.header(
     "set-cookie",

@@ -6,7 +6,7 @@ import { readTyped } from "../../base/json/typed-values.ts";
 import type { SpecProblem } from "../../base/names.ts";
 
 const OPTIONS = {
-  // Known only from `verbose`: what was received, and which properties there are.
+  // Ajv reports the received value and the allowed properties only with `verbose`. Error messages name both.
   verbose: true,
   // One mistake is enough, and a body cannot make the server collect a million of them.
   allErrors: false,
@@ -68,7 +68,10 @@ export function requireShape<Shape>(
   if (fault !== undefined) throw fault;
 }
 
-/** Checks a value that has failed again, after reading its durations and names as people type them. Changes the value. */
+/**
+ * Gives a value that has failed its check a second chance. Durations such as "5m" and names in another letter case are converted in place,
+ * and the value is checked again.
+ */
 function faultAsTyped(
   check: ValidateFunction,
   value: unknown,

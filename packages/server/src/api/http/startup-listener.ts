@@ -24,7 +24,8 @@ export async function listenDuringStartup(
   tls: ServerTls | undefined,
 ): Promise<FreePort> {
   const freeOwn = await listenAt(host, httpPort, tls);
-  // The others are opened before this listener ends.
+  // If the platform's port is also that of HTTP, metrics or compatibility gRPC, no second listener may take it. Those ports are opened
+  // before this listener ends.
   if (
     [httpPort, metricsPort ?? METRICS_PORT_DEFAULT, compatibility.grpcPort].includes(platformPort)
   )

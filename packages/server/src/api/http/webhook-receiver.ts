@@ -17,7 +17,7 @@ const SENDER: Caller = { name: "webhook sender", permissions: new Set() };
 
 /** GitHub sends up to 25 MB, and does not retry. */
 const BODY_BYTES_MAX = 25 * 1024 * 1024;
-/** As bytes, as text, as the strings of its value, and as the identity of a delivery. */
+/** A body is in memory four times: as bytes, as text, as the strings of its parsed value, and as the identity of its delivery. */
 const BODY_COPIES = 4;
 
 export function webhookReceiver(app: HttpApp, entrance: Entrance): void {
@@ -41,7 +41,7 @@ export function webhookReceiver(app: HttpApp, entrance: Entrance): void {
   const config = { readsBody: true } as const;
   app.post("/webhooks/:namespace/:name", { schema, config }, async (request, reply) => {
     const body = await read(request).catch(async (error: unknown) => {
-      // Only lists it among the webhook's deliveries.
+      // The body is refused. This call only records that in the webhook's list of deliveries.
       if (error instanceof AppError) await receive(request, error).catch(() => undefined);
       void reply.header("connection", "close");
       throw error;

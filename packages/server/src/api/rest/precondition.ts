@@ -22,7 +22,7 @@ export function setTag(reply: { header(name: string, value: string): unknown }, 
   reply.header("etag", `"${tag}"`);
 }
 
-/** Takes weak tags too, because proxies that compress make them of ours. */
+/** Reads the ETags of a header. Weak tags are accepted, because a proxy that compresses a response makes its ETag weak. */
 function tagsOf(field: string, header: string | undefined): Precondition["ifMatch"] {
   if (header === undefined || header === "*") return header;
   return header.split(",").map((item) => {

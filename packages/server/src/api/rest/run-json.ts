@@ -5,7 +5,10 @@ import { Run } from "../../workflows/runs/domain/run-schemas.ts";
 import type { RunView } from "../../workflows/runs/domain/run-view.ts";
 import { viewJson } from "../http/view-json.ts";
 
-/** Few turns, so that one run is written before the next ones are read. */
+/**
+ * The steps that are written in one turn of the event loop. It is large, so that a run is finished before further runs are read into
+ * memory.
+ */
 const STEPS_PER_TURN = 5_000;
 
 const { steps: Steps, ...others } = Run.properties;

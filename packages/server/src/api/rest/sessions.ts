@@ -19,7 +19,7 @@ import { refusals } from "./refusals.ts";
 import { closed, routesOf } from "./route.ts";
 
 const TOKEN_MS_DEFAULT = 3_600_000;
-/** Of the page to which a sign-in returns. A cookie holds about 4,000 bytes. */
+/** The limit for the address of the page to which a sign-in returns. It is kept in a cookie, which holds about 4,000 bytes. */
 const PAGE_BYTES_MAX = 2_000;
 
 export interface SessionOptions {
@@ -176,7 +176,7 @@ function tokenRoute(app: HttpApp, enterWith: EnterWith): void {
   });
 }
 
-/** Of basic authentication; the user name is the client_id. */
+/** Returns the password of basic authentication. The user name is the client_id, which is ignored. */
 function passwordOf(authorization: string | undefined): string | undefined {
   const encoded = /^basic +(\S+)$/i.exec(authorization ?? "")?.[1];
   if (encoded === undefined) return undefined;

@@ -47,7 +47,7 @@ function addRoutes(app: HttpApp): void {
     summary: "Downloads a stored value",
     response: { 200: Bytes, ...refusals(400, 404) },
     handler: async ({ operations, params: { id } }, reply) => {
-      // While an error can still be answered.
+      // Once the download has begun, its status cannot change. So the first part is read before, and a missing value gets a 404.
       await operations.valuePartGet({ id, index: 0 });
       const parts = operations.valueRead(id);
       void reply.type(BYTES).header("content-disposition", `attachment; filename="${id}.json"`);

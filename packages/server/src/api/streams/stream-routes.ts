@@ -79,7 +79,7 @@ export async function sendStream(
   using request = options.longRequests.open(reply.raw);
   const { signal } = request;
   const pages = operations.streamRead({ ...query, after }, signal)[Symbol.asyncIterator]();
-  // The empty first page: an unknown owner is a plain 404.
+  // The first page is empty. It is awaited before anything is sent, so that an unknown job or run gets a plain 404.
   await pages.next();
   await sendEvents(reply, eventsOf({ [Symbol.asyncIterator]: () => pages }), signal, options);
 }

@@ -132,7 +132,7 @@ export async function setPayloadsAside(
   );
   if (keptBytes > bodyLimit) return body;
   const parse = (json: Buffer) => {
-    // One payload within its limit is garbage before any other request runs.
+    // A payload within the size limit is not charged, because its parsed value is dropped before any other request runs.
     const isCounted = json === rest || json.length > limits.payloadBytesMax;
     const textBytes = body.length + keptBytes * (TEXT_FACTOR - 1);
     request.memory.resize(textBytes, isCounted ? parsedBytesOf(json) : 0);
@@ -200,7 +200,7 @@ async function stored(
 ): Promise<string> {
   if (grantedBytes.has(request))
     requireParsable(name, json, storableBytes(request, limits), limits);
-  // `seal` checks all but strings.
+  // `seal` checks the JSON of every value except a string, which begins with a quotation mark (0x22).
   if (json[0] === 0x22) {
     const scanner = new JsonScanner();
     scanner.write(json);

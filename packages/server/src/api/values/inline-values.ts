@@ -118,7 +118,10 @@ async function* checkedParts(
   scanner.end();
 }
 
-/** Reads it once for nothing: damage shows only at its end, when a response could no longer leave it out. */
+/**
+ * Reads a whole stored value and discards it. Damage shows only at the end of a value, when a response that streams it could no longer
+ * leave it out.
+ */
 async function isReadable(operations: Operations, value: OpaqueValue): Promise<boolean> {
   try {
     await finished(Readable.from(checkedParts(operations, value), { objectMode: false }).resume());

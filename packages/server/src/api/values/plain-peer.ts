@@ -20,7 +20,7 @@ import { partsOf, throwAsOwn } from "./value-calls.ts";
 import type { Decoded } from "../grpc/decode.ts";
 import type { IncomingCall } from "../grpc/entrance-request.ts";
 
-/** A message is in memory several times. */
+/** The most bytes of stored values that are put into gRPC responses at a time. It is low, because a response is in memory several times. */
 const INLINED_BYTES_MAX = 16 * 1024 * 1024;
 const WAITING_MAX = 1_000;
 const turns = new Semaphore(INLINED_BYTES_MAX);
@@ -29,7 +29,10 @@ export function isPlainPeer({ metadata }: Pick<IncomingCall, "metadata">): boole
   return metadata.get(VALUES_HEADER).length === 0;
 }
 
-/** What such a peer sends is data, whatever it looks like. */
+/**
+ * Escapes the request of a peer that knows no opaque values. What looks like a reference in its payloads is user data, and must not be
+ * resolved.
+ */
 export function fromPeer<Request>(
   call: Pick<IncomingCall, "metadata">,
   request: Decoded<Request>,

@@ -1,8 +1,13 @@
-/** Statements of the Kafka consumers. */
+/** What the Kafka consumers keep in PostgreSQL: the id of the installation, and the ids, consumer groups and offsets of topics. */
 import type { Db } from "../../db/db.ts";
 import { sql } from "../../db/sql.ts";
 
-/** The id of this installation, made at the first call. @returns undefined for an installation that uses the shared consumer groups */
+/**
+ * Returns the id of this installation, and creates it at the first call. It is part of the name of a consumer group, so that two
+ * installations on one Kafka cluster each get all messages.
+ *
+ * @returns undefined for an installation that has used the shared group `baton`, and keeps it with its offsets
+ */
 export async function installationId(db: Db): Promise<string | undefined> {
   const [row] = await db.query<{ id: string }>(sql`
     update baton.kafka_installation set id = coalesce(id, left(gen_random_uuid()::text, 8))
@@ -11,7 +16,13 @@ export async function installationId(db: Db): Promise<string | undefined> {
   return row?.id;
 }
 
-/** Notes the id of a topic, unless one is known. @returns the first one */
+/**
+ * Returns the id that a topic had when this installation first saw it, and records `id` if the topic is new.
+ *
+ * A topic that is deleted and created again keeps its name, gets a new id, and counts its offsets from 0. The idempotency keys of its
+ * records must then differ from the earlier ones, or new jobs would be dropped as duplicates. So only the first topic of a name has keys
+ * with the name, which is the form that stored keys have. Later ones have keys with their id.
+ */
 export async function topicFirstId(db: Db, name: string, id: string): Promise<string> {
   const [row] = await db.query<{ first_id: string }>(sql`
     insert into baton.kafka_topic (name, first_id) values (${name}, ${id})
@@ -20,7 +31,12 @@ export async function topicFirstId(db: Db, name: string, id: string): Promise<st
   return row?.first_id ?? id;
 }
 
-/** The group that took jobs from a topic last. None just after a restore: its offsets are ahead of the jobs in this database. */
+/**
+ * Returns the consumer group that last took jobs from a topic. A new group starts at its offsets, so that no job runs twice.
+ *
+ * Just after a restore it returns undefined: the group's offsets are then ahead of the jobs in this database, and starting there would
+ * skip the records whose jobs the restore has lost.
+ */
 export async function topicGroup(db: Db, name: string): Promise<string | undefined> {
   const [row] = await db.query<{ jobs_group: string | null }>(
     sql`
@@ -30,6 +46,7 @@ export async function topicGroup(db: Db, name: string): Promise<string | undefin
   return row?.jobs_group ?? undefined;
 }
 
+/** Records the consumer group that takes jobs from a topic. */
 export async function topicGroupPut(db: Db, name: string, group: string): Promise<void> {
   await db.query(sql`update baton.kafka_topic set jobs_group = ${group} where name = ${name}`);
 }
@@ -53,7 +70,7 @@ export async function offsetPut(
     on conflict (topic, topic_id, partition) do update set next_offset = excluded.next_offset`);
 }
 
-/** By partition. A topic that was created again has none. */
+/** Returns the recorded offsets of a topic, by partition. A topic that was deleted and created again has another id, and so has none. */
 export async function offsetList(
   db: Db,
   { name, id }: TopicKey,

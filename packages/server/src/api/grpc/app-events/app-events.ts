@@ -85,7 +85,7 @@ function emitGroupMethod(context: MethodContext, payloadBytesMax: number): Metho
     callsOf: ({ events }) => events.length,
     accept: ({ events }, operations) =>
       operations.appEventEmitGroup(events.map((event) => eventOf(event, payloadBytesMax))),
-    // Their ids make them safe to send again.
+    // Events have no receipts. A client can send them again without one, because their ids deduplicate them.
     recover: () => Promise.resolve([]),
   });
 }

@@ -49,13 +49,13 @@ export function watchArrivingBytes(
     });
 }
 
-/** The flow of a call's bytes. */
+/** Lets the gate observe, pause and resume the arrival of the bytes of one call. */
 export interface Arrival {
   /** @param listener is called after the library has taken the chunk */
   onChunk(listener: (count: number) => void): void;
   /** The message of which only a part has arrived. */
   unfinished(): { readonly bytes: number; readonly missingBytes: number } | undefined;
-  /** The library undoes this whenever the handler asks for a message. */
+  /** Stops reading the call. grpc-js resumes it whenever the handler asks for a message, so the caller pauses again after each chunk. */
   pause(): void;
   /** Does nothing while the handler wants no message. The library then resumes by itself later. */
   resume(): void;

@@ -32,7 +32,7 @@ export const LARGE_BULK_PATHS: ReadonlySet<string> = new Set([
   RunServiceService.startUnique.path,
 ]);
 
-/** In all of these requests. */
+/** The field number of the list, which is the same in all of these requests. */
 const LIST_FIELD = 1;
 
 /**

@@ -40,7 +40,7 @@ const READ_AHEAD_BYTES = MIB;
 
 /** Health checks and reflection need no credential. Their requests are short names. */
 const PUBLIC_PATH = /^\/grpc\.(?:health|reflection)\./;
-/** Separate, so that callers without a credential take nothing from the others. */
+/** Public methods have a budget of their own, so that callers without a credential cannot use up the memory of authenticated ones. */
 const PUBLIC_BUDGET = new MemoryBudget(32 * MIB);
 /** Reflection queues a response for each request of five bytes, even if none is read. So each byte counts until the call ends. */
 const PUBLIC_FACTOR = 128;
@@ -72,9 +72,9 @@ class GatedCall extends ServerInterceptingCall {
   #operations: Operations | undefined;
   #claim: Claim | undefined;
   #uploads: PacedUploads | undefined;
-  /** Of complete and incomplete messages. */
+  /** The bytes that have arrived and that the handler has not taken, including those of a message that is still incomplete. */
   #arrivedBytes = 0;
-  /** Of the complete messages that the handler could take. */
+  /** The bytes of the complete messages that wait for the handler. */
   #readyBytes = 0;
   /** The only request of a method that takes no stream, until its handler starts. */
   #request: Received<unknown> | undefined;

@@ -23,7 +23,7 @@ export class PacedUploads {
   readonly #arrival: Arrival;
   readonly #call: PacedCall;
   #unfinished: Unfinished | undefined;
-  /** Those that the handler has not taken yet, oldest first. */
+  /** The uploads that have arrived completely, and that the handler has not taken yet, oldest first. */
   readonly #complete: BulkUpload[] = [];
   #isOver = false;
 

@@ -8,9 +8,9 @@ import { parsedBytesOf } from "../../../base/json/json-outline.ts";
 import { requestShapeOf, type FieldShape, type MessageShape } from "./request-shapes.ts";
 
 export interface RequestCost {
-  /** Of the decoded messages and lists, without the characters of their texts. */
+  /** The memory of the decoded messages and lists, without the characters of their texts. */
   objectBytes: number;
-  /** Of the JSON inside them that the server keeps as objects. */
+  /** The memory of the JSON fields that the server parses and keeps as objects. */
   jsonBytes: number;
 }
 

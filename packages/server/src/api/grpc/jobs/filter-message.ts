@@ -14,7 +14,7 @@ export type Target =
   | { readonly kind: "job"; readonly jobId: string }
   | { readonly kind: "filter"; readonly filter: JobFilterMessage };
 
-/** @throws AppError invalid_argument for an unknown state or an instant that is none */
+/** @throws AppError invalid_argument for an unknown state or an invalid instant */
 export function jobFilterFromMessage(message: JobFilterMessage | undefined): JobFilter {
   return fromMessage(Filter, message ?? {}, "filter.");
 }

@@ -47,7 +47,7 @@ export function jobMethods(context: MethodContext, payloadBytesMax: number): rea
   const service = JobServiceService;
   const submit = { ...service.submit, responseSerialize: encoderOf(SubmitResponse) };
   const custom = {
-    // Messages are translated before anything waits, so that they are garbage while it does.
+    // Each handler converts its message before its first await. The message can then be collected while the submit waits for the database.
     submit: unary(context, submit, decodeMessage(JobSpec), (message, operations, call) =>
       submitOne(operations, jobOfCall(call, message, payloadBytesMax), requestIdOf(call)),
     ),

@@ -21,7 +21,7 @@ import { jobsOfCall } from "./submitted-jobs.ts";
 
 /** Batches between arrival and commit: enough that the database never waits for the network. */
 const IN_FLIGHT_MAX = 4;
-/** Details of one refused batch. All of them stay below 4 MiB, the message that gRPC clients take by default. */
+/** The limit for the details of one refused batch. The response with all refusals must stay below 4 MiB, the default limit of gRPC clients. */
 const DETAILS_BYTES_MAX = 32 * 1024;
 const MESSAGE_BYTES_MAX = 4 * 1024;
 const ITEMS_MAX = 100;
@@ -106,7 +106,13 @@ export function submitStream(
   return promise;
 }
 
-/** Only a refusal tells that a batch has ordered jobs. It then waits for all earlier batches, and is refused if one of them was. */
+/**
+ * Submits one batch of a stream. Batches commit concurrently, so a later one could overtake an earlier one, which ordered jobs must not
+ * do.
+ *
+ * The first try therefore says that the batch is not in order, and the engine refuses it if it has ordered jobs. The batch then waits for
+ * all earlier batches, and is submitted again. If one of those was refused, this one is refused too.
+ */
 async function submitInOrder(
   operations: Operations,
   { specs, unread }: ReadSpecs<JobSpec>,
@@ -128,7 +134,7 @@ async function submitInOrder(
 }
 
 interface UndecodedBatch {
-  /** In the queue of bulks. */
+  /** Resolves when the batch has its turn in the queue of bulks, and may be decoded. */
   readonly turn: Promise<Disposable | undefined>;
   readonly read: (claim: Claim) => ReadSpecs<JobSpec>;
 }

@@ -36,7 +36,10 @@ export function scheduleFromMessage(
   };
 }
 
-/** A rule as its JSON form has it. What protobuf cannot tell from absent, is absent. Stored hashes rely on this order. */
+/**
+ * Converts a rule to its JSON form. Empty texts and lists are left out, because protobuf cannot tell them from absent ones. Keep the order
+ * of the fields: the stored hashes of schedules depend on it.
+ */
 export function ruleFromMessage(rule: RuleMessage | undefined): unknown {
   if (rule === undefined) return {};
   const { every, custom, calendars } = rule;

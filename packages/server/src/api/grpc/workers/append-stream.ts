@@ -53,7 +53,7 @@ export class AppendStream {
     await this.#pending.add(answers, bytes);
   }
 
-  /** Those of one batch share a message. */
+  /** Acknowledges an append. The acknowledgements of one commit are collected, and sent as one message. */
   #answer(writer: number, { isStale, refusal: error }: AppendAck): void {
     const refusal = error && { code: error.code, message: error.message, stack: "" };
     if (this.#acks.push({ writer, isStale: isStale === true, refusal }) > 1) return;

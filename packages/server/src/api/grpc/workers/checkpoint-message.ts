@@ -23,7 +23,7 @@ const NAME_CHARACTERS_MAX = 200;
 const KEY_CHARACTERS_MAX = 300;
 /** The end of the year 9999. */
 const DUE_MS_MAX = 253_402_300_799_999;
-/** Of the options around the input in a request. */
+/** The room for the options of a call, which its request has in addition to the input. */
 const REQUEST_BYTES_MAX = 64 * 1024;
 
 /** A payload that cannot be stored fails its step. @throws AppError invalid_argument */

@@ -19,7 +19,7 @@ import { PendingWrites } from "./pending-writes.ts";
 import type { WorkerStreamSink } from "./worker-sink.ts";
 
 const RECORDS_PER_CHECKPOINT_MAX = 1_000;
-/** About what a record weighs beside its payload and its error. */
+/** An estimate of the memory of one record, without its payload and its error. */
 const RECORD_BYTES = 256;
 
 export interface CheckpointStreamParts {
@@ -91,7 +91,10 @@ export class CheckpointStream {
     await this.#pending.add(answers, bytes);
   }
 
-  /** A worker that knows no opaque values loses a function whose history has any. */
+  /**
+   * Acknowledges a checkpoint of a worker that cannot read opaque values. If the history has such a value, the worker cannot replay it. It
+   * is then told that its attempt is stale, and the job is left to a worker that can.
+   */
   async #answerPlain(ack: CheckpointAck): Promise<void> {
     if (ack.records.some(({ output }) => hasOpaque(output))) {
       await this.#parts.connection.refer(ack);
@@ -109,7 +112,7 @@ export class CheckpointStream {
     return { ...record, output: this.#parts.sink.readable(output) };
   }
 
-  /** Those of one batch share a message. */
+  /** Acknowledges a checkpoint. The acknowledgements of one commit are collected, and share their messages. */
   #answer(ack: CheckpointAck): void {
     const readable = ack.records.map((record) => {
       // A signal can wait in a buffer long before it is recorded. Its arrival is the time at which it was stored.

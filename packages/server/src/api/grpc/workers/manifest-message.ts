@@ -1,4 +1,4 @@
-/** From a worker's manifest to the engine's words. */
+/** Converts the manifest in a worker's hello to the engine's type. */
 import type { Manifest } from "@baton/sdk/contract";
 import { RESTART_GRACE_MS_MAX } from "@baton/sdk/internal";
 
@@ -15,7 +15,7 @@ import { specOf } from "../app-events/app-events.ts";
 import { scheduleFromMessage } from "../schedules/schedule-message.ts";
 import { definitionOf } from "../../../requests/run-request.ts";
 
-/** Each election reads the outlines of all manifests that have workers. */
+/** Bounds the cost of an election, which reads the outlines of all manifests that have workers. */
 const DECLARATIONS_MAX = 50_000;
 
 /** @throws AppError invalid_argument */

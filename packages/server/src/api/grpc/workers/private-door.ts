@@ -1,6 +1,6 @@
 /**
- * A door for workers that this server starts itself: a socket in a folder that only its own account can open. So it needs no
- * certificates and no key, whatever the public doors ask for.
+ * A second gRPC server, for the workers that this server starts itself. It listens on a socket in a folder that only the server's account
+ * can open. So these workers need no certificate and no API key, even if the public ports require them.
  */
 import assert from "node:assert/strict";
 import { access, constants, mkdtemp, readdir, rm } from "node:fs/promises";
@@ -96,7 +96,7 @@ export async function socketFolder(
   );
 }
 
-/** Everyone who comes in is the system worker. It leaves definitions of tasks as users have made them. */
+/** An entrance that treats every caller as the system worker. The hello of that worker must not replace definitions that users have stored. */
 function ownEntrance(entrance: Entrance): Entrance {
   return {
     ...entrance,

@@ -1,6 +1,7 @@
 /**
- * A worker from before streams cannot void the chunks of earlier attempts. So the server appends for it, before it stores how a
- * handler or step has ended.
+ * The first append of an attempt voids the chunks of earlier attempts. A worker that does not implement streams never appends, so readers
+ * would take the old chunks for the output of the new attempt. The server therefore makes an empty append for such a worker, before it
+ * stores how a handler or step has ended.
  */
 import { randomInt } from "node:crypto";
 
@@ -32,7 +33,8 @@ function stepsOf(report: wire.Outcome | wire.Checkpoint): readonly string[] {
 }
 
 function emptyAppend({ jobId, attempt }: AttemptRef, step: string): Append {
-  // Below the worker's own numbers, so it never voids chunks of this attempt. Random, so it is unique across connections.
+  // The writer number is negative, and so below the worker's own: this append never voids chunks of the same attempt. It is random, so
+  // that it is unique across connections.
   const writer = -randomInt(1, 2 ** 48);
   return { jobId, attempt, writer, sequence: 1, step, stream: "", chunks: [], progress: undefined };
 }

@@ -1,4 +1,4 @@
-/** From workers' messages to the engine's words. What a worker says is bounded and cleaned here. */
+/** Converts the messages of workers to the engine's types. Texts and numbers are cut to what PostgreSQL can store. */
 import type {
   Hello,
   LogEntry,
@@ -72,7 +72,7 @@ export function helloFromMessage(hello: Hello): WorkerHello {
 /**
  * Translates an outcome. A result that is no JSON, or too large, turns a success into a failure that says so.
  *
- * @throws AppError invalid_argument for a fence or a kind that is none
+ * @throws AppError invalid_argument for an invalid fence or an unknown kind
  */
 export function outcomeFromMessage(
   message: OutcomeMessage,
@@ -88,7 +88,7 @@ export function outcomeFromMessage(
   }
   const durationMs = clamp(message.durationMs, INTEGER_MAX);
   const isEmpty = message.result === undefined || message.result.length === 0;
-  // Most outcomes by far are of this kind: nothing is made but what is needed.
+  // Most outcomes are successes without a result, so this path allocates only one object.
   if (kind === "succeeded" && isEmpty && isRef(message)) {
     return { jobId: message.jobId, attempt: message.attempt, kind, durationMs };
   }
@@ -154,7 +154,10 @@ export function logLineFromMessage(message: LogEntry): NewLogLine {
   };
 }
 
-/** A JSON object whatever came: the line is worth keeping, and readers count on an object. */
+/**
+ * Returns the fields of a log line as a JSON object, which readers expect. Invalid fields are replaced by a note, so that the line is
+ * kept.
+ */
 function fieldsFromBytes(bytes: Buffer): string {
   const fields = parseJsonText(bytes, { bytesMax: LOG_MESSAGE_BYTES_MAX });
   if (fields.kind === "invalid") {

@@ -141,7 +141,7 @@ async function firstMessage(
     HELLO_MS_MAX,
   );
   const next = messages.next();
-  // When it is late, the stream is ended, and with it this.
+  // If the hello times out, the stream is ended, and this read rejects with no one waiting for it.
   next.catch(() => undefined);
   const first = await Promise.race([next, late.promise]).finally(() => clearTimeout(timer));
   if (first.done === true) return undefined;
@@ -172,7 +172,8 @@ async function follow(following: Following): Promise<void> {
   for (;;) {
     if (waiting.size >= OUTCOME_MESSAGES_MAX)
       await connection.withoutReading(Promise.race(waiting));
-    // What a worker says makes something to write, here or down to it: it is not read while either is full.
+    // Each message of a worker causes a write to the database or a reply. While either has a backlog, the stream is not read, so that a
+    // fast worker cannot fill the memory.
     const relief = sink.relief();
     const room = relief === undefined ? connection.room() : undefined;
     await (room === undefined ? relief : connection.withoutReading(room));

@@ -1,4 +1,4 @@
-/** baton.v1.WorkerService: the list of workers, renewals and the checkpoints of jobs here, the worker stream given by the dispatcher's side. */
+/** baton.v1.WorkerService. Its stream `Connect` is implemented in worker-stream.ts. */
 import type { handleBidiStreamingCall } from "@grpc/grpc-js";
 import {
   encoderOf,

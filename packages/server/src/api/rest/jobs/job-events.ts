@@ -106,7 +106,7 @@ async function* changeEvents(
   }
 }
 
-/** Equal only for equal ends: a dead job that was redriven and died again has another attempt. */
+/** The event id of a job's state. It includes the attempt, so that a job which was redriven and has died again gets a new id. */
 function idOf(job: JobView): string {
   return `${job.attempt}.${job.state}`;
 }

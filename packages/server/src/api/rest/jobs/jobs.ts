@@ -173,7 +173,7 @@ export function jobRoutes(app: HttpApp, { longRequests }: RouteOptions): void {
   });
 }
 
-/** Texts of pages, made once for all who share a page. */
+/** Several callers can share one read of a page of jobs. Its JSON text is cached, so that it is also written only once. */
 const pageTexts = new WeakMap<object, string>();
 
 function jobPageText(page: Page<JobView>): string {

@@ -1,7 +1,7 @@
 /**
  * Answers a repeated request from its receipt (see receipt.ts).
  *
- * The id is a property of the body, which no proxy drops. Without it, the work would be done twice.
+ * The request id is a property of the body, because a proxy could drop a header. A repeat without its id would create the work twice.
  */
 import { createHash, hash } from "node:crypto";
 import { Type } from "@fastify/type-provider-typebox";
@@ -61,7 +61,10 @@ export async function changeOnce(
   }
 }
 
-/** The fixed digits give it the ordinary lifetime, whichever UUID the caller chose. */
+/**
+ * Derives the id of the receipt from a hash of the request's id, and a fingerprint from its content. The id has fixed digits that give the
+ * receipt the ordinary lifetime, whichever UUID the caller has chosen.
+ */
 async function receiptIdOf(request: Repeatable): Promise<RequestId | undefined> {
   const { url, headers, body } = request;
   const id = body.requestId;

@@ -24,7 +24,7 @@ interface Holder extends RunGrant {
 }
 
 const UNVERIFIED: Caller = { name: "run token", permissions: new Set() };
-/** Of one token on one server: a single visitor must not take all event streams. */
+/** The open requests of one token on one server. Without this limit, a single visitor could take all event streams. */
 const OPEN_REQUESTS_MAX = 100;
 
 const holders = new WeakMap<object, Holder>();
@@ -55,7 +55,7 @@ export function admitHolders(app: HttpApp, entrance: Entrance): void {
     // Its client may have left while the token was checked.
     if (reply.raw.destroyed) release();
     else reply.raw.once("close", release);
-    // With it, a payload could refer to the stored values of other runs.
+    // The holder of a token must not send references. With this header, its payload could refer to the stored values of other runs.
     delete request.raw.headers["baton-values"];
     const { namespace, subject } = grant;
     const as: Caller = {
