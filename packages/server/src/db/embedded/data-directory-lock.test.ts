@@ -4,6 +4,7 @@ import { describe, it } from "node:test";
 import pg from "pg";
 
 import { aDatabaseConnection } from "../../../test/database.ts";
+import { until } from "../../../test/until.ts";
 import { lockDataDirectory } from "./data-directory-lock.ts";
 
 describe("lockDataDirectory", () => {
@@ -22,11 +23,32 @@ describe("lockDataDirectory", () => {
   it("waits for a holder that is about to go", async (t) => {
     const connection = await aDatabaseConnection(t);
     const first = await lockDataDirectory(connection);
-    const second = lockDataDirectory(connection, { waitMs: 60_000 });
+    const observer = new pg.Client(connection);
+    await observer.connect();
+    let isSecondHolder = false;
+    const second = lockDataDirectory(connection, { waitMs: 60_000 }).then((lock) => {
+      isSecondHolder = true;
+      return lock;
+    });
+    // The first has tried once. Three tries show that the second was turned down, and has tried again.
+    const tries = new Set<string>();
+    await until(async () => {
+      const { rows } = await observer.query<{ started: string }>(
+        `select query_start::text as started from pg_stat_activity
+          where datname = current_database() and state = 'idle' and query like 'select pg_try_advisory_lock%'`,
+      );
+      for (const { started } of rows) tries.add(started);
+      return isSecondHolder || tries.size >= 3;
+    }).finally(() => observer.end());
+    assert.equal(isSecondHolder, false);
 
     await first.release();
 
-    await (await second).release();
+    const lock = await second;
+    await assert.rejects(lockDataDirectory(connection, { waitMs: 0 }), {
+      code: "data_directory_in_use",
+    });
+    await lock.release();
   });
 
   it("stops waiting when it is aborted", async (t) => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
@@ -77,7 +77,11 @@ describe("disownPidFile", () => {
   });
 
   it("does nothing without a pid file", async (t) => {
-    await disownPidFile(await aDirectory(t));
+    const pgdata = await aDirectory(t);
+
+    await disownPidFile(pgdata);
+
+    assert.deepEqual(await readdir(pgdata), []);
   });
 });
 
