@@ -4,7 +4,7 @@ import { Type } from "@fastify/type-provider-typebox";
 import { textFault } from "../../app/text-fault.ts";
 import { AppError, ERRORS, type ErrorCode } from "../../base/errors.ts";
 
-/** What a caller may wait before it repeats a retryable request, in seconds. */
+/** The `Retry-After` of retryable errors, in seconds. */
 export const RETRY_AFTER_SECONDS = 1;
 
 export const Problem = Type.Object(
@@ -116,7 +116,8 @@ function isFastifyError(error: unknown): error is FastifyError {
   return error instanceof Error && "code" in error && typeof error.code === "string";
 }
 
-function pathOf(url: string): string {
+/** A request's URL without its query. */
+export function pathOf(url: string): string {
   const end = url.indexOf("?");
   return end === -1 ? url : url.slice(0, end);
 }

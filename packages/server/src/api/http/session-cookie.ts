@@ -5,9 +5,9 @@
 import type { FastifyReply, FastifyRequest } from "fastify";
 
 import { AppError } from "../../base/errors.ts";
+import { READING_METHODS } from "./allowed-hosts.ts";
 
 const COOKIE = /(?:^|;\s*)baton_session=([^;\s]+)/;
-const READING_METHODS = new Set(["GET", "HEAD", "OPTIONS"]);
 
 /** The session that a browser shows. @throws AppError origin_not_allowed */
 export function sessionOf({ headers, method }: FastifyRequest): string | undefined {
@@ -21,7 +21,7 @@ export function sessionOf({ headers, method }: FastifyRequest): string | undefin
   );
 }
 
-/** @param session absent: forgets the one before */
+/** Sets the session cookie. @param session absent: deletes the cookie */
 export function setSession(
   request: FastifyRequest,
   reply: FastifyReply,
@@ -39,7 +39,10 @@ export function setSession(
 
 const BEGUN = /(?:^|;\s*)baton_sign_in=([^;\s]+)/;
 
-/** What a browser keeps while its user is at the OpenID provider, which sends it back from another site. */
+/**
+ * Sets the cookie that holds the state of a sign-in while the user is at the OpenID provider. It is `SameSite=Lax`, because the browser
+ * returns from another site, and would not send a strict cookie.
+ */
 export function setBegun(callback: URL, reply: FastifyReply, begun: string): void {
   void reply.header(
     "set-cookie",

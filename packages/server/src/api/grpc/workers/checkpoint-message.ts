@@ -6,7 +6,8 @@ import { AppError } from "../../../base/errors.ts";
 import { exactJson } from "../../../base/json/exact-json.ts";
 import { parseJsonText } from "../../../base/json/json-text.ts";
 import { DELAY_MS_MAX } from "../../../base/limits.ts";
-import { checkText, show } from "../../../base/names.ts";
+import { checkText } from "../../../base/names.ts";
+import { memberOf, refuse } from "../../../base/pages.ts";
 import type { SentRecord } from "../../../workflows/functions/domain/checkpoint.ts";
 import {
   RULES,
@@ -22,7 +23,7 @@ const NAME_CHARACTERS_MAX = 200;
 const KEY_CHARACTERS_MAX = 300;
 /** The end of the year 9999. */
 const DUE_MS_MAX = 253_402_300_799_999;
-/** Of the options around the input in a request. */
+/** The room for the options of a call, which its request has in addition to the input. */
 const REQUEST_BYTES_MAX = 64 * 1024;
 
 /** A payload that cannot be stored fails its step. @throws AppError invalid_argument */
@@ -30,13 +31,13 @@ export function recordFromMessage(
   message: wire.NewStepRecord,
   payloadBytesMax: number,
 ): SentRecord {
-  const head = headOf(message.record);
+  const header = headerOf(message.record);
   if (message.release !== undefined)
     return {
-      record: head,
+      record: header,
       release: { closesMs: Math.min(message.release.closesMs, DELAY_MS_MAX) },
     };
-  const isRequest = head.state === "waiting";
+  const isRequest = header.state === "waiting";
   const bytes = isRequest ? message.request : message.record?.output;
   const limits = isRequest
     ? { bytesMax: payloadBytesMax + REQUEST_BYTES_MAX, depthAround: 1 }
@@ -47,7 +48,7 @@ export function recordFromMessage(
     const code = json.code === "payload_too_large" ? json.code : otherCode;
     return {
       record: {
-        ...head,
+        ...header,
         state: "failed",
         isInDoubt: !isRequest || undefined,
         error: { code, message: `${isRequest ? "input" : "result"}: ${json.message}` },
@@ -62,13 +63,12 @@ export function recordFromMessage(
   });
   const { fillsSecrets, idempotencyKey, warning, sparesBegun } = message;
   if (!isRequest)
-    return { record: { ...head, output: json?.text }, returned, warning, sparesBegun };
-  const problem = checkText("idempotency_key", idempotencyKey ?? "", KEY_CHARACTERS_MAX);
-  if (problem !== undefined) throw new AppError("invalid_argument", problem.message);
+    return { record: { ...header, output: json?.text }, returned, warning, sparesBegun };
+  refuse(checkText("idempotency_key", idempotencyKey ?? "", KEY_CHARACTERS_MAX));
   const request = json && exactJson(json.value, json.text);
   const stepLimits = message.limits === undefined ? undefined : limitsOf(message.limits);
   return {
-    record: head,
+    record: header,
     limits: stepLimits,
     request,
     fillsSecrets,
@@ -84,7 +84,7 @@ function limitsOf(text: string): unknown {
   return json.kind === "invalid" ? null : json.value;
 }
 
-function headOf(record: wire.StepRecord | undefined): NewRecord {
+function headerOf(record: wire.StepRecord | undefined): NewRecord {
   if (record === undefined || record.name === "")
     throw new AppError("invalid_argument", "record.name is required");
   const { name, target, compensates, error, codeVersion = "" } = record;
@@ -93,13 +93,12 @@ function headOf(record: wire.StepRecord | undefined): NewRecord {
     ...Object.entries({ name, target, compensates, codeVersion }),
     ...losers,
   ]) {
-    const problem = checkText(`record.${field}`, text, NAME_CHARACTERS_MAX);
-    if (problem !== undefined) throw new AppError("invalid_argument", problem.message);
+    refuse(checkText(`record.${field}`, text, NAME_CHARACTERS_MAX));
   }
   return {
     name,
-    kind: oneOf("kind", WORKER_KINDS, record.kind),
-    state: oneOf("state", WORKER_STATES, record.state),
+    kind: memberOf(WORKER_KINDS, record.kind, "record.kind"),
+    state: memberOf(WORKER_STATES, record.state, "record.state"),
     after: record.after || undefined,
     target: target || undefined,
     attempts: record.attempts || undefined,
@@ -108,7 +107,7 @@ function headOf(record: wire.StepRecord | undefined): NewRecord {
     isUndoable: record.isUndoable || undefined,
     compensates: compensates || undefined,
     codeVersion: codeVersion || undefined,
-    rules: record.rules === undefined ? undefined : oneOf("rules", RULES, record.rules),
+    rules: record.rules === undefined ? undefined : memberOf(RULES, record.rules, "record.rules"),
     failsUnhandled: record.failsUnhandled || undefined,
     isInDoubt: record.isInDoubt,
     isIdempotent: record.isIdempotent,
@@ -119,19 +118,6 @@ function headOf(record: wire.StepRecord | undefined): NewRecord {
     arrival: record.kind === "reply" || record.kind === "race" ? record.arrival : undefined,
     dueMs: record.dueMs && Math.min(Math.max(0, record.dueMs), DUE_MS_MAX),
   };
-}
-
-function oneOf<Member extends string>(
-  field: string,
-  members: readonly Member[],
-  text: string,
-): Member {
-  const member = members.find((one) => one === text);
-  if (member !== undefined) return member;
-  throw new AppError(
-    "invalid_argument",
-    `record.${field} must be one of ${members.join(", ")}, got ${show(text)}`,
-  );
 }
 
 export function recordMessage(record: StepRecord): wire.StepRecord {
