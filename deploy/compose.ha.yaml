@@ -18,7 +18,7 @@ x-server: &server
     postgres-3: { condition: service_healthy }
 
 x-server-environment: &server-environment
-  DATABASE_URL: postgres://postgres:${POSTGRES_PASSWORD:-baton}@postgres-1,postgres-2,postgres-3/baton
+  DATABASE_URL: postgres://postgres:${POSTGRES_PASSWORD:-baton}@postgres-1,postgres-2,postgres-3/baton?sslmode=disable
   # Secrets and notification channels need it: see README.md.
   BATON_SECRETS_KEY:
   BATON_HOST: 0.0.0.0

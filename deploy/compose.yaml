@@ -30,7 +30,7 @@ services:
     depends_on: { postgres: { condition: service_healthy } }
     ports: ["127.0.0.1:8080:8080", "127.0.0.1:9000:9000"]
     environment:
-      DATABASE_URL: postgres://baton:${POSTGRES_PASSWORD:-baton}@postgres/baton
+      DATABASE_URL: postgres://baton:${POSTGRES_PASSWORD:-baton}@postgres/baton?sslmode=disable
       # Secrets and notification channels need it: see README.md.
       BATON_SECRETS_KEY:
       BATON_HOST: 0.0.0.0

@@ -21,7 +21,7 @@ const PROMETHEUS = "127.0.0.2:9099";
 /** Each look starts a process. */
 const LOOK_PAUSE_MS = 250;
 
-export const DATABASE_URL = "postgres://baton:PASSWORD@db.internal/baton";
+export const DATABASE_URL = "postgres://baton:PASSWORD@db.internal/baton?sslmode=disable";
 export const MACHINE_PROGRAMS = "/usr:/usr:ro";
 
 /** A shell script that does with its variables what the official image of PostgreSQL does. */

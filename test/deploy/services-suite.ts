@@ -21,7 +21,9 @@ export function describeServices(podman: () => Podman): void {
     const write = (file: string, text: string): void =>
       writeFileSync(path.join(operator.directory, file), text);
     const settings = documentedBlock("deploying.md", "BATON_PROFILE=");
-    write("baton.env", settings.replaceAll("GENERATED_KEY", GENERATED_KEY));
+    // The PostgreSQL of this test has no TLS.
+    const withoutTls = settings.replace("@db.internal/baton", "$&?sslmode=disable");
+    write("baton.env", withoutTls.replaceAll("GENERATED_KEY", GENERATED_KEY));
     await network.startPostgres();
     return { network, operator, write };
   }

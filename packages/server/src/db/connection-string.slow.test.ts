@@ -29,7 +29,7 @@ describe("a connection string", { skip: lacksDebianPostgres() }, () => {
   const urlOf = (user: string, host: string, query: string): string =>
     `postgres://${user}@${host}:${tls.port}/postgres?${query}`;
 
-  for (const mode of MODES) {
+  for (const mode of MODES.filter((one) => one !== "allow" && one !== "prefer")) {
     it(`with sslmode=${mode} connects where and how psql does`, async () => {
       const root = (name: string): string => `sslmode=${mode}&sslrootcert=${tls.directory}/${name}`;
       const urls = [
@@ -48,13 +48,13 @@ describe("a connection string", { skip: lacksDebianPostgres() }, () => {
     });
   }
 
-  it("without sslmode connects where and how psql does", async () => {
-    const urls = ["postgres", "tls_only", "plain_only", "absent"].map((user) =>
-      urlOf(user, "localhost", ""),
-    );
-    for (const url of [plain.url, ...urls])
-      assert.equal(await byBaton(url), await byPsql(url), url);
-  });
+  for (const query of ["", "sslmode=allow", "sslmode=prefer"]) {
+    it(`on loopback uses TLS if it is offered, and tries no second way: ?${query}`, async () => {
+      assert.equal(await byBaton(`${plain.url}?${query}`), "plain");
+      assert.equal(await byBaton(urlOf("postgres", "localhost", query)), "encrypted");
+      assert.equal(await byBaton(urlOf("plain_only", "localhost", query)), "refused");
+    });
+  }
 
   it("in the form of keywords reaches what psql reaches", async () => {
     const who =
@@ -72,7 +72,7 @@ describe("a connection string", { skip: lacksDebianPostgres() }, () => {
         `hostaddr = 127.0.0.1  port='${tls.port}'`,
         `host=127.0.0.1,localhost port=${tls.port}`,
       ),
-      fastCheck.constantFrom("user=postgres", "user='o\\'b @x'", "user=absent user=plain_only"),
+      fastCheck.constantFrom("user=postgres", "user='o\\'b @x'", "user=absent user=tls_only"),
       fastCheck.constantFrom("dbname=postgres", "dbname='my shöp%'", "dbname=my\\ shöp%"),
       fastCheck.constantFrom(
         "",

@@ -11,7 +11,7 @@ for (const url of [
   "postgres://app@a:1,b:1/shop?password=12#ab&sslmode=disable",
 ]) {
   it(`keeps the # of a password, as psql does: ${url}`, () => {
-    const clients = hostsOf(url, {}).map(({ ways }) => new pg.Client(ways[0]));
+    const clients = hostsOf(url, {}).map((host) => new pg.Client(host.url));
 
     assert.deepEqual(
       clients.map(({ host, password, database }) => [host, password, database]),
@@ -37,7 +37,7 @@ for (const [url, expected] of Object.entries({
   "host=::1 port=1 user=app password='p #' dbname=shop": ["::1:1 app p # shop true"],
 })) {
   it(`reads ${url}`, () => {
-    const clients = hostsOf(url, {}).map(({ ways }) => new pg.Client(ways[0]));
+    const clients = hostsOf(url, {}).map((host) => new pg.Client(host.url));
 
     assert.deepEqual(
       clients.map(
@@ -46,6 +46,25 @@ for (const [url, expected] of Object.entries({
       ),
       expected,
     );
+  });
+}
+
+for (const [url, mode] of Object.entries({
+  "postgres://db/shop": "require",
+  "postgres://db/shop?sslmode=allow": "require",
+  "postgres://db/shop?sslmode=prefer": "require",
+  "postgres://db/shop?sslmode=disable": "disable",
+  "postgres://localhost/shop?host=db": "require",
+  "postgres://127.0.0.1.example.com/shop": "require",
+  "postgres://localhost/shop": "prefer",
+  "postgres://[::1]/shop": "prefer",
+  "postgres://localhost/shop?sslmode=require": "require",
+  "postgres://localhost/shop?host=/run/pg": "disable",
+})) {
+  it(`connects to ${url} with sslmode=${mode}`, () => {
+    const modes = hostsOf(url, {}).map((host) => new URL(host.url).searchParams.get("sslmode"));
+
+    assert.deepEqual(modes, [mode]);
   });
 }
 

@@ -1,6 +1,6 @@
 /**
- * Gives connection strings the meaning that they have for psql. The driver knows only one host, never tries a second way to
- * connect, and takes every `sslmode` for `verify-full`.
+ * Turns a connection string into one URL for each host, which the driver reads in its libpq mode. The driver itself knows only one host,
+ * and uses no TLS unless the URL asks for it. Baton requires TLS unless the URL says `sslmode=disable` or the host is this machine.
  *
  * @see https://www.postgresql.org/docs/current/libpq-ssl.html
  */
@@ -16,22 +16,23 @@ import { errorCode } from "./error-code.ts";
 
 /** One server of a connection string. */
 export interface Host {
-  /** Connection strings for the driver: the preferred one, and the one to use when the server refuses that. */
-  readonly ways: readonly [string] | readonly [string, string];
+  /** The connection string for the driver. */
+  readonly url: string;
   /** Its `sslmode`, if TLS is asked for and the server's identity is not fully verified. */
   readonly unverifiedSslMode?: string;
-  /** That its sessions assume, from `options=-c role=…`. The ways lack it, because poolers refuse startup options. */
+  /** That its sessions assume, from `options=-c role=…`. The URL lacks it, because poolers refuse startup options. */
   readonly role?: string | undefined;
   /** A sentence for each of its parameters that has no effect. */
   readonly ignored: readonly string[];
 }
 
-type Ways = Pick<Host, "ways" | "unverifiedSslMode">;
+type DriverUrl = Pick<Host, "url" | "unverifiedSslMode">;
 
 const URL_PARTS = /^(postgres(?:ql)?:\/\/(?:[^@/?#]*@)?)([^@/?#]*)(.*)$/s;
 const CREDENTIALS = /^postgres(?:ql)?:\/\/[^/]*@|[?&]password=[^&]*/g;
 const SSL_MODES = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"] as const;
 const DRIVER_TLS = /^ssl(|mode|rootcert|cert|key|negotiation)$/;
+const LOOPBACK = /^(localhost|127(\.\d+){3}|::1)$/i;
 const ROLE_OPTION = /(?:^|\s)(?:-c\s*|--)role=((?:\\.|\S)+)/;
 /** Where libpq's builds look for a server when no host is named. */
 const SOCKET_DIRECTORIES = ["/var/run/postgresql", "/tmp"];
@@ -43,7 +44,7 @@ const SYSTEM_CA_FILES = [
 ];
 
 /**
- * The hosts of a connection string such as `postgres://user@a:5432,b:5432/baton?sslmode=prefer`.
+ * The hosts of a connection string such as `postgres://user@a:5432,b:5432/baton?sslmode=require`.
  *
  * @throws AppError invalid_config
  */
@@ -65,7 +66,7 @@ export function hostsOf(
   const socket = start && hosts === "" ? defaultSocket(end, environment) : undefined;
   if (socket !== undefined) urls.push(`${start}${encodeURIComponent(socket)}${end}`);
   return urls.map((url) => {
-    const found = waysOf(url, environment);
+    const found = driverUrlOf(url, environment);
     return Object.assign(found, { role, ignored: ignoredOf(url, found, environment) });
   });
 }
@@ -76,11 +77,14 @@ function withOwnName(rest: string, index: number): string {
   return rest.replace(names, (list) => list.split("%2C")[index] ?? "");
 }
 
-function ignoredOf(url: string, { ways }: Ways, environment: NodeJS.ProcessEnv): readonly string[] {
+function ignoredOf(
+  url: string,
+  found: DriverUrl,
+  environment: NodeJS.ProcessEnv,
+): readonly string[] {
   const parameters = new UrlParameters(url, environment);
   const isChecked =
-    revocationFiles(parameters).length > 0 &&
-    ways.some((way) => /[?&](sslrootcert=|sslmode=verify-)/.test(way));
+    revocationFiles(parameters).length > 0 && /[?&](sslrootcert=|sslmode=verify-)/.test(found.url);
   const isAsked = (parameters.get("sslcrl") ?? parameters.get("sslcrldir")) !== undefined;
   const unchecked =
     "sslcrl and sslcrldir have no effect: they need an existing revocation list, and a CA in sslrootcert.";
@@ -104,14 +108,14 @@ function defaultSocket(rest: string, environment: NodeJS.ProcessEnv): string | u
   return SOCKET_DIRECTORIES.find((directory) => existsSync(`${directory}/.s.PGSQL.${port}`));
 }
 
-function waysOf(url: string, environment: NodeJS.ProcessEnv): Ways {
+function driverUrlOf(url: string, environment: NodeJS.ProcessEnv): DriverUrl {
   const [, address = "", query = ""] = /^([^?]*)\??(.*)$/s.exec(url) ?? [];
   const given = new URLSearchParams(query);
   // Not encoded anew: the driver guesses from the whole text whether it is encoded.
   const others = query
     .split("&")
     .filter((pair) => !/^(ssl(mode|rootcert|cert|key)?=|uselibpqcompat=|$)/.test(pair));
-  const way = (parameters: Readonly<Record<string, string | undefined>>): string => {
+  const withTls = (parameters: Readonly<Record<string, string | undefined>>): string => {
     const pairs = Object.entries(parameters).flatMap(([name, value]) =>
       value ? [`${name}=${encodeURIComponent(value).replaceAll("%2F", "/")}`] : [],
     );
@@ -119,13 +123,14 @@ function waysOf(url: string, environment: NodeJS.ProcessEnv): Ways {
   };
   const setting = (name: string): string | undefined =>
     given.get(name) ?? environment[`PG${name.toUpperCase()}`];
-  const plain = way({ sslmode: "disable" });
+  const plain = withTls({ sslmode: "disable" });
   const parameters = new UrlParameters(url, environment);
-  const isLocal = isSocket(address, given.get("host"));
-  parameters.requireSupported(isLocal);
-  if (isLocal) return { ways: [plain] };
+  const host = hostOf(address, given.get("host"));
+  const isSocket = host.startsWith("/");
+  parameters.requireSupported(isSocket);
+  if (isSocket) return { url: plain };
   // The driver's own spellings, such as `ssl=true` and `sslmode=no-verify`, keep their meaning.
-  if (given.has("ssl") && !given.has("sslmode")) return { ways: [url] };
+  if (given.has("ssl") && !given.has("sslmode")) return { url };
 
   const root = setting("sslrootcert") ?? defaultRoot(parameters);
   // `requiressl=1` is the older spelling of `sslmode=require`. In the URL, it takes precedence over PGSSLMODE.
@@ -139,10 +144,10 @@ function waysOf(url: string, environment: NodeJS.ProcessEnv): Ways {
   // The driver verifies fully if the URL has a misspelt mode, but would use no TLS at all if the variable has one.
   if (asked && mode === undefined && asked !== "no-verify" && !given.has("sslmode"))
     throw new AppError("invalid_config", `PGSSLMODE must be one of ${SSL_MODES.join(", ")}.`);
-  if (asked === "no-verify") return { ways: [url], unverifiedSslMode: asked };
+  if (asked === "no-verify") return { url, unverifiedSslMode: asked };
   // For the driver, each of its parameters about TLS demands it. The default below would weaken that.
   if (mode === undefined && (asked || given.keys().some((name) => DRIVER_TLS.test(name))))
-    return { ways: [url] };
+    return { url };
   if (root === "system" && mode !== "verify-full") {
     throw new AppError(
       "invalid_config",
@@ -153,7 +158,7 @@ function waysOf(url: string, environment: NodeJS.ProcessEnv): Ways {
   const file = (name: string): string | undefined =>
     mode !== undefined || existsSync(setting(name) ?? "") ? setting(name) : undefined;
   const encrypted = (sslmode: string, sslrootcert: string | undefined): string =>
-    way({
+    withTls({
       uselibpqcompat: "true",
       sslmode,
       sslrootcert,
@@ -163,31 +168,35 @@ function waysOf(url: string, environment: NodeJS.ProcessEnv): Ways {
   // With a CA, `require` verifies the chain.
   const required = encrypted("require", root !== undefined && existsSync(root) ? root : undefined);
   switch (mode) {
-    case undefined:
-      return { ways: [required, plain] };
     case "disable":
-      return { ways: [plain] };
+      return { url: plain };
+    case undefined:
     case "allow":
-      return { ways: [plain, required], unverifiedSslMode: mode };
-    case "prefer":
-      return { ways: [required, plain], unverifiedSslMode: mode };
+    case "prefer": {
+      // A database for development often has no TLS. LoginClient accepts that under `prefer`, which direct negotiation rules out.
+      const mayLackTls = LOOPBACK.test(host) && setting("sslnegotiation") !== "direct";
+      return {
+        url: mayLackTls ? encrypted("prefer", undefined) : required,
+        ...(mode !== undefined && { unverifiedSslMode: mode }),
+      };
+    }
     case "require":
-      return { ways: [required], unverifiedSslMode: mode };
+      return { url: required, unverifiedSslMode: mode };
     case "verify-ca":
       // Without a CA libpq gives up. Public CAs sign for everyone, so with them the name must match too.
       return root === undefined
-        ? { ways: [encrypted("verify-full", undefined)] }
-        : { ways: [encrypted(mode, root)], unverifiedSslMode: mode };
+        ? { url: encrypted("verify-full", undefined) }
+        : { url: encrypted(mode, root), unverifiedSslMode: mode };
     case "verify-full":
-      return { ways: [encrypted(mode, root === "system" ? systemRoot(environment) : root)] };
+      return { url: encrypted(mode, root === "system" ? systemRoot(environment) : root) };
   }
 }
 
-/** Whether a connection goes over a unix socket, which has no TLS. @throws AppError invalid_config */
-function isSocket(address: string, hostParameter: string | null): boolean {
+/** A name, an address, or the directory of a Unix socket. @throws AppError invalid_config */
+function hostOf(address: string, hostParameter: string | null): string {
   try {
     const { host } = new pg.Client({ connectionString: address, ssl: true });
-    return (hostParameter ?? host).startsWith("/");
+    return hostParameter || host;
   } catch (error) {
     if (errorCode(error) !== "ERR_INVALID_URL" && !(error instanceof URIError)) throw error;
     throw new AppError(

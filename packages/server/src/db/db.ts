@@ -14,10 +14,9 @@ import {
   isFull,
   isRefusal,
   isUnavailable,
-  isWayRefused,
 } from "./errors.ts";
 import { LoginClient, type Login } from "./login/client.ts";
-import { logInAgain } from "./login/log-in.ts";
+import { logIn } from "./login/log-in.ts";
 import { OutageWatch, type OutageWatchOptions } from "./outage-watch.ts";
 import { isCancelledWait, REQUIRE_REPLICATED } from "./replication.ts";
 import { poolerRoom, requireOwnSession, SharedSessions } from "./pooler.ts";
@@ -115,7 +114,7 @@ export function openDatabase(options: DatabaseOptions): Database {
   const hosts = given === undefined ? [] : hostsOf(given);
   const config = {
     ...options.connection,
-    connectionString: hosts[0]?.ways[0],
+    connectionString: hosts[0]?.url,
     ...CLIENT_SETTINGS,
   };
   const { answerMsMax, connectionsMax } = options;
@@ -149,11 +148,7 @@ export function openDatabase(options: DatabaseOptions): Database {
       try {
         // Not within the connection's time limit, which would hide a slow command as the cause.
         if (config.currentPassword && pool.totalCount === 0) await config.currentPassword.get();
-        const way = config.connectionString;
-        return await connect().catch((refusal: unknown) => {
-          if (!isWayRefused(refusal)) throw refusal;
-          return logInAgain({ hosts, login: config, useWay }, { refusal, way }, connect);
-        });
+        return await logIn(config.currentPassword, connect);
       } catch (error) {
         // A pool that was closed does not come back.
         if (pool.ending) throw error;
@@ -193,15 +188,12 @@ export function openDatabase(options: DatabaseOptions): Database {
   pool.on("connect", (client) => clients.add(client));
   pool.on("remove", (client) => clients.delete(client));
   const breakAll = (): void => clients.forEach((client) => breakOff(client));
-  const useWay = (connectionString: string): void => {
-    config.connectionString = connectionString;
-    pool.options.connectionString = connectionString;
-  };
   const primary =
     hosts.length <= 1
       ? undefined
       : new Primary(hosts, config, (connectionString) => {
-          useWay(connectionString);
+          config.connectionString = connectionString;
+          pool.options.connectionString = connectionString;
           // They lead to a server that was the primary, or never was.
           breakAll();
         });

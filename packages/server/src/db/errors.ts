@@ -80,12 +80,6 @@ export function hasNoTls(error: unknown): boolean {
   return /does not support SSL|error establishing an SSL/.test(String(error));
 }
 
-/** Whether a server that has answered may accept the connection with TLS in place of without, or the reverse. */
-export function isWayRefused(error: unknown): boolean {
-  const isHandshake = isCertificateError(error) || errorCode(error) === "EPROTO";
-  return hasNoTls(error) || isLoginRefused(error) || isHandshake;
-}
-
 /** Whether PostgreSQL's certificate is not accepted: it may be renewed in a moment. */
 export function isCertificateError(error: unknown): boolean {
   return /^(CERT_|UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_|ERR_TLS_|ERR_SSL_)/.test(errorCode(error));

@@ -139,7 +139,7 @@ async function isAnswering({ connection, askElsewhere }: OutageWatchOptions): Pr
     )
     .then(
       () => true,
-      // A server that has too many connections is up, and so is one that refuses this way to connect.
+      // A server that has too many connections is up, and so is one whose TLS is missing or not accepted.
       (error: unknown) =>
         !isConnectionError(asConnectionError(error)) ||
         isFull(error) ||

@@ -2,9 +2,8 @@
 import pg from "pg";
 
 import { hostsOf, type Host } from "./connection-string.ts";
-import { isWayRefused } from "./errors.ts";
 import { LoginClient } from "./login/client.ts";
-import { logInAgain } from "./login/log-in.ts";
+import { logIn } from "./login/log-in.ts";
 import type { CurrentPassword } from "./login/password.ts";
 import { CONNECT_MS_MAX } from "./session.ts";
 
@@ -38,9 +37,9 @@ export function openPlainPool(url: string, currentPassword?: CurrentPassword): P
 }
 
 function openHost(host: Host, currentPassword: CurrentPassword | undefined): PlainPool {
-  const { ways, role } = host;
+  const { url, role } = host;
   const pool = new pg.Pool({
-    ...{ connectionString: ways[0], currentPassword, Client: LoginClient },
+    ...{ connectionString: url, currentPassword, Client: LoginClient },
     max: 1,
     connectionTimeoutMillis: CONNECT_MS_MAX,
     query_timeout: ANSWER_MS_MAX,
@@ -48,16 +47,10 @@ function openHost(host: Host, currentPassword: CurrentPassword | undefined): Pla
     onConnect: async (client) => role && client.query(`set role ${client.escapeIdentifier(role)}`),
     // The next statement opens a new connection.
   }).on("error", () => undefined);
-  const useWay = (way: string): void => void (pool.options.connectionString = way);
   return {
     query: async (text, values) => {
       if (pool.totalCount === 0) await currentPassword?.get();
-      const way = pool.options.connectionString;
-      const ask = (): Promise<pg.QueryResult> => pool.query(text, values);
-      return ask().catch((refusal: unknown) => {
-        if (!isWayRefused(refusal)) throw refusal;
-        return logInAgain({ hosts: [host], login: pool.options, useWay }, { refusal, way }, ask);
-      });
+      return logIn(currentPassword, () => pool.query(text, values));
     },
     close: () => pool.end(),
   };

@@ -26,11 +26,31 @@ describe("hostsOf", () => {
   ] as const) {
     it(`finds ${expected.length} in ${JSON.stringify(given)}`, () => {
       assert.deepEqual(
-        hostsOf(given, {}).map(({ ways }) => ways.at(-1)?.replace(/.sslmode=disable/, "")),
+        hostsOf(given, {}).map(({ url }) => url.replace(/.uselibpqcompat=true&sslmode=\w+/, "")),
         expected,
       );
     });
   }
+});
+
+describe("a database without TLS", () => {
+  it("names sslmode=disable if TLS is required", async (t) => {
+    const { host, port, user, database } = await aDatabaseConnection(t);
+    const proxy = await aTcpProxy(
+      t,
+      `${host}${PLATFORM.hasUnixSockets ? "/.s.PGSQL." : ":"}${port}`,
+    );
+    const connectionString = `postgres://${user}@${proxy.address}/${database}?sslmode=require`;
+    const db = openDatabase({
+      connection: { connectionString },
+      connectionsMax: 1,
+      applicationName: "test",
+      onError: () => undefined,
+    });
+    t.after(() => db.close());
+
+    await assert.rejects(db.query(sql`select`), /write sslmode=disable/);
+  });
 });
 
 describe("a database with several servers", () => {

@@ -1,6 +1,5 @@
 /**
- * Follows the primary among several PostgreSQL servers, as a manager such as Patroni moves it, and finds out whether it takes
- * connections with or without TLS. `pg` knows only one host and one way to it.
+ * Follows the primary among several PostgreSQL servers, as a manager such as Patroni moves it. `pg` knows only one host.
  *
  * After a failure all servers are asked. A server that was cut off from the others may still take itself for the primary: of
  * several, the one with the latest timeline counts, which grows with each promotion.
@@ -8,7 +7,7 @@
 import type pg from "pg";
 
 import type { Host } from "./connection-string.ts";
-import { asConnectionError, isConnectionError, isWayRefused } from "./errors.ts";
+import { asConnectionError, isConnectionError } from "./errors.ts";
 import { LoginClient, type Login } from "./login/client.ts";
 
 /** A server that does not answer within this time is none to connect to. */
@@ -21,7 +20,7 @@ export class Primary {
   #isKnown = false;
   #search: Promise<void> | undefined;
 
-  /** @param login has the way in use @param onMoved told where the primary is, if that is elsewhere */
+  /** @param login has the URL in use @param onMoved told where the primary is, if that is elsewhere */
   constructor(hosts: readonly Host[], login: Login, onMoved: (connectionString: string) => void) {
     this.#hosts = hosts;
     this.#login = login;
@@ -45,11 +44,9 @@ export class Primary {
     const { currentPassword } = this.#login;
     // Before the looks, which have less time than a command may take.
     await currentPassword?.get().catch(() => undefined);
-    const looks = await Promise.all(
-      this.#hosts.map(({ ways }) => lookAt(this.#login, ways[0], ways[1])),
-    );
+    const looks = await Promise.all(this.#hosts.map(({ url }) => lookAt(this.#login, url)));
     const latest = Math.max(...looks.map(({ timeline }) => timeline));
-    const found = looks.find(({ timeline }) => timeline === latest)?.way;
+    const found = looks.find(({ timeline }) => timeline === latest)?.url;
     if (found === undefined || (latest === 0 && this.#isKnown)) return;
     this.#isKnown = latest > 0;
     if (found !== this.#login.connectionString) this.#onMoved(found);
@@ -57,30 +54,26 @@ export class Primary {
 }
 
 interface Look {
-  /** The connection string that was tried last. */
-  readonly way: string;
+  readonly url: string;
   /** Of a primary; 0 for a standby, and for a server that does not answer. */
   readonly timeline: number;
 }
 
-/** @param fallback tried when the server answers, and refuses `way` */
-async function lookAt(login: Login, way: string, fallback?: string): Promise<Look> {
+async function lookAt(login: Login, url: string): Promise<Look> {
   let client: pg.Client | undefined;
   try {
     client = new LoginClient({
       currentPassword: login.currentPassword,
-      connectionString: way,
+      connectionString: url,
       connectionTimeoutMillis: LOOK_MS_MAX,
       query_timeout: LOOK_MS_MAX,
     });
     client.on("error", () => undefined);
     await client.connect();
     const standby = await client.query("select where pg_is_in_recovery()");
-    return { way, timeline: standby.rowCount === 0 ? await timelineOf(client) : 0 };
-  } catch (error) {
-    return fallback !== undefined && isWayRefused(error)
-      ? await lookAt(login, fallback)
-      : { way, timeline: 0 };
+    return { url, timeline: standby.rowCount === 0 ? await timelineOf(client) : 0 };
+  } catch {
+    return { url, timeline: 0 };
   } finally {
     // Not awaited: the goodbye may go unheard.
     void client?.end().catch(() => undefined);

@@ -40,6 +40,11 @@ export function providerRemedy(url: string | undefined, problem: Problem): strin
 /** Gives the error of a new connection a `remedy`, if one is known. */
 export function withRemedy<Failure>(error: Failure, url: string | undefined): Failure {
   if (!(error instanceof Error)) return error;
+  if (/pg_hba.*SSL (on|encryption)/.test(error.message)) {
+    const remedy =
+      "Allow this login in pg_hba.conf. If the server accepts it only without TLS, add sslmode=disable to DATABASE_URL.";
+    return Object.assign(error, { remedy });
+  }
   const isUnreachable = /^(ENOTFOUND|E(NET|HOST)UNREACH|EADDRNOTAVAIL|EAI_)/.test(errorCode(error));
   const remedy = /no encryption|SSL (off|(connection is )?required)|is insecure/.test(error.message)
     ? "If the server requires TLS, add sslmode=require or sslmode=verify-full to DATABASE_URL."

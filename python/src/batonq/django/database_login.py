@@ -30,7 +30,11 @@ def login_options() -> dict[str, Any]:
         given = getattr(info, "dsn_parameters", None) or info.get_parameters()  # psycopg 2 or 3
         if "," in given.get("host", ""):
             raise ImproperlyConfigured('With several hosts, set BATON["embed"]["database_url"].')
-        tls = {"sslmode": "prefer", **{it: given[it] for it in _TLS_PARAMETERS if it in given}}
+        tls = {it: given[it] for it in _TLS_PARAMETERS if it in given}
+        if tls.get("sslmode", "prefer") in ("allow", "prefer"):
+            # Under these modes libpq tries both ways. The server gets the one that has worked.
+            is_encrypted = getattr(connection, "pgconn", info).ssl_in_use  # psycopg 3 or 2
+            tls["sslmode"] = "require" if is_encrypted else "disable"
         if password := database.settings_dict["OPTIONS"].get("sslpassword"):
             tls["sslpassword"] = password  # libpq does not report it.
         query = {"host": info.host, "port": info.port, **({} if info.host[0] == "/" else tls)}

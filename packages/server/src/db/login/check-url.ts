@@ -37,7 +37,7 @@ export async function checkUrl(
 /** The same for a database that is not Baton's own, where nothing is refused. @throws AppError invalid_config */
 export async function urlWarnings(connectionString: string): Promise<readonly string[]> {
   const [host] = hostsOf(connectionString);
-  const targets = host === undefined ? [] : await otherTargetsOf(host.ways[0]);
+  const targets = host === undefined ? [] : await otherTargetsOf(host.url);
   return [
     ...targets.map(({ message, remedy }) => `${message} ${remedy}`),
     ...(host?.ignored ?? []),

@@ -51,6 +51,33 @@ function applyParameters(client: pg.Client, parameters: UrlParameters): void {
     tlsOptionsOf(parameters),
   );
   Reflect.set(client.connection, "ssl", options);
+  if (parameters.given.get("sslmode") === "prefer") acceptMissingTls(client);
+  client.connection.prependOnceListener("error", (error: Error) => {
+    if (error.message.includes("does not support SSL"))
+      error.message += ". To connect without TLS, write sslmode=disable in the connection string";
+  });
+}
+
+/**
+ * PostgreSQL answers the request for TLS with `N` if it has none, and then expects the login on the same socket. The driver would give
+ * up there. Only a host on loopback gets `sslmode=prefer` from connection-string.ts.
+ */
+function acceptMissingTls(client: pg.Client): void {
+  const { connection } = client;
+  connection.once("connect", () => {
+    const { stream } = connection;
+    const [startTls] = stream.listeners("data");
+    stream.removeAllListeners("data").once("data", (answer: Buffer) => {
+      if (answer.toString() !== "N") {
+        if (startTls) Reflect.apply(startTls, stream, [answer]);
+        return;
+      }
+      Object.assign(client, { ssl: false, enableChannelBinding: false });
+      Reflect.apply(Reflect.get(connection, "attachListeners"), connection, [stream]);
+      // The driver sends its startup message on this event.
+      connection.emit("sslconnect");
+    });
+  });
 }
 
 /** The driver reads only the file of PGPASSFILE. @see https://www.postgresql.org/docs/current/libpq-pgpass.html */

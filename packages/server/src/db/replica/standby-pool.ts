@@ -6,9 +6,9 @@ import type { Host } from "../connection-string.ts";
 import { breakOff } from "../connection-watch.ts";
 import { CLIENT_SETTINGS, noteBreaks } from "../db.ts";
 import { errorCode } from "../error-code.ts";
-import { asConnectionError, isDataError, isStatementTimeout, isWayRefused } from "../errors.ts";
+import { asConnectionError, isDataError, isStatementTimeout } from "../errors.ts";
 import { LoginClient, type Login } from "../login/client.ts";
-import { logInAgain } from "../login/log-in.ts";
+import { logIn } from "../login/log-in.ts";
 
 /** Shorter than the time after which balancers forget a connection. */
 const IDLE_MS_MAX = 20_000;
@@ -27,7 +27,6 @@ export function isOwnFailure(error: unknown): boolean {
 }
 
 export class StandbyPool {
-  readonly #host: Host;
   readonly #login: Login;
   readonly #pool: pg.Pool;
   readonly #clients = new Set<pg.Client>();
@@ -35,12 +34,11 @@ export class StandbyPool {
   readonly #calls = new Set<(error: Error) => void>();
 
   constructor(host: Host, login: Login & { readonly max: number }) {
-    this.#host = host;
     this.#login = login;
     this.#pool = new pg.Pool({
       ...CLIENT_SETTINGS,
       ...login,
-      connectionString: host.ways[0],
+      connectionString: host.url,
       Client: LoginClient,
       pipeline: true,
       idleTimeoutMillis: IDLE_MS_MAX,
@@ -95,14 +93,8 @@ export class StandbyPool {
     const pool = this.#pool;
     // Not within the connection's time limit, which a slow command would always exceed.
     if (pool.totalCount === 0) await this.#login.currentPassword?.get();
-    const way = pool.options.connectionString;
-    const useWay = (next: string): void => void (pool.options.connectionString = next);
-    const logins = { hosts: [this.#host], login: pool.options, useWay };
     try {
-      return await pool.connect().catch((refusal: unknown) => {
-        if (!isWayRefused(refusal)) throw refusal;
-        return logInAgain(logins, { refusal, way }, () => pool.connect());
-      });
+      return await logIn(this.#login.currentPassword, () => pool.connect());
     } catch (error) {
       // The driver has no code for the end of a wait in its queue.
       const isBusy = String(error).includes("timeout exceeded when trying to connect");

@@ -53,7 +53,7 @@ export class Standby {
   #ping: Promise<void> | undefined;
 
   constructor(host: Host, primary: AskPrimary, options: StandbyOptions) {
-    const [connectionString] = host.ways;
+    const connectionString = host.url;
     const address = new pg.Client({ connectionString });
     const hasPassword = /\/\/[^/]*:[^/]+@|[?&]password=/.test(connectionString);
     const login = {
