@@ -39,8 +39,8 @@ type Config struct {
 	CertFile string
 	// KeyFile is a PEM file with the key of CertFile. The default is BATON_KEY_FILE.
 	KeyFile string
-	// Proxy is the URL of an HTTP proxy, or "false" for none. With "auto", a proxy of the environment, such as HTTPS_PROXY, is used if the
-	// server cannot be reached directly. The default is BATON_PROXY, or "auto". See docs/network.md.
+	// Proxy is the URL of an HTTP proxy, or "false" for none. With "auto", HTTPS_PROXY, HTTP_PROXY and NO_PROXY
+	// decide. The default is BATON_PROXY, or "auto". See docs/network.md.
 	Proxy string
 	// GatewayHeaders returns the headers for a gateway with its own login. It is called for each call or connection, and must be safe for
 	// concurrent use. The default is BATON_GATEWAY_HEADERS.

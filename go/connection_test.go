@@ -144,9 +144,6 @@ func TestAForwardProxyCarriesTheConnection(t *testing.T) {
 		go io.Copy(conn, upstream)
 		io.Copy(upstream, conn)
 	})
-	for _, name := range []string{"no_grpc_proxy", "no_proxy", "NO_PROXY"} {
-		t.Setenv(name, "")
-	}
 
 	wantEcho(t, newClientWith(t, baton.Config{Proxy: "http://a%40b:p%3A@" + proxy}), "a")
 

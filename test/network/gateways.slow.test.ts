@@ -44,8 +44,10 @@ calls = itertools.count(0 if "//" in os.environ["BATON_ADDRESS"] else 1)
 def headers():
     return {"Authorization": os.environ["LOGIN"] if next(calls) else "Basic b2xkOm9sZA=="}
 
-with Worker([double], gateway_headers=headers):
-    print(Client().enqueue(double, {"number": 21}).result(60))
+# The servers are on loopback, where only the option applies.
+proxy = os.environ["PROXY"]
+with Worker([double], gateway_headers=headers, proxy=proxy):
+    print(Client(proxy=proxy).enqueue(double, {"number": 21}).result(60))
 `;
 
 const run = promisify(execFile);
@@ -170,7 +172,7 @@ describe(
         const before = tunnelCount();
         const env = {
           ...{ BATON_ADDRESS: address, BATON_URL: url, BATON_API_KEY: KEY, BATON_CA_FILE: caFile },
-          ...{ BATON_PROXY: proxy, BATON_GATEWAY_HEADERS: `Authorization: ${LOGIN}`, LOGIN },
+          ...{ PROXY: proxy, BATON_GATEWAY_HEADERS: `Authorization: ${LOGIN}`, LOGIN },
         };
 
         const { stdout, stderr } = await run(pythonEnvironment(), ["-c", PYTHON_PROGRAM], {
@@ -227,7 +229,7 @@ describe(
         );
       await assert.rejects(
         baton(url, "--proxy", proxy.replace("eve", "bob")),
-        refusal(/the proxy asks for a login/),
+        refusal(/the proxy has opened no tunnel/),
       );
     });
   },

@@ -14,8 +14,8 @@ export const CASES: {
     readonly host: string;
     readonly env: Strings;
     readonly proxy?: string | false;
-    readonly routes: readonly string[];
-    readonly typeScript?: readonly string[];
+    readonly scheme?: "http";
+    readonly route: string;
   }[];
   readonly refusedProxies: readonly string[];
   readonly exceptions: readonly {

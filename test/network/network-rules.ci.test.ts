@@ -12,8 +12,7 @@ import { createClient, type ConnectionOptions } from "@baton/sdk";
 import { createFetchClient } from "@baton/sdk/fetch";
 
 import { resolveConnection } from "../../packages/sdk/src/transport/connection.ts";
-import { routesTo } from "../../packages/sdk/src/transport/proxy-rules.ts";
-import { openByFirstRoute } from "../../packages/sdk/src/transport/proxy-socket.ts";
+import { proxyFor } from "../../packages/sdk/src/transport/proxy-rules.ts";
 import { aWireJob, FakeServer, jobId } from "../../packages/sdk/test/fake-server.ts";
 import { aDirectory } from "../../packages/server/test/a-directory.ts";
 import { CASES, FAR, SECRET, withEnvironment } from "./network-cases.ts";
@@ -29,11 +28,12 @@ async function listening(t: TestContext, server: net.Server): Promise<string> {
   return `127.0.0.1:${Reflect.get(Object(server.address()), "port")}`;
 }
 
-/** A forward proxy that leads every CONNECT to `server`. */
+/** A forward proxy that leads every CONNECT to `server`, but never answers one for `silent.invalid`. */
 async function aProxy(t: TestContext, server: string) {
   const asked: http.IncomingMessage[] = [];
   const proxy = http.createServer().on("connect", (request, near) => {
     asked.push(request);
+    if (request.url?.startsWith("silent.invalid")) return;
     const far = net.connect(Number(server.split(":").at(-1)), "127.0.0.1");
     near.once("close", () => far.destroy());
     // Together with the server's first bytes, as a fast proxy sends them.
@@ -69,18 +69,16 @@ const telling = (text: string) => (error: Error) => {
 };
 
 describe("the routes to a server", () => {
-  for (const { name, host, env, proxy, ...expected } of CASES.routes)
+  for (const { name, host, scheme = "https", env, proxy, route } of CASES.routes)
     it(name, () => {
-      const routes = expected.typeScript ?? expected.routes;
-
-      assert.deepEqual(routesTo(host, proxy ?? "auto", env), routes);
-      assert.deepEqual(routesTo(host, proxy, env), routes);
+      assert.equal(proxyFor(`${host}:443`, scheme, proxy ?? "auto", env) ?? "direct", route);
+      assert.equal(proxyFor(`${host}:443`, scheme, proxy, env) ?? "direct", route);
     });
 
   it("follow the exceptions of no_proxy", () => {
     for (const { list, host, isExempt } of CASES.exceptions) {
-      const routes = routesTo(host, PROXY, { NO_PROXY: list });
-      assert.deepEqual(routes, [isExempt ? "direct" : PROXY], `${host} in ${list}`);
+      const proxy = proxyFor(`${host}:443`, "https", PROXY, { NO_PROXY: list });
+      assert.equal(proxy, isExempt ? undefined : PROXY, `${host} in ${list}`);
     }
   });
 
@@ -91,7 +89,7 @@ describe("the routes to a server", () => {
 });
 
 describe("a client with a forward proxy", () => {
-  it("sends its name and the login, and leaves the server's name to the proxy", async (t) => {
+  it("sends the login, and leaves the server's name to the proxy", async (t) => {
     using _ = withEnvironment({});
     const { asked, url } = await aProxy(t, await aServer(t));
     const proxy = url.replace("//", "//a%40b:p%3A%40%25%C3%A9@");
@@ -99,47 +97,41 @@ describe("a client with a forward proxy", () => {
     assert.equal(await stateBy({ address: "baton.invalid:9000", proxy }), "running");
 
     assert.equal(asked[0]?.url, "baton.invalid:9000");
-    assert.match(asked[0].headers["user-agent"] ?? "", /^baton-sdk-js\//);
     const login = Buffer.from("a@b:p:@%é").toString("base64");
     assert.equal(asked[0].headers["proxy-authorization"], `Basic ${login}`);
   });
 
-  for (const variable of ["HTTPS_PROXY", "https_proxy"])
-    it(`with ${variable} reaches a near server directly`, async (t) => {
+  for (const variable of ["HTTPS_PROXY", "https_proxy", "BATON_PROXY"])
+    it(`with ${variable} uses the proxy, except for loopback`, async (t) => {
       const server = await aServer(t);
       const { asked, url } = await aProxy(t, server);
       using _ = withEnvironment({ [variable]: url });
 
-      assert.equal(await stateBy({ address: server.replace(/.*:/, `${FAR}:`) }), "running");
-
+      assert.equal(await stateBy({ address: server }), "running");
       assert.equal(asked.length, 0);
+      assert.equal(await stateBy({ address: server.replace(/.*:/, `${FAR}:`) }), "running");
+      assert.equal(asked.length, 1);
     });
 
-  it("takes the proxy while the direct route is silent", async (t) => {
-    const server = await listening(t, net.createServer());
-    const { url } = await aProxy(t, await aServer(t));
-    const handshake = (socket: net.Socket) => once(socket, "data").finally(() => socket.destroy());
+  it("moves on to another server while the proxy does not reach one", async (t) => {
+    using _ = withEnvironment({});
+    const { url: proxy } = await aProxy(t, await aServer(t));
+    const address = "silent.invalid:1,silent.invalid:2,silent.invalid:3,baton.invalid:9000";
 
-    const { route } = await openByFirstRoute({ server, routes: ["direct", url], handshake });
-
-    assert.equal(route, url);
+    assert.equal(await stateBy({ address, proxy }), "running");
   });
 
-  for (const { status, cause } of CASES.proxyRefusals)
-    it(`names the cause of the proxy's ${status}, and that of the direct route`, async (t) => {
-      const proxy = http
-        .createServer()
-        .on("connect", (_, near) => near.end(`HTTP/1.1 ${status} No\r\n\r\n`));
-      const closed = net.createServer();
-      const address = (await listening(t, closed)).replace(/.*:/, `${FAR}:`);
-      using _ = withEnvironment({ HTTPS_PROXY: `ada:${SECRET}@${await listening(t, proxy)}` });
-      closed.close();
+  it("says that the proxy has refused, without its password", async (t) => {
+    const proxy = http
+      .createServer()
+      .on("connect", (_, near) => near.end("HTTP/1.1 407 No\r\n\r\n"));
+    using _ = withEnvironment({ HTTPS_PROXY: `ada:${SECRET}@${await listening(t, proxy)}` });
 
-      const failed = stateBy({ address });
-
-      await assert.rejects(failed, telling(`through the proxy 127.0.0.1: ${cause}`));
-      await assert.rejects(failed, /directly: connect ECONNREFUSED/);
-    });
+    await assert.rejects(
+      stateBy({ address: "baton.invalid:9000" }),
+      telling("the proxy has opened no tunnel"),
+    );
+  });
 });
 
 describe("a client behind a gateway", () => {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"net/url"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -60,38 +61,28 @@ func (e *Endpoint) Dial(ctx context.Context, avoid Peer) (*Conn, error) {
 
 func (e *Endpoint) dialServer(ctx context.Context, s *server, avoid Peer) (*Conn, error) {
 	if e.socket != "" {
-		return e.connect(ctx, "unix", e.socket, direct, Peer{Server: s.hostPort})
+		return e.connect(ctx, "unix", e.socket, nil, Peer{Server: s.hostPort})
 	}
-	routes := s.routes
-	if s.wasReachedDirectly.Load() {
-		routes = routes[:1]
-	}
-	return firstToConnect(ctx, routes, func(ctx context.Context, proxy route) (*Conn, error) {
-		if proxy != direct {
-			conn, err := e.connect(ctx, "tcp", proxy.Host, proxy, Peer{Server: s.hostPort})
-			if err != nil {
-				return nil, fmt.Errorf("through the proxy %s: %w", proxy.Hostname(), err)
-			}
-			return conn, nil
-		}
-		host, port, _ := net.SplitHostPort(s.hostPort)
-		ips, err := net.DefaultResolver.LookupHost(ctx, host)
+	if s.proxy != nil {
+		conn, err := e.connect(ctx, "tcp", s.proxy.Host, s.proxy, Peer{Server: s.hostPort})
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("through the proxy %s: %w", s.proxy.Hostname(), err)
 		}
-		ips = shuffled(ips, func(ip string) bool { return ip == avoid.IP })
-		conn, err := firstToConnect(ctx, ips, func(ctx context.Context, ip string) (*Conn, error) {
-			return e.connect(ctx, "tcp", net.JoinHostPort(ip, port), direct, Peer{s.hostPort, ip})
-		})
-		if err == nil {
-			s.wasReachedDirectly.Store(true)
-		}
-		return conn, err
+		return conn, nil
+	}
+	host, port, _ := net.SplitHostPort(s.hostPort)
+	ips, err := net.DefaultResolver.LookupHost(ctx, host)
+	if err != nil {
+		return nil, err
+	}
+	ips = shuffled(ips, func(ip string) bool { return ip == avoid.IP })
+	return firstToConnect(ctx, ips, func(ctx context.Context, ip string) (*Conn, error) {
+		return e.connect(ctx, "tcp", net.JoinHostPort(ip, port), nil, Peer{s.hostPort, ip})
 	})
 }
 
-// connect makes all handshakes on one socket. A route has worked only after the last, because a firewall may accept TCP and then refuse.
-func (e *Endpoint) connect(ctx context.Context, network, address string, proxy route, peer Peer) (*Conn, error) {
+// connect makes all handshakes on one socket. An address has worked only after the last, because a firewall may accept TCP and then refuse.
+func (e *Endpoint) connect(ctx context.Context, network, address string, proxy *url.URL, peer Peer) (*Conn, error) {
 	raw, err := new(net.Dialer).DialContext(ctx, network, address)
 	if err != nil {
 		return nil, err
@@ -111,9 +102,9 @@ func (e *Endpoint) connect(ctx context.Context, network, address string, proxy r
 	return nil, explained(err)
 }
 
-func (e *Endpoint) handshake(ctx context.Context, socket net.Conn, proxy route, peer Peer) (*Conn, error) {
+func (e *Endpoint) handshake(ctx context.Context, socket net.Conn, proxy *url.URL, peer Peer) (*Conn, error) {
 	var err error
-	if proxy != direct {
+	if proxy != nil {
 		if socket, err = askProxy(socket, proxy, peer.Server); err != nil {
 			return nil, err
 		}

@@ -13,7 +13,6 @@ import (
 	"os"
 	"regexp"
 	"strings"
-	"sync/atomic"
 
 	"baton.invalid/baton.git/go/internal/fault"
 )
@@ -61,10 +60,7 @@ type Endpoint struct {
 
 type server struct {
 	hostPort string
-	routes   []route
-	// A server that was reached directly is never tried through the proxy of the environment. Otherwise each restart of the server would
-	// send its clients to a proxy that may not reach it.
-	wasReachedDirectly atomic.Bool
+	proxy    *url.URL // nil if the connection is direct
 }
 
 var (
@@ -97,15 +93,19 @@ func Resolve(options Options) (*Endpoint, error) {
 		return nil, err
 	}
 	if endpoint.socket != "" {
-		endpoint.servers = []*server{{hostPort: "localhost", routes: []route{direct}}}
+		endpoint.servers = []*server{{hostPort: "localhost"}}
 		return endpoint, nil
 	}
+	scheme := "https"
+	if endpoint.tunnel != nil {
+		scheme = endpoint.tunnel.Scheme
+	}
 	for _, hostPort := range hostPorts {
-		routes, err := routesTo(hostOf(hostPort), options.Proxy, os.Getenv)
+		proxy, err := proxyFor(scheme, hostPort, options.Proxy)
 		if err != nil {
 			return nil, err
 		}
-		endpoint.servers = append(endpoint.servers, &server{hostPort: hostPort, routes: routes})
+		endpoint.servers = append(endpoint.servers, &server{hostPort: hostPort, proxy: proxy})
 	}
 	isHTTPS := endpoint.tunnel != nil && endpoint.tunnel.Scheme == "https"
 	if endpoint.tls, err = resolveTLS(options, hostOf(hostPorts[0]), isHTTPS); err != nil {

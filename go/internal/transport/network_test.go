@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -17,15 +18,16 @@ import (
 // networkCases are those that every SDK passes.
 type networkCases struct {
 	Routes []struct {
-		Name, Host string
-		Env        map[string]string
-		Proxy      any
-		Routes     []string
+		Name, Host, Scheme string
+		Env                map[string]string
+		Proxy              any
+		Route              string
 	}
 	RefusedProxies []string
 	Exceptions     []struct {
 		List, Host string
 		IsExempt   bool
+		NotIn      []string
 	}
 	Headers, RefusedHeaders []struct {
 		Given        json.RawMessage
@@ -49,17 +51,19 @@ func readCases(t *testing.T) (cases networkCases) {
 	return cases
 }
 
-func routeNames(host, option string, environment map[string]string) ([]string, error) {
-	routes, err := routesTo(host, option, func(name string) string { return environment[name] })
-	var names []string
-	for _, route := range routes {
-		if route == direct {
-			names = append(names, "direct")
-		} else {
-			names = append(names, route.String())
-		}
+// routeTo returns "direct" or the proxy's URL, with only these proxy variables set.
+func routeTo(t *testing.T, scheme, host, option string, environment map[string]string) (string, error) {
+	for _, name := range []string{"https_proxy", "HTTPS_PROXY", "http_proxy", "HTTP_PROXY", "no_proxy", "NO_PROXY", "BATON_PROXY"} {
+		t.Setenv(name, "")
 	}
-	return names, err
+	for name, value := range environment {
+		t.Setenv(name, value)
+	}
+	proxy, err := proxyFor(cmp.Or(scheme, "https"), host+":443", option)
+	if proxy == nil {
+		return "direct", err
+	}
+	return proxy.String(), err
 }
 
 func TestRoutesFollowTheSharedCases(t *testing.T) {
@@ -69,17 +73,20 @@ func TestRoutesFollowTheSharedCases(t *testing.T) {
 		if c.Proxy == false {
 			option = "false"
 		}
-		if got, err := routeNames(c.Host, option, c.Env); err != nil || !slices.Equal(got, c.Routes) {
-			t.Errorf("%s: want %v, got %v, %v", c.Name, c.Routes, got, err)
+		if got, err := routeTo(t, c.Scheme, c.Host, option, c.Env); err != nil || got != c.Route {
+			t.Errorf("%s: want %v, got %v, %v", c.Name, c.Route, got, err)
 		}
 	}
 	for _, c := range cases.Exceptions {
-		if got, _ := routeNames(c.Host, "proxy.test", map[string]string{"no_proxy": c.List}); (got[0] == "direct") != c.IsExempt {
+		if slices.Contains(c.NotIn, "go") {
+			continue
+		}
+		if got, _ := routeTo(t, "", c.Host, "proxy.test", map[string]string{"no_proxy": c.List}); (got == "direct") != c.IsExempt {
 			t.Errorf("%+v: got %v", c, got)
 		}
 	}
 	for _, proxy := range cases.RefusedProxies {
-		if _, err := routeNames("example.com", proxy, nil); err == nil || strings.Contains(err.Error(), "hunter2") {
+		if _, err := routeTo(t, "", "example.com", proxy, nil); err == nil || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: got %v", proxy, err)
 		}
 	}

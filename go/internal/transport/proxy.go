@@ -10,56 +10,47 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/netip"
 	"net/url"
+	"os"
 	"strings"
-	"unicode"
+
+	"golang.org/x/net/http/httpproxy"
 )
 
-// route is the URL of an HTTP proxy, always with a port, or nil for the direct route.
-type route = *url.URL
+// The headers of a proxy's answer. Real ones have a few hundred bytes.
+const proxyAnswerBytesMax = 64 << 10
 
-var direct route
-
-// Like curl, this list leaves out HTTP_PROXY: in a CGI program, the header Proxy of a request sets that variable.
-var proxyVariables = []string{"grpc_proxy", "https_proxy", "HTTPS_PROXY", "http_proxy", "all_proxy", "ALL_PROXY"}
-
-const (
-	loopbackHosts = "localhost,127.0.0.0/8,::1"
-	// The headers of a proxy's answer. Real ones have a few hundred bytes.
-	proxyAnswerBytesMax = 64 << 10
-)
-
-// routesTo returns the routes to a host, in the order in which they are tried.
-func routesTo(host, option string, getenv func(string) string) ([]route, error) {
-	if option == "" || option == "auto" {
-		option = cmp.Or(getenv("BATON_PROXY"), "auto")
+// proxyFor returns the HTTP proxy for a server, always with a port, or nil if the connection is direct. The scheme is "https" for a gRPC port.
+func proxyFor(scheme, hostPort, option string) (*url.URL, error) {
+	isOption := option != "" && option != "auto"
+	if !isOption {
+		option = cmp.Or(os.Getenv("BATON_PROXY"), "auto")
 	}
 	if option == "false" {
-		return []route{direct}, nil
+		return nil, nil
 	}
-	host = strings.Trim(strings.ToLower(host), "[].")
-	isExempt := isListed(host, cmp.Or(getenv("no_grpc_proxy"), getenv("no_proxy"), getenv("NO_PROXY")))
+	config := httpproxy.FromEnvironment()
 	if option != "auto" {
-		proxy := parseProxy(option)
-		if proxy == nil {
+		named := parseProxy(option)
+		if named == nil {
 			// The value is not quoted, because it may have a password.
 			return nil, invalid(`the proxy must be "false", "auto" or a URL such as http://proxy.example.com:3128, ` +
 				"with a percent-encoded password; https and socks proxies are not supported")
 		}
-		if isExempt {
-			return []route{direct}, nil
+		// httpproxy exempts loopback, which is right only for a proxy from a variable.
+		if host := hostOf(hostPort); isOption && (host == "localhost" || net.ParseIP(host).IsLoopback()) {
+			return named, nil
 		}
-		return []route{proxy}, nil
+		config = &httpproxy.Config{HTTPProxy: named.String(), HTTPSProxy: named.String(), NoProxy: config.NoProxy}
 	}
-	if !isExempt && !isListed(host, loopbackHosts) {
-		for _, variable := range proxyVariables {
-			if proxy := parseProxy(getenv(variable)); proxy != nil {
-				return []route{direct, proxy}, nil
-			}
-		}
+	proxy, err := config.ProxyFunc()(&url.URL{Scheme: scheme, Host: hostPort})
+	if err != nil {
+		return nil, invalid("%v", err)
 	}
-	return []route{direct}, nil
+	if proxy == nil {
+		return nil, nil
+	}
+	return parseProxy(proxy.String()), nil
 }
 
 // parseProxy returns nil unless the text names an HTTP proxy.
@@ -75,30 +66,8 @@ func parseProxy(text string) *url.URL {
 	return &url.URL{Scheme: "http", User: parsed.User, Host: net.JoinHostPort(parsed.Hostname(), cmp.Or(parsed.Port(), "80"))}
 }
 
-func isListed(host, list string) bool {
-	isSeparator := func(r rune) bool { return r == ',' || unicode.IsSpace(r) }
-	for given := range strings.FieldsFuncSeq(strings.ToLower(list), isSeparator) {
-		entry := strings.TrimRight(strings.TrimLeft(given, "*.["), ".]")
-		if given == "*" || (entry != "" && strings.HasSuffix("."+host, "."+entry)) || isInNetwork(host, entry) {
-			return true
-		}
-	}
-	return false
-}
-
-func isInNetwork(host, network string) bool {
-	address, err := netip.ParseAddr(host)
-	if err != nil {
-		return false
-	}
-	if !strings.Contains(network, "/") {
-		network = fmt.Sprintf("%s/%d", network, address.BitLen())
-	}
-	prefix, err := netip.ParsePrefix(network)
-	return err == nil && prefix.Contains(address)
-}
-
-// askProxy asks for a tunnel (RFC 9110, section 9.3.6). The proxy resolves the server's name.
+// askProxy asks for a tunnel (RFC 9110, section 9.3.6). The proxy resolves the server's name. gRPC's own support does not apply,
+// because this package opens the socket, for the WebSocket and to choose among servers.
 func askProxy(socket net.Conn, proxy *url.URL, hostPort string) (net.Conn, error) {
 	request := &http.Request{Method: http.MethodConnect, URL: &url.URL{Opaque: hostPort}, Host: hostPort, Header: http.Header{"User-Agent": {SDK}}}
 	if proxy.User != nil {

@@ -9,7 +9,7 @@ from typing_extensions import TypedDict
 
 from .errors import refuse, shown
 from .gateway import Gateway, current_headers, read_gateway, with_credential
-from .network import Routes, read_proxy
+from .network import Routes, proxy_for, read_proxy
 from .values import VALUES_HEADER
 
 UNIX = "unix:/"
@@ -42,7 +42,7 @@ class CallerOptions(TypedDict, total=False):
     tls: bool | TlsOptions | None
     """Default: `BATON_TLS`, `BATON_CA_FILE`, `BATON_CERT_FILE` and `BATON_KEY_FILE`."""
     proxy: str | Literal[False] | None
-    """Default: `BATON_PROXY`, or that of the environment if a server cannot be reached without."""
+    """Default: `BATON_PROXY`, or else `HTTPS_PROXY` or `HTTP_PROXY`."""
     gateway_headers: str | Mapping[str, str] | Callable[[], Mapping[str, str]] | None
     """For a gateway with its own login. Default: `BATON_GATEWAY_HEADERS`."""
 
@@ -62,8 +62,7 @@ class Endpoint(NamedTuple):
 
     def routes(self) -> Routes[tuple[str, str | None]]:
         """Each is an address and a proxy."""
-        hosts = [re.sub(r"^https?://|(:\d+)?(/.*)?$", "", address) for address in self.addresses]
-        return Routes(hosts, self.proxy, lambda it: (self.addresses[it.server], it.proxy))
+        return Routes((address, proxy_for(address, self.proxy)) for address in self.addresses)
 
     def metadata(self) -> tuple[tuple[str, str], ...]:
         credential = self.credential() if callable(self.credential) else self.credential

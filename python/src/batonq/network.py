@@ -6,10 +6,10 @@ both.
 
 import os
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from contextlib import suppress
 from random import SystemRandom
-from typing import TYPE_CHECKING, Generic, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Generic, TypeVar
 
 from . import __version__
 from .errors import refuse
@@ -21,71 +21,68 @@ T = TypeVar("T")
 
 USER_AGENT = f"batonq/{__version__}"
 
-# Like curl, this ignores HTTP_PROXY: in a CGI program, the header `Proxy` of a request sets it.
-_PROXY_VARIABLES = (
-    *("grpc_proxy", "https_proxy", "HTTPS_PROXY", "http_proxy"),
-    *("all_proxy", "ALL_PROXY"),
-)
+_LOOPBACK = r"(.+\.)?localhost|127(\.\d+){3}|::1"
 # Independent of the program's seed, and of the parent's state after a fork.
 RANDOM = SystemRandom()
 
 
-class Route(NamedTuple):
-    """`server` is an index. Without a `proxy`, the connection is direct."""
-
-    server: int
-    proxy: str | None
-
-
 class Routes(Generic[T]):
-    """The ways to some servers, to be tried in turn.
+    """One route for each server. They are tried in turn, from a random one."""
 
-    A proxy of the environment comes after the direct way, since many are only for the internet.
-    The way that has reached a server stays: the other one may hang for longer than a lease.
-    """
-
-    def __init__(
-        self, hosts: Iterable[str], proxy: str | bool | None, make: Callable[[Route], T]
-    ) -> None:
-        routes = [Route(at, way) for at, host in enumerate(hosts) for way in _ways(host, proxy)]
-        self._routes = sorted(routes, key=lambda route: route.proxy is not None)
-        self._made = {route: make(route) for route in routes}
-        first = [one for one in self._routes if bool(one.proxy) == bool(self._routes[0].proxy)]
-        self._current = RANDOM.choice(first)
-
-    @property
-    def current(self) -> T:
-        return self._made[self._current]
+    def __init__(self, routes: Iterable[T]) -> None:
+        self._routes = list(dict.fromkeys(routes))
+        self.current = RANDOM.choice(self._routes)
 
     def __len__(self) -> int:
         return len(self._routes)
 
     def all(self) -> list[T]:
-        return list(self._made.values())
+        return list(self._routes)
 
     def after(self, last: T) -> list[T]:
-        """The ways that are still in use, in turn, with this one at the end."""
-        made = [self._made[route] for route in self._routes]
-        start = made.index(last) + 1 if last in made else 0
-        return made[start:] + made[:start]
+        """All routes in turn, with this one at the end."""
+        start = self._routes.index(last) + 1
+        return self._routes[start:] + self._routes[:start]
 
     def leave(self, failed: T) -> None:
-        routes, current = self._routes, self._current
-        if self._made[current] == failed:
-            self._current = routes[
-                (routes.index(current) + 1 if current in routes else 0) % len(routes)
-            ]
-
-    def keep(self, reached: T) -> None:
-        for own in self._routes if len(self._routes) > 1 else ():
-            if self._made[own] == reached:
-                self._routes = [it for it in self._routes if it == own or it.server != own.server]
+        if self.current == failed:
+            self.current = self.after(failed)[0]
 
 
 def read_proxy(given: object) -> str | bool | None:
-    """The option `proxy`, or `BATON_PROXY`. None: the rule of `Routes`."""
+    """Checks the option `proxy`, or else `BATON_PROXY`. None: the variables decide."""
     if given is None or given == "auto":
-        given = os.environ.get("BATON_PROXY") or "auto"
+        _named_proxy(os.environ.get("BATON_PROXY") or "auto")
+        return None
+    return _named_proxy(given)
+
+
+def proxy_for(address: str, option: str | bool | None) -> str | None:
+    """The proxy for a URL or for gRPC's `host:port`. None: the connection is direct."""
+    if option is False or address.startswith("unix:/"):
+        return None
+    from urllib.parse import urlsplit
+
+    # Like other gRPC clients, Baton takes `https_proxy` for a gRPC port.
+    server = urlsplit(address if "://" in address else f"https://{address}")
+    host = (server.hostname or "").rstrip(".")
+    # The variables also reach Baton's own workers, whose server a remote proxy cannot connect to.
+    if option is None and re.fullmatch(_LOOPBACK, host):
+        return None
+    from urllib.request import getproxies_environment, proxy_bypass
+
+    # Only the environment counts: reading the settings of macOS crashes a forked process.
+    variables = getproxies_environment()
+    proxy = option or _named_proxy(os.environ.get("BATON_PROXY") or "auto")
+    if proxy is None:
+        proxy = _proxy_url(variables.get(server.scheme, ""))
+    if not isinstance(proxy, str):
+        return None
+    port = server.port or (80 if server.scheme == "http" else 443)
+    return None if "no" in variables and proxy_bypass(f"{host}:{port}") else proxy
+
+
+def _named_proxy(given: object) -> str | bool | None:
     if given == "auto":
         return None
     if given is False or given == "false":
@@ -99,14 +96,6 @@ def read_proxy(given: object) -> str | bool | None:
     return url
 
 
-def _ways(host: str, proxy: str | bool | None) -> list[str | None]:
-    named = [proxy] if isinstance(proxy, str) else [os.getenv(it, "") for it in _PROXY_VARIABLES]
-    url = next(filter(None, map(_proxy_url, named)), None)
-    if proxy is False or url is None or _is_exempt(host.strip("[]."), is_loopback_too=not proxy):
-        return [None]
-    return [url] if proxy else [None, url]
-
-
 def _proxy_url(text: str) -> str | None:
     from urllib.parse import urlsplit
 
@@ -116,22 +105,6 @@ def _proxy_url(text: str) -> str | None:
         if parts.scheme == "http" and parts.hostname:
             return f"http://{parts.netloc.removesuffix(':')}" + ("" if parts.port else ":80")
     return None
-
-
-def _is_exempt(host: str, *, is_loopback_too: bool) -> bool:
-    from ipaddress import ip_address, ip_network
-
-    variables = ("no_grpc_proxy", "no_proxy", "NO_PROXY")
-    listed = next(filter(None, map(os.environ.get, variables)), "")
-    listed += ",localhost,127.0.0.0/8,::1" * is_loopback_too
-    for given in listed.lower().replace(",", " ").split():
-        entry = given.strip("*.[]")
-        if given == "*" or (entry and f".{host.lower()}".endswith(f".{entry}")):
-            return True
-        with suppress(ValueError):
-            if ip_address(host) in ip_network(entry, strict=False):
-                return True
-    return False
 
 
 def proxy_refusal(reason: str) -> str:

@@ -11,7 +11,6 @@ from urllib.parse import quote, urlsplit
 import pytest
 
 from batonq import BatonError, Client, Worker, __version__, task
-from batonq.network import Routes
 from batonq.outbox import OUTBOX_SQL, Outbox, Relay
 
 from .samples import echo
@@ -130,9 +129,7 @@ def test_a_refused_login_is_named_without_its_password(tunnels):
     assert "hunter2" not in str(raised.value)
 
 
-def test_workers_and_relays_fall_back_to_the_proxy_of_the_environment(
-    tunnels, database, monkeypatch
-):
+def test_workers_and_relays_use_the_proxy_of_the_environment(tunnels, database, monkeypatch):
     psycopg = pytest.importorskip("psycopg")
     monkeypatch.setenv("HTTPS_PROXY", tunnels.proxy)
     arrived = Queue()
@@ -149,8 +146,8 @@ def test_workers_and_relays_fall_back_to_the_proxy_of_the_environment(
         assert arrived.get(timeout=60) == "relayed"
 
 
-def test_a_client_falls_back_to_the_proxy_of_the_environment(tunnels, connect, monkeypatch):
-    monkeypatch.setenv("HTTPS_PROXY", tunnels.proxy)
+def test_a_client_uses_the_proxy_of_the_environment(tunnels, connect, monkeypatch):
+    monkeypatch.setenv("HTTP_PROXY", tunnels.proxy)
 
     with serving(accepting([])) as address:
         tunnels.ports[tunnels.address] = int(address.rpartition(":")[2])
@@ -158,29 +155,13 @@ def test_a_client_falls_back_to_the_proxy_of_the_environment(tunnels, connect, m
 
 
 def test_loopback_is_reached_without_the_proxy_of_the_environment(tunnels, monkeypatch):
-    monkeypatch.setenv("http_proxy", f"http://{tunnels.proxy}")
+    for name in ("http_proxy", "https_proxy", "BATON_PROXY"):
+        monkeypatch.setenv(name, f"http://{tunnels.proxy}")
 
     with Worker([echo]):
         assert Client().enqueue(echo, "hi").result(60) == "hi"
 
     assert not tunnels.reached
-
-
-def ways(host, proxy=None):
-    return Routes([host], proxy, lambda route: route.proxy)
-
-
-def test_the_way_that_has_worked_stays(monkeypatch):
-    monkeypatch.setenv("https_proxy", "proxy:")
-    routes = ways("example.com")
-    assert routes.current is None
-
-    routes.leave(None)
-    routes.keep(routes.current)
-    routes.leave(routes.current)
-
-    assert routes.current == "http://proxy:80"
-    assert ways("example.com", False).all() == [None]
 
 
 def test_ssl_cert_file_names_the_authorities(secure_url, tmp_path, monkeypatch):  # noqa: F811

@@ -9,7 +9,7 @@ import pytest
 
 from batonq import BatonError, Client
 from batonq.endpoint import read_endpoint
-from batonq.network import Routes, read_proxy
+from batonq.network import proxy_for, read_proxy
 from batonq.rpc import error_of_rpc, open_channel
 
 from .test_network import serving
@@ -17,6 +17,7 @@ from .test_network import serving
 CASES = json.loads(
     (Path(__file__).parents[3] / "test/conformance/network-cases.json").read_text("utf-8")
 )
+EXCEPTIONS = [case for case in CASES["exceptions"] if "python" not in case.get("notIn", [])]
 SECRET = "hunter2"
 PROXY = "http://proxy.test:1"
 
@@ -27,8 +28,9 @@ def no_proxy_of_the_machine(monkeypatch):
         monkeypatch.delenv(name)
 
 
-def routes_to(host, proxy):
-    return Routes([host], read_proxy(proxy), lambda route: route.proxy or "direct").all()
+def route_to(case, proxy):
+    address = f"{case.get('scheme', 'https')}://{case['host']}"
+    return proxy_for(address, read_proxy(proxy)) or "direct"
 
 
 def sent_by(**options):
@@ -57,14 +59,14 @@ def test_routes(case, monkeypatch):
     for name, value in case["env"].items():
         monkeypatch.setenv(name, value)
 
-    assert routes_to(case["host"], case.get("proxy")) == case["routes"]
+    assert route_to(case, case.get("proxy")) == case["route"]
 
 
-@pytest.mark.parametrize("case", CASES["exceptions"], ids=str)
-def test_no_proxy_names_hosts_and_networks(case, monkeypatch):
+@pytest.mark.parametrize("case", EXCEPTIONS, ids=str)
+def test_no_proxy_names_hosts(case, monkeypatch):
     monkeypatch.setenv("NO_PROXY", case["list"])
 
-    assert routes_to(case["host"], PROXY) == ["direct" if case["isExempt"] else PROXY]
+    assert route_to(case, PROXY) == ("direct" if case["isExempt"] else PROXY)
 
 
 @pytest.mark.parametrize("proxy", CASES["refusedProxies"])

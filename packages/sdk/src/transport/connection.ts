@@ -15,7 +15,7 @@ import { VALUES_HEADER } from "../values/opaque.ts";
 import { resolveTls, tlsCredentials, type TlsOptions } from "./client-tls.ts";
 import { readGatewayHeaders } from "./gateway-headers.ts";
 import { loopbackTo } from "./loopback.ts";
-import { withProxy } from "./proxy-channel.ts";
+import { throughProxies } from "./proxy-channel.ts";
 import { grpcTarget } from "./several-servers.ts";
 import { tunnelTo, type TunnelOptions } from "./tunnel.ts";
 
@@ -39,8 +39,8 @@ export interface ConnectionOptions {
   /** Channel credentials of @grpc/grpc-js, instead of `tls`. */
   readonly credentials?: ChannelCredentials | undefined;
   /**
-   * The URL of an HTTP proxy, or `false` for none. With "auto", a proxy of the environment, such as HTTPS_PROXY, is used if the server
-   * cannot be reached directly. See docs/network.md. @default the environment's BATON_PROXY, or "auto"
+   * The URL of an HTTP proxy, or `false` for none. With "auto", HTTPS_PROXY, HTTP_PROXY and NO_PROXY decide.
+   * See docs/network.md. @default the environment's BATON_PROXY, or "auto"
    */
   readonly proxy?: string | false | undefined;
   /**
@@ -104,23 +104,25 @@ export function resolveConnection(options: ConnectionOptions): Connection {
   };
   const tls = (tunnel ?? options.credentials) === undefined ? resolveTls(options.tls) : undefined;
   const encrypted = tls && tlsCredentials(tls, firstHost(address));
-  const channel = {
-    target: tunnel?.target ?? grpcTarget(address),
+  const servers = isLocal ? [] : (tunnel?.server ?? address).split(",");
+  const scheme = /^http:\/\//i.test(address) ? "http" : "https";
+  const proxied = throughProxies(servers, scheme, options.proxy);
+  // Through a proxy, grpc-js would expect each server's own name. All certificates have that of the first.
+  const askedName = encrypted && (encrypted.askedName ?? (proxied && firstHost(address)));
+  return {
+    address,
+    namespace,
+    target: proxied?.target ?? tunnel?.target ?? grpcTarget(address),
     credentials:
       tunnel?.credentials ??
       options.credentials ??
       encrypted?.credentials ??
       grpcCredentials.createInsecure(),
-    channelOptions:
-      encrypted?.askedName === undefined
-        ? CHANNEL_OPTIONS
-        : { ...CHANNEL_OPTIONS, "grpc.ssl_target_name_override": encrypted.askedName },
-  };
-  const servers = isLocal ? [] : (tunnel?.server ?? address).split(",");
-  return {
-    address,
-    namespace,
-    ...withProxy(channel, servers, options.proxy),
+    channelOptions: {
+      ...CHANNEL_OPTIONS,
+      ...proxied?.options,
+      ...(askedName !== undefined && { "grpc.ssl_target_name_override": askedName }),
+    },
     codec: readCodec(options.codec),
     hasTokenFunction: typeof token === "function",
     metadata: () => {
@@ -199,7 +201,7 @@ const CHANNEL_OPTIONS: Partial<ClientOptions> = {
   "grpc.max_receive_message_length": MESSAGE_BYTES_MAX + 1024 * 1024,
   "grpc.max_send_message_length": -1,
   "grpc.primary_user_agent": SDK,
-  // The rules of proxy-rules.ts replace those of grpc-js.
+  // proxy-rules.ts reads the variables, because grpc-js would also send loopback through a proxy.
   "grpc.enable_http_proxy": 0,
   // It dates every message.
   "grpc.enable_channelz": 0,

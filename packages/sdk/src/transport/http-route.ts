@@ -1,12 +1,17 @@
-/** The network rules for a plain HTTP request to a server. */
+/** The network rules for a plain HTTP request to a server. Node 20 has no support for proxies. */
 import { once } from "node:events";
-import type { RequestOptions } from "node:http";
+import type { IncomingMessage, RequestOptions } from "node:http";
 import { isIP, type Socket } from "node:net";
+import { unescape } from "node:querystring";
 import tls, { type SecureContextOptions } from "node:tls";
 import { callbackify } from "node:util";
 
-import { DIRECT, routesTo } from "./proxy-rules.ts";
-import { openByFirstRoute } from "./proxy-socket.ts";
+import { trusted } from "../base/trusted.ts";
+import { SDK } from "../base/version.ts";
+import { proxyFor } from "./proxy-rules.ts";
+
+/** A proxy can accept a connection and never answer. */
+const TUNNEL_MS_MAX = 10_000;
 
 /**
  * Options for `http.request` and `https.request`. They are empty unless a proxy applies.
@@ -18,11 +23,13 @@ export function httpRouteTo(
   proxy: string | false | undefined,
   files: SecureContextOptions = {},
 ): Pick<RequestOptions, "createConnection" | "defaultPort"> {
-  const routes = routesTo(url.hostname, proxy);
-  if (routes.every((route) => route === DIRECT)) return {};
   const isSecure = url.protocol === "https:";
   const [host, defaultPort] = [url.hostname.replaceAll(/[[\]]/g, ""), isSecure ? 443 : 80];
-  const handshake = async (socket: Socket): Promise<Socket> => {
+  const server = `${url.hostname}:${url.port || defaultPort}`;
+  const through = proxyFor(server, isSecure ? "https" : "http", proxy);
+  if (through === undefined) return {};
+  const open = async (): Promise<Socket> => {
+    const socket = await askProxy(new URL(through), server);
     if (!isSecure) return socket;
     const secured = tls.connect({
       ...files,
@@ -33,9 +40,6 @@ export function httpRouteTo(
     await once(secured, "secureConnect");
     return secured;
   };
-  const server = `${url.hostname}:${url.port || defaultPort}`;
-  const open = async (): Promise<Socket> =>
-    (await openByFirstRoute({ server, routes, handshake })).opened;
   return {
     defaultPort,
     createConnection: (_, done) => {
@@ -43,4 +47,29 @@ export function httpRouteTo(
       return undefined;
     },
   };
+}
+
+/** Asks for a tunnel (RFC 9110, section 9.3.6). The proxy resolves the server's name. */
+async function askProxy(proxy: URL, server: string): Promise<Socket> {
+  const { request } = await import("node:http");
+  const login = unescape(`${proxy.username}:${proxy.password}`);
+  const headers = {
+    host: server,
+    "user-agent": SDK,
+    connection: "keep-alive",
+    ...(login !== ":" && {
+      "proxy-authorization": `Basic ${Buffer.from(login).toString("base64")}`,
+    }),
+  };
+  const options = { method: "CONNECT", path: server, headers, agent: false };
+  // The origin has no login, which Node would send as `Authorization`.
+  const asking = request(proxy.origin, options).end();
+  const timeout = new Error(`the proxy ${proxy.hostname} has not answered`);
+  const timer = setTimeout(() => asking.destroy(timeout), TUNNEL_MS_MAX);
+  const [{ statusCode: status = 0 }, socket]: readonly [IncomingMessage, Socket] = trusted(
+    await once(asking, "connect").finally(() => clearTimeout(timer)),
+  );
+  if (status >= 200 && status < 300) return socket;
+  socket.destroy();
+  throw new Error(`the proxy ${proxy.hostname} has opened no tunnel: HTTP ${status}`);
 }

@@ -1,128 +1,98 @@
 /**
- * Lets a gRPC channel use the routes of `proxy-rules.ts`.
+ * Sends the connections of a gRPC channel through forward proxies, with the CONNECT of grpc-js.
  *
- * grpc-js opens its TCP connection itself, and lets only the credentials replace that socket afterwards. So the channel's resolver
- * gives grpc-js a placeholder for each server: a listener on loopback that carries no data. The credentials recognise the server by the
- * placeholder's port, close that socket, and open the real one. A server that has been reached directly needs no placeholder.
+ * grpc-js takes the target of CONNECT from an option, so a channel could reach only one server. The balancer of this file is the usual
+ * `pick_first`, but sets that option for each address, so that a channel with several servers still moves on when one is gone.
  */
-import { once } from "node:events";
-import { createServer } from "node:net";
+import { unescape } from "node:querystring";
 
-import { ChannelCredentials, type ClientOptions, type experimental } from "@grpc/grpc-js";
+import { type ChannelOptions, experimental } from "@grpc/grpc-js";
 
-import { DIRECT, routesTo, type Route } from "./proxy-rules.ts";
-import { openByFirstRoute } from "./proxy-socket.ts";
-import { PLACEHOLDER_OF, ownTarget } from "./several-servers.ts";
+import { trusted } from "../base/trusted.ts";
+import { proxyFor } from "./proxy-rules.ts";
+import { PROXIES, ownTarget, type Proxies, type ProxyRoute } from "./several-servers.ts";
 
-interface Channel {
-  readonly target: string;
-  readonly credentials: ChannelCredentials;
-  readonly channelOptions: Partial<ClientOptions>;
-}
+const BALANCER = "baton_proxies";
 
-type RoutesByServer = ReadonlyMap<string, readonly Route[]>;
-
-/** The port of each server's placeholder. All channels share them, and they keep no process alive. */
-const placeholders = new Map<string, Promise<number>>();
-const serversByPort = new Map<number | undefined, string>();
-/** While such a server restarts, its clients must not move to a proxy that is meant for the internet. */
-const reachedDirectly = new Set<string>();
-
-/** @param servers each is `host:port` @throws BatonError invalid_argument */
-export function withProxy(
-  channel: Channel,
+/**
+ * The target and the further options of a channel. Undefined if all servers are reached directly.
+ *
+ * @param servers each is `host:port`
+ * @throws BatonError invalid_argument
+ */
+export function throughProxies(
   servers: readonly string[],
+  scheme: "http" | "https",
   option: string | false | undefined,
-): Channel {
-  const routes: RoutesByServer = new Map(
-    servers.map((server) => [server, routesTo(server.replace(/:\d+$/, ""), option)]),
-  );
-  if ([...routes.values()].flat().every((route) => route === DIRECT)) return channel;
-  const placeholderOf = (server: string): Promise<number> | undefined => {
-    const [first, second] = routes.get(server) ?? [];
-    const isDirect = first === DIRECT && (second === undefined || reachedDirectly.has(server));
-    return isDirect ? undefined : placeholderFor(server);
-  };
+): { readonly target: string; readonly options: ChannelOptions } | undefined {
+  const routes = new Map<string, ProxyRoute>();
+  for (const server of servers) {
+    const proxy = proxyFor(server, scheme, option);
+    if (proxy !== undefined) routes.set(server, routeOf(server, new URL(proxy)));
+  }
+  if (routes.size === 0) return undefined;
+  if (!experimental.isLoadBalancerNameRegistered(BALANCER))
+    experimental.registerLoadBalancerType(BALANCER, ProxyBalancer, ProxyBalancerConfig);
+  const proxies: Proxies = (server) => routes.get(server);
   return {
     target: ownTarget(servers.join(",")),
-    credentials: new RoutingCredentials(channel.credentials, routes),
-    channelOptions: { ...channel.channelOptions, [PLACEHOLDER_OF]: placeholderOf },
+    options: {
+      [PROXIES]: proxies,
+      "grpc.service_config": JSON.stringify({ loadBalancingConfig: [{ [BALANCER]: {} }] }),
+    },
   };
 }
 
-function placeholderFor(server: string): Promise<number> {
-  const port = placeholders.get(server) ?? listen(server);
-  placeholders.set(server, port);
-  return port;
-}
-
-async function listen(server: string): Promise<number> {
-  const listener = createServer((socket) =>
-    socket
-      .on("error", () => undefined)
-      .unref()
-      .resume(),
-  );
-  try {
-    await once(listener.listen({ host: "127.0.0.1", port: 0, exclusive: true }), "listening");
-  } catch (error) {
-    placeholders.delete(server);
-    throw error;
-  }
-  const port = Number(Reflect.get(Object(listener.unref().address()), "port"));
-  serversByPort.set(port, server);
-  return port;
-}
-
-/* oxlint-disable no-underscore-dangle -- grpc-js names these methods. */
-class RoutingCredentials extends ChannelCredentials {
-  readonly #inner: ChannelCredentials;
-  readonly #routes: RoutesByServer;
-
-  constructor(inner: ChannelCredentials, routes: RoutesByServer) {
-    super();
-    this.#inner = inner;
-    this.#routes = routes;
-  }
-
-  _isSecure(): boolean {
-    return this.#inner._isSecure();
-  }
-
-  _equals(other: ChannelCredentials): boolean {
-    return (
-      #inner in other &&
-      this.#inner._equals(other.#inner) &&
-      JSON.stringify([...this.#routes]) === JSON.stringify([...other.#routes])
+class ProxyBalancer extends experimental.ChildLoadBalancerHandler {
+  constructor(channel: experimental.ChannelControlHelper) {
+    super(
+      experimental.createChildChannelControlHelper(channel, {
+        createSubchannel: (address, options) => {
+          const proxies: Proxies = trusted(options[PROXIES]);
+          const route = proxies(experimental.subchannelAddressToString(address));
+          return channel.createSubchannel(route?.address ?? address, {
+            ...options,
+            ...route?.options,
+          });
+        },
+      }),
     );
   }
 
-  _createSecureConnector(
-    ...parameters: Parameters<ChannelCredentials["_createSecureConnector"]>
-  ): experimental.SecureConnector {
-    const inner = this.#inner._createSecureConnector(...parameters);
-    const closing = new AbortController();
-    return {
-      connect: async (socket) => {
-        const server = socket.remoteAddress === "127.0.0.1" && serversByPort.get(socket.remotePort);
-        if (!server) return inner.connect(socket);
-        socket.destroy();
-        const routes = this.#routes.get(server) ?? [DIRECT];
-        const { route, opened } = await openByFirstRoute({
-          server,
-          routes: routes[0] === DIRECT && reachedDirectly.has(server) ? [DIRECT] : routes,
-          handshake: (real) => inner.connect(real),
-          signal: closing.signal,
-        });
-        if (route === DIRECT) reachedDirectly.add(server);
-        return opened;
-      },
-      waitForReady: () => inner.waitForReady(),
-      getCallCredentials: () => inner.getCallCredentials(),
-      destroy: () => {
-        closing.abort();
-        inner.destroy();
-      },
-    };
+  override updateAddressList(
+    endpoints: experimental.StatusOr<experimental.Endpoint[]>,
+    _config: experimental.TypedLoadBalancingConfig,
+    options: ChannelOptions,
+    note: string,
+  ): boolean {
+    const pickFirst = experimental.parseLoadBalancingConfig({ pick_first: {} });
+    return super.updateAddressList(endpoints, pickFirst, options, note);
   }
+}
+
+class ProxyBalancerConfig implements experimental.TypedLoadBalancingConfig {
+  static createFromJson(): ProxyBalancerConfig {
+    return new ProxyBalancerConfig();
+  }
+
+  getLoadBalancerName(): string {
+    return BALANCER;
+  }
+
+  toJsonObject(): object {
+    return { [BALANCER]: {} };
+  }
+}
+
+function routeOf(server: string, { hostname, port, username, password }: URL): ProxyRoute {
+  // GRPC_TRACE prints options as JSON, which would show the password in a string. grpc-js passes the value to `Buffer.from`.
+  const bytes = Buffer.from(unescape(`${username}:${password}`));
+  const login: string = trusted(Object.assign(bytes, { toJSON: () => "hidden" }));
+  return {
+    address: { host: hostname.replaceAll(/[[\]]/g, ""), port: Number(port || 80) },
+    options: {
+      "grpc.http_connect_target": `dns:${server}`,
+      ...(username + password !== "" && { "grpc.http_connect_creds": login }),
+    },
+  };
 }

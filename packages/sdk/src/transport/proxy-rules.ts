@@ -1,49 +1,46 @@
 /**
- * Decides whether a server is reached directly or through a forward proxy. See docs/network.md. Python has the same rules in
- * `network.py`, and test/conformance/network-cases.json checks both.
+ * Decides whether a server is reached directly or through a forward proxy. See docs/network.md. Node 20 reads no proxy variables, and
+ * grpc-js reads only the lower-case ones, for a single address, and also applies them to loopback.
  */
 import { BlockList, isIP } from "node:net";
 
 import { BatonError } from "../base/errors.ts";
 
-export const DIRECT = "direct";
-/** {@link DIRECT}, or the URL of a proxy, which may have a password. */
-export type Route = string;
-
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Like curl, this ignores HTTP_PROXY: in a CGI program, the header `Proxy` of a request sets that variable. */
-const PROXY_VARIABLES = [
-  ...["grpc_proxy", "https_proxy", "HTTPS_PROXY", "http_proxy"],
-  ...["all_proxy", "ALL_PROXY"],
-];
 const LOOPBACK = "localhost,127.0.0.0/8,::1";
 
 /**
- * The routes to a host, in the order in which they are tried.
+ * The URL of the proxy for a server, which may have a password. Undefined if the connection is direct.
  *
+ * @param server `host:port`
+ * @param scheme of the server's URL; `https` for a gRPC port, as in other gRPC clients
  * @param option the option `proxy`
  * @throws BatonError invalid_argument
  */
-export function routesTo(
-  host: string,
+export function proxyFor(
+  server: string,
+  scheme: "http" | "https",
   option: string | false | undefined,
   env: Environment = process.env,
-): readonly Route[] {
+): string | undefined {
   const own = option === "auto" ? undefined : option;
   const named = own ?? (env["BATON_PROXY"] || "auto");
-  if (named === false || named === "false") return [DIRECT];
-  const name = host.toLowerCase().replaceAll(/^\[|[\].]$/g, "");
-  const isLoopback = isListed(name, LOOPBACK);
-  const isExempt = isListed(name, env["no_grpc_proxy"] || env["no_proxy"] || env["NO_PROXY"] || "");
-  if (named !== "auto") {
-    const proxy = proxyUrl(named) ?? refuseProxy();
-    if (isExempt) return [DIRECT];
-    // The variable also reaches Baton's own workers and test servers, which a remote proxy cannot connect to.
-    return own === undefined && isLoopback ? [DIRECT, proxy] : [proxy];
-  }
-  const proxy = PROXY_VARIABLES.map((variable) => proxyUrl(env[variable])).find(Boolean);
-  return proxy === undefined || isExempt || isLoopback ? [DIRECT] : [DIRECT, proxy];
+  if (named === false || named === "false") return undefined;
+  const proxy =
+    named === "auto" ? proxyUrl(variableFor(scheme, env)) : (proxyUrl(named) ?? refuseProxy());
+  const name = server.toLowerCase();
+  const host = name.replace(/:\d+$/, "").replaceAll(/^\[|[\].]$/g, "");
+  // The variables also reach Baton's own workers and test servers, which a remote proxy cannot connect to.
+  if (own === undefined && isListed(host, LOOPBACK)) return undefined;
+  const exceptions = env["no_proxy"] || env["NO_PROXY"] || "";
+  return isListed(host, exceptions) || isListed(name, exceptions) ? undefined : proxy;
+}
+
+function variableFor(scheme: "http" | "https", env: Environment): string | undefined {
+  if (scheme === "https") return env["https_proxy"] || env["HTTPS_PROXY"];
+  // In a CGI program, the header `Proxy` of a request sets HTTP_PROXY.
+  return env["http_proxy"] || (env["REQUEST_METHOD"] ? undefined : env["HTTP_PROXY"]);
 }
 
 /** `http://user:password@host:port`, always with the port. Undefined unless the text names an HTTP proxy. */

@@ -168,15 +168,10 @@ const TRANSPORT_REASONS: readonly (readonly [RegExp, string])[] = [
 ];
 
 function reasonOf(details: string): string {
-  // Where several routes were tried, each keeps its own reason.
-  return details
-    .split(/; (?=directly: |through the proxy )/)
-    .map((part) => {
-      const route = /^(?:directly|through the proxy \S+): /.exec(part)?.[0] ?? "";
-      const known = TRANSPORT_REASONS.find(([pattern]) => pattern.test(part))?.[1];
-      return known === undefined ? part : route + known;
-    })
-    .join("; ");
+  // grpc-js fails a CONNECT without a reason.
+  if (details === "undefined")
+    return "the proxy has opened no tunnel; gRPC has written its status to standard error";
+  return TRANSPORT_REASONS.find(([pattern]) => pattern.test(details))?.[1] ?? details;
 }
 
 /** Whether a connection fails for a reason that another try does not change. */

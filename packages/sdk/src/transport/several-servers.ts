@@ -18,11 +18,17 @@ export const AVOIDED_SERVER = "baton.avoided_server";
 /** Option of a channel: its {@link ServerSwitch}. The prefix lets channels still share their connections. */
 export const SERVER_SWITCH = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.baton_server_switch`;
 
-/** Option of a channel: a {@link PlaceholderOf}. */
-export const PLACEHOLDER_OF = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.baton_placeholder_of`;
+/** Option of a channel: its {@link Proxies}. */
+export const PROXIES = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.baton_proxies`;
 
-/** The port on loopback that gRPC connects to in place of this server, if a proxy may be needed. See proxy-channel.ts. */
-type PlaceholderOf = (server: string) => Promise<number> | undefined;
+/** The proxy for `host:port`, if that server has one. See proxy-channel.ts. */
+export type Proxies = (server: string) => ProxyRoute | undefined;
+
+export interface ProxyRoute {
+  /** Of the proxy. */
+  readonly address: experimental.SubchannelAddress;
+  readonly options: ChannelOptions;
+}
 
 /** Moves a channel away from a server that is connected, but cannot serve. gRPC itself moves only when a connection breaks. */
 export class ServerSwitch {
@@ -67,7 +73,7 @@ class SeveralServers implements experimental.Resolver {
   readonly #servers: readonly string[];
   readonly #listener: experimental.ResolverListener;
   readonly #avoided: unknown;
-  readonly #placeholderOf: PlaceholderOf | undefined;
+  readonly #proxies: Proxies | undefined;
   /** Left out of the next list. The channel stays connected to it until another server answers. */
   #left: string | undefined;
   #current: object | undefined;
@@ -83,7 +89,7 @@ class SeveralServers implements experimental.Resolver {
     this.#servers = target.path.split(",");
     this.#listener = listener;
     this.#avoided = options[AVOIDED_SERVER];
-    this.#placeholderOf = trusted(options[PLACEHOLDER_OF]);
+    this.#proxies = trusted(options[PROXIES]);
     const serverSwitch: unknown = options[SERVER_SWITCH];
     if (serverSwitch instanceof ServerSwitch) {
       serverSwitch.leave = (server) => {
@@ -110,7 +116,9 @@ class SeveralServers implements experimental.Resolver {
     }, RESOLUTION_INTERVAL_MS).unref();
     const current = {};
     this.#current = current;
-    const found = this.#servers.map((server) => endpointOf(server, this.#placeholderOf?.(server)));
+    const found = this.#servers.map((server) =>
+      endpointOf(server, this.#proxies?.(server) !== undefined),
+    );
     void Promise.allSettled(found).then((results) => {
       // Destroyed meanwhile, or asked anew since.
       if (this.#current !== current) return;
@@ -118,7 +126,10 @@ class SeveralServers implements experimental.Resolver {
       const endpoints = results.flatMap((result) =>
         result.status === "fulfilled" ? [result.value] : [],
       );
-      const others = endpoints.filter((endpoint) => !hasAddress(endpoint, this.#left));
+      let others = endpoints.filter((endpoint) => !hasAddress(endpoint, this.#left));
+      // Through a proxy, the peer is the proxy and names no server. Each failed call leaves out a random one, until that is the right one.
+      if (this.#proxies && this.#left !== undefined && others.length === endpoints.length)
+        others = inRandomOrder(endpoints, undefined).slice(1);
       this.#left = undefined;
       this.#listener(
         endpoints.length > 0
@@ -166,12 +177,7 @@ function hasAddress({ addresses }: experimental.Endpoint, peer: unknown): boolea
   return addresses.some((address) => experimental.subchannelAddressToString(address) === peer);
 }
 
-async function endpointOf(
-  server: string,
-  placeholder: Promise<number> | undefined,
-): Promise<experimental.Endpoint> {
-  if (placeholder !== undefined)
-    return { addresses: [{ host: "127.0.0.1", port: await placeholder }] };
+async function endpointOf(server: string, isProxied: boolean): Promise<experimental.Endpoint> {
   if (isPortFile(server)) {
     const { host, port } = readPortFile(decodeURIComponent(server));
     return { addresses: [{ host, port }] };
@@ -179,6 +185,8 @@ async function endpointOf(
   const colon = server.lastIndexOf(":");
   const host = server.slice(0, colon).replace(/^\[|\]$/g, "");
   const port = Number(server.slice(colon + 1));
+  // The proxy resolves the name, which this host may not know.
+  if (isProxied) return { addresses: [{ host, port }] };
   const found = await lookup(host, { all: true });
   return { addresses: found.map(({ address }) => ({ host: address, port })) };
 }

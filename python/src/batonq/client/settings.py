@@ -18,7 +18,7 @@ from ..endpoint import (
 from ..errors import milliseconds, refuse
 from ..gateway import read_gateway
 from ..middleware import PendingJob, read_code
-from ..network import USER_AGENT, read_proxy
+from ..network import USER_AGENT, proxy_for, read_proxy
 from ..values import VALUES_HEADER, Codec, read_codec
 from .tls import Tls
 
@@ -81,6 +81,11 @@ class Settings:
         self.before_enqueue = read_code("before_enqueue", options.get("before_enqueue"))
         headers = (("baton-namespace", self.namespace), ("user-agent", USER_AGENT), VALUES_HEADER)
         self.headers = "".join(f"{name}: {value}\r\n" for name, value in headers)
+
+    def proxy_of(self, server: Server) -> str | None:
+        # The option `url` may be written without its scheme.
+        url = f"{'https' if server.tls else 'http'}://{server.authority}"
+        return None if server.socket_path else proxy_for(url, self.proxy)
 
 
 def default_url(address: str | None = None) -> str:

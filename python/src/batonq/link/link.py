@@ -199,7 +199,6 @@ class Link:
             if self._session.is_refused and self._welcomed_at is None:
                 raise error
             if self._welcomed_at not in (None, before):
-                routes.keep(route)
                 if error is _RENEWED:
                     continue
                 said.clear()

@@ -104,7 +104,6 @@ class Relay:
     def _serve(self, sender: Sender, threads: Executor) -> None:
         # Even an empty release shows that Baton is there: until then, no claim delays an entry.
         sender.release(self._unreleased)
-        self._routes.keep(self._routes.current)
         if not self._is_checked and self._store.is_outdated():
             _log.warning(_OUTDATED)
         self._is_checked = True

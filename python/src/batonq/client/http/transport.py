@@ -62,9 +62,7 @@ class Transport:
         self.settings = settings
         self.driver = driver
         self._pools = Routes(
-            [server.host for server in settings.servers],
-            settings.proxy,
-            lambda route: Pool(settings.servers[route.server], driver, route.proxy),
+            Pool(server, driver, settings.proxy_of(server)) for server in settings.servers
         )
 
     @property
@@ -106,7 +104,6 @@ class Transport:
                 if response.keeps_alive:
                     pool.give_back(connection)
                 checked(pool, response)
-                self._pools.keep(pool)
                 return response
             except (OSError, BatonError) as cause:
                 error = self.note_failure(pool, cause)
