@@ -229,7 +229,7 @@ describe(
         );
       await assert.rejects(
         baton(url, "--proxy", proxy.replace("eve", "bob")),
-        refusal(/the proxy has opened no tunnel/),
+        refusal(/the proxy asks for a login/),
       );
     });
   },

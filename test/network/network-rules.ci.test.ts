@@ -124,12 +124,12 @@ describe("a client with a forward proxy", () => {
   it("says that the proxy has refused, without its password", async (t) => {
     const proxy = http
       .createServer()
-      .on("connect", (_, near) => near.end("HTTP/1.1 407 No\r\n\r\n"));
+      .on("connect", (_, near) => near.on("error", () => undefined).end("HTTP/1.1 407 No\r\n\r\n"));
     using _ = withEnvironment({ HTTPS_PROXY: `ada:${SECRET}@${await listening(t, proxy)}` });
 
     await assert.rejects(
       stateBy({ address: "baton.invalid:9000" }),
-      telling("the proxy has opened no tunnel"),
+      telling("the proxy asks for a login"),
     );
   });
 });

@@ -106,18 +106,18 @@ export function resolveConnection(options: ConnectionOptions): Connection {
   const encrypted = tls && tlsCredentials(tls, firstHost(address));
   const servers = isLocal ? [] : (tunnel?.server ?? address).split(",");
   const scheme = /^http:\/\//i.test(address) ? "http" : "https";
-  const proxied = throughProxies(servers, scheme, options.proxy);
-  // Through a proxy, grpc-js would expect each server's own name. All certificates have that of the first.
-  const askedName = encrypted && (encrypted.askedName ?? (proxied && firstHost(address)));
+  const direct =
+    tunnel?.credentials ??
+    options.credentials ??
+    encrypted?.credentials ??
+    grpcCredentials.createInsecure();
+  const proxied = throughProxies(servers, scheme, options.proxy, direct);
+  const askedName = encrypted?.askedName;
   return {
     address,
     namespace,
     target: proxied?.target ?? tunnel?.target ?? grpcTarget(address),
-    credentials:
-      tunnel?.credentials ??
-      options.credentials ??
-      encrypted?.credentials ??
-      grpcCredentials.createInsecure(),
+    credentials: proxied?.credentials ?? direct,
     channelOptions: {
       ...CHANNEL_OPTIONS,
       ...proxied?.options,

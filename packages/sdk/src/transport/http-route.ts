@@ -49,8 +49,8 @@ export function httpRouteTo(
   };
 }
 
-/** Asks for a tunnel (RFC 9110, section 9.3.6). The proxy resolves the server's name. */
-async function askProxy(proxy: URL, server: string): Promise<Socket> {
+/** Asks for a tunnel (RFC 9110, section 9.3.6). The proxy resolves the server's name. @param connected an open connection to the proxy */
+export async function askProxy(proxy: URL, server: string, connected?: Socket): Promise<Socket> {
   const { request } = await import("node:http");
   const login = unescape(`${proxy.username}:${proxy.password}`);
   const headers = {
@@ -61,15 +61,32 @@ async function askProxy(proxy: URL, server: string): Promise<Socket> {
       "proxy-authorization": `Basic ${Buffer.from(login).toString("base64")}`,
     }),
   };
-  const options = { method: "CONNECT", path: server, headers, agent: false };
+  const options = {
+    method: "CONNECT",
+    path: server,
+    headers,
+    ...(connected ? { createConnection: () => connected } : { agent: false }),
+  };
   // The origin has no login, which Node would send as `Authorization`.
   const asking = request(proxy.origin, options).end();
   const timeout = new Error(`the proxy ${proxy.hostname} has not answered`);
   const timer = setTimeout(() => asking.destroy(timeout), TUNNEL_MS_MAX);
-  const [{ statusCode: status = 0 }, socket]: readonly [IncomingMessage, Socket] = trusted(
-    await once(asking, "connect").finally(() => clearTimeout(timer)),
-  );
-  if (status >= 200 && status < 300) return socket;
-  socket.destroy();
-  throw new Error(`the proxy ${proxy.hostname} has opened no tunnel: HTTP ${status}`);
+  const [{ statusCode: status = 0 }, socket, head]: readonly [IncomingMessage, Socket, Buffer] =
+    trusted(await once(asking, "connect").finally(() => clearTimeout(timer)));
+  if (status < 200 || status >= 300) {
+    socket.destroy();
+    throw new Error(`${refusalText(status)} (HTTP ${status})`);
+  }
+  // A gRPC server speaks first, so its first bytes can arrive together with the proxy's response.
+  if (head.length > 0) socket.unshift(head);
+  return socket;
+}
+
+function refusalText(status: number): string {
+  // Tinyproxy answers a wrong password with 401.
+  if (status === 407 || status === 401)
+    return "the proxy asks for a login; its URL needs the right user and password, percent-encoded, for Basic authentication";
+  return status >= 500
+    ? "the proxy cannot reach the server"
+    : "the proxy does not allow CONNECT to this host and port";
 }

@@ -168,9 +168,6 @@ const TRANSPORT_REASONS: readonly (readonly [RegExp, string])[] = [
 ];
 
 function reasonOf(details: string): string {
-  // grpc-js fails a CONNECT without a reason.
-  if (details === "undefined")
-    return "the proxy has opened no tunnel; gRPC has written its status to standard error";
   return TRANSPORT_REASONS.find(([pattern]) => pattern.test(details))?.[1] ?? details;
 }
 

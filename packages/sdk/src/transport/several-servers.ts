@@ -22,13 +22,7 @@ export const SERVER_SWITCH = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}
 export const PROXIES = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.baton_proxies`;
 
 /** The proxy for `host:port`, if that server has one. See proxy-channel.ts. */
-export type Proxies = (server: string) => ProxyRoute | undefined;
-
-export interface ProxyRoute {
-  /** Of the proxy. */
-  readonly address: experimental.SubchannelAddress;
-  readonly options: ChannelOptions;
-}
+export type Proxies = (server: string) => URL | undefined;
 
 /** Moves a channel away from a server that is connected, but cannot serve. gRPC itself moves only when a connection breaks. */
 export class ServerSwitch {
