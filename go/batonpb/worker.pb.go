@@ -1861,8 +1861,13 @@ type LeasedJob struct {
 	Failure *JobFailure `protobuf:"bytes,24,opt,name=failure,proto3,oneof" json:"failure,omitempty"`
 	// The job was stored before the database was upgraded from release 0.5, so its input has the forms of that release.
 	PredatesUpgrade *bool `protobuf:"varint,25,opt,name=predates_upgrade,json=predatesUpgrade,proto3,oneof" json:"predates_upgrade,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Numbers the jobs of this stream, from 1. They can arrive in another order. See SealedStream.
+	Serial *int64 `protobuf:"varint,26,opt,name=serial,proto3,oneof" json:"serial,omitempty"`
+	// The job must not start later than this long after the worker sent the heartbeat that was acknowledged last on this stream, or else
+	// its Hello. Absent: the job has no deadline.
+	DeadlineMs    *int64 `protobuf:"varint,27,opt,name=deadline_ms,json=deadlineMs,proto3,oneof" json:"deadline_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LeasedJob) Reset() {
@@ -2068,6 +2073,20 @@ func (x *LeasedJob) GetPredatesUpgrade() bool {
 		return *x.PredatesUpgrade
 	}
 	return false
+}
+
+func (x *LeasedJob) GetSerial() int64 {
+	if x != nil && x.Serial != nil {
+		return *x.Serial
+	}
+	return 0
+}
+
+func (x *LeasedJob) GetDeadlineMs() int64 {
+	if x != nil && x.DeadlineMs != nil {
+		return *x.DeadlineMs
+	}
+	return 0
 }
 
 type JobFailure struct {
@@ -2870,7 +2889,8 @@ type RenewLeaseRequest struct {
 	// The worker's whole lease, as in its Hello: 2,000 to 600,000 ms.
 	LeaseMs int64 `protobuf:"varint,2,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
 	// How long the thread that runs the handlers has not responded, if another thread or process sends this request.
-	BlockedMs     *int64 `protobuf:"varint,3,opt,name=blocked_ms,json=blockedMs,proto3,oneof" json:"blocked_ms,omitempty"`
+	BlockedMs     *int64        `protobuf:"varint,3,opt,name=blocked_ms,json=blockedMs,proto3,oneof" json:"blocked_ms,omitempty"`
+	Sealed        *SealedStream `protobuf:"bytes,4,opt,name=sealed,proto3,oneof" json:"sealed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2926,6 +2946,68 @@ func (x *RenewLeaseRequest) GetBlockedMs() int64 {
 	return 0
 }
 
+func (x *RenewLeaseRequest) GetSealed() *SealedStream {
+	if x != nil {
+		return x.Sealed
+	}
+	return nil
+}
+
+// A blocked worker's promise that no job of one stream with a higher serial has begun, or ever will. The server returns those jobs to
+// their queues, and sends no more. The worker must forget them, and connect anew.
+type SealedStream struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As in its Hello.
+	Connection    int32 `protobuf:"varint,1,opt,name=connection,proto3" json:"connection,omitempty"`
+	BegunSerial   int64 `protobuf:"varint,2,opt,name=begun_serial,json=begunSerial,proto3" json:"begun_serial,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SealedStream) Reset() {
+	*x = SealedStream{}
+	mi := &file_baton_v1_worker_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SealedStream) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SealedStream) ProtoMessage() {}
+
+func (x *SealedStream) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_worker_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SealedStream.ProtoReflect.Descriptor instead.
+func (*SealedStream) Descriptor() ([]byte, []int) {
+	return file_baton_v1_worker_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *SealedStream) GetConnection() int32 {
+	if x != nil {
+		return x.Connection
+	}
+	return 0
+}
+
+func (x *SealedStream) GetBegunSerial() int64 {
+	if x != nil {
+		return x.BegunSerial
+	}
+	return 0
+}
+
 type RenewLeaseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Length of the worker's lease, counted from when it sent the request. 0: this server could not renew the lease.
@@ -2938,7 +3020,7 @@ type RenewLeaseResponse struct {
 
 func (x *RenewLeaseResponse) Reset() {
 	*x = RenewLeaseResponse{}
-	mi := &file_baton_v1_worker_proto_msgTypes[32]
+	mi := &file_baton_v1_worker_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2950,7 +3032,7 @@ func (x *RenewLeaseResponse) String() string {
 func (*RenewLeaseResponse) ProtoMessage() {}
 
 func (x *RenewLeaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_worker_proto_msgTypes[32]
+	mi := &file_baton_v1_worker_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2963,7 +3045,7 @@ func (x *RenewLeaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewLeaseResponse.ProtoReflect.Descriptor instead.
 func (*RenewLeaseResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_worker_proto_rawDescGZIP(), []int{32}
+	return file_baton_v1_worker_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RenewLeaseResponse) GetLeaseMs() int64 {
@@ -2990,7 +3072,7 @@ type LoadJobCheckpointRequest struct {
 
 func (x *LoadJobCheckpointRequest) Reset() {
 	*x = LoadJobCheckpointRequest{}
-	mi := &file_baton_v1_worker_proto_msgTypes[33]
+	mi := &file_baton_v1_worker_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3002,7 +3084,7 @@ func (x *LoadJobCheckpointRequest) String() string {
 func (*LoadJobCheckpointRequest) ProtoMessage() {}
 
 func (x *LoadJobCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_worker_proto_msgTypes[33]
+	mi := &file_baton_v1_worker_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3015,7 +3097,7 @@ func (x *LoadJobCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadJobCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*LoadJobCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_worker_proto_rawDescGZIP(), []int{33}
+	return file_baton_v1_worker_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *LoadJobCheckpointRequest) GetJobId() string {
@@ -3045,7 +3127,7 @@ type LoadJobCheckpointResponse struct {
 
 func (x *LoadJobCheckpointResponse) Reset() {
 	*x = LoadJobCheckpointResponse{}
-	mi := &file_baton_v1_worker_proto_msgTypes[34]
+	mi := &file_baton_v1_worker_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3057,7 +3139,7 @@ func (x *LoadJobCheckpointResponse) String() string {
 func (*LoadJobCheckpointResponse) ProtoMessage() {}
 
 func (x *LoadJobCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_worker_proto_msgTypes[34]
+	mi := &file_baton_v1_worker_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3070,7 +3152,7 @@ func (x *LoadJobCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadJobCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*LoadJobCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_worker_proto_rawDescGZIP(), []int{34}
+	return file_baton_v1_worker_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *LoadJobCheckpointResponse) GetCheckpoint() []byte {
@@ -3101,7 +3183,7 @@ type SaveJobCheckpointRequest struct {
 
 func (x *SaveJobCheckpointRequest) Reset() {
 	*x = SaveJobCheckpointRequest{}
-	mi := &file_baton_v1_worker_proto_msgTypes[35]
+	mi := &file_baton_v1_worker_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3113,7 +3195,7 @@ func (x *SaveJobCheckpointRequest) String() string {
 func (*SaveJobCheckpointRequest) ProtoMessage() {}
 
 func (x *SaveJobCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_worker_proto_msgTypes[35]
+	mi := &file_baton_v1_worker_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3126,7 +3208,7 @@ func (x *SaveJobCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveJobCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*SaveJobCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_worker_proto_rawDescGZIP(), []int{35}
+	return file_baton_v1_worker_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SaveJobCheckpointRequest) GetJobId() string {
@@ -3165,7 +3247,7 @@ type SaveJobCheckpointResponse struct {
 
 func (x *SaveJobCheckpointResponse) Reset() {
 	*x = SaveJobCheckpointResponse{}
-	mi := &file_baton_v1_worker_proto_msgTypes[36]
+	mi := &file_baton_v1_worker_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3177,7 +3259,7 @@ func (x *SaveJobCheckpointResponse) String() string {
 func (*SaveJobCheckpointResponse) ProtoMessage() {}
 
 func (x *SaveJobCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_worker_proto_msgTypes[36]
+	mi := &file_baton_v1_worker_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3190,7 +3272,7 @@ func (x *SaveJobCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveJobCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*SaveJobCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_worker_proto_rawDescGZIP(), []int{36}
+	return file_baton_v1_worker_proto_rawDescGZIP(), []int{37}
 }
 
 // The worker wants no more jobs; it finishes what it has and closes.
@@ -3202,7 +3284,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_baton_v1_worker_proto_msgTypes[37]
+	mi := &file_baton_v1_worker_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3214,7 +3296,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_worker_proto_msgTypes[37]
+	mi := &file_baton_v1_worker_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3227,7 +3309,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_baton_v1_worker_proto_rawDescGZIP(), []int{37}
+	return file_baton_v1_worker_proto_rawDescGZIP(), []int{38}
 }
 
 type StopAttempts struct {
@@ -3239,7 +3321,7 @@ type StopAttempts struct {
 
 func (x *StopAttempts) Reset() {
 	*x = StopAttempts{}
-	mi := &file_baton_v1_worker_proto_msgTypes[38]
+	mi := &file_baton_v1_worker_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3251,7 +3333,7 @@ func (x *StopAttempts) String() string {
 func (*StopAttempts) ProtoMessage() {}
 
 func (x *StopAttempts) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_worker_proto_msgTypes[38]
+	mi := &file_baton_v1_worker_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3264,7 +3346,7 @@ func (x *StopAttempts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopAttempts.ProtoReflect.Descriptor instead.
 func (*StopAttempts) Descriptor() ([]byte, []int) {
-	return file_baton_v1_worker_proto_rawDescGZIP(), []int{38}
+	return file_baton_v1_worker_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *StopAttempts) GetAttempts() []*StopAttempt {
@@ -3291,7 +3373,7 @@ type StopAttempt struct {
 
 func (x *StopAttempt) Reset() {
 	*x = StopAttempt{}
-	mi := &file_baton_v1_worker_proto_msgTypes[39]
+	mi := &file_baton_v1_worker_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3303,7 +3385,7 @@ func (x *StopAttempt) String() string {
 func (*StopAttempt) ProtoMessage() {}
 
 func (x *StopAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_worker_proto_msgTypes[39]
+	mi := &file_baton_v1_worker_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3316,7 +3398,7 @@ func (x *StopAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopAttempt.ProtoReflect.Descriptor instead.
 func (*StopAttempt) Descriptor() ([]byte, []int) {
-	return file_baton_v1_worker_proto_rawDescGZIP(), []int{39}
+	return file_baton_v1_worker_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *StopAttempt) GetJobId() string {
@@ -3371,7 +3453,7 @@ type Goodbye struct {
 
 func (x *Goodbye) Reset() {
 	*x = Goodbye{}
-	mi := &file_baton_v1_worker_proto_msgTypes[40]
+	mi := &file_baton_v1_worker_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3383,7 +3465,7 @@ func (x *Goodbye) String() string {
 func (*Goodbye) ProtoMessage() {}
 
 func (x *Goodbye) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_worker_proto_msgTypes[40]
+	mi := &file_baton_v1_worker_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3396,7 +3478,7 @@ func (x *Goodbye) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goodbye.ProtoReflect.Descriptor instead.
 func (*Goodbye) Descriptor() ([]byte, []int) {
-	return file_baton_v1_worker_proto_rawDescGZIP(), []int{40}
+	return file_baton_v1_worker_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Goodbye) GetReason() string {
@@ -3414,7 +3496,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_baton_v1_worker_proto_msgTypes[41]
+	mi := &file_baton_v1_worker_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3426,7 +3508,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_worker_proto_msgTypes[41]
+	mi := &file_baton_v1_worker_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3439,7 +3521,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_worker_proto_rawDescGZIP(), []int{41}
+	return file_baton_v1_worker_proto_rawDescGZIP(), []int{42}
 }
 
 type ListWorkersResponse struct {
@@ -3451,7 +3533,7 @@ type ListWorkersResponse struct {
 
 func (x *ListWorkersResponse) Reset() {
 	*x = ListWorkersResponse{}
-	mi := &file_baton_v1_worker_proto_msgTypes[42]
+	mi := &file_baton_v1_worker_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3463,7 +3545,7 @@ func (x *ListWorkersResponse) String() string {
 func (*ListWorkersResponse) ProtoMessage() {}
 
 func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_worker_proto_msgTypes[42]
+	mi := &file_baton_v1_worker_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3476,7 +3558,7 @@ func (x *ListWorkersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersResponse.ProtoReflect.Descriptor instead.
 func (*ListWorkersResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_worker_proto_rawDescGZIP(), []int{42}
+	return file_baton_v1_worker_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ListWorkersResponse) GetWorkers() []*Worker {
@@ -3516,7 +3598,7 @@ type Worker struct {
 
 func (x *Worker) Reset() {
 	*x = Worker{}
-	mi := &file_baton_v1_worker_proto_msgTypes[43]
+	mi := &file_baton_v1_worker_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3528,7 +3610,7 @@ func (x *Worker) String() string {
 func (*Worker) ProtoMessage() {}
 
 func (x *Worker) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_worker_proto_msgTypes[43]
+	mi := &file_baton_v1_worker_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3541,7 +3623,7 @@ func (x *Worker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Worker.ProtoReflect.Descriptor instead.
 func (*Worker) Descriptor() ([]byte, []int) {
-	return file_baton_v1_worker_proto_rawDescGZIP(), []int{43}
+	return file_baton_v1_worker_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Worker) GetId() string {
@@ -3864,7 +3946,7 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"\x06queues\x18\x04 \x03(\tR\x06queues\"5\n" +
 	"\n" +
 	"LeasedJobs\x12'\n" +
-	"\x04jobs\x18\x01 \x03(\v2\x13.baton.v1.LeasedJobR\x04jobs\"\xc9\b\n" +
+	"\x04jobs\x18\x01 \x03(\v2\x13.baton.v1.LeasedJobR\x04jobs\"\xa7\t\n" +
 	"\tLeasedJob\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\x05R\aattempt\x12\x12\n" +
@@ -3895,7 +3977,10 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"timeout_ms\x18\x17 \x01(\x03H\bR\ttimeoutMs\x88\x01\x01\x123\n" +
 	"\afailure\x18\x18 \x01(\v2\x14.baton.v1.JobFailureH\tR\afailure\x88\x01\x01\x12.\n" +
 	"\x10predates_upgrade\x18\x19 \x01(\bH\n" +
-	"R\x0fpredatesUpgrade\x88\x01\x01B\x13\n" +
+	"R\x0fpredatesUpgrade\x88\x01\x01\x12\x1b\n" +
+	"\x06serial\x18\x1a \x01(\x03H\vR\x06serial\x88\x01\x01\x12$\n" +
+	"\vdeadline_ms\x18\x1b \x01(\x03H\fR\n" +
+	"deadlineMs\x88\x01\x01B\x13\n" +
 	"\x11_result_bytes_maxB\t\n" +
 	"\a_run_idB\x12\n" +
 	"\x10_idempotency_keyB\x0e\n" +
@@ -3907,7 +3992,9 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"\v_timeout_msB\n" +
 	"\n" +
 	"\b_failureB\x13\n" +
-	"\x11_predates_upgrade\"\x92\x01\n" +
+	"\x11_predates_upgradeB\t\n" +
+	"\a_serialB\x0e\n" +
+	"\f_deadline_ms\"\x92\x01\n" +
 	"\n" +
 	"JobFailure\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x18\n" +
@@ -3980,13 +4067,20 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"\v_blocked_ms\"E\n" +
 	"\fHeartbeatAck\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x03R\bsequence\x12\x19\n" +
-	"\blease_ms\x18\x02 \x01(\x03R\aleaseMs\"~\n" +
+	"\blease_ms\x18\x02 \x01(\x03R\aleaseMs\"\xbe\x01\n" +
 	"\x11RenewLeaseRequest\x12\x1b\n" +
 	"\tworker_id\x18\x01 \x01(\tR\bworkerId\x12\x19\n" +
 	"\blease_ms\x18\x02 \x01(\x03R\aleaseMs\x12\"\n" +
 	"\n" +
-	"blocked_ms\x18\x03 \x01(\x03H\x00R\tblockedMs\x88\x01\x01B\r\n" +
-	"\v_blocked_ms\"[\n" +
+	"blocked_ms\x18\x03 \x01(\x03H\x00R\tblockedMs\x88\x01\x01\x123\n" +
+	"\x06sealed\x18\x04 \x01(\v2\x16.baton.v1.SealedStreamH\x01R\x06sealed\x88\x01\x01B\r\n" +
+	"\v_blocked_msB\t\n" +
+	"\a_sealed\"Q\n" +
+	"\fSealedStream\x12\x1e\n" +
+	"\n" +
+	"connection\x18\x01 \x01(\x05R\n" +
+	"connection\x12!\n" +
+	"\fbegun_serial\x18\x02 \x01(\x03R\vbegunSerial\"[\n" +
 	"\x12RenewLeaseResponse\x12\x19\n" +
 	"\blease_ms\x18\x01 \x01(\x03R\aleaseMs\x12*\n" +
 	"\x11has_other_servers\x18\x02 \x01(\bR\x0fhasOtherServers\"K\n" +
@@ -4071,7 +4165,7 @@ func file_baton_v1_worker_proto_rawDescGZIP() []byte {
 	return file_baton_v1_worker_proto_rawDescData
 }
 
-var file_baton_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
+var file_baton_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
 var file_baton_v1_worker_proto_goTypes = []any{
 	(*WorkerMessage)(nil),             // 0: baton.v1.WorkerMessage
 	(*ServerMessage)(nil),             // 1: baton.v1.ServerMessage
@@ -4105,34 +4199,35 @@ var file_baton_v1_worker_proto_goTypes = []any{
 	(*Heartbeat)(nil),                 // 29: baton.v1.Heartbeat
 	(*HeartbeatAck)(nil),              // 30: baton.v1.HeartbeatAck
 	(*RenewLeaseRequest)(nil),         // 31: baton.v1.RenewLeaseRequest
-	(*RenewLeaseResponse)(nil),        // 32: baton.v1.RenewLeaseResponse
-	(*LoadJobCheckpointRequest)(nil),  // 33: baton.v1.LoadJobCheckpointRequest
-	(*LoadJobCheckpointResponse)(nil), // 34: baton.v1.LoadJobCheckpointResponse
-	(*SaveJobCheckpointRequest)(nil),  // 35: baton.v1.SaveJobCheckpointRequest
-	(*SaveJobCheckpointResponse)(nil), // 36: baton.v1.SaveJobCheckpointResponse
-	(*Drain)(nil),                     // 37: baton.v1.Drain
-	(*StopAttempts)(nil),              // 38: baton.v1.StopAttempts
-	(*StopAttempt)(nil),               // 39: baton.v1.StopAttempt
-	(*Goodbye)(nil),                   // 40: baton.v1.Goodbye
-	(*ListWorkersRequest)(nil),        // 41: baton.v1.ListWorkersRequest
-	(*ListWorkersResponse)(nil),       // 42: baton.v1.ListWorkersResponse
-	(*Worker)(nil),                    // 43: baton.v1.Worker
-	nil,                               // 44: baton.v1.Hello.LabelsEntry
-	nil,                               // 45: baton.v1.Hello.CodeVersionsEntry
-	nil,                               // 46: baton.v1.TaskSources.ByTaskEntry
-	nil,                               // 47: baton.v1.Worker.LabelsEntry
-	nil,                               // 48: baton.v1.Worker.CodeVersionsEntry
-	(*Checkpoints)(nil),               // 49: baton.v1.Checkpoints
-	(*StreamAppends)(nil),             // 50: baton.v1.StreamAppends
-	(*CheckpointAcks)(nil),            // 51: baton.v1.CheckpointAcks
-	(*StreamAcks)(nil),                // 52: baton.v1.StreamAcks
-	(*AppSubscriptionSpec)(nil),       // 53: baton.v1.AppSubscriptionSpec
-	(*ScheduleSpec)(nil),              // 54: baton.v1.ScheduleSpec
-	(*RetryPolicy)(nil),               // 55: baton.v1.RetryPolicy
-	(*timestamppb.Timestamp)(nil),     // 56: google.protobuf.Timestamp
-	(*JobLimit)(nil),                  // 57: baton.v1.JobLimit
-	(*Wants)(nil),                     // 58: baton.v1.Wants
-	(*JobError)(nil),                  // 59: baton.v1.JobError
+	(*SealedStream)(nil),              // 32: baton.v1.SealedStream
+	(*RenewLeaseResponse)(nil),        // 33: baton.v1.RenewLeaseResponse
+	(*LoadJobCheckpointRequest)(nil),  // 34: baton.v1.LoadJobCheckpointRequest
+	(*LoadJobCheckpointResponse)(nil), // 35: baton.v1.LoadJobCheckpointResponse
+	(*SaveJobCheckpointRequest)(nil),  // 36: baton.v1.SaveJobCheckpointRequest
+	(*SaveJobCheckpointResponse)(nil), // 37: baton.v1.SaveJobCheckpointResponse
+	(*Drain)(nil),                     // 38: baton.v1.Drain
+	(*StopAttempts)(nil),              // 39: baton.v1.StopAttempts
+	(*StopAttempt)(nil),               // 40: baton.v1.StopAttempt
+	(*Goodbye)(nil),                   // 41: baton.v1.Goodbye
+	(*ListWorkersRequest)(nil),        // 42: baton.v1.ListWorkersRequest
+	(*ListWorkersResponse)(nil),       // 43: baton.v1.ListWorkersResponse
+	(*Worker)(nil),                    // 44: baton.v1.Worker
+	nil,                               // 45: baton.v1.Hello.LabelsEntry
+	nil,                               // 46: baton.v1.Hello.CodeVersionsEntry
+	nil,                               // 47: baton.v1.TaskSources.ByTaskEntry
+	nil,                               // 48: baton.v1.Worker.LabelsEntry
+	nil,                               // 49: baton.v1.Worker.CodeVersionsEntry
+	(*Checkpoints)(nil),               // 50: baton.v1.Checkpoints
+	(*StreamAppends)(nil),             // 51: baton.v1.StreamAppends
+	(*CheckpointAcks)(nil),            // 52: baton.v1.CheckpointAcks
+	(*StreamAcks)(nil),                // 53: baton.v1.StreamAcks
+	(*AppSubscriptionSpec)(nil),       // 54: baton.v1.AppSubscriptionSpec
+	(*ScheduleSpec)(nil),              // 55: baton.v1.ScheduleSpec
+	(*RetryPolicy)(nil),               // 56: baton.v1.RetryPolicy
+	(*timestamppb.Timestamp)(nil),     // 57: google.protobuf.Timestamp
+	(*JobLimit)(nil),                  // 58: baton.v1.JobLimit
+	(*Wants)(nil),                     // 59: baton.v1.Wants
+	(*JobError)(nil),                  // 60: baton.v1.JobError
 }
 var file_baton_v1_worker_proto_depIdxs = []int32{
 	4,  // 0: baton.v1.WorkerMessage.hello:type_name -> baton.v1.Hello
@@ -4140,73 +4235,74 @@ var file_baton_v1_worker_proto_depIdxs = []int32{
 	25, // 2: baton.v1.WorkerMessage.progress:type_name -> baton.v1.ProgressReports
 	27, // 3: baton.v1.WorkerMessage.logs:type_name -> baton.v1.LogBatch
 	29, // 4: baton.v1.WorkerMessage.heartbeat:type_name -> baton.v1.Heartbeat
-	37, // 5: baton.v1.WorkerMessage.drain:type_name -> baton.v1.Drain
-	49, // 6: baton.v1.WorkerMessage.checkpoints:type_name -> baton.v1.Checkpoints
-	50, // 7: baton.v1.WorkerMessage.stream_appends:type_name -> baton.v1.StreamAppends
+	38, // 5: baton.v1.WorkerMessage.drain:type_name -> baton.v1.Drain
+	50, // 6: baton.v1.WorkerMessage.checkpoints:type_name -> baton.v1.Checkpoints
+	51, // 7: baton.v1.WorkerMessage.stream_appends:type_name -> baton.v1.StreamAppends
 	5,  // 8: baton.v1.WorkerMessage.deadline:type_name -> baton.v1.Deadline
 	14, // 9: baton.v1.ServerMessage.welcome:type_name -> baton.v1.Welcome
 	17, // 10: baton.v1.ServerMessage.jobs:type_name -> baton.v1.LeasedJobs
 	24, // 11: baton.v1.ServerMessage.outcomes_ack:type_name -> baton.v1.OutcomesAck
-	38, // 12: baton.v1.ServerMessage.stop:type_name -> baton.v1.StopAttempts
+	39, // 12: baton.v1.ServerMessage.stop:type_name -> baton.v1.StopAttempts
 	30, // 13: baton.v1.ServerMessage.heartbeat_ack:type_name -> baton.v1.HeartbeatAck
-	40, // 14: baton.v1.ServerMessage.goodbye:type_name -> baton.v1.Goodbye
-	37, // 15: baton.v1.ServerMessage.drain:type_name -> baton.v1.Drain
-	51, // 16: baton.v1.ServerMessage.checkpoint_acks:type_name -> baton.v1.CheckpointAcks
-	52, // 17: baton.v1.ServerMessage.stream_acks:type_name -> baton.v1.StreamAcks
+	41, // 14: baton.v1.ServerMessage.goodbye:type_name -> baton.v1.Goodbye
+	38, // 15: baton.v1.ServerMessage.drain:type_name -> baton.v1.Drain
+	52, // 16: baton.v1.ServerMessage.checkpoint_acks:type_name -> baton.v1.CheckpointAcks
+	53, // 17: baton.v1.ServerMessage.stream_acks:type_name -> baton.v1.StreamAcks
 	12, // 18: baton.v1.Hello.tasks:type_name -> baton.v1.TaskDefinition
-	44, // 19: baton.v1.Hello.labels:type_name -> baton.v1.Hello.LabelsEntry
+	45, // 19: baton.v1.Hello.labels:type_name -> baton.v1.Hello.LabelsEntry
 	3,  // 20: baton.v1.Hello.held:type_name -> baton.v1.HeldAttempt
 	11, // 21: baton.v1.Hello.automatic_prefetch:type_name -> baton.v1.AutomaticPrefetch
-	45, // 22: baton.v1.Hello.code_versions:type_name -> baton.v1.Hello.CodeVersionsEntry
+	46, // 22: baton.v1.Hello.code_versions:type_name -> baton.v1.Hello.CodeVersionsEntry
 	10, // 23: baton.v1.Hello.sources:type_name -> baton.v1.TaskSources
 	6,  // 24: baton.v1.Hello.manifest:type_name -> baton.v1.Manifest
 	7,  // 25: baton.v1.Manifest.workflows:type_name -> baton.v1.ManifestWorkflow
-	53, // 26: baton.v1.Manifest.subscriptions:type_name -> baton.v1.AppSubscriptionSpec
-	54, // 27: baton.v1.Manifest.schedules:type_name -> baton.v1.ScheduleSpec
+	54, // 26: baton.v1.Manifest.subscriptions:type_name -> baton.v1.AppSubscriptionSpec
+	55, // 27: baton.v1.Manifest.schedules:type_name -> baton.v1.ScheduleSpec
 	9,  // 28: baton.v1.Registration.refusals:type_name -> baton.v1.DeclarationRefusal
-	46, // 29: baton.v1.TaskSources.by_task:type_name -> baton.v1.TaskSources.ByTaskEntry
+	47, // 29: baton.v1.TaskSources.by_task:type_name -> baton.v1.TaskSources.ByTaskEntry
 	2,  // 30: baton.v1.AutomaticPrefetch.lost:type_name -> baton.v1.AttemptRef
-	55, // 31: baton.v1.TaskDefinition.retry:type_name -> baton.v1.RetryPolicy
-	56, // 32: baton.v1.TaskDefinition.updated_at:type_name -> google.protobuf.Timestamp
-	57, // 33: baton.v1.TaskDefinition.limits:type_name -> baton.v1.JobLimit
-	58, // 34: baton.v1.TaskDefinition.wants:type_name -> baton.v1.Wants
+	56, // 31: baton.v1.TaskDefinition.retry:type_name -> baton.v1.RetryPolicy
+	57, // 32: baton.v1.TaskDefinition.updated_at:type_name -> google.protobuf.Timestamp
+	58, // 33: baton.v1.TaskDefinition.limits:type_name -> baton.v1.JobLimit
+	59, // 34: baton.v1.TaskDefinition.wants:type_name -> baton.v1.Wants
 	13, // 35: baton.v1.TaskDefinition.batch:type_name -> baton.v1.TaskBatch
 	2,  // 36: baton.v1.Welcome.stale:type_name -> baton.v1.AttemptRef
 	15, // 37: baton.v1.Welcome.namesakes:type_name -> baton.v1.Namesakes
 	8,  // 38: baton.v1.Welcome.registration:type_name -> baton.v1.Registration
 	16, // 39: baton.v1.Namesakes.namesakes:type_name -> baton.v1.Namesake
 	18, // 40: baton.v1.LeasedJobs.jobs:type_name -> baton.v1.LeasedJob
-	56, // 41: baton.v1.LeasedJob.created_at:type_name -> google.protobuf.Timestamp
+	57, // 41: baton.v1.LeasedJob.created_at:type_name -> google.protobuf.Timestamp
 	20, // 42: baton.v1.LeasedJob.secrets:type_name -> baton.v1.JobSecrets
 	19, // 43: baton.v1.LeasedJob.failure:type_name -> baton.v1.JobFailure
 	21, // 44: baton.v1.JobSecrets.secrets:type_name -> baton.v1.JobSecret
 	23, // 45: baton.v1.Outcomes.outcomes:type_name -> baton.v1.Outcome
-	59, // 46: baton.v1.Outcome.error:type_name -> baton.v1.JobError
+	60, // 46: baton.v1.Outcome.error:type_name -> baton.v1.JobError
 	2,  // 47: baton.v1.OutcomesAck.stale:type_name -> baton.v1.AttemptRef
 	26, // 48: baton.v1.ProgressReports.reports:type_name -> baton.v1.ProgressReport
 	28, // 49: baton.v1.LogBatch.entries:type_name -> baton.v1.LogEntry
-	56, // 50: baton.v1.LogEntry.at:type_name -> google.protobuf.Timestamp
-	39, // 51: baton.v1.StopAttempts.attempts:type_name -> baton.v1.StopAttempt
-	43, // 52: baton.v1.ListWorkersResponse.workers:type_name -> baton.v1.Worker
-	47, // 53: baton.v1.Worker.labels:type_name -> baton.v1.Worker.LabelsEntry
-	56, // 54: baton.v1.Worker.connected_at:type_name -> google.protobuf.Timestamp
-	56, // 55: baton.v1.Worker.seen_at:type_name -> google.protobuf.Timestamp
-	48, // 56: baton.v1.Worker.code_versions:type_name -> baton.v1.Worker.CodeVersionsEntry
-	0,  // 57: baton.v1.WorkerService.Connect:input_type -> baton.v1.WorkerMessage
-	31, // 58: baton.v1.WorkerService.RenewLease:input_type -> baton.v1.RenewLeaseRequest
-	33, // 59: baton.v1.WorkerService.LoadJobCheckpoint:input_type -> baton.v1.LoadJobCheckpointRequest
-	35, // 60: baton.v1.WorkerService.SaveJobCheckpoint:input_type -> baton.v1.SaveJobCheckpointRequest
-	41, // 61: baton.v1.WorkerService.List:input_type -> baton.v1.ListWorkersRequest
-	1,  // 62: baton.v1.WorkerService.Connect:output_type -> baton.v1.ServerMessage
-	32, // 63: baton.v1.WorkerService.RenewLease:output_type -> baton.v1.RenewLeaseResponse
-	34, // 64: baton.v1.WorkerService.LoadJobCheckpoint:output_type -> baton.v1.LoadJobCheckpointResponse
-	36, // 65: baton.v1.WorkerService.SaveJobCheckpoint:output_type -> baton.v1.SaveJobCheckpointResponse
-	42, // 66: baton.v1.WorkerService.List:output_type -> baton.v1.ListWorkersResponse
-	62, // [62:67] is the sub-list for method output_type
-	57, // [57:62] is the sub-list for method input_type
-	57, // [57:57] is the sub-list for extension type_name
-	57, // [57:57] is the sub-list for extension extendee
-	0,  // [0:57] is the sub-list for field type_name
+	57, // 50: baton.v1.LogEntry.at:type_name -> google.protobuf.Timestamp
+	32, // 51: baton.v1.RenewLeaseRequest.sealed:type_name -> baton.v1.SealedStream
+	40, // 52: baton.v1.StopAttempts.attempts:type_name -> baton.v1.StopAttempt
+	44, // 53: baton.v1.ListWorkersResponse.workers:type_name -> baton.v1.Worker
+	48, // 54: baton.v1.Worker.labels:type_name -> baton.v1.Worker.LabelsEntry
+	57, // 55: baton.v1.Worker.connected_at:type_name -> google.protobuf.Timestamp
+	57, // 56: baton.v1.Worker.seen_at:type_name -> google.protobuf.Timestamp
+	49, // 57: baton.v1.Worker.code_versions:type_name -> baton.v1.Worker.CodeVersionsEntry
+	0,  // 58: baton.v1.WorkerService.Connect:input_type -> baton.v1.WorkerMessage
+	31, // 59: baton.v1.WorkerService.RenewLease:input_type -> baton.v1.RenewLeaseRequest
+	34, // 60: baton.v1.WorkerService.LoadJobCheckpoint:input_type -> baton.v1.LoadJobCheckpointRequest
+	36, // 61: baton.v1.WorkerService.SaveJobCheckpoint:input_type -> baton.v1.SaveJobCheckpointRequest
+	42, // 62: baton.v1.WorkerService.List:input_type -> baton.v1.ListWorkersRequest
+	1,  // 63: baton.v1.WorkerService.Connect:output_type -> baton.v1.ServerMessage
+	33, // 64: baton.v1.WorkerService.RenewLease:output_type -> baton.v1.RenewLeaseResponse
+	35, // 65: baton.v1.WorkerService.LoadJobCheckpoint:output_type -> baton.v1.LoadJobCheckpointResponse
+	37, // 66: baton.v1.WorkerService.SaveJobCheckpoint:output_type -> baton.v1.SaveJobCheckpointResponse
+	43, // 67: baton.v1.WorkerService.List:output_type -> baton.v1.ListWorkersResponse
+	63, // [63:68] is the sub-list for method output_type
+	58, // [58:63] is the sub-list for method input_type
+	58, // [58:58] is the sub-list for extension type_name
+	58, // [58:58] is the sub-list for extension extendee
+	0,  // [0:58] is the sub-list for field type_name
 }
 
 func init() { file_baton_v1_worker_proto_init() }
@@ -4257,15 +4353,15 @@ func file_baton_v1_worker_proto_init() {
 	file_baton_v1_worker_proto_msgTypes[26].OneofWrappers = []any{}
 	file_baton_v1_worker_proto_msgTypes[29].OneofWrappers = []any{}
 	file_baton_v1_worker_proto_msgTypes[31].OneofWrappers = []any{}
-	file_baton_v1_worker_proto_msgTypes[34].OneofWrappers = []any{}
-	file_baton_v1_worker_proto_msgTypes[39].OneofWrappers = []any{}
+	file_baton_v1_worker_proto_msgTypes[35].OneofWrappers = []any{}
+	file_baton_v1_worker_proto_msgTypes[40].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_baton_v1_worker_proto_rawDesc), len(file_baton_v1_worker_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   49,
+			NumMessages:   50,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -37,6 +37,7 @@ import { JobStarter } from "./submit/dispatch/start-jobs.ts";
 import { SubmitCheck } from "./submit/dispatch/submit-check.ts";
 import { Submissions } from "./submit/dispatch/submit.ts";
 import { Watchers } from "./watching/dispatch/watchers.ts";
+import { SealedStreams } from "./connections/dispatch/sealed-streams.ts";
 import { LeaseRenewals } from "./connections/dispatch/lease-renewals.ts";
 import { Prefetcher } from "./assignment/dispatch/prefetcher.ts";
 import { WorkerDeparture } from "./connections/dispatch/worker-departure.ts";
@@ -282,6 +283,7 @@ export function wireDispatch(core: Core) {
     serverId,
     epoch: lease.epoch,
   });
+  const sealedStreams = new SealedStreams({ ...core, workers, announce });
   const { insert: insertJobs } = new OwnedJobs(lanes, placement);
   return {
     ...dependencies,
@@ -294,7 +296,13 @@ export function wireDispatch(core: Core) {
       placement,
       insertJobs,
     },
-    leaseRenewals: new LeaseRenewals(core),
+    sealedStreams,
+    leaseRenewals: new LeaseRenewals({
+      ...core,
+      onSealed: (workerId, sealed) => {
+        if (!sealedStreams.takeBack(workerId, sealed)) notifier.sealed(workerId, sealed);
+      },
+    }),
     departure: new WorkerDeparture({
       workerEndpoint: workerEndpoint,
       hasOthers,

@@ -317,6 +317,8 @@ export function listen(core: Core, dispatch: Dispatch): Promise<void> {
     onWakeUp: (wakeUp) => {
       const { lanes, stops, isHoldChanged, isLimitChanged, tasks, hints, outbox } = wakeUp;
       if (outbox !== undefined) return core.outbox.wake?.(outbox);
+      if (wakeUp.sealed !== undefined)
+        return void dispatch.sealedStreams.takeBack(wakeUp.sealed.workerId, wakeUp.sealed);
       announcer.hear({
         hints,
         queuedLaneIds: lanes,

@@ -394,7 +394,18 @@ export interface LeasedJob {
     | JobFailure
     | undefined;
   /** The job was stored before the database was upgraded from release 0.5, so its input has the forms of that release. */
-  predatesUpgrade?: boolean | undefined;
+  predatesUpgrade?:
+    | boolean
+    | undefined;
+  /** Numbers the jobs of this stream, from 1. They can arrive in another order. See SealedStream. */
+  serial?:
+    | number
+    | undefined;
+  /**
+   * The job must not start later than this long after the worker sent the heartbeat that was acknowledged last on this stream, or else
+   * its Hello. Absent: the job has no deadline.
+   */
+  deadlineMs?: number | undefined;
 }
 
 export interface JobFailure {
@@ -527,6 +538,17 @@ export interface RenewLeaseRequest {
   leaseMs: number;
   /** How long the thread that runs the handlers has not responded, if another thread or process sends this request. */
   blockedMs?: number | undefined;
+  sealed?: SealedStream | undefined;
+}
+
+/**
+ * A blocked worker's promise that no job of one stream with a higher serial has begun, or ever will. The server returns those jobs to
+ * their queues, and sends no more. The worker must forget them, and connect anew.
+ */
+export interface SealedStream {
+  /** As in its Hello. */
+  connection: number;
+  begunSerial: number;
 }
 
 export interface RenewLeaseResponse {
@@ -3207,6 +3229,8 @@ function createBaseLeasedJob(): LeasedJob {
     timeoutMs: undefined,
     failure: undefined,
     predatesUpgrade: undefined,
+    serial: undefined,
+    deadlineMs: undefined,
   };
 }
 
@@ -3286,6 +3310,12 @@ export const LeasedJob: MessageFns<LeasedJob> = {
     }
     if (message.predatesUpgrade !== undefined) {
       writer.uint32(200).bool(message.predatesUpgrade);
+    }
+    if (message.serial !== undefined) {
+      writer.uint32(208).int64(message.serial);
+    }
+    if (message.deadlineMs !== undefined) {
+      writer.uint32(216).int64(message.deadlineMs);
     }
     return writer;
   },
@@ -3503,6 +3533,22 @@ export const LeasedJob: MessageFns<LeasedJob> = {
             message.predatesUpgrade = reader.bool();
             continue;
           }
+          case 26: {
+            if (tag !== 208) {
+              break;
+            }
+
+            message.serial = longToNumber(reader.int64());
+            continue;
+          }
+          case 27: {
+            if (tag !== 216) {
+              break;
+            }
+
+            message.deadlineMs = longToNumber(reader.int64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3549,6 +3595,8 @@ export const LeasedJob: MessageFns<LeasedJob> = {
       ? JobFailure.fromPartial(object.failure)
       : undefined;
     message.predatesUpgrade = object.predatesUpgrade ?? undefined;
+    message.serial = object.serial ?? undefined;
+    message.deadlineMs = object.deadlineMs ?? undefined;
     return message;
   },
 };
@@ -4589,7 +4637,7 @@ export const HeartbeatAck: MessageFns<HeartbeatAck> = {
 };
 
 function createBaseRenewLeaseRequest(): RenewLeaseRequest {
-  return { workerId: "", leaseMs: 0, blockedMs: undefined };
+  return { workerId: "", leaseMs: 0, blockedMs: undefined, sealed: undefined };
 }
 
 export const RenewLeaseRequest: MessageFns<RenewLeaseRequest> = {
@@ -4602,6 +4650,9 @@ export const RenewLeaseRequest: MessageFns<RenewLeaseRequest> = {
     }
     if (message.blockedMs !== undefined) {
       writer.uint32(24).int64(message.blockedMs);
+    }
+    if (message.sealed !== undefined) {
+      SealedStream.encode(message.sealed, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -4643,6 +4694,14 @@ export const RenewLeaseRequest: MessageFns<RenewLeaseRequest> = {
             message.blockedMs = longToNumber(reader.int64());
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.sealed = SealedStream.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4663,6 +4722,76 @@ export const RenewLeaseRequest: MessageFns<RenewLeaseRequest> = {
     message.workerId = object.workerId ?? "";
     message.leaseMs = object.leaseMs ?? 0;
     message.blockedMs = object.blockedMs ?? undefined;
+    message.sealed = (object.sealed !== undefined && object.sealed !== null)
+      ? SealedStream.fromPartial(object.sealed)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseSealedStream(): SealedStream {
+  return { connection: 0, begunSerial: 0 };
+}
+
+export const SealedStream: MessageFns<SealedStream> = {
+  encode(message: SealedStream, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.connection !== 0) {
+      writer.uint32(8).int32(message.connection);
+    }
+    if (message.begunSerial !== 0) {
+      writer.uint32(16).int64(message.begunSerial);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SealedStream {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSealedStream();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.connection = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.begunSerial = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SealedStream>, I>>(base?: I): SealedStream {
+    return SealedStream.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SealedStream>, I>>(object: I): SealedStream {
+    const message = createBaseSealedStream();
+    message.connection = object.connection ?? 0;
+    message.begunSerial = object.begunSerial ?? 0;
     return message;
   },
 };

@@ -41,6 +41,11 @@ export class WorkerStreamSink implements WorkerSink {
   readonly #upgradedAtMs: number;
   #ack: OutcomesAck | undefined;
   #unsentBytes = 0;
+  /**
+   * When the hello arrived, or the last heartbeat was answered. Deadlines count from here, because the worker knows when it sent that
+   * message. It cannot know how long a job has waited in its socket.
+   */
+  #answeredAtMs = performance.now();
   #relief: PromiseWithResolvers<void> | undefined;
 
   /** @param onRelief called when it was full and is not any more */
@@ -79,6 +84,7 @@ export class WorkerStreamSink implements WorkerSink {
   /** @param attemptCount how many attempts it names */
   send(message: NonNullable<ServerMessage["message"]>, attemptCount = 0, payloadBytes = 0): void {
     if (this.isOver || this.#call.writableEnded) return;
+    if (message.$case === "heartbeatAck") this.#answeredAtMs = performance.now();
     const bytes = MESSAGE_BYTES + attemptCount * ATTEMPT_BYTES + payloadBytes;
     this.#unsentBytes += bytes;
     this.#call.write({ message }, () => {
@@ -120,7 +126,7 @@ export class WorkerStreamSink implements WorkerSink {
 
   jobs(jobs: readonly JobDelivery[]): void {
     const messages = jobs.map((job) =>
-      leasedJobMessage(job, this.predatesUpgrade(job.createdAt.getTime())),
+      leasedJobMessage(job, this.predatesUpgrade(job.createdAt.getTime()), this.#answeredAtMs),
     );
     if (this.isPlain) unescapeFields(messages.filter(({ input }) => hasMarker(input)));
     if (jobs.some(({ input }) => input.includes(NOTE_NAME)))
@@ -167,8 +173,12 @@ export class WorkerStreamSink implements WorkerSink {
 /** Of messages that are only written. */
 const NO_TAGS: string[] = [];
 
-function leasedJobMessage(job: JobDelivery, predatesUpgrade: true | undefined): LeasedJobMessage {
-  const { batch } = job;
+function leasedJobMessage(
+  job: JobDelivery,
+  predatesUpgrade: true | undefined,
+  answeredAtMs: number,
+): LeasedJobMessage {
+  const { batch, deadlineAtMs } = job;
   return {
     jobId: job.id,
     attempt: job.attempt,
@@ -181,6 +191,9 @@ function leasedJobMessage(job: JobDelivery, predatesUpgrade: true | undefined): 
     failureCount: job.failureCount,
     createdAt: job.createdAt,
     predatesUpgrade,
+    serial: job.serial,
+    deadlineMs:
+      deadlineAtMs === undefined ? undefined : Math.max(0, Math.ceil(deadlineAtMs - answeredAtMs)),
     tags: job.tags.length === 0 ? NO_TAGS : [...job.tags],
     secrets: job.secrets && { secrets: [...job.secrets] },
     traceParent: job.options?.traceParent ?? "",

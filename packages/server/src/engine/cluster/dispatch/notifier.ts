@@ -9,6 +9,7 @@ import { z } from "zod";
 
 import { NOTIFY_DEBOUNCE_MS } from "../../../base/limits.ts";
 import type { Database } from "../../../db/db.ts";
+import type { SealedStream } from "../../workers/domain/worker-hello.ts";
 import type { LaneRange } from "../../jobs/domain/position-ranges.ts";
 import { listen, notify } from "../../jobs/store/event.ts";
 
@@ -23,6 +24,10 @@ const WakeUp = z.object({
   returned: z.array(z.tuple([z.number(), z.number(), z.number(), z.number()])).optional(),
   /** Running attempts that should stop: job, attempt, worker, message. */
   stops: z.array(z.tuple([z.string(), z.number(), z.number(), z.string()])).optional(),
+  /** A blocked worker has sealed its stream, which ends at another server. */
+  sealed: z
+    .object({ workerId: z.number(), connection: z.number(), begunSerial: z.number() })
+    .optional(),
   /** See `Effects`. */
   hints: z.array(z.string()).optional(),
   /** The namespaces that have new outbox entries. The outbox sends this itself. */
@@ -91,6 +96,12 @@ export class Notifier {
     if (!this.#options.hasOthers()) return;
     this.#stops.push([jobId, attempt, workerId, message.slice(0, STOP_MESSAGE_CHARACTERS)]);
     this.#schedule();
+  }
+
+  sealed(workerId: number, stream: SealedStream): void {
+    const { db, serverId, hasOthers, onError } = this.#options;
+    const wakeUp: WakeUp = { server: serverId(), sealed: { ...stream, workerId } };
+    if (hasOthers()) notify(db, JSON.stringify(wakeUp)).catch(onError);
   }
 
   hints(hints: readonly string[]): void {

@@ -28,6 +28,7 @@ async function aWorkerElsewhere(t: TestContext) {
     db,
     leases: db,
     lease: { ...times, hasOthers: true, steadyClock: new SteadyClock(() => 0, times) },
+    onSealed: () => undefined,
     onError: (error) => assert.fail(String(error)),
   });
   const renew = async (scope: Scope = DEFAULT_SCOPE, leaseMs = LEASE_MS): Promise<number> =>

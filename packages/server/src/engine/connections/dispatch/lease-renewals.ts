@@ -8,7 +8,11 @@ import type { Database } from "../../../db/db.ts";
 import { isDatabaseTrouble } from "../../../db/errors.ts";
 import { withinMs, withRetry } from "../../../db/retry.ts";
 import { BLOCKED_MS_MIN } from "../../risks/domain/risks.ts";
-import { checkRenewal, type RenewalRequest } from "../../workers/domain/worker-hello.ts";
+import {
+  checkRenewal,
+  type RenewalRequest,
+  type SealedStream,
+} from "../../workers/domain/worker-hello.ts";
 import { incidentNote } from "../../risks/store/risk.ts";
 import { workerRenew, type RenewedWorker, type WorkerRenewal } from "../store/worker-renewal.ts";
 import type { ServerLease } from "../../cluster/dispatch/server-lease.ts";
@@ -19,6 +23,8 @@ export interface LeaseRenewalsOptions {
   /** The connection that is reserved for leases, so that a renewal never waits behind users' work. */
   readonly leases: Database;
   readonly lease: Pick<ServerLease, "hasOthers" | "steadyClock" | "trustedMs">;
+  /** Called only if the caller is that worker. */
+  readonly onSealed: (workerId: number, sealed: SealedStream) => void;
   readonly onError: (error: unknown) => void;
 }
 
@@ -50,10 +56,11 @@ export class LeaseRenewals {
   async renew({ namespaceId, caller }: Scope, request: RenewalRequest): Promise<RenewalAnswer> {
     const problem = checkRenewal(request);
     if (problem !== undefined) throw new AppError("invalid_argument", problem.message);
-    const { db, lease, onError } = this.#options;
-    const { instance, leaseMs, blockedMs = 0 } = request;
+    const { db, lease, onSealed, onError } = this.#options;
+    const { instance, leaseMs, blockedMs = 0, sealed } = request;
     const callerName = caller === LOCAL_ADMINISTRATOR ? undefined : caller.name;
     const renewed = await this.#write({ namespaceId, instance, leaseMs, callerName });
+    if (renewed !== undefined && sealed !== undefined) onSealed(renewed.id, sealed);
     if (renewed !== undefined && blockedMs > BLOCKED_MS_MIN) {
       const incident = { kind: "worker_blocked", namespaceId, subjects: [renewed.name] } as const;
       withRetry(db, () => incidentNote(db, incident)).catch(onError);

@@ -367,6 +367,7 @@ export class WorkerEndpoint {
   async dropSilentOnce(): Promise<void> {
     const { db, workers, now } = this.#options;
     const nowMs = now();
+    for (const session of workers.all()) session.checkQuiet(nowMs);
     const silent = Array.from(workers.all()).filter((one) => one.isLost || one.isSilent(nowMs));
     if (silent.length === 0) return;
     for (const session of silent) {

@@ -13,6 +13,7 @@ export interface WorkerRenewal {
 }
 
 export interface RenewedWorker {
+  readonly id: number;
   readonly namespace_id: number;
   readonly instance: string;
   readonly caller_name: string | null;
@@ -49,7 +50,7 @@ export function workerRenew(
                 for no key update skip locked))
        and worker.namespace_id = asked.namespace_id and worker.instance = asked.instance
        and not ${isOfOther(sql`asked.caller_name`)}
-    returning worker.namespace_id, worker.instance, asked.caller_name, worker.name, worker.lease_ms`,
+    returning worker.id, worker.namespace_id, worker.instance, asked.caller_name, worker.name, worker.lease_ms`,
     "worker_renew",
   );
 }

@@ -13,6 +13,20 @@ type Session = ReturnType<typeof anIdleSession>;
 const give = (session: Session, nowMs: number) => session.hold(aDelivery(lane), nowMs);
 
 describe("the silence of a worker", () => {
+  it("keeps new jobs from it after half of its lease, until it answers, unless it is idle", () => {
+    const [session, idle] = [anIdleSession(), anIdleSession()];
+    give(session, 0);
+    const freeAt = (nowMs: number, one = session) => {
+      one.checkQuiet(nowMs);
+      return one.freeCount;
+    };
+
+    const counts = [freeAt(LEASE_MS / 2), freeAt(LEASE_MS / 2 + 1), freeAt(LEASE_MS, idle)];
+    session.heard(LEASE_MS);
+
+    assert.deepEqual([...counts, session.freeCount], [9, 0, 10, 9]);
+  });
+
   const cases: Readonly<
     Record<string, { readonly until: (session: Session) => void; readonly silentAfterMs: number }>
   > = {

@@ -65,6 +65,9 @@ export interface JobDelivery extends Assignment {
   readonly timeoutMs?: number | undefined;
   /** Values in the input that must not be logged. */
   readonly secrets?: readonly GivenSecret[] | undefined;
+  /** Both are those of its {@link LeasedAttempt}. They are set in place when the job is sent, because a copy costs 2 µs a job. */
+  serial?: number | undefined;
+  deadlineAtMs?: number | undefined;
 }
 
 export interface StoppedAttempt extends AttemptRef {
@@ -99,6 +102,8 @@ export interface LeasedAttempt {
   readonly batch?: Membership | undefined;
   readonly owner: Owner | undefined;
   readonly permits: Permits | undefined;
+  /** Numbers the attempts that this session has sent, from 1. 0 if the worker has brought the attempt from an earlier connection. */
+  serial: number;
   /** When the job's total deadline passes. */
   readonly deadlineAtMs: number | undefined;
   /** When its handler can have started: at delivery, or when a slot became free. */
@@ -191,6 +196,8 @@ export class WorkerSession {
   metrics: WorkerMetrics | undefined;
   /** Counts its messages of outcomes since the last commit of one. See `Outcomes.#lingerMs`. */
   lingeringCount = 0;
+  /** The serial of the attempt that was sent last. */
+  sentCount = 0;
   isDraining = false;
   /** An operator has paused the worker, so it gets no new jobs. */
   isPaused = false;
@@ -205,6 +212,8 @@ export class WorkerSession {
   #capacity: number;
   /** The worker was silent for too long, and is being detached. Messages that still arrive do not extend its lease. */
   isLost = false;
+  /** The worker has missed a heartbeat, so new jobs would probably wait in it. */
+  #isQuiet = false;
   readonly reading = new StreamReading();
   #heardAtMs: number;
   /** When the worker got a job while it had none. An idle worker sends few heartbeats, so its silence counts from this instant. */
@@ -262,6 +271,18 @@ export class WorkerSession {
   /** Takes note of a sign of life. */
   heard(nowMs: number): void {
     this.#heardAtMs = nowMs;
+    if (!this.#isQuiet) return;
+    this.#isQuiet = false;
+    this.wakePrefetcher?.();
+    this.group?.recount();
+  }
+
+  /** Gives the worker no further jobs until its next sign of life, if it owes an answer and has been silent for half of its lease. */
+  checkQuiet(nowMs: number): void {
+    if (this.#isQuiet || this.isPolling || !this.#isOwing || this.mayHaveUnread(nowMs)) return;
+    if (this.silentMs(nowMs) <= this.leaseMs / 2) return;
+    this.#isQuiet = true;
+    this.group?.recount();
   }
 
   /** The time since the worker's last sign of life, or since it got a job while it was idle, whichever is later. */
@@ -272,10 +293,15 @@ export class WorkerSession {
   /** Whether the worker was silent for too long. The bound is its lease, and is longer for an idle worker, which sends fewer heartbeats. */
   isSilent(nowMs: number): boolean {
     if (this.mayHaveUnread(nowMs)) return false;
-    // A worker that got a job and has not answered since keeps the short bound, even if the server has ended that job meanwhile. Otherwise
-    // a dead worker whose jobs time out would count as idle, and would be given further jobs for longer.
-    const isOwing = this.held.size > 0 || this.#owesAnswerSinceMs > this.#heardAtMs;
-    return this.silentMs(nowMs) > (isOwing ? this.leaseMs : idleSilenceMsMax(this.leaseMs));
+    return this.silentMs(nowMs) > (this.#isOwing ? this.leaseMs : idleSilenceMsMax(this.leaseMs));
+  }
+
+  /**
+   * A worker that got a job and has not answered since still owes an answer if the server has ended that job meanwhile. Otherwise a dead
+   * worker whose jobs time out would count as idle, and would be given further jobs for longer.
+   */
+  get #isOwing(): boolean {
+    return this.held.size > 0 || this.#owesAnswerSinceMs > this.#heardAtMs;
   }
 
   /** Whether the worker may have sent messages that this server has not read yet. Then its silence proves nothing. */
@@ -331,6 +357,7 @@ export class WorkerSession {
       !this.isPaused &&
       !this.awaitsManifest &&
       this.deadline?.isKnown !== false &&
+      !this.#isQuiet &&
       !this.isLost &&
       !this.isClosed &&
       !this.sink.isFull &&
@@ -429,6 +456,7 @@ export class WorkerSession {
       batch: job.batch,
       owner: job.owner,
       permits: job.permits,
+      serial: 0,
       deadlineAtMs: job.deadlineInMs === undefined ? undefined : nowMs + job.deadlineInMs,
       startedAtMs: undefined,
       heardAtMs: nowMs,

@@ -365,7 +365,7 @@ export class Workers {
   /** Gives a worker jobs that are leased to it. */
   send(session: WorkerSession, jobs: readonly JobDelivery[]): void {
     if (jobs.length === 0) return;
-    for (const job of jobs) this.#track(session, job);
+    for (const job of jobs) this.#trackSent(session, job);
     this.#options.spans?.leased(jobs, session.name);
     session.sink.jobs(session.deadline?.withTimeouts(jobs) ?? jobs);
     if (session.sink.isFull) session.group?.recount();
@@ -484,8 +484,7 @@ export class Workers {
           session.prefetch({ ...job, input });
           if (job.isCancelRequested) session.recall();
         } else {
-          this.#track(session, job);
-          delivered.push({ ...job, input });
+          delivered.push(this.#trackSent(session, { ...job, input }));
         }
       }
       if (delivered.length > 0)
@@ -499,13 +498,22 @@ export class Workers {
     return new Map(rows.map((row) => [row.id, row.input]));
   }
 
-  #track(session: WorkerSession, job: Assignment): void {
+  #trackSent(session: WorkerSession, job: JobDelivery): JobDelivery {
+    const leased = this.#track(session, job);
+    job.serial = leased.serial = session.sentCount += 1;
+    job.deadlineAtMs = leased.deadlineAtMs;
+    return job;
+  }
+
+  #track(session: WorkerSession, job: Assignment): LeasedAttempt {
     const nowMs = this.#options.now();
     // The session may still track an earlier attempt of this job, which ended without this server's knowledge. Its slots must be freed.
     const earlier = session.held.get(job.id);
     const started = earlier === undefined ? [] : session.letGo(earlier, nowMs);
-    for (const leased of started) this.#onLeased(leased);
-    this.#onLeased(session.hold(job, nowMs));
+    for (const next of started) this.#onLeased(next);
+    const leased = session.hold(job, nowMs);
+    this.#onLeased(leased);
+    return leased;
   }
 
   /** Finds or creates a worker's group. The key has everything that decides which lanes a worker can run, and how it gets their jobs. */

@@ -90,6 +90,13 @@ export interface WorkerHello {
 export interface RenewalRequest extends Pick<WorkerHello, "instance" | "leaseMs"> {
   /** How long the thread that runs its handlers has not responded. */
   readonly blockedMs?: number | undefined;
+  readonly sealed?: SealedStream | undefined;
+}
+
+/** A blocked worker's promise that no job of this connection with a higher serial has begun, or ever will. */
+export interface SealedStream {
+  readonly connection: number;
+  readonly begunSerial: number;
 }
 
 /** The first problem of a request, or undefined. */
