@@ -32,8 +32,10 @@ type Attempt struct {
 
 	link    *Link
 	arrival int64
-	ctx     context.Context
-	cancel  context.CancelCauseFunc
+	// deadlineAt is the instant from which it must not start.
+	deadlineAt instant
+	ctx        context.Context
+	cancel     context.CancelCauseFunc
 	// checkpointCount numbers the saves of the job's checkpoint.
 	checkpointCount atomic.Int32
 

@@ -15,6 +15,11 @@ import (
 // postponement is the delay of a job whose earlier handler still runs in this process.
 const postponement = 2 * time.Second
 
+// lateDelay is the delay of a job that is returned because its deadline has passed. The server then
+// ends the job. The worker's estimate of a deadline is a little early. If the server disagrees, the
+// delay keeps the job from going back and forth at full speed.
+const lateDelay = 100 * time.Millisecond
+
 // accept takes jobs in. It ignores an attempt that is held already, or older than the held one.
 func (l *Link) accept(jobs []*batonpb.LeasedJob, now instant) {
 	for _, job := range jobs {
@@ -25,7 +30,10 @@ func (l *Link) accept(jobs []*batonpb.LeasedJob, now instant) {
 			l.disown(known, "a newer attempt of the job has arrived")
 		}
 		l.arrivalCount++
-		attempt := &Attempt{Job: job, link: l, arrival: l.arrivalCount, graceEndsAt: never}
+		attempt := &Attempt{Job: job, link: l, arrival: l.arrivalCount, graceEndsAt: never, deadlineAt: never}
+		if job.DeadlineMs != nil {
+			attempt.deadlineAt = l.session.beats.answeredSentAt + milliseconds(job.GetDeadlineMs())
+		}
 		l.held[job.JobId] = attempt
 		hasRoom := l.runningSlots+l.waitingSlots+attempt.slots() <= int(l.hello.Slots+l.hello.Prefetch)
 		l.waiting = append(l.waiting, attempt)
@@ -49,6 +57,10 @@ func (l *Link) startWaiting() {
 		attempt := l.waiting[0]
 		if l.runningSlots > 0 && l.runningSlots+attempt.slots() > int(l.hello.Slots) {
 			return
+		}
+		if now >= attempt.deadlineAt {
+			l.report(attempt, &batonpb.Outcome{Kind: "snoozed", DelayMs: proto.Int64(lateDelay.Milliseconds())})
+			continue
 		}
 		l.release(attempt)
 		attempt.phase, attempt.startedAt = attemptRunning, now

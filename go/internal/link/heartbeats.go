@@ -17,6 +17,8 @@ type heartbeats struct {
 	sequence               int64
 	// lastAt is when the latest one, or the Hello, was sent.
 	lastAt instant
+	// answeredSentAt is when the latest answered one, or the Hello, was sent. The deadlines of jobs count from it.
+	answeredSentAt instant
 	// unanswered has the instant at which each was sent, by its sequence.
 	unanswered map[int64]instant
 	// isResting is set while the worker holds nothing, and so may let its lease expire.
@@ -74,6 +76,7 @@ func (l *Link) receiveHeartbeatAck(ack *batonpb.HeartbeatAck, now instant) {
 		return
 	}
 	maps.DeleteFunc(s.beats.unanswered, func(sequence int64, _ instant) bool { return sequence <= ack.Sequence })
+	s.beats.answeredSentAt = sentAt
 	l.confirmLease(sentAt + milliseconds(ack.LeaseMs))
 	s.beats.isResting = len(s.beats.unanswered) == 0 && l.isIdle()
 }

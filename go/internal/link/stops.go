@@ -78,6 +78,9 @@ func (l *Link) stopAttempt(order *batonpb.StopAttempt, now instant) {
 	case attempt.phase == attemptWaiting && isTimeout && !l.lease.isValid(now):
 		// A job that has only waited for a lease has not used its time.
 		l.returnJob(attempt)
+	case attempt.phase == attemptWaiting && attempt.Job.GetIsAtMostOnce():
+		// Any other outcome would leave it in doubt. The server ends a returned job that is cancelled or past its deadline.
+		l.returnJob(attempt)
 	case attempt.phase == attemptWaiting:
 		l.report(attempt, stop.outcome(order.Message))
 	case attempt.isOverdue:

@@ -34,11 +34,12 @@ func (l *Link) receiveWelcome(s *session, welcome *batonpb.Welcome) {
 	// The lease counts from the Hello, and so do the heartbeats: a slow Welcome has used up part of it.
 	l.confirmLease(s.helloAt + milliseconds(welcome.LeaseMs))
 	s.beats = heartbeats{
-		interval:     cmp.Or(milliseconds(welcome.HeartbeatIntervalMs), l.lease.length/4),
-		idleInterval: milliseconds(welcome.IdleHeartbeatIntervalMs),
-		lastAt:       s.helloAt,
-		unanswered:   map[int64]instant{},
-		isResting:    l.isIdle(),
+		interval:       cmp.Or(milliseconds(welcome.HeartbeatIntervalMs), l.lease.length/4),
+		idleInterval:   milliseconds(welcome.IdleHeartbeatIntervalMs),
+		lastAt:         s.helloAt,
+		answeredSentAt: s.helloAt,
+		unanswered:     map[int64]instant{},
+		isResting:      l.isIdle(),
 	}
 	l.register(s, welcome)
 	if l.phase != linkRunning {

@@ -22,6 +22,9 @@ from .slots import Granted, Slots
 STOP_GRACE_S = 0.5
 TRANSFER_S_MAX = 300
 _BEGIN_MARGIN_S = 0.1
+_LATE_DELAY_MS = 100
+"""The worker's estimate of a deadline is a little early. If the server disagrees, this delay keeps
+the job from going back and forth at full speed."""
 
 
 @dataclass(slots=True, eq=False)
@@ -32,6 +35,7 @@ class Held:
     """Names it on the pipe. After a restore of the database, a fence can come twice."""
     phase: Literal["waiting", "running", "reported"] = "waiting"
     started_at: float = 0
+    deadline_at: float = math.inf
     stop: tuple[str, str] | None = None
     """The first reason, and its message."""
     transfer_ends_at: float = -math.inf
@@ -90,11 +94,13 @@ class Attempts:
                 if since == math.inf:
                     self.transfer(held, True)
 
-    def accept(self, jobs: Iterable[wire.LeasedJob]) -> None:
-        """The jobs of one message."""
+    def accept(self, jobs: Iterable[wire.LeasedJob], contact_at: float) -> None:
+        """The jobs of one message. Their deadlines count from `contact_at`."""
         is_wanted = self.is_taking and not self.is_paused
         batches: dict[str, Batch] = {}
         for held in filter(None, map(self._hold, jobs)):
+            if held.job.HasField("deadline_ms"):
+                held.deadline_at = contact_at + held.job.deadline_ms / 1_000
             if batch_id := held.job.batch_id:
                 held.batch = batches.setdefault(batch_id, Batch(held, {}))
                 held.batch.items[held.serial] = held
@@ -127,14 +133,22 @@ class Attempts:
     def _start(self, held: Held, has_slot: bool) -> None:
         if not has_slot:
             return self._give_back(held)
+        if held.batch is None and now() >= held.deadline_at:
+            return self._give_back_late(held)
         held.phase, held.started_at = "running", now()
         self.running[held.serial] = held
         self._starting.append(held)
-        begin_by = held.started_at + BEGIN_S_MAX
+        begin_by = min(held.started_at + BEGIN_S_MAX, held.deadline_at)
         self._pipe.send("start", held.serial, held.job.SerializeToString(), begin_by)
 
     def _start_batch(self, batch: Batch, has_slot: bool) -> None:
         items = list(batch.items.values())
+        # All go back with a late item, or the later items of an ordered key could overtake it.
+        deadline_at = min((held.deadline_at for held in items), default=math.inf)
+        if now() >= deadline_at:
+            for held in items:
+                self._give_back_late(held)
+            return
         if has_slot:
             self._pipe.send("batch", list(batch.items))
         # The handler can mention the secrets of any item in what it says of another.
@@ -143,6 +157,7 @@ class Attempts:
         for held in items:
             if shared:
                 held.job.secrets.CopyFrom(wire.JobSecrets(secrets=shared))
+            held.deadline_at = deadline_at
             self._start(held, has_slot)
 
     def unbegun(self) -> list[Held]:
@@ -215,6 +230,10 @@ class Attempts:
                 self._disown(held, order.message)
         elif held.phase == "waiting" and order.reason in TIMEOUTS[:2] and not self._lease.is_valid:
             # A job that has only waited for a lease has not used its time.
+            self._give_back(held)
+        elif held.phase == "waiting" and held.job.is_at_most_once:
+            # Any other outcome would leave it in doubt. The server ends a returned job that is
+            # cancelled or past its deadline.
             self._give_back(held)
         elif held.phase == "waiting":
             self.report(held, outcome_of_stop(order.reason, order.message))
@@ -300,6 +319,10 @@ class Attempts:
 
     def _give_back(self, held: Held) -> None:
         self.report(held, wire.Outcome(kind="snoozed", delay_ms=0, is_unstarted=True))
+
+    def _give_back_late(self, held: Held) -> None:
+        """The server ends a returned job whose deadline has passed."""
+        self.report(held, wire.Outcome(kind="snoozed", delay_ms=_LATE_DELAY_MS))
 
     def _disown(self, held: Held, message: str) -> None:
         self._abandon(held, message)

@@ -286,7 +286,7 @@ class Link:
         match message.WhichOneof("message"):
             case "jobs":
                 self._active_at = now()
-                self._attempts.accept(message.jobs.jobs)
+                self._attempts.accept(message.jobs.jobs, self._session.contact_at)
             case "outcomes_ack":
                 self._attempts.acknowledge(message.outcomes_ack)
             case "checkpoint_acks":

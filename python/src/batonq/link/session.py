@@ -46,6 +46,8 @@ class Session:
         self.is_refused = False
         self.drained_at = math.inf
         """From then on, no job is on its way here."""
+        self.contact_at = now()
+        """When the heartbeat or Hello was sent that the server has answered last."""
         self._outgoing = outgoing
         self._on_message = on_message
         self._on_lease = on_lease
@@ -131,12 +133,14 @@ class Session:
         match message.WhichOneof("message"):
             case "welcome":
                 hello_at, self.is_open = self._beat_at, True
+                self.contact_at = hello_at
                 self._interval_s = message.welcome.heartbeat_interval_ms / 1_000
                 self._on_message(message)
                 self._on_lease(hello_at + message.welcome.lease_ms / 1_000)
             case "heartbeat_ack":
                 ack = message.heartbeat_ack
                 sent_at = self._unanswered.get(ack.sequence, -math.inf)
+                self.contact_at = max(self.contact_at, sent_at)
                 self._unanswered = {n: at for n, at in self._unanswered.items() if n > ack.sequence}
                 if ack.sequence >= self._drain_sequence:
                     self.drained_at = now()
