@@ -11,6 +11,7 @@ import { compactGenerated } from "./build/compact-generated.ts";
 import { buildDashboard } from "./build/dashboard.ts";
 import { bundleEmbeddedServer } from "./build/embedded-bundle.ts";
 import { SERVER_ENTRIES, writeSdkEntries, writeServerEntry } from "./build/entries.ts";
+import { writeLeaseThread } from "./build/lease-thread.ts";
 import { assembleRootPackage, PACKAGES } from "./build/root-package.ts";
 import { removeUnreachableDeclarations } from "./build/unreachable-declarations.ts";
 import { vendorLibraries } from "./build/vendor.ts";
@@ -37,6 +38,7 @@ for (const name of PACKAGES.slice(0, last + 1)) {
   await vendorLibraries(root, name);
   if (name === "sdk") await Promise.all([writeSdkEntries(dist), copyProtos(join(root, folder))]);
   if (name === "sdk") await compactGenerated(dist);
+  if (name === "sdk") await writeLeaseThread(dist);
   if (name === "sdk") removeUnreachableDeclarations(dist);
   if (name === "sdk") await cp(join(root, "docs"), join(dist, "docs"), { recursive: true });
   if (name === "server") for (const entry of SERVER_ENTRIES) await writeServerEntry(dist, entry);

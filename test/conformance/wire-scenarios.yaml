@@ -151,6 +151,28 @@
     - outcomes: [{ jobId: d, kind: timed_out, error: { code: deadline_exceeded } }]
   starts: [a 1, b 1, c 1, d 1]
 
+- name: does not start a job whose deadline has passed while it waited
+  worker: { slots: 1, prefetch: 2 }
+  steps:
+    - welcome: {}
+    - jobs: [{ jobId: a, input: { wait: obey }, deadlineMs: 600000 }, { jobId: b, deadlineMs: 1 }]
+    - started: a 1
+    - release: a
+    - outcomes: [{ jobId: a, kind: succeeded }, { jobId: b, kind: snoozed, delayMs: 100 }]
+  starts: [a 1]
+
+- name: returns an at-most-once job that is stopped while it waited
+  worker: { slots: 1, prefetch: 1 }
+  steps:
+    - welcome: {}
+    - jobs: [{ jobId: a, input: { wait: obey } }, { jobId: b, isAtMostOnce: true }]
+    - started: a 1
+    - stop: { jobId: b, reason: deadline_exceeded }
+    - outcomes: [{ jobId: b, kind: snoozed, delayMs: 0, isUnstarted: true }]
+    - release: a
+    - outcomes: [{ jobId: a, kind: succeeded }]
+  starts: [a 1]
+
 - name: aborts a handler that asks for it when the lease expires, and drops its result
   worker: { slots: 1, prefetch: 1 }
   steps:

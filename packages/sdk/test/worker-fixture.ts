@@ -2,7 +2,6 @@
 import type { TestContext } from "node:test";
 
 import { TRANSFER_MS_MAX } from "../src/base/limits.ts";
-import type { RenewLeaseRequest, RenewLeaseResponse } from "../src/contract.ts";
 import type { TaskContext } from "../src/jobs/context.ts";
 import { task, type TaskSettings } from "../src/jobs/task.ts";
 import type { WorkerOptions } from "../src/worker/options.ts";
@@ -19,15 +18,6 @@ export interface WorkerFixture {
   readonly log: Mailbox<string>;
   /** Waits until contact is lost and lets the next connection begin. */
   readonly reconnect: () => Promise<void>;
-  /** Calls of `RenewLease` that have reached `server`. */
-  readonly renewals: Mailbox<Renewal>;
-}
-
-export interface Renewal {
-  readonly request: RenewLeaseRequest;
-  /** Differs for each connection. */
-  readonly peer: string;
-  readonly answer: (response: RenewLeaseResponse) => void;
 }
 
 /** Not started yet; stopped at the end of the test. */
@@ -37,17 +27,7 @@ export async function aWorker(
   /** Whose addresses it knows besides. */
   ...others: readonly FakeServer[]
 ): Promise<WorkerFixture> {
-  const renewals = new Mailbox<Renewal>();
-  const server = await FakeServer.start(t, {
-    workers: {
-      renewLease: (call, respond) =>
-        renewals.put({
-          request: call.request,
-          peer: call.getPeer(),
-          answer: (response) => respond(null, response),
-        }),
-    },
-  });
+  const server = await FakeServer.start(t);
   const clock = new ManualClock();
   const log = new Mailbox<string>();
   const write = (message: string) => log.put(message);
@@ -68,7 +48,7 @@ export async function aWorker(
     }
     clock.advance(0);
   };
-  return { server, clock, worker, log, reconnect, renewals };
+  return { server, clock, worker, log, reconnect };
 }
 
 /** A handler whose runs the test ends by hand. */

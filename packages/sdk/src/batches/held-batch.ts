@@ -50,6 +50,10 @@ export class HeldBatch {
   }
 
   add(attempt: Attempt): void {
+    const { holder } = this;
+    holder.gate = attempt.gate;
+    holder.serial &&= attempt.serial && Math.max(holder.serial, attempt.serial);
+    holder.deadlineAt = Math.min(holder.deadlineAt, attempt.deadlineAt);
     attempt.batch = this;
     this.size += 1;
     this.items.add(attempt);

@@ -11,6 +11,7 @@ import { FUNCTION_TASK_PREFIX } from "../functions/task-prefix.ts";
 import type { ChunkSource } from "../streams/chunk-source.ts";
 import { FollowUps } from "../transport/follow-ups.ts";
 import type { LargeIntegers } from "../values/large-integers.ts";
+import type { StartGate } from "./lease/start-gate.ts";
 import type { Transfers } from "../values/transfers.ts";
 
 /** Why an attempt shall end before its handler does. */
@@ -65,6 +66,12 @@ export class Attempt {
   /** When it began to wait for its slots, which a function does after each checkpoint. */
   readyAt = 0;
   hasSlots = false;
+  /** Of the stream on which it has arrived. */
+  gate: StartGate | undefined;
+  /** Its number on that stream. The holder of a batch has the highest number of the items. */
+  serial: number | undefined;
+  /** It must not start from then on, by the worker's clock. The holder of a batch has the earliest deadline of the items. */
+  deadlineAt = Infinity;
   /** The first reason to stop; later ones change nothing. */
   stopReason: StopReason | undefined;
   /** Takes the grace timer back. */
@@ -103,6 +110,7 @@ export class Attempt {
 
   constructor(job: LeasedJob, namespace: string, outlastsLease = false) {
     this.job = job;
+    this.serial = job.serial;
     this.outlastsLease = outlastsLease;
     this.hasStreams = job.hasStreams === true;
     this.namespace = namespace;

@@ -10,7 +10,7 @@ export interface SlotsOptions {
   readonly settings: WorkerSettings;
   readonly clock: Clock;
   /** Whether a handler may start now, if it finds its slots. */
-  readonly mayStart: () => boolean;
+  readonly mayStart: (attempt: Attempt) => boolean;
   readonly start: (attempt: Attempt) => void;
   readonly giveBack: (attempt: Attempt) => void;
 }
@@ -90,7 +90,7 @@ export class Slots {
       if (this.#takenSlots + slotsOf(next) > settings.slots && this.#takenSlots > 0)
         return this.#watchWaits();
       // For each: the handler before may have blocked the process past the lease.
-      if (next.phase === "ready" && !mayStart()) return;
+      if (next.phase === "ready" && !mayStart(next)) return;
       this.#resume(next, true);
       this.release(next);
       next.hasSlots = true;

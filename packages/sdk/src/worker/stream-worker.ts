@@ -105,6 +105,8 @@ class StreamWorker implements GuestWorker {
   #isPaused = false;
   #manifest: Manifest | undefined;
   #failures = 0;
+  /** When the heartbeat or hello was sent that the stream has answered last. */
+  #contactAt = 0;
   #connectionCount = 0;
   #isFlushPlanned = false;
   #cancelReconnect: (() => void) | undefined;
@@ -115,12 +117,13 @@ class StreamWorker implements GuestWorker {
     this.#settings = settings;
     this.#environment = environment;
     this.#lease = new LeaseKeeper({
-      ...environment,
+      clock: environment.clock,
       settings,
       workerId: this.#id,
       isHolding: () => !this.#attempts.isIdle,
       streamServer: () => this.#leftServer ?? this.#session?.server,
       onExpired: () => this.#onExpired(false),
+      onSealed: () => this.#leaveSealedStream(),
       onOrphaned: () => this.#onExpired(true),
     });
     this.#failureLog = new FailureLog(
@@ -367,6 +370,7 @@ class StreamWorker implements GuestWorker {
     this.#cancelReconnect = undefined;
     this.#outgoing.restart();
     this.#connectionCount += 1;
+    this.#lease.connect(this.#connectionCount);
     const { connection } = this.#settings;
     const events: SessionEvents = {
       onWelcome: (welcome, sentAt) => this.#onWelcome(welcome, sentAt),
@@ -453,6 +457,7 @@ class StreamWorker implements GuestWorker {
 
   #confirmLease(sentAt: number, leaseMs: number): void {
     this.#figures.contacts += 1;
+    this.#contactAt = sentAt;
     const wasValid = this.#lease.isValid;
     this.#lease.confirm(sentAt, leaseMs);
     if (wasValid || !this.#lease.isValid) return;
@@ -464,7 +469,7 @@ class StreamWorker implements GuestWorker {
   #onJobs(jobs: readonly LeasedJob[], leaseMsMin: number): void {
     if (leaseMsMin > 0) this.#lease.requireAtLeast(leaseMsMin);
     this.#lifetime.touch();
-    this.#attempts.accept(jobs);
+    this.#attempts.accept(jobs, this.#lease.gate, this.#contactAt);
     this.#lease.watch();
   }
 
@@ -473,13 +478,33 @@ class StreamWorker implements GuestWorker {
     this.#attempts.acknowledge(outcomes, ack.stale);
     if (this.#outgoing.outcomes.hasWaiting) this.#planFlush();
     this.#checkDone();
+    if (this.#lease.gate.isSealed) this.#leaveSealedStream();
+  }
+
+  /**
+   * No job starts on a sealed stream, so the worker needs a new one. It delivers its outcomes first. Otherwise a process that is blocked
+   * again and again might never deliver them.
+   */
+  #leaveSealedStream(): void {
+    const wantsJobs = this.#phase === "running" && !this.#isPaused;
+    if (wantsJobs && this.#isWelcomed && this.#outgoing.outcomes.count === 0)
+      this.#session?.leave();
   }
 
   #onEnd({ error, wasHealthy, leftServer }: SessionEnd): void {
     this.#leftServer = leftServer;
     this.#session = undefined;
+    const wasWelcomed = this.#isWelcomed;
     this.#isWelcomed = false;
     if (this.#phase === "stopped") return this.#close();
+    const wasSealed = !this.#lease.gate.retire();
+    if (wasSealed) this.#attempts.forgetWaiting();
+    if (wasSealed && wasWelcomed && error === undefined && this.#phase === "running") {
+      const message = "the event loop was blocked, so the jobs that had not begun were returned";
+      this.#settings.logger.info(`${message}; reconnecting`);
+      this.#cancelReconnect = this.#environment.clock.after(0, () => this.#reconnect());
+      return;
+    }
     this.#figures.connectionLosses += 1;
     this.#failures = wasHealthy ? 1 : this.#failures + 1;
     if (!this.#wasEverWelcomed && isRefusal(error)) return this.#refuse(error);

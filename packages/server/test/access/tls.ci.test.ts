@@ -25,6 +25,7 @@ import { readConfig } from "../../src/config/config.ts";
 import { isCertificateError } from "../../src/db/errors.ts";
 import { startServer, type RunningServer } from "../../src/main.ts";
 import { aDatabaseConnection, databaseUrl } from "../database.ts";
+import { aBlockableWorker } from "../engine/a-blockable-worker.ts";
 import { suiteCleanup } from "../suite.ts";
 
 const DAY_MS = 86_400_000;
@@ -123,6 +124,26 @@ describe("with TLS and client certificates", () => {
     const { name, roles } = await admin.whoAmI();
     assert.deepEqual([name, roles], ["ann", ["admin"]]);
     await assert.rejects(client(t, as("viewer")).enqueue(double, 1), { code: "permission_denied" });
+  });
+
+  it("renews the lease of a blocked worker with its certificate", async (t) => {
+    const options = { address: `localhost:${server.grpcPort}`, tls: as("admin"), leaseMs: 2_000 };
+    const worker = await aBlockableWorker(t, client(t, as("admin")), options);
+
+    assert.deepEqual(await worker.outlastLease(), ["blocked worker", 1]);
+  });
+
+  it("renews the lease of a blocked worker with the key that its token function gives", async (t) => {
+    const key = `baton_${"k".repeat(40)}`;
+    const { grpcPort } = await start({ BATON_ACCESS: "on", BATON_ADMIN_KEY: key }, t);
+    const connection = { address: `localhost:${grpcPort}`, tls: { caFile: fileOf("ca") } };
+    const admin = createClient({ ...connection, apiKey: key });
+    t.after(() => admin.close());
+    const tokenFile = fileOf("token");
+    await writeFile(tokenFile, key);
+    const worker = await aBlockableWorker(t, admin, { ...connection, tokenFile, leaseMs: 2_000 });
+
+    assert.deepEqual(await worker.outlastLease(), ["blocked worker", 1]);
   });
 
   for (const [fault, tls, code, message] of [

@@ -20,6 +20,7 @@ import { endingOfStop } from "../classify-outcome.ts";
 import type { FailureLog } from "../failure-log.ts";
 import { HandlerRunner, type Thrown } from "./handler-runner.ts";
 import { messageOf } from "../job-error.ts";
+import type { StartGate } from "../lease/start-gate.ts";
 import type { Outbox } from "../outbox.ts";
 import { Slots } from "../slots.ts";
 import type { WorkerFigures } from "../worker-figures.ts";
@@ -73,11 +74,16 @@ export class Attempts {
     this.slots = new Slots({
       settings,
       clock,
-      mayStart: () =>
+      mayStart: ({ gate, serial }) =>
         lease.isValid &&
         outbox.count < OUTCOMES_WAITING_MAX &&
-        outbox.bytes < OUTCOME_BYTES_WAITING_MAX,
+        outbox.bytes < OUTCOME_BYTES_WAITING_MAX &&
+        gate?.pass(serial) !== false,
       start: (attempt) => {
+        if (attempt.deadlineAt !== Infinity && clock.now() >= attempt.deadlineAt) {
+          this.slots.release(attempt);
+          return this.#giveBack(attempt, LATE);
+        }
         const batch = this.#batches.of(attempt);
         if (batch === undefined) return this.#start(attempt);
         for (const item of batch.items) this.#start(item, batch);
@@ -128,8 +134,8 @@ export class Attempts {
     this.#runner.inlineResultBytesMax = resultBytesMax;
   }
 
-  /** Takes jobs in. One that is held already, or older than what is held, is ignored. */
-  accept(jobs: readonly LeasedJob[]): void {
+  /** Takes jobs in. One that is held already, or older than what is held, is ignored. @param contactAt their deadlines count from it */
+  accept(jobs: readonly LeasedJob[], gate: StartGate, contactAt: number): void {
     if (this.#renewal.isDueAfter(jobs.length, this.#byJob.size)) {
       this.#byJob = new Map(this.#byJob);
       this.slots.renewTables();
@@ -144,6 +150,8 @@ export class Attempts {
       if (known !== undefined)
         this.#abandon(known, `attempt ${job.attempt} of the job has arrived`);
       const attempt = new Attempt(job, connection.namespace, this.#outlastsLease(job));
+      attempt.gate = gate;
+      if (job.deadlineMs !== undefined) attempt.deadlineAt = contactAt + job.deadlineMs;
       this.#byJob.set(job.jobId, attempt);
       const isBehindPostponed = job.batchId !== undefined && job.batchId === postponedBatchId;
       if (isBehindPostponed || this.#abandoned.isRunning(job.jobId)) {
@@ -160,8 +168,16 @@ export class Attempts {
     if (!this.#isTaking || !this.slots.add(attempt)) this.#giveBack(attempt);
   }
 
-  #giveBack(attempt: Attempt): void {
-    for (const item of this.#batches.itemsOf(attempt)) this.#report(item, GIVEN_BACK);
+  #giveBack(attempt: Attempt, ending = GIVEN_BACK): void {
+    for (const item of this.#batches.itemsOf(attempt)) this.#report(item, ending);
+  }
+
+  /** Forgets all that have not started, between two connections. The next server sends those again that are still leased to this worker. */
+  forgetWaiting(): void {
+    for (const item of this.slots.clear().flatMap((one) => this.#batches.itemsOf(one))) {
+      item.end("over");
+      this.#byJob.delete(item.job.jobId);
+    }
   }
 
   /** Starts what there is room for: free slots, and an outbox that is not full. Without a lease nothing. */
@@ -337,7 +353,9 @@ export class Attempts {
       this.#release(attempt);
       // A job that has only waited for a lease has not used its time.
       const isBlameless = !this.#options.lease.isValid && reason.endsWith("timed_out");
-      this.#report(attempt, isBlameless ? GIVEN_BACK : endingOfStop(reason, order.message));
+      // Any other ending would leave an at-most-once job in doubt. The server ends a returned job that is cancelled or past its deadline.
+      const isReturned = isBlameless || attempt.job.isAtMostOnce === true;
+      this.#report(attempt, isReturned ? GIVEN_BACK : endingOfStop(reason, order.message));
     } else if (attempt.phase === "running") {
       this.#stops.stop(attempt, { ...order, reason }, this.#batches.of(attempt));
     }
@@ -407,6 +425,12 @@ export class Attempts {
 
 /** Back to the queue at once: not a failure, and not a loss, of which a job survives only few. */
 const GIVEN_BACK: Ending = { kind: "snoozed", delayMs: 0 };
+
+/**
+ * The job's deadline has passed, so the server ends it. The worker's estimate of a deadline is a little early. If the server disagrees, the
+ * delay keeps the job from going back and forth at full speed.
+ */
+const LATE: Ending = { kind: "snoozed", delayMs: 100 };
 
 /** The handler of the job's earlier attempt still runs in this process, and the next attempt must not start beside it. */
 const POSTPONED: Ending = { kind: "snoozed", delayMs: 2_000 };

@@ -8,7 +8,7 @@ import { RenewalChannel, sharingKeyOf } from "./renewal-channel.ts";
 
 /** A client connects only when it makes a call. */
 const open = () => new WorkerServiceClient("127.0.0.1:1", credentials.createInsecure());
-const aWorker = (key: string | undefined) => {
+const aWorker = (key: string) => {
   const tried = new WeakSet<RenewalChannel>();
   return () => RenewalChannel.acquire(key, tried, open);
 };
@@ -38,9 +38,10 @@ describe("the connections for renewals", () => {
   });
 
   it("are not shared between workers that may be different callers", () => {
-    const keys = [{ apiKey: "a" }, { apiKey: "b" }, { tls: true }, {}].map(sharingKeyOf);
+    const keys = [{ apiKey: "a" }, { apiKey: "b" }, { tls: true }, {}].map((options) =>
+      sharingKeyOf(options, {}),
+    );
 
-    assert.equal(new Set(keys).size, 4);
-    assert.equal(sharingKeyOf({ token: () => "t" }), undefined);
+    assert.equal(new Set([...keys, sharingKeyOf({}, { BATON_API_KEY: "c" })]).size, 5);
   });
 });

@@ -10,23 +10,20 @@ import type { ConnectionOptions } from "../../transport/connection.ts";
 /** The most recently opened channel for each key of {@link sharingKeyOf}. An entry is removed when no worker uses its channel. */
 const newest = new Map<string, RenewalChannel>();
 
-/** Equal for workers that may use each other's connections. Undefined if functions or objects decide who connects. */
-export function sharingKeyOf(options: ConnectionOptions): string | undefined {
-  const { address, namespace, apiKey, token, tls, credentials, proxy, gatewayHeaders } = options;
-  const hasFunction = typeof token === "function" || typeof gatewayHeaders === "function";
-  if (credentials !== undefined || hasFunction) return undefined;
-  return JSON.stringify([address, namespace, apiKey, token, tls, proxy, gatewayHeaders]);
+/** Equal for workers that may use each other's connections. @param options without functions */
+export function sharingKeyOf(options: ConnectionOptions, environment: NodeJS.ProcessEnv): string {
+  return JSON.stringify([options, environment]);
 }
 
 export class RenewalChannel {
   readonly client: WorkerServiceClient;
-  readonly #key: string | undefined;
+  readonly #key: string;
   #userCount = 0;
 
-  private constructor(client: WorkerServiceClient, key: string | undefined) {
+  private constructor(client: WorkerServiceClient, key: string) {
     this.client = client;
     this.#key = key;
-    if (key !== undefined) newest.set(key, this);
+    newest.set(key, this);
   }
 
   /**
@@ -34,11 +31,11 @@ export class RenewalChannel {
    * The caller must {@link release} the channel.
    */
   static acquire(
-    key: string | undefined,
+    key: string,
     tried: WeakSet<RenewalChannel>,
     open: () => WorkerServiceClient,
   ): RenewalChannel {
-    const shared = key === undefined ? undefined : newest.get(key);
+    const shared = newest.get(key);
     const channel = shared && !tried.has(shared) ? shared : new RenewalChannel(open(), key);
     tried.add(channel);
     channel.#userCount += 1;
@@ -48,7 +45,7 @@ export class RenewalChannel {
   release(): void {
     this.#userCount -= 1;
     if (this.#userCount > 0) return;
-    if (this.#key !== undefined && newest.get(this.#key) === this) newest.delete(this.#key);
+    if (newest.get(this.#key) === this) newest.delete(this.#key);
     this.client.close();
   }
 }

@@ -27,14 +27,14 @@ export interface RenewerOptions {
   /** Called for each new connection. */
   readonly connection: () => Connection;
   /** Renewers with the same key share their connections. */
-  readonly sharingKey: string | undefined;
+  readonly sharingKey: () => string;
   readonly clock: Clock;
   /** Uniform in [0, 1). */
   readonly random: () => number;
   /** The request to send now. Undefined: no renewal is needed, and the renewer rests until its next `start`. */
   readonly request: () => RenewLeaseRequest | undefined;
   /** `host:port` of a server to try last. */
-  readonly avoidedServer?: () => string | undefined;
+  readonly avoidedServer: () => string | undefined;
   /** @param leaseMs counted from `sentAt`; 0 if the server could not renew the lease */
   readonly onAnswer: (sentAt: number, leaseMs: number) => void;
 }
@@ -83,7 +83,7 @@ export class Renewer {
     try {
       this.#call(request);
     } catch {
-      // The user's token function has thrown. The stream logs that when it reconnects.
+      // A file with a certificate or with headers cannot be read, for example while it is replaced.
       this.#failureCount += 1;
     }
   }
@@ -101,9 +101,9 @@ export class Renewer {
       new WorkerServiceClient(connection.target, connection.credentials, {
         ...connection.channelOptions,
         "grpc.use_local_subchannel_pool": 1,
-        [AVOIDED_SERVER]: avoidedServer?.(),
+        [AVOIDED_SERVER]: avoidedServer(),
       });
-    const channel = this.#kept ?? RenewalChannel.acquire(sharingKey, this.#tried, open);
+    const channel = this.#kept ?? RenewalChannel.acquire(sharingKey(), this.#tried, open);
     this.#kept = undefined;
     const sentAt = clock.now();
     // A later answer would grant a lease that is already over.

@@ -1,5 +1,5 @@
 /**
- * The one thread of this process that renews the leases of blocked workers. See thread.cjs.
+ * The one thread of this process that renews leases outside the workers' streams. See renew-leases.ts.
  *
  * The thread starts before a worker connects, because loading gRPC takes about 0.2 s of CPU. In a container with a twentieth of a core,
  * a thread that started with the first job would need most of the lease for that, and would also slow down the job's handler.
@@ -9,24 +9,31 @@ import { Worker as Thread } from "node:worker_threads";
 
 import { deferred } from "../../base/deferred.ts";
 import type { ConnectionOptions } from "../../transport/connection.ts";
-import { threadPath } from "./thread.cjs";
+import { threadCode, threadPath } from "./thread.cjs";
 
 /** What the thread knows of one worker. */
 export interface WatchedWorker {
   readonly leaseMs: number;
-  readonly connection: ConnectionOptions;
+  /** Without functions. */
+  readonly options: ConnectionOptions;
+  /** The variables that complete these options. */
+  readonly environment: NodeJS.ProcessEnv;
+  /** `host:port` of the server whose stream has let the lease run down. */
+  readonly avoidedServer: string | undefined;
+  /** The number of the worker's current connection, and the cell of that connection's `StartGate`. */
+  readonly connection: number;
+  readonly gate: BigInt64Array;
   readonly cells: BigInt64Array;
   /** `processNow()` when the main thread's `performance.now()` was 0. */
   readonly origin: number;
 }
 
-export interface ToThread {
-  readonly workerId: string;
-  /** Absent: the worker has stopped. */
-  readonly worker: WatchedWorker | undefined;
-}
+/** The answer to the thread's question, or news of a worker. Without `worker`, it has stopped. */
+export type ToThread = "alive" | { readonly workerId: string; readonly worker?: WatchedWorker };
 
 export interface ThreadUser {
+  /** Called twice a second while the event loop turns, and right after a block. */
+  pulse(): void;
   /** The thread has ended with an error. */
   fail(error: unknown): void;
 }
@@ -40,13 +47,6 @@ let shared: { readonly thread: Thread; readonly ready: Promise<void> } | undefin
 let endTimer: NodeJS.Timeout | undefined;
 /** Each user has the timer that limits its wait for the thread. Until its worker has a connection, only that timer keeps the process running. */
 const users = new Map<ThreadUser, NodeJS.Timeout>();
-
-/** False if a bundler has left the thread's file behind, and on Deno, where its renewals do not arrive while the main thread is blocked. */
-export function isThreadPossible(): boolean {
-  return (
-    !("deno" in process.versions) && threadPath.endsWith("thread.cjs") && existsSync(threadPath)
-  );
-}
 
 /** Resolves when the thread can renew leases, or has failed. @throws Error if this process may not start threads */
 export function useThread(user: ThreadUser): Promise<void> {
@@ -75,9 +75,17 @@ export function postToThread(message: ToThread): void {
 function startThread(): NonNullable<typeof shared> {
   // The application's preloaded modules, such as tracing, must not start a second time.
   const { NODE_OPTIONS: _preloads, ...env } = process.env;
-  const thread = new Thread(threadPath, { workerData: "baton leases", execArgv: [], env });
+  const isBundled = !threadPath.endsWith("thread.cjs") || !existsSync(threadPath);
+  const program = isBundled ? threadCode() : threadPath;
+  if (program === "") throw new Error("@baton/sdk was bundled from its source, not from its build");
+  const options = { eval: isBundled, workerData: "baton leases", execArgv: [], env };
+  const thread = new Thread(program, options);
   const { promise: ready, resolve } = deferred<void>();
   thread.once("message", resolve).once("exit", () => resolve());
+  thread.on("message", () => {
+    postToThread("alive");
+    for (const user of users.keys()) user.pulse();
+  });
   thread.on("error", (error) => {
     if (shared?.thread !== thread) return;
     shared = undefined;

@@ -2,14 +2,16 @@
 
 /** The position of each value. */
 const CELLS = {
-  /** When the main thread's event loop last turned. 0 while the worker runs nothing. */
-  lapAt: 0,
+  /** From this instant on, the thread renews a lease that is running out. 0 while the worker holds nothing. */
+  renewsFrom: 0,
   /** A block that lasts beyond this instant counts as a hang, and the thread lets the lease expire. */
   coveredUntil: 1,
-  /** The end of the lease, as the main thread knows it. */
-  mainLeaseEndsAt: 2,
+  /** The end of the lease that the stream has granted. */
+  streamLeaseEndsAt: 2,
   /** The end of the lease that the thread has renewed. */
   threadLeaseEndsAt: 3,
+  /** When a server last answered the thread, with or without a lease. */
+  answeredAt: 4,
 } as const;
 
 type Cell = keyof typeof CELLS;

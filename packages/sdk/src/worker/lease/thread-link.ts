@@ -1,34 +1,50 @@
-/** A worker's link to the thread that renews its lease while a handler blocks the event loop. All workers of a process share one thread. */
-import { withCurrentCredentials } from "../../transport/connection.ts";
+/** A worker's link to the thread that renews its lease. All workers of a process share one thread. */
+import { withCurrentCredentials, type ConnectionOptions } from "../../transport/connection.ts";
 import { messageOf } from "../job-error.ts";
 import type { WorkerSettings } from "../options.ts";
-import { isThreadPossible, postToThread, releaseThread, useThread } from "./shared-thread.ts";
-import { makeCells, processNow, readCell, writeCell } from "./thread-cells.ts";
+import { postToThread, releaseThread, useThread, type WatchedWorker } from "./shared-thread.ts";
+import { processNow } from "./thread-cells.ts";
 
 /** The thread cannot call a token function, so it is given a fresh token at this interval. */
 const TOKEN_INTERVAL_MS = 5_000;
 
+export type ThreadNews = Pick<
+  WatchedWorker,
+  "leaseMs" | "avoidedServer" | "connection" | "gate" | "cells"
+>;
+
 export class ThreadLink {
   readonly #settings: WorkerSettings;
   readonly #workerId: string;
-  /** Absent until a server has offered `RenewLease`. */
-  #leaseMs: number | undefined;
-  /** The memory that is shared with the thread. It is created when the worker's first handler starts. */
-  #cells: BigInt64Array | undefined;
-  #toldAt = 0;
+  readonly #onPulse: () => void;
+  readonly #environment = Object.fromEntries(
+    Object.entries(process.env).filter(([name]) =>
+      /^BATON_|^NODE_EXTRA_CA_CERTS$|proxy$/i.test(name),
+    ),
+  );
+  #options: ConnectionOptions | undefined;
+  #optionsAt = -Infinity;
+  #told = "";
   #isOpen = false;
 
-  constructor(settings: WorkerSettings, workerId: string) {
+  constructor(settings: WorkerSettings, workerId: string, onPulse: () => void) {
     this.#settings = settings;
     this.#workerId = workerId;
+    this.#onPulse = onPulse;
   }
 
   /** Resolves when the thread is ready, or has failed. Undefined if this worker can have no thread. */
   open(): Promise<void> | undefined {
-    // The option `credentials` is an object that no other thread can use.
-    if (!isThreadPossible() || this.#settings.connectionOptions.credentials !== undefined)
-      return undefined;
+    const { connectionOptions, logger } = this.#settings;
+    if ("deno" in process.versions)
+      logger.warn(
+        "on Deno, a handler that blocks the event loop for longer than the lease loses its job; isolate such tasks",
+      );
     try {
+      if (connectionOptions.credentials !== undefined)
+        throw new Error(
+          "no other thread can use the option credentials; use the option tls instead",
+        );
       const ready = useThread(this);
       this.#isOpen = true;
       return ready;
@@ -38,33 +54,29 @@ export class ThreadLink {
     }
   }
 
-  /** Call it when a server has offered `RenewLease`. Until then, the thread does not renew this worker's lease. */
-  enable(leaseMs: number): void {
-    this.#leaseMs = leaseMs;
+  pulse(): void {
+    this.#onPulse();
   }
 
-  /** 0 if the thread has never renewed the lease. */
-  get leaseEndsAt(): number {
-    return this.#cells === undefined ? 0 : readCell(this.#cells, "threadLeaseEndsAt");
-  }
-
-  /** @param until 0: the worker runs nothing */
-  cover(now: number, until: number, leaseEndsAt: number): void {
-    if (!this.#isOpen || this.#leaseMs === undefined) return;
-    const isFirst = this.#cells === undefined;
-    const cells = (this.#cells ??= makeCells());
-    writeCell(cells, "mainLeaseEndsAt", leaseEndsAt);
-    writeCell(cells, "coveredUntil", until);
-    writeCell(cells, "lapAt", until === 0 ? 0 : now);
-    const { token, gatewayHeaders } = this.#settings.connectionOptions;
-    const hasFunction = typeof token === "function" || typeof gatewayHeaders === "function";
-    const isTokenOld = hasFunction && now > this.#toldAt + TOKEN_INTERVAL_MS;
-    if (isFirst || isTokenOld) this.#tell(cells, this.#leaseMs, now);
+  /** Tells the thread what has changed. @param needsToken the thread is about to call a server */
+  tell(news: ThreadNews, needsToken: boolean): void {
+    if (!this.#isOpen) return;
+    if (needsToken || performance.now() > this.#optionsAt + TOKEN_INTERVAL_MS) this.#readOptions();
+    const [options, environment] = [this.#options, this.#environment];
+    const told = JSON.stringify([options, news.connection, news.avoidedServer]);
+    if (options === undefined || told === this.#told) return;
+    this.#told = told;
+    const origin = processNow() - performance.now();
+    try {
+      postToThread({ workerId: this.#workerId, worker: { ...news, options, environment, origin } });
+    } catch (error) {
+      this.fail(error);
+    }
   }
 
   close(): void {
     this.#isOpen = false;
-    if (this.#cells !== undefined) postToThread({ workerId: this.#workerId, worker: undefined });
+    postToThread({ workerId: this.#workerId });
     releaseThread(this);
   }
 
@@ -72,28 +84,21 @@ export class ThreadLink {
   fail(error: unknown): void {
     this.close();
     this.#settings.logger.warn(
-      `cannot renew the lease from a thread, so a handler that blocks the event loop can lose its job: ${messageOf(error)}`,
+      "cannot renew the lease from a thread, so this worker's jobs run again elsewhere if its event loop is blocked or its server " +
+        `does not answer for longer than the lease: ${messageOf(error)}`,
     );
   }
 
-  #tell(cells: BigInt64Array, leaseMs: number, now: number): void {
-    const { connection: resolved, connectionOptions } = this.#settings;
-    const { address, namespace } = resolved;
-    this.#toldAt = now;
-    let current;
+  #readOptions(): void {
+    const { connection, connectionOptions } = this.#settings;
+    const { address, namespace } = connection;
     try {
-      current = withCurrentCredentials(connectionOptions);
+      const { apiKey, tls, token, proxy, gatewayHeaders } =
+        withCurrentCredentials(connectionOptions);
+      this.#options = { address, namespace, apiKey, tls, token, proxy, gatewayHeaders };
+      this.#optionsAt = performance.now();
     } catch {
       // For example while its file is replaced. The thread keeps the last token until the next try.
-      return;
-    }
-    const { apiKey, tls, token, proxy, gatewayHeaders } = current;
-    const connection = { address, namespace, apiKey, tls, token, proxy, gatewayHeaders };
-    const origin = processNow() - performance.now();
-    try {
-      postToThread({ workerId: this.#workerId, worker: { leaseMs, connection, cells, origin } });
-    } catch (error) {
-      this.fail(error);
     }
   }
 }
