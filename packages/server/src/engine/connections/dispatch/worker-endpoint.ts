@@ -401,6 +401,7 @@ export class WorkerEndpoint {
   async dropSilentOnce(graceMs = 0): Promise<void> {
     const { db, workers, now } = this.#options;
     const nowMs = now();
+    for (const session of workers.all()) session.checkQuiet(nowMs);
     const silent = Array.from(workers.all()).filter(
       (one) => one.isLost || one.isSilent(nowMs - graceMs),
     );
