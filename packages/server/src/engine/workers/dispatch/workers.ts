@@ -511,7 +511,11 @@ export class Workers {
     return new Map(rows.map((row) => [row.id, row.input]));
   }
 
-  #trackSent(session: WorkerSession, job: JobDelivery, ofTask: AttemptOptions | undefined): JobDelivery {
+  #trackSent(
+    session: WorkerSession,
+    job: JobDelivery,
+    ofTask: AttemptOptions | undefined,
+  ): JobDelivery {
     const leased = this.#track(session, job, ofTask);
     job.serial = leased.serial = session.sentCount += 1;
     job.deadlineAtMs = leased.deadlineAtMs;
@@ -519,7 +523,11 @@ export class Workers {
   }
 
   /** @param ofTask the options of the job's task when the attempt began, which it keeps */
-  #track(session: WorkerSession, job: Assignment, ofTask: AttemptOptions | undefined): LeasedAttempt {
+  #track(
+    session: WorkerSession,
+    job: Assignment,
+    ofTask: AttemptOptions | undefined,
+  ): LeasedAttempt {
     const nowMs = this.#options.now();
     // The session may still track an earlier attempt of this job, which ended without this server's knowledge. Its slots must be freed.
     const earlier = session.held.get(job.id);
