@@ -2,6 +2,7 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"flag"
@@ -9,6 +10,7 @@ import (
 	"log"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	baton "baton.invalid/baton.git/go"
@@ -27,6 +29,7 @@ type journal struct{ file *os.File }
 
 func main() {
 	name, address, slots := flag.String("name", "", ""), flag.String("address", "", ""), flag.Int("slots", 0, "")
+	isHerd := flag.Bool("herd", false, "")
 	flag.Parse()
 	path := filepath.Join(os.Getenv("BATON_TORTURE_JOURNALS"), fmt.Sprintf("%d.journal", os.Getpid()))
 	file, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
@@ -41,11 +44,18 @@ func main() {
 		retry := baton.WithRetry(baton.RetryPolicy{Strategy: baton.RetryFixed, Base: 200 * time.Millisecond, NoJitter: true})
 		return baton.Handle(baton.NewTask[loadInput, int](name, append(options, retry)...), journal{file}.work)
 	}
-	worker, err := baton.NewWorker(client, baton.WorkerOptions{Name: *name, Slots: *slots},
+	options := baton.WorkerOptions{Name: *name, Slots: *slots}
+	tasks := []baton.Declaration{
 		handle("torture"),
 		handle("torture-limited", baton.WithLimit(baton.Limit{Name: "torture-limited", Key: "${input.limitKey}", Count: 2})),
 		handle("torture-paused", baton.WithQueue("torture-paused")),
-	)
+	}
+	if *isHerd {
+		options.Slots, options.Prefetch = 1, baton.NoPrefetch
+		task := baton.NewTask[struct{}, int]("torture-herd", baton.WithQueue("torture-herd"))
+		tasks = []baton.Declaration{baton.Handle(task, journal{file}.holdUntil(finished()))}
+	}
+	worker, err := baton.NewWorker(client, options, tasks...)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -56,25 +66,54 @@ func main() {
 
 func (j journal) work(ctx context.Context, job *baton.Job[loadInput]) (int, error) {
 	input := job.Input
-	j.write("started", job, input.Place)
+	j.write("started", &job.JobInfo, input.Place)
 	if input.DurationMs > 0 {
 		select {
 		case <-time.After(time.Duration(input.DurationMs) * time.Millisecond):
 		case <-ctx.Done():
-			j.write("aborted", job, "")
+			j.write("aborted", &job.JobInfo, "")
 			return 0, ctx.Err()
 		}
 	}
 	if input.IsFailingOnce && job.FailureCount == 0 || input.IsFailingOften && job.Attempt%2 == 1 {
-		j.write("threw", job, "")
+		j.write("threw", &job.JobInfo, "")
 		return 0, errors.New("it fails as the load wants it")
 	}
-	j.write("returned", job, "")
+	j.write("returned", &job.JobInfo, "")
 	return input.Number, nil
 }
 
+// finished reads the commands for a herd. It ignores "block", because a Go worker has no event loop.
+func finished() <-chan struct{} {
+	done := make(chan struct{})
+	finish := sync.OnceFunc(func() { close(done) })
+	go func() {
+		for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+			if lines.Text() == "finish" {
+				finish()
+			}
+		}
+		log.Fatal("the torture has ended")
+	}()
+	return done
+}
+
+func (j journal) holdUntil(done <-chan struct{}) func(context.Context, *baton.Job[struct{}]) (int, error) {
+	return func(ctx context.Context, job *baton.Job[struct{}]) (int, error) {
+		j.write("started", &job.JobInfo, "")
+		select {
+		case <-done:
+			j.write("returned", &job.JobInfo, "")
+			return 0, nil
+		case <-ctx.Done():
+			j.write("aborted", &job.JobInfo, "")
+			return 0, ctx.Err()
+		}
+	}
+}
+
 // write makes one system call, so that kill -9 takes nothing that was written.
-func (j journal) write(kind string, job *baton.Job[loadInput], place string) {
+func (j journal) write(kind string, job *baton.JobInfo, place string) {
 	if _, err := fmt.Fprintf(j.file, "%d %s %d %d %s %s\n", time.Now().UnixMilli(), kind, os.Getpid(), job.Attempt, job.ID, place); err != nil {
 		log.Fatal(err)
 	}

@@ -43,6 +43,8 @@ export interface OwnCluster {
   readonly addresses: readonly string[];
   /** The HAProxy executable, or undefined if HAProxy is not installed. */
   readonly haproxy: string | undefined;
+  /** The executable of another SDK's worker, if one takes part. */
+  readonly program: string | undefined;
 }
 
 export interface Fault {
@@ -128,6 +130,11 @@ export async function whileSlow<Result>(
   } finally {
     for (const proxy of proxies) proxy.delay(0);
   }
+}
+
+/** Holds back all statements through these proxies for this long. */
+export async function stall(proxies: readonly TcpProxy[], stallMs: number): Promise<void> {
+  await Promise.all(proxies.map((proxy) => lasting(stallMs, proxy.stall())));
 }
 
 /** An endless plan: each possible kind once before any comes again. */
@@ -238,14 +245,13 @@ function clockFaults({ servers, setClock }: Victims): Inflicts {
 }
 
 function databaseNetworkFaults(proxies: readonly TcpProxy[], durationMs: number): Inflicts {
-  const stall = (stallMs: number) => async (): Promise<void> => {
-    await Promise.all(proxies.map((proxy) => lasting(stallMs, proxy.stall())));
-  };
   const stallsMs = STALLS_MS.filter((ms) => ms <= Math.max(USUAL_STALL_MS_MAX, durationMs));
   return [
     ...networkFaults("the database", () => proxies),
     ...networkFaults("the database for one server", (index) => pick(proxies, index)),
-    ...stallsMs.map((ms) => [`stall the database for ${ms / 1_000} s`, stall(ms)] as const),
+    ...stallsMs.map(
+      (ms) => [`stall the database for ${ms / 1_000} s`, () => stall(proxies, ms)] as const,
+    ),
     [
       `slow the database to ${CRAWL.roundTripMs / 1_000} s for each statement`,
       () => whileSlow(proxies, CRAWL.roundTripMs, () => sleep(CRAWL.lastsMs)),

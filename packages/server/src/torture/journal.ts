@@ -88,6 +88,16 @@ export class JournalReader {
   }
 }
 
+/** All that the journals of a directory hold at this moment. */
+export function readJournals(directory: string): readonly JournalEntry[] {
+  const reader = new JournalReader(directory);
+  try {
+    return reader.read();
+  } finally {
+    reader.close();
+  }
+}
+
 function parseEntry(line: string): JournalEntry {
   const [atMs = "", word = "", pid = "", attempt = "", jobId = "", place = ""] = line.split(" ");
   const kind = ENTRY_KINDS.find((candidate) => candidate === word);

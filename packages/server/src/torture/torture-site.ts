@@ -150,7 +150,7 @@ async function open(
       workers,
       serverProxies,
       database,
-      cluster: isOwn ? { directory, origins, addresses: targets, haproxy } : undefined,
+      cluster: isOwn ? { directory, origins, addresses: targets, haproxy, program } : undefined,
       outages,
       signal: (name, signal) => processes.signal(name, signal),
       stop: (name) => processes.stop(name),

@@ -15,12 +15,14 @@ import { Failures } from "./failures.ts";
 import { FaultLog, type FaultCost } from "./costs/fault-log.ts";
 import { possibleFaults, type Faults, type Victims } from "./faults.ts";
 import { handlerTimes, withoutAbsentTime } from "./handler-times.ts";
-import { herdFaults, herdJournalsIn } from "./herd/herd-faults.ts";
+import { busyFaults } from "./herd/busy-faults.ts";
+import { herdFaults } from "./herd/herd-faults.ts";
+import { herdJournalsIn } from "./herd/herd.ts";
 import { checkHistory } from "./history.ts";
 import { limitFaults, pauseFaults } from "./hold-faults.ts";
 import { hurt, type HurtOptions } from "./hurting/hurt.ts";
 import { Interventions } from "./interventions.ts";
-import { JournalReader, type JournalEntry } from "./journal.ts";
+import { readJournals, type JournalReader } from "./journal.ts";
 import { driveLaws } from "./laws/drive-laws.ts";
 import { PAUSED_TASK, PERMITS, TICK_TASK } from "./load-job.ts";
 import { Load } from "./load.ts";
@@ -88,20 +90,20 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
   const { cluster, database } = victims;
   const tag = `torture-${seed}-${Date.now()}`;
   const failures = new Failures();
-  const ofBadItems: (readonly string[])[] = [];
+  const ofFaults: (readonly string[])[] = [];
+  const onViolation = (text: string): void => void ofFaults.push([text]);
   const plant = async (): Promise<void> => {
     const planting = { client, tag, database, failures };
-    ofBadItems.push(await plantBadItems(planting, `${tag}-planted-${ofBadItems.length}`));
+    ofFaults.push(await plantBadItems(planting, `${tag}-planted-${ofFaults.length}`));
   };
+  const herds = cluster && { client, failures, victims, cluster, journals: journals.directory };
   const faults = chooseFaults(
     new Map([
       ...possibleFaults(victims, options.durationMs),
       // Bad items get a time limit, which must not be spent on an outage of everything.
       [BAD_ITEMS, { parts: ["database", "network of the database", "servers"], inflict: plant }],
       // They go only to servers that the torture has started itself.
-      ...(cluster
-        ? herdFaults({ client, failures, victims, cluster, journals: journals.directory })
-        : []),
+      ...(herds ? [...herdFaults(herds), ...busyFaults(herds, onViolation)] : []),
     ]),
     options,
   );
@@ -212,7 +214,12 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
     killedPids: new Set([ANY_PID]),
     leaseMs: LEASE_MS,
   });
-  const found = findRepeats([...written, ...herdJournal(journals)], outages, LEASE_MS);
+  // A herd does not connect through the proxies, so no network fault cuts it off. It must keep its jobs while all servers are down.
+  const ofProcesses = outages.filter(({ pid }) => pid !== undefined);
+  const found = [
+    ...findRepeats(written, outages, LEASE_MS),
+    ...findRepeats(readJournals(herdJournalsIn(journals.directory)), ofProcesses, LEASE_MS),
+  ];
   const ofSteps = found.filter(({ jobId }) => ofRuns.has(jobId));
   const stepAttempts = await attemptsOf(client, new Set(ofSteps.map(({ jobId }) => jobId)));
   const repeats = [
@@ -235,7 +242,7 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
       ...model.violations,
       ...orders.violations,
       ...laws.violations,
-      ...ofBadItems.flat(),
+      ...ofFaults.flat(),
       ...((await outbox?.violations(jobs)) ?? []),
       ...(conductor?.violations() ?? []),
       ...ledgers.flatMap((ticks, index) => tickFaults(`tick ${index}`, ticks, TICK_MS)),
@@ -252,15 +259,6 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
     failures: load.failures,
     otherFailures: Failures.sum([others.failures, runs.failures, failures]),
   };
-}
-
-function herdJournal({ directory }: JournalReader): readonly JournalEntry[] {
-  const reader = new JournalReader(herdJournalsIn(directory));
-  try {
-    return reader.read();
-  } finally {
-    reader.close();
-  }
 }
 
 async function startSchedules(client: Client, tag: string): Promise<readonly string[]> {

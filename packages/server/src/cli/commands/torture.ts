@@ -10,7 +10,7 @@ import { note, writeLine } from "../output/output.ts";
 import { faultTable } from "../../torture/costs/fault-table.ts";
 import { openInstallations } from "../../torture/installations/site.ts";
 import { tortureInstallations } from "../../torture/installations/torture-installations.ts";
-import { JournalReader } from "../../torture/journal.ts";
+import { JournalReader, readJournals } from "../../torture/journal.ts";
 import { inTemporaryPlace, openTortureSite, type TortureSite } from "../../torture/torture-site.ts";
 import { torture, type TortureRun, type Verdict } from "../../torture/torture.ts";
 import { usageError } from "../../base/shell/cli-error.ts";
@@ -122,11 +122,9 @@ function tortureOne(
 /** A program that got no jobs would pass without having been tested. */
 function noteProgram({ programPids, journals }: TortureSite): void {
   if (programPids.size === 0) return;
-  const reader = new JournalReader(journals);
-  const starts = reader
-    .read()
-    .filter(({ kind, pid }) => kind === "started" && programPids.has(pid));
-  reader.close();
+  const starts = readJournals(journals).filter(
+    ({ kind, pid }) => kind === "started" && programPids.has(pid),
+  );
   note(`The worker program has started ${countText(starts.length, "attempt")}.`);
 }
 

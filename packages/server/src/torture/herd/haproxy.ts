@@ -6,6 +6,7 @@ import path from "node:path";
 import { startInBackground, stopInBackground } from "../../local-cluster/background-process.ts";
 import { freePorts } from "../../local-cluster/free-ports.ts";
 import { isServing, untilReady } from "../../local-cluster/readiness.ts";
+import type { OwnCluster } from "../faults.ts";
 
 export interface Haproxy extends AsyncDisposable {
   /** `http://host:port` */
@@ -16,7 +17,9 @@ export interface Haproxy extends AsyncDisposable {
 export const HAPROXY = "haproxy";
 /** HAProxy drops a server after four failed checks, so within 8 s. `BATON_STOP_DELAY_MS` must cover that. */
 export const STOP_DELAY_MS = 10_000;
-const CHECK = "check inter 2s fall 4 rise 1";
+export const USUAL_CHECKS = "inter 2s fall 4 rise 1";
+/** HAProxy drops a server within 10 s, and lets it back in 10 to 15 s after it is ready, which is longer than a lease. */
+export const SLOW_CHECKS = "inter 5s fall 2 rise 3";
 const STOP_MS_MAX = 10_000;
 
 /** Undefined where it is not installed. Debian keeps it outside the search path of ordinary users. */
@@ -25,11 +28,11 @@ export function haproxyProgram(): string | undefined {
   return folders.map((folder) => path.join(folder, HAPROXY)).find((file) => existsSync(file));
 }
 
-/** @param origins `http://host:port` of each server */
+/** @param checks the options of the health checks */
 export async function startHaproxy(
   program: string,
-  directory: string,
-  origins: readonly string[],
+  { directory, origins }: Pick<OwnCluster, "directory" | "origins">,
+  checks: string,
 ): Promise<Haproxy> {
   const [port] = await freePorts(1);
   const lines = [
@@ -43,7 +46,7 @@ export async function startHaproxy(
     "balance leastconn",
     "option httpchk GET /ready",
     ...origins.map(
-      (origin, index) => `server server-${index + 1} ${new URL(origin).host} ${CHECK}`,
+      (origin, index) => `server server-${index + 1} ${new URL(origin).host} check ${checks}`,
     ),
   ];
   const file = path.join(directory, `${HAPROXY}.conf`);

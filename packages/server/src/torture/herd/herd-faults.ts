@@ -1,52 +1,24 @@
 /** Faults that hit a server while many of its workers each run a job. */
-import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { Client } from "@baton/sdk";
-
-import { logFileOf } from "../../local-cluster/background-process.ts";
 import { countText } from "../../base/count-text.ts";
-import type { Failures } from "../failures.ts";
 import { secondsText } from "../costs/fault-table.ts";
-import { whileSlow, type Fault, type Kinds, type OwnCluster, type Victims } from "../faults.ts";
+import { whileSlow, type Fault, type Kinds } from "../faults.ts";
 import { floodWithBulks } from "../hurting/bulk-flood.ts";
-import { startHaproxy } from "./haproxy.ts";
-import { Herd } from "./herd.ts";
-
-export interface HerdFaultOptions {
-  readonly client: Client;
-  readonly failures: Failures;
-  readonly victims: Victims;
-  readonly cluster: OwnCluster;
-  /** Of the load. */
-  readonly journals: string;
-}
-
-interface HerdFault {
-  /** Where the workers connect. */
-  readonly address: string;
-  readonly workerCount: number;
-  /** The one that is hurt, and started again afterwards. */
-  readonly server: string;
-}
+import { startHaproxy, USUAL_CHECKS } from "./haproxy.ts";
+import { SMALL_HERD, until, withHerd, type Herd, type HerdSite } from "./herd.ts";
 
 /** Half of them move. Their hellos need more statements than a pool can run at 50 ms each before the workers give up. */
 const LARGE_HERD = 700;
-const SMALL_HERD = 30;
 const HERD_ROUND_TRIP_MS = 50;
 /** A hello of ten statements takes as long as a lease. */
 const STOP_ROUND_TRIP_MS = 700;
 const MOVE_MS_MAX = 60_000;
 const FREEZE_MS = 15_000;
 
-/** Apart from those of the load, whose checker would miss these jobs in its list. */
-export function herdJournalsIn(journals: string): string {
-  return path.join(journals, "herd");
-}
-
-export function herdFaults(options: HerdFaultOptions): Kinds {
-  const { victims, cluster } = options;
-  const { haproxy, directory, origins } = cluster;
+export function herdFaults(site: HerdSite): Kinds {
+  const { victims, cluster } = site;
+  const { haproxy, origins } = cluster;
   // Only the first server has a stop delay, as one behind a load balancer must.
   const [balanced = "", direct = ""] = victims.servers;
   const stop = (herd: Herd, server: string): Promise<string> =>
@@ -60,46 +32,19 @@ export function herdFaults(options: HerdFaultOptions): Kinds {
     await victims.signal(server, "SIGCONT");
     return remark;
   };
-  const withHerd = async (
-    { address, workerCount, server }: HerdFault,
-    { onPrepared }: Fault,
-    hurt: (herd: Herd) => Promise<string>,
-  ): Promise<string> => {
-    const journals = herdJournalsIn(options.journals);
-    await using herd = new Herd({
-      ...options,
-      address,
-      workerCount,
-      journals,
-      logFile: logFileOf(directory, "herd"),
-    });
-    await herd.occupy();
-    onPrepared?.();
-    const remark = await hurt(herd);
-    await victims.restart([server]);
-    await herd.finish();
-    return remark;
+  const stopWhileSlow = (workerCount: number, roundTripMs: number) => (fault: Fault) =>
+    withHerd(site, { address: cluster.addresses.slice(1).join(","), workerCount }, fault, (herd) =>
+      whileSlow(victims.database?.proxies ?? [], roundTripMs, () => stop(herd, direct)),
+    );
+  const behindHaproxy = (program: string, hurt: typeof stop) => async (fault: Fault) => {
+    await using proxy = await startHaproxy(program, cluster, USUAL_CHECKS);
+    return await withHerd(site, { address: proxy.origin }, fault, (herd) => hurt(herd, balanced));
   };
-  const stopWhileSlow =
-    (workerCount: number, roundTripMs: number) =>
-    (fault: Fault): Promise<string> =>
-      withHerd(
-        { address: cluster.addresses.slice(1).join(","), workerCount, server: direct },
-        fault,
-        (herd) => whileSlow(victims.database?.proxies ?? [], roundTripMs, () => stop(herd, direct)),
-      );
-  const behindHaproxy =
-    (program: string, hurt: typeof stop) =>
-    async (fault: Fault): Promise<string> => {
-      await using proxy = await startHaproxy(program, directory, origins);
-      const plan = { address: proxy.origin, workerCount: SMALL_HERD, server: balanced };
-      return await withHerd(plan, fault, (herd) => hurt(herd, balanced));
-    };
   // The load's few workers may all be on other servers, so this one gets a herd that knows no other.
-  const flood = (fault: Fault): Promise<string> => {
-    const plan = { address: cluster.addresses[1] ?? "", workerCount: SMALL_HERD, server: direct };
-    return withHerd(plan, fault, () => floodWithBulks(origins[1] ?? ""));
-  };
+  const flood = (fault: Fault) =>
+    withHerd(site, { address: cluster.addresses[1] ?? "" }, fault, () =>
+      floodWithBulks(origins[1] ?? ""),
+    );
   const parts = ["servers", "network of the database"] as const;
   return [
     [
@@ -136,7 +81,7 @@ async function moveOff(
   const count = herd.countAt(server);
   const startMs = performance.now();
   const measure = async (): Promise<string> => {
-    await herd.untilLeft(server, waitMsMax);
+    await until(() => herd.countAt(server) === 0, waitMsMax);
     const movedCount = Math.max(0, count - herd.countAt(server));
     return `${movedCount} of ${countText(count, "worker")} moved in ${secondsText(performance.now() - startMs)}`;
   };

@@ -21,5 +21,8 @@ export const HerdState = z.object({
 });
 export type HerdState = z.infer<typeof HerdState>;
 
-/** `finish`: all handlers return, and later ones at once. `exit`: the workers drain. */
-export type HerdCommand = "finish" | "exit";
+/** `finish`: all handlers return, and later ones at once. `block`: the event loop stands still for {@link BLOCK_MS}. `exit`: the workers drain. */
+export type HerdCommand = "finish" | "block" | "exit";
+
+/** More than twice a lease. */
+export const BLOCK_MS = 15_000;

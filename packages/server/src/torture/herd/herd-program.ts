@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createWorker, task, type Worker } from "@baton/sdk";
 
 import { JournalWriter } from "../journal.ts";
-import { HERD_TASK, HerdPlan, type HerdState } from "./herd-messages.ts";
+import { BLOCK_MS, HERD_TASK, HerdPlan, type HerdState } from "./herd-messages.ts";
 
 /** The herd is to arrive gently: its return is what the fault tests. */
 const STARTING_COUNT = 20;
@@ -35,6 +35,8 @@ const waiting = task({
 process.on("disconnect", () => process.exit(1));
 process.on("message", (command) => {
   if (command === "finish") finish.abort();
+  else if (command === "block")
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, BLOCK_MS);
   else void Promise.allSettled(workers.map((worker) => worker.drain())).then(() => process.exit(0));
 });
 await Promise.all([startWorkers(), report()]);
