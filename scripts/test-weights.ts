@@ -10,7 +10,10 @@ export const GATES_SECONDS = 400;
 export const SECONDS: Readonly<Record<string, number>> = {
   "test/install/release/release.slow.test.ts": 1200,
   "test/deploy/image.slow.test.ts": 900,
+  "test/torture/slowness.slow.test.ts": 900,
   "packages/server/test/combinations/combinations.ci.test.ts": 800,
+  "test/torture/go-worker.slow.test.ts": 700,
+  "test/torture/python-worker.slow.test.ts": 700,
   "test/torture/kill.ci.test.ts": 600,
   "test/deployments/rollouts.slow.test.ts": 600,
   "test/quick-starts/quick-starts.slow.test.ts": 600,

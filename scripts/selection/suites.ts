@@ -249,11 +249,12 @@ export const SUITES: readonly Suite[] = [
   },
   {
     name: "Python",
-    tests: ["test/python/*.slow.test.ts"],
+    tests: ["test/python/*.slow.test.ts", "test/torture/python-worker.slow.test.ts"],
     inputs: [
       "python/**",
       "pyproject.toml",
       "{examples,test}/python*/**",
+      "test/torture/worker.py",
       "examples/django/**",
       `${SERVER}/embed/*.ts`,
       "proto/**",

@@ -1,10 +1,10 @@
-/** Baton's own slowness never costs a healthy worker its job. Each test runs `baton torture` with one kind of fault. */
+/** Baton's own slowness, and the work of its operators, never cost a healthy worker its job. Each test runs `baton torture` with one kind of fault. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 
-import { haproxyProgram } from "../../packages/server/src/torture/herd/haproxy.ts";
 import { runCli } from "../../packages/server/test/cli.ts";
 import { TORTURE_SEED } from "../../packages/server/test/seed.ts";
+import { BUSY_FAULTS, lacksProgramFor, ONCE } from "./worker-program-tests.ts";
 
 const FAULTS = [
   "stall the database for 8 s",
@@ -15,25 +15,24 @@ const FAULTS = [
   "flood a server with bulks",
   "stop a server behind HAProxy",
   "freeze a server behind HAProxy",
+  ...BUSY_FAULTS,
 ];
 
 for (const fault of FAULTS) {
-  const skip =
-    fault.includes("HAProxy") && haproxyProgram() === undefined && "haproxy is not installed";
+  const skip = lacksProgramFor(fault);
+  // The job of the killed worker must run again.
+  const repeatCount = fault.startsWith("kill busy workers") ? 1 : 0;
 
-  it(`no job runs again when the torture does this: ${fault}`, { skip }, async (t) => {
-    // The first fault begins within 3 s, and no second one fits.
+  it(`no healthy worker loses a job when the torture does this: ${fault}`, { skip }, async (t) => {
     const { exitCode, stdout, stderr } = await runCli(t, [
       "torture",
       `--only=${fault}`,
-      "--overlap=1",
-      "--duration=10s",
-      "--rate=10",
+      ...ONCE,
       `--seed=${TORTURE_SEED}`,
     ]);
 
     t.diagnostic(stdout);
     assert.equal(exitCode, 0, `${stderr}${stdout}`);
-    assert.match(stdout, new RegExp(`${fault} +\\| 0 `));
+    assert.match(stdout, new RegExp(`${fault} +\\| ${repeatCount} `));
   });
 }
