@@ -377,7 +377,7 @@ export class Workers {
     if (jobs.length === 0) return;
     const { lanes } = this.#options;
     for (const job of jobs)
-      this.#track(session, job, lanes.task(job.lane.namespaceId, job.lane.task));
+      this.#trackSent(session, job, lanes.task(job.lane.namespaceId, job.lane.task));
     this.#options.spans?.leased(jobs, session.name);
     session.sink.jobs(session.deadline?.withTimeouts(jobs) ?? jobs);
     if (session.sink.isFull) session.group?.recount();
@@ -497,8 +497,7 @@ export class Workers {
           session.prefetch({ ...job, input });
           if (job.isCancelRequested) session.recall();
         } else {
-          this.#track(session, job, job.taskOptions);
-          delivered.push({ ...job, input });
+          delivered.push(this.#trackSent(session, { ...job, input }, job.taskOptions));
         }
       }
       if (delivered.length > 0)
@@ -512,15 +511,32 @@ export class Workers {
     return new Map(rows.map((row) => [row.id, row.input]));
   }
 
+  #trackSent(
+    session: WorkerSession,
+    job: JobDelivery,
+    ofTask: AttemptOptions | undefined,
+  ): JobDelivery {
+    const leased = this.#track(session, job, ofTask);
+    job.serial = leased.serial = session.sentCount += 1;
+    job.deadlineAtMs = leased.deadlineAtMs;
+    return job;
+  }
+
   /** @param ofTask the options of the job's task when the attempt began, which it keeps */
-  #track(session: WorkerSession, job: Assignment, ofTask: AttemptOptions | undefined): void {
+  #track(
+    session: WorkerSession,
+    job: Assignment,
+    ofTask: AttemptOptions | undefined,
+  ): LeasedAttempt {
     const nowMs = this.#options.now();
     // The session may still track an earlier attempt of this job, which ended without this server's knowledge. Its slots must be freed.
     const earlier = session.held.get(job.id);
     const started = earlier === undefined ? [] : session.letGo(earlier, nowMs);
-    for (const leased of started) this.#onLeased(leased);
+    for (const next of started) this.#onLeased(next);
     const options = attemptOptions(job.options, ofTask);
-    this.#onLeased(session.hold(options === job.options ? job : { ...job, options }, nowMs));
+    const leased = session.hold(options === job.options ? job : { ...job, options }, nowMs);
+    this.#onLeased(leased);
+    return leased;
   }
 
   /** Finds or creates a worker's group. The key has everything that decides which lanes a worker can run, and how it gets their jobs. */
