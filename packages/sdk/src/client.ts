@@ -4,7 +4,7 @@ import type { JsonOf } from "./base/json-type.ts";
 import type { WorkerLogger } from "./base/logger.ts";
 import type { BulkChanges } from "./jobs/bulk-changes.ts";
 import type { ChangeFilter } from "./jobs/filter.ts";
-import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
+import type { BulkOptions, EnqueueOptions } from "./jobs/enqueue-options.ts";
 import type { ExplainedKind, Explanation, Holds } from "./jobs/holds.ts";
 import type { JobBatch } from "./jobs/job-batch.ts";
 import type { Deployments } from "./deployments/deployments.ts";
@@ -83,9 +83,6 @@ export interface ClientOptions extends ConnectionOptions, Durations<"timeout" | 
   /** Shows the inputs of jobs in their stored form, in which an operator can tell text from a reference to a secret. @internal */
   readonly showsStoredInputs?: boolean | undefined;
 }
-
-/** Options of all jobs of a bulk, or of each. */
-export type BulkOptions<Input> = EnqueueOptions | ((input: Input, index: number) => EnqueueOptions);
 
 /**
  * A connection to Baton. Every method throws BatonError. Calls that only look, and calls that do the same when done

@@ -22,7 +22,6 @@ import { checkedTimeoutMs } from "./base/timeout.ts";
 import { toView } from "./base/view.ts";
 import { Warnings } from "./base/warnings.ts";
 import type {
-  BulkOptions,
   CancelManyOptions,
   Client,
   ClientOptions,
@@ -34,7 +33,7 @@ import type {
 import type { JobSpec, SubmitResponse } from "./gen/baton/v1/job.ts";
 import type { TaskDefinition as WireTaskDefinition } from "./gen/baton/v1/worker.ts";
 import { makeBulkChanges } from "./jobs/bulk-changes.ts";
-import type { EnqueueOptions } from "./jobs/enqueue-options.ts";
+import type { BulkOptions, EnqueueOptions } from "./jobs/enqueue-options.ts";
 import { refuseUnset, toChangeFilter, toWireFilter, type ChangeFilter } from "./jobs/filter.ts";
 import { JOB, withFollowUpKeys } from "./jobs/follow-up-keys.ts";
 import {
@@ -242,7 +241,10 @@ export class BatonClient implements Client {
     };
     this.#handles = makeJobHandles({
       ...unary,
-      client: this,
+      explain: (kind, id) => this.explain(kind, id),
+      get: <Output>(id: string) => this.getJob<Output>(id),
+      logs: (id) => this.logs(id),
+      countJobs: (filter) => this.countJobs(filter),
       warnings: this.#warnings,
       pollJobs: (filter, signal) => this.#count(filter, { ...THROUGH_OUTAGES, signal }),
       jobs: <Output>(filter: JobFilter) => this.#jobs<Output>(filter, true),

@@ -39,7 +39,6 @@ export type {
 export type { CancelOn, EventSettings, SignalOn, StartOn } from "./app-events/declarations.ts";
 export type { EmitOptions, EmittedAppEvent } from "./app-events/emit.ts";
 export type {
-  BulkOptions,
   CancelManyOptions,
   Client,
   ClientOptions,
@@ -73,7 +72,7 @@ export {
 } from "./jobs/control-errors.ts";
 export type { FatalOptions, TimeoutReason } from "./jobs/control-errors.ts";
 export { createClient } from "./create-client.ts";
-export type { EnqueueOptions } from "./jobs/enqueue-options.ts";
+export type { BulkOptions, EnqueueOptions } from "./jobs/enqueue-options.ts";
 export { BatonError, JobFailedError } from "./base/errors.ts";
 export type { BatonErrorCode, ClientErrorCode, ServerErrorCode } from "./base/errors.ts";
 export type { BatchProgress, JobBatch } from "./jobs/job-batch.ts";

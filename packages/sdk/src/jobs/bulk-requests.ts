@@ -1,9 +1,9 @@
 /** The arguments of `enqueueMany`, in all its forms. */
 import { checkOptionNames } from "../base/option-names.ts";
-import type { BulkOptions } from "../client.ts";
 import type { JobSpec } from "../gen/baton/v1/job.ts";
 import { refuseTransaction } from "../outbox/misplaced.ts";
 import { hasTransaction, takeTransaction, type InTransaction } from "../outbox/transaction.ts";
+import type { BulkOptions } from "./enqueue-options.ts";
 import { toJobSpec, type JobRequest } from "./job-spec.ts";
 import { isTask, type Task } from "./task.ts";
 

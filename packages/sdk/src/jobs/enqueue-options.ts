@@ -26,6 +26,9 @@ export interface EnqueueOptions extends JobOptions {
   readonly tx?: never;
 }
 
+/** Options of all jobs of a bulk, or of each. */
+export type BulkOptions<Input> = EnqueueOptions | ((input: Input, index: number) => EnqueueOptions);
+
 /** With durations as milliseconds. */
 export type ReadEnqueueOptions = EnqueueOptions & { readonly runAt?: Date | undefined };
 

@@ -1,12 +1,12 @@
 /** Builds the handles of a client's jobs and bulks. */
 import type { Warnings } from "../base/warnings.ts";
-import type { Client } from "../client.ts";
 import type { SubmitResponse } from "../gen/baton/v1/job.ts";
 import { readStream } from "../streams/streams.ts";
 import { checkMessage } from "../transport/check-message.ts";
 import type { Calls, Services } from "../transport/services.ts";
 import type { ClientReader } from "../values/large-integers.ts";
 import { waitExplainer } from "./explain-wait.ts";
+import type { ExplainedKind, Explanation } from "./holds.ts";
 import { SubmittedBatch, type BatchCalls, type JobBatch } from "./job-batch.ts";
 import { readJobChange } from "./job-change.ts";
 import type { JobHandle } from "./job-handle.ts";
@@ -32,8 +32,11 @@ const PASSING_HOLDS: ReadonlySet<string> = new Set([
 
 /** What handles need of their client. */
 interface Parts
-  extends Pick<Calls, "services" | "ask" | "once">, Pick<BatchCalls, "pollJobs" | "jobs"> {
-  readonly client: Pick<Client, "explain" | "getJob" | "countJobs" | "logs">;
+  extends
+    Pick<Calls, "services" | "ask" | "once">,
+    Pick<BatchCalls, "countJobs" | "pollJobs" | "jobs">,
+    Pick<JobCalls, "get" | "logs"> {
+  readonly explain: (kind: ExplainedKind, id: string) => Promise<Explanation>;
   readonly warnings: Warnings;
 }
 
@@ -45,9 +48,9 @@ export interface JobHandles {
 }
 
 export function makeJobHandles(parts: Parts): JobHandles {
-  const { client, services, ask, once, warnings, pollJobs, jobs } = parts;
+  const { services, ask, once, warnings, explain, pollJobs, jobs } = parts;
   const explainWait = waitExplainer(
-    async (kind, id) => (await client.explain(kind, id)).holds,
+    async (kind, id) => (await explain(kind, id)).holds,
     (kind, id, hold) => {
       if (!PASSING_HOLDS.has(hold.kind)) warnings.tell(hold.message, { [kind]: id });
     },
@@ -55,10 +58,10 @@ export function makeJobHandles(parts: Parts): JobHandles {
   const batchCalls: BatchCalls = {
     ...{ explainWait, pollJobs, jobs },
     exact: services.exact,
-    countJobs: (filter) => client.countJobs(filter),
+    countJobs: (filter) => parts.countJobs(filter),
   };
   const jobCalls: JobCalls = {
-    get: (id) => client.getJob(id),
+    get: (id) => parts.get(id),
     ...readingCalls(services),
     cancel: async (jobId, reason = "") => {
       const request = { jobId, filter: undefined, limit: undefined, reason };
@@ -71,7 +74,7 @@ export function makeJobHandles(parts: Parts): JobHandles {
       await once(services.jobs.change, { jobId, change, reason });
     },
     delete: async (jobId) => void (await ask(services.jobs.delete, { jobId })),
-    logs: (id) => client.logs(id),
+    logs: (id) => parts.logs(id),
     onHold: (id, { kind, message }) =>
       warnings.tell(message, { job: id }, PASSING_HOLDS.has(kind) ? "info" : "warn"),
   };
