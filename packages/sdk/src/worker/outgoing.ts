@@ -3,11 +3,11 @@ import type { WorkerMessage } from "../gen/baton/v1/worker.ts";
 import type { AppendOutbox } from "../streams/append-outbox.ts";
 import { CheckpointOutbox } from "./checkpoints.ts";
 import { LogBuffer } from "./log-buffer.ts";
-import { Outbox } from "./outbox.ts";
+import { OutcomeOutbox } from "./outcome-outbox.ts";
 import { ProgressBuffer } from "./progress-buffer.ts";
 
 export class Outgoing {
-  readonly outcomes: Outbox = new Outbox();
+  readonly outcomes: OutcomeOutbox = new OutcomeOutbox();
   readonly checkpoints: CheckpointOutbox = new CheckpointOutbox();
   readonly logs: LogBuffer = new LogBuffer();
   readonly progress: ProgressBuffer = new ProgressBuffer();

@@ -21,13 +21,13 @@ import type { FailureLog } from "../failure-log.ts";
 import { HandlerRunner, type Thrown } from "./handler-runner.ts";
 import { messageOf } from "../job-error.ts";
 import type { StartGate } from "../lease/start-gate.ts";
-import type { Outbox } from "../outbox.ts";
+import type { OutcomeOutbox } from "../outcome-outbox.ts";
 import { Slots } from "../slots.ts";
 import type { WorkerFigures } from "../worker-figures.ts";
 import { TableRenewal } from "../../base/table-renewal.ts";
 
 export interface AttemptsOptions extends AttemptStopsOptions, BlockedLoopOptions {
-  readonly outbox: Outbox;
+  readonly outbox: OutcomeOutbox;
   readonly failures: FailureLog;
   readonly figures: WorkerFigures;
   /** Called before waiting jobs start. */

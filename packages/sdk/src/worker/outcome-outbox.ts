@@ -21,7 +21,7 @@ const CUTS_MAX = 5;
  * Proxies may cut a stream at a size limit, as nginx does at 1 MB by default. So each stream that breaks halves the bytes that
  * may be on their way, until whole messages pass.
  */
-export class Outbox {
+export class OutcomeOutbox {
   /** Not yet sent on this stream. */
   #waiting: Outcome[] = [];
   /** Sent on this stream, by the sequence of their message, oldest first. */

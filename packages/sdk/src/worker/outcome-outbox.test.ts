@@ -5,11 +5,11 @@ import fc from "fast-check";
 
 import type { Outcome } from "../gen/baton/v1/worker.ts";
 import { jobId } from "../../test/fake-server.ts";
-import { Outbox } from "./outbox.ts";
+import { OutcomeOutbox } from "./outcome-outbox.ts";
 
-describe("Outbox", () => {
+describe("OutcomeOutbox", () => {
   it("sends everything once, in order, numbered from 1", () => {
-    const outbox = new Outbox();
+    const outbox = new OutcomeOutbox();
     for (let n = 0; n < 2_500; n += 1) outbox.add(anOutcome(n));
 
     const messages = takeAll(outbox);
@@ -29,7 +29,7 @@ describe("Outbox", () => {
   });
 
   it("splits messages at 4 MiB, and lets a larger outcome travel alone", () => {
-    const outbox = new Outbox();
+    const outbox = new OutcomeOutbox();
     const mebibyte = 1024 * 1024;
     for (const size of [1, 3, 1, 5, 1]) {
       outbox.add({ ...anOutcome(size), result: Buffer.alloc(size * mebibyte) });
@@ -41,7 +41,7 @@ describe("Outbox", () => {
   });
 
   it("forgets what is acknowledged, by the message's sequence", () => {
-    const outbox = new Outbox();
+    const outbox = new OutcomeOutbox();
     outbox.add(anOutcome(1));
     const first = outbox.take();
     outbox.add(anOutcome(2));
@@ -57,7 +57,7 @@ describe("Outbox", () => {
   });
 
   it("has at most 48 messages without acknowledgement, and gathers the rest", () => {
-    const outbox = new Outbox();
+    const outbox = new OutcomeOutbox();
     for (let n = 0; n < 52; n += 1) {
       outbox.add(anOutcome(n));
       outbox.take();
@@ -71,7 +71,7 @@ describe("Outbox", () => {
   });
 
   it("ignores an acknowledgement of a message that it did not send", () => {
-    const outbox = new Outbox();
+    const outbox = new OutcomeOutbox();
     outbox.add(anOutcome(1));
 
     assert.deepEqual(outbox.acknowledge(1), []);
@@ -79,7 +79,7 @@ describe("Outbox", () => {
   });
 
   it("drops what is stale before it is sent again", () => {
-    const outbox = new Outbox();
+    const outbox = new OutcomeOutbox();
     outbox.add(anOutcome(1));
     outbox.add(anOutcome(2));
     outbox.take();
@@ -106,7 +106,7 @@ describe("Outbox", () => {
     );
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-        const outbox = new Outbox();
+        const outbox = new OutcomeOutbox();
         const acknowledged: string[] = [];
         let added = 0;
         for (const action of steps) {
@@ -131,7 +131,7 @@ describe("Outbox", () => {
   });
 });
 
-function takeAll(outbox: Outbox) {
+function takeAll(outbox: OutcomeOutbox) {
   const messages = [];
   for (let message = outbox.take(); message !== undefined; message = outbox.take()) {
     messages.push(message);
