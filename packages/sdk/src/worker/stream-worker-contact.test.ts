@@ -164,7 +164,7 @@ describe("a worker that loses its connection", () => {
     assert.equal(outcomes[0]?.result?.toString(), '"in between"');
   });
 
-  it("abandons what the new server says is not its own", async (t) => {
+  it("drops what the new server says is not its own", async (t) => {
     const manual = new ManualTask();
     const { server, worker, reconnect } = await aWorker(t, { tasks: [manual.task, echo] });
     void worker.start();

@@ -142,7 +142,7 @@ describe("a worker that is told to stop an attempt", () => {
     assert.equal((await connection.next("outcomes")).outcomes[0]?.kind, "lost");
   });
 
-  it("abandons without an outcome when the lease is stale", async (t) => {
+  it("drops the attempt without an outcome when the lease is stale", async (t) => {
     const manual = new ManualTask();
     const { server, worker } = await aWorker(t, { tasks: [manual.task], slots: 1, prefetch: 1 });
     void worker.start();

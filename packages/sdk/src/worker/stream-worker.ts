@@ -361,7 +361,7 @@ class StreamWorker implements GuestWorker {
   };
 
   #wantNoMore(): void {
-    this.#attempts.giveBack();
+    this.#attempts.stopTaking();
     if (this.#isWelcomed) this.#session?.drain();
     this.#planFlush();
   }
@@ -413,7 +413,7 @@ class StreamWorker implements GuestWorker {
     this.#attempts.setResultBytesMax(welcome.payloadBytesMax);
     this.#values.welcome(welcome);
     this.#outgoing.outcomes.discard(welcome.stale);
-    this.#attempts.abandon(welcome.stale);
+    this.#attempts.dropStale(welcome.stale);
     this.#confirmLease(sentAt, welcome.leaseMs);
     // Only now it is known that no server has stored it.
     const failed = this.#outgoing.outcomes.failUndeliverable();

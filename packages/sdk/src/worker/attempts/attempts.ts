@@ -12,7 +12,7 @@ import type {
 import { controlOf } from "../../jobs/control-errors.ts";
 import { Transfers } from "../../values/transfers.ts";
 import { toJobInfo } from "../attempt-context.ts";
-import { AbandonedHandlers } from "./abandoned-handlers.ts";
+import { StaleHandlers } from "./stale-handlers.ts";
 import { AttemptStops, toStopReason, type AttemptStopsOptions } from "./attempt-stops.ts";
 import { Attempt, LEASE_EXPIRED_MESSAGE, type Ending, type StopReason } from "../attempt.ts";
 import { BlockedLoop, type BlockedLoopOptions } from "./blocked-loop.ts";
@@ -41,7 +41,7 @@ export class Attempts {
   readonly #options: AttemptsOptions;
   #byJob = new Map<string, Attempt>();
   readonly #renewal = new TableRenewal();
-  readonly #abandoned: AbandonedHandlers;
+  readonly #staleHandlers: StaleHandlers;
   readonly #batches: HeldBatches;
   readonly #runner: HandlerRunner;
   readonly #stops: AttemptStops;
@@ -53,13 +53,13 @@ export class Attempts {
     this.#options = options;
     this.#batches = new HeldBatches(options.settings.tasks);
     const { settings, clock, outbox, lease, values, sink } = options;
-    this.#abandoned = new AbandonedHandlers(clock);
+    this.#staleHandlers = new StaleHandlers(clock);
     this.#blockedLoop = new BlockedLoop(options, () => this.#running());
     this.#runner = new HandlerRunner(options, {
       onReturned: (attempt) => {
         this.#blockedLoop.handlerEnded(attempt);
         attempt.hasReturned = true;
-        this.#abandoned.ended(attempt);
+        this.#staleHandlers.ended(attempt);
       },
       onEnding: (attempt, ending, thrown) => this.#end(attempt, ending, thrown),
     });
@@ -147,14 +147,13 @@ export class Attempts {
     for (const job of jobs) {
       const known = this.#byJob.get(job.jobId);
       if (known !== undefined && known.job.attempt >= job.attempt) continue;
-      if (known !== undefined)
-        this.#abandon(known, `attempt ${job.attempt} of the job has arrived`);
+      if (known !== undefined) this.#drop(known, `attempt ${job.attempt} of the job has arrived`);
       const attempt = new Attempt(job, connection.namespace, this.#outlastsLease(job));
       attempt.gate = gate;
       if (job.deadlineMs !== undefined) attempt.deadlineAt = contactAt + job.deadlineMs;
       this.#byJob.set(job.jobId, attempt);
       const isBehindPostponed = job.batchId !== undefined && job.batchId === postponedBatchId;
-      if (isBehindPostponed || this.#abandoned.isRunning(job.jobId)) {
+      if (isBehindPostponed || this.#staleHandlers.isRunning(job.jobId)) {
         postponedBatchId = job.batchId;
         this.#report(attempt, POSTPONED);
       } else if (job.batchId === undefined) this.#admit(attempt);
@@ -197,18 +196,18 @@ export class Attempts {
         // If the server dies before it has stored the end, the next one sends a forgotten attempt again.
         attempt.stop("lease_lost", order.message);
         this.#giveUp(attempt, order.message);
-      } else this.#abandon(attempt, order.message);
+      } else this.#drop(attempt, order.message);
     }
     this.pump();
   }
 
-  /** What a new server says is not ours: abandoned without an outcome. */
-  abandon(refs: readonly AttemptRef[]): void {
+  /** Drops the attempts that a welcome calls stale. If a blocked event loop has cost one of them, the worker reports that cause. */
+  dropStale(refs: readonly AttemptRef[]): void {
     for (const { jobId, attempt: number } of refs) {
       const attempt = this.#byJob.get(jobId);
       if (attempt === undefined || attempt.job.attempt !== number) continue;
       if (attempt.phase === "reported") this.#tellStale({ jobId, attempt: number });
-      this.#abandon(attempt, "the server reports that this worker no longer owns the attempt");
+      this.#drop(attempt, "the server reports that this worker no longer owns the attempt");
       this.#byJob.delete(jobId);
       // The server knows only that the worker was silent.
       const { blocked: error } = attempt;
@@ -278,13 +277,13 @@ export class Attempts {
     return [...this.#byJob.values()].filter(({ phase }) => phase === "running");
   }
 
-  /** Takes nothing any more; what waits for a slot goes back to its queue at once, without counting as a failure. */
-  giveBack(): void {
+  /** Takes no further jobs. The attempts that wait for a slot go back to their queues at once, which counts as no failure. */
+  stopTaking(): void {
     this.#isTaking = false;
     for (const attempt of this.slots.clear()) this.#giveBack(attempt);
   }
 
-  /** Undoes {@link giveBack}. */
+  /** Undoes {@link stopTaking}. */
   takeAgain(): void {
     this.#isTaking = true;
   }
@@ -361,7 +360,11 @@ export class Attempts {
     }
   }
 
-  /** Ends a running attempt in its handler's place and frees its slot. */
+  /**
+   * Abandons the handler of a running attempt: reports an outcome without waiting for the handler, and frees its slot.
+   *
+   * @param isAbandoned tells the server that the handler has outlived its grace period
+   */
   #giveUp(attempt: Attempt, message: string, { isAbandoned = false } = {}): void {
     if (this.#batches.of(attempt)?.salvage(attempt) === true) return;
     const { jobId, attempt: number, task } = attempt.job;
@@ -382,17 +385,21 @@ export class Attempts {
     });
   }
 
-  /** Ends an attempt that is not ours, without an outcome. One whose outcome is on its way waits for the answer. */
-  #abandon(attempt: Attempt, message: string): void {
+  /**
+   * Forgets an attempt that this worker no longer owns, and reports no outcome, which the server would refuse. An attempt whose outcome is
+   * already in the outbox is left alone: the acknowledgement removes it.
+   */
+  #drop(attempt: Attempt, message: string): void {
     if (attempt.phase !== "ready" && attempt.phase !== "running") return;
     const { jobId, attempt: number, task } = attempt.job;
     const fields = { jobId, attempt: number, task, message };
     this.#options.settings.logger.warn("this worker no longer owns an attempt", fields);
-    this.#release(attempt);
-    if (attempt.phase === "running") {
+    if (attempt.phase === "ready") {
+      this.#release(attempt);
+    } else {
       this.#freeSlots(attempt);
-      // The process of an isolated handler is killed.
-      if (attempt.onEnd === undefined && !attempt.hasReturned) this.#abandoned.add(attempt);
+      // The process of an isolated handler is killed below. Any other handler may go on, and the job's next attempt must not start beside it.
+      if (attempt.onEnd === undefined && !attempt.hasReturned) this.#staleHandlers.add(attempt);
     }
     attempt.stop("lease_lost", message);
     attempt.end("over");

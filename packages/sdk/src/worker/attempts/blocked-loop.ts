@@ -23,7 +23,7 @@ export class BlockedLoop {
     this.#cover.lap(running, this.#options.clock.now());
     return running.length > 0;
   });
-  /** Handlers in this process that have not ended, abandoned ones included. */
+  /** Handlers in this process that have not returned, even if their attempts are over. */
   #handlerCount = 0;
 
   constructor(options: BlockedLoopOptions, running: () => readonly Attempt[]) {

@@ -164,7 +164,7 @@ describe("a worker whose lease has expired", () => {
     assert.deepEqual([await nextEnding(first), manual.startedCount], [["snoozed", undefined], 1]);
   });
 
-  it("postpones a job's next attempt while the abandoned handler still runs", async (t) => {
+  it("postpones a job's next attempt while the stale handler still runs", async (t) => {
     const { clock, run, manual, reconnect } = await aBusyWorker(t);
     clock.advance(LEASE_MS);
     const second = await reconnect();
@@ -218,7 +218,7 @@ describe("a draining worker that no server answers", () => {
   }
 });
 
-describe("a batch with a job whose abandoned handler still runs", () => {
+describe("a batch with a job whose stale handler still runs", () => {
   it("is postponed from that job on, so that no later job of an ordered key overtakes it", async (t) => {
     const { clock, manual, reconnect } = await aBusyWorker(t);
     clock.advance(LEASE_MS);

@@ -3,7 +3,7 @@ import { OVERDUE_MS_MAX } from "../../base/limits.ts";
 import type { Attempt } from "../attempt.ts";
 import type { Clock } from "../clock.ts";
 
-export class AbandonedHandlers {
+export class StaleHandlers {
   readonly #clock: Clock;
   readonly #byJob = new Map<string, { readonly attempt: Attempt; readonly at: number }>();
 
