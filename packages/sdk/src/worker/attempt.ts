@@ -14,10 +14,10 @@ import type { LargeIntegers } from "../values/large-integers.ts";
 import type { StartGate } from "./lease/start-gate.ts";
 import type { Transfers } from "../values/transfers.ts";
 
-/** Why an attempt shall end before its handler does. */
+/** Why a handler is asked to stop before it has ended. */
 export type StopReason = "cancelled" | TimeoutReason | "worker_stopped" | "lease_lost";
 
-/** How an attempt ended, before it knows whose it is. Kinds are those of the wire. */
+/** An outcome without its job id, attempt number and duration. The kinds are those of the protocol's `Outcome`. */
 export type Ending =
   | {
       readonly kind: "succeeded";
@@ -54,31 +54,33 @@ export const LEASE_EXPIRED_MESSAGE = "no server has confirmed the worker's lease
 /** One attempt that this worker holds. */
 export class Attempt {
   readonly job: LeasedJob;
-  /** The worker's. */
+  /** The namespace of the worker. */
   readonly namespace: string;
   /** Whether the handler keeps running when the worker's lease expires. The task's options decide that. */
   readonly outlastsLease: boolean;
-  /** The option of its task. Set before the handler is called. */
+  /** The option `largeIntegers` of the task. It is set before the handler is called. */
   largeIntegers: LargeIntegers;
   phase: AttemptPhase = "ready";
-  /** By the worker's clock. */
+  /** When the handler was started, by the worker's clock. */
   startedAt = 0;
-  /** When it began to wait for its slots, which a function does after each checkpoint. */
+  /** When the attempt began to wait for its slots. A function that lends its slot waits again after each checkpoint. */
   readyAt = 0;
   hasSlots = false;
-  /** Of the stream on which it has arrived. */
+  /** The start gate of the stream on which the attempt has arrived. */
   gate: StartGate | undefined;
-  /** Its number on that stream. The holder of a batch has the highest number of the items. */
+  /** The number of the attempt on that stream. The holder of a batch has the highest number of the items. */
   serial: number | undefined;
-  /** It must not start from then on, by the worker's clock. The holder of a batch has the earliest deadline of the items. */
+  /**
+   * The attempt must not start from this instant on, by the worker's clock. The holder of a batch has the earliest deadline of the items.
+   */
   deadlineAt = Infinity;
   /** The first reason to stop; later ones change nothing. */
   stopReason: StopReason | undefined;
-  /** Takes the grace timer back. */
+  /** Cancels the timer of the grace period. */
   cancelGrace: (() => void) | undefined;
   /** Kills the process of an isolated attempt. */
   onEnd: (() => void) | undefined;
-  /** Set when a blocked event loop has cost the lease while it ran. */
+  /** The error to report if a blocked event loop has cost the lease while the attempt ran. */
   blocked: JobError | undefined;
   /** Ends the keys of its follow-ups, once its handler has loaded the checkpoint of an earlier attempt. */
   keySuffix: string | undefined;
@@ -88,7 +90,7 @@ export class Attempt {
   chunks: ChunkSource | undefined;
   /** Chunks may exist that a new attempt of its handler, or of a step in it, must void. */
   hasStreams: boolean;
-  /** Made for its first opaque value. */
+  /** Tracks the uploads and downloads of the attempt. It is created for the first of them. */
   transfers: Transfers | undefined;
   /** The handler has returned or thrown. */
   hasReturned = false;
@@ -123,7 +125,7 @@ export class Attempt {
     return this.phase === "running";
   }
 
-  /** Made on first use: most handlers never look at it. */
+  /** The abort signal of the attempt. It is created on first use, because most handlers never read it. */
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
       this.#controller = new AbortController();
@@ -155,7 +157,7 @@ export class Attempt {
     this.#controller?.abort(this.#abortReason);
   }
 
-  /** From here on nothing that the handler does counts. */
+  /** Ends the attempt, and kills its process if it is isolated. Whatever the handler does afterwards is ignored. */
   end(phase: "reported" | "over"): void {
     this.phase = phase;
     void this.chunks?.close();

@@ -133,7 +133,11 @@ export class CheckpointOutbox {
     }
   }
 
-  /** A new stream, or none any more. Checkpoints of attempts that are over are given up. */
+  /**
+   * Call it for each new stream, so that unacknowledged checkpoints are sent again. Those of attempts that have ended are rejected.
+   *
+   * @param isOver the worker has stopped, so all checkpoints are rejected
+   */
   restart(isOver = false): void {
     for (const pending of this.#pending.values()) {
       if (isOver || pending.attempt.phase !== "running") this.#drop(pending);

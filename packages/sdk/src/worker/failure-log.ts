@@ -1,4 +1,7 @@
-/** Tells of attempts that failed: each by a line, as long as they are few, and by their number when there are many. */
+/**
+ * Logs failed attempts. The first few of each time window get a line each and the rest are counted, so that an outage cannot flood the
+ * log.
+ */
 import type { WorkerLogger } from "../base/logger.ts";
 import { traceIdOf } from "../base/tracing.ts";
 import type { LeasedJob } from "../gen/baton/v1/worker.ts";
@@ -28,7 +31,7 @@ export class FailureLog {
     this.#clock = clock;
   }
 
-  /** Takes note of how an attempt ended. Only failures are told. */
+  /** Logs or counts the attempt if it has failed or timed out. */
   add(job: LeasedJob, ending: Ending, batchSize = 1): void {
     if (ending.kind !== "retry" && ending.kind !== "failed" && ending.kind !== "timed_out") return;
     const now = this.#clock.now();
@@ -48,7 +51,7 @@ export class FailureLog {
     });
   }
 
-  /** Tells how many failures had no line. */
+  /** Logs how many failures got no line of their own. */
   flush(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;

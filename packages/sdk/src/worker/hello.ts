@@ -43,7 +43,7 @@ export function helloOf(
   };
 }
 
-/** Answers that another try would get again. */
+/** Whether the server has refused the worker for a reason that connecting again would not change. */
 export function isRefusal(error: unknown): boolean {
   return (
     isServiceError(error) &&
@@ -55,7 +55,7 @@ export function isRefusal(error: unknown): boolean {
   );
 }
 
-/** With its version, by which jobs can ask for it. */
+/** The worker's labels, including its version, so that jobs can ask for a version. */
 function labelsOf({ labels, version }: WorkerSettings): Record<string, string> {
   return version === "" ? { ...labels } : { version, ...labels };
 }

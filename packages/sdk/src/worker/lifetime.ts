@@ -9,15 +9,15 @@ import { readOptions } from "../time/time-options.ts";
 import type { Clock } from "./clock.ts";
 import type { WorkerRunOptions } from "./worker.ts";
 
-/** Before the deadline: all attempts have timed out, and the worker drains. */
+/** The worker drains this long before its deadline. All attempts have timed out by then. */
 const DRAIN_MS = 2_000;
-/** Before the deadline: it gives up handlers that ignore their timeouts, while it can still report that. */
+/** This long before its deadline, the worker gives up handlers that ignore their timeouts, while it can still report that. */
 const STOP_MS = 1_000;
-/** From its lease to its start, a job may take this long and still time out before that. */
+/** A job may take this long from its lease to its start without counting as late, and still times out before the worker stops. */
 const DELIVERY_MS = 500;
-/** A shorter time could end before the first lease, or between two jobs. */
+/** The lowest idle time. With less, a worker could stop before its first job arrives, or between two jobs. */
 const IDLE_MS_MIN = 1_000;
-/** Without a server it cannot know that nothing waits, so it tries this much longer. */
+/** A disconnected worker cannot know whether jobs wait, so its idle time is longer by this much. */
 const OUTAGE_MS = 10_000;
 const TICK_MS = 50;
 
@@ -57,7 +57,7 @@ export class Lifetime {
     return this.#endsAt < Infinity;
   }
 
-  /** For attempts. */
+  /** The time that is left for attempts, until the worker drains. */
   get leftMs(): number {
     return Math.floor(this.#endsAt - DRAIN_MS - this.#clock.now());
   }
@@ -67,7 +67,7 @@ export class Lifetime {
     return (timeoutMs || Infinity) <= this.leftMs;
   }
 
-  /** Whether a job has fitted when it was leased, and no longer does. */
+  /** Whether the job's timeout no longer fits before the deadline, because the job has waited since it was leased. */
   isLate({ timeoutMs }: LeasedJob): boolean {
     return timeoutMs !== undefined && (timeoutMs || Infinity) > this.leftMs + DELIVERY_MS;
   }

@@ -12,17 +12,17 @@ import { TableRenewal } from "../base/table-renewal.ts";
 const WINDOW_BYTES_MIN = 64 * 1024;
 /** Acknowledged bytes after which a stream is assumed to have no size limit. */
 const UNLIMITED_BYTES = 4 * OUTCOME_BATCH_BYTES_MAX;
-/** Streams that may break with nothing but one large outcome on its way, until it counts as undeliverable. */
+/** After this many streams have broken while they carried only the same large outcome, that outcome counts as undeliverable. */
 const CUTS_MAX = 5;
 
 /**
- * In the order in which they came; nothing is lost and nothing is sent twice on one stream.
+ * Sends outcomes in the order in which they were added, and each only once on a stream.
  *
  * Proxies may cut a stream at a size limit, as nginx does at 1 MB by default. So each stream that breaks halves the bytes that
  * may be on their way, until whole messages pass.
  */
 export class OutcomeOutbox {
-  /** Not yet sent on this stream. */
+  /** The outcomes that have not been sent on the current stream. */
   #waiting: Outcome[] = [];
   /** Sent on this stream, by the sequence of their message, oldest first. */
   #sent = new Map<number, readonly Outcome[]>();
@@ -30,11 +30,11 @@ export class OutcomeOutbox {
   #sequence = 0;
   #count = 0;
   #bytes = 0;
-  /** Bytes that may be without acknowledgement; one outcome always may. */
+  /** How many bytes may be sent and unacknowledged. A single outcome is sent even if it is larger. */
   #windowBytes = Number.POSITIVE_INFINITY;
   #sentBytes = 0;
   #acknowledgedBytes = 0;
-  /** A large outcome that was the first and only one of streams that broke, and how many these were. */
+  /** A large outcome that was the only one sent on streams that then broke, and the number of those streams. */
   #cut: { readonly outcome: Outcome; readonly count: number } | undefined;
 
   /** Outcomes that are not acknowledged. */
@@ -81,7 +81,9 @@ export class OutcomeOutbox {
     return { sequence: this.#sequence, outcomes };
   }
 
-  /** Forgets a message and some before it, and returns what was in them; nothing for a sequence that is not one of this stream's. */
+  /**
+   * Forgets the message `sequence` and the `earlierCount` messages before it, and returns their outcomes. Unknown sequences are ignored.
+   */
   acknowledge(sequence: number, earlierCount = 0): readonly Outcome[] {
     const outcomes: Outcome[] = [];
     for (const [sent, own] of this.#sent) {
@@ -97,7 +99,7 @@ export class OutcomeOutbox {
     return outcomes;
   }
 
-  /** A new stream: everything that is not acknowledged waits again, in the old order; sequences start anew. */
+  /** Call it for each new stream. All unacknowledged outcomes are sent again in their old order, and sequences start at 1. */
   restart(): void {
     const sent = [...this.#sent.values()].flat();
     const [outcome] = sent;
@@ -115,7 +117,12 @@ export class OutcomeOutbox {
     this.#acknowledgedBytes = 0;
   }
 
-  /** Replaces an outcome that no stream carries by a failure that says so. A retry would repeat the work. @returns that failure */
+  /**
+   * Replaces an outcome that has broken `CUTS_MAX` streams with a fatal failure that explains this. The failure is fatal because a retry
+   * would repeat work that has been done.
+   *
+   * @returns the failure, or undefined if no outcome is undeliverable
+   */
   failUndeliverable(): Outcome | undefined {
     if (this.#cut === undefined || this.#cut.count < CUTS_MAX || !this.isResending)
       return undefined;
@@ -131,7 +138,7 @@ export class OutcomeOutbox {
     return failed;
   }
 
-  /** Takes out outcomes that wait, because the server has said that they are this worker's no more. */
+  /** Removes the unsent outcomes of attempts that the server has called stale. */
   discard(refs: readonly AttemptRef[]): void {
     const stale = new Set(refs.map(keyOf));
     const isStale = (outcome: Outcome) => stale.has(keyOf(outcome));

@@ -17,14 +17,17 @@ export class Outgoing {
     this.appends = appends;
   }
 
-  /** For a new connection: what is unacknowledged goes again. */
+  /** Call it for each new connection, so that all unacknowledged messages are sent again. */
   restart(): void {
     this.outcomes.restart();
     this.checkpoints.restart();
     this.appends.restart();
   }
 
-  /** What an attempt said comes before how it ended. */
+  /**
+   * Returns the next message to send. Logs, checkpoints and progress go before outcomes, so that they arrive while their attempts still
+   * run.
+   */
   take(now: number): NonNullable<WorkerMessage["message"]> | undefined {
     const first = this.outcomes.isResending ? this.outcomes.take() : undefined;
     if (first !== undefined) return { $case: "outcomes", value: first };
@@ -38,7 +41,7 @@ export class Outgoing {
     }
     const outcomes = this.outcomes.take();
     if (outcomes !== undefined) return { $case: "outcomes", value: outcomes };
-    // Last: a result waits for its own chunks anyway, and must not wait for those of others.
+    // Chunks of streams go last. A result waits for its own chunks anyway, and must not wait for those of other attempts.
     const appends = this.appends.take();
     return appends && { $case: "streamAppends", value: appends };
   }

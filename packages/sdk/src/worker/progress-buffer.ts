@@ -1,4 +1,4 @@
-/** Progress on its way up: the latest value of each attempt, at most every so often. */
+/** Progress that waits to be sent: the latest value of each attempt, in at most one message per `PROGRESS_INTERVAL_MS`. */
 import { PROGRESS_INTERVAL_MS } from "../base/limits.ts";
 import type { ProgressReports } from "../gen/baton/v1/worker.ts";
 import type { Attempt } from "./attempt.ts";
@@ -21,7 +21,7 @@ export class ProgressBuffer {
     return this.#takenAt + PROGRESS_INTERVAL_MS;
   }
 
-  /** All that waits, or undefined. */
+  /** Removes and returns all waiting reports, or undefined if there are none. */
   take(now: number): ProgressReports | undefined {
     if (this.#values.size === 0) return undefined;
     const reports = [...this.#values].map(([attempt, value]) => ({

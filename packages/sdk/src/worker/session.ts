@@ -1,4 +1,6 @@
-/** One stream to one server: from Hello to its end. It knows the protocol's order and beat, and nothing of jobs. */
+/**
+ * One stream to one server, from the hello to its end. It handles the order of messages and the heartbeats, and knows nothing of jobs.
+ */
 import type { ClientDuplexStream } from "@grpc/grpc-js";
 
 import { encoderOf } from "../base/encoder.ts";
@@ -58,14 +60,14 @@ export interface SessionEnd {
   readonly leftServer: string | undefined;
   /** Absent when the stream was closed in order. */
   readonly error: unknown;
-  /** Whether it was welcomed and stood for a while: the next failure is a new one. */
+  /** Whether the stream was welcomed and lasted for `HEALTHY_SESSION_MS`. If so, the back-off of reconnections starts again. */
   readonly wasHealthy: boolean;
 }
 
 interface SessionOptions {
   /** `host:port` of a server that is tried last. */
   readonly avoidedServer?: string | undefined;
-  /** For the server's first sign of life. */
+  /** How long to wait for the server's headers or its welcome. */
   readonly welcomeTimeoutMs?: number | undefined;
 }
 
@@ -84,17 +86,19 @@ export class Session {
   #idleHeartbeatIntervalMs = 0;
   /** When the last heartbeat, or the hello, was sent. */
   #beatAt: number;
-  /** Beats only as often as a worker must that holds nothing. */
+  /** Whether heartbeats are sent at the longer interval of a worker that holds no attempts. */
   #isResting = false;
   /** When each unanswered heartbeat was sent; at most {@link SILENT_HEARTBEATS_MAX} and one more. */
   readonly #unanswered = new Map<number, number>();
-  /** Of the heartbeat that followed Drain. Out of turn, it tells nothing of the lease or of a server that is silent. */
+  /** The sequence of the heartbeat that was sent after Drain. Its answer only marks the end of the jobs, and does not renew the lease. */
   #drainSequence: number | undefined;
   #isDrained = false;
   #cancelTimer: () => void;
   #cancelDrainTimer = (): void => undefined;
 
-  /** Opens the stream and says hello. A channel of its own: its back-off is the worker's, and its address is fresh. */
+  /**
+   * Opens the stream and sends the hello. Each session has its own channel, so that gRPC resolves the address again and adds no back-off.
+   */
   constructor(
     connection: Connection,
     hello: Hello,
@@ -109,7 +113,7 @@ export class Session {
     this.#client = new WorkerServiceClient(connection.target, connection.credentials, {
       ...connection.channelOptions,
       ...(hello.leaseMs <= PINGLESS_LEASE_MS_MAX && { "grpc.keepalive_time_ms": -1 }),
-      // They buffer every message. The worker reconnects by itself.
+      // gRPC's retries would buffer every message. The worker reconnects by itself.
       "grpc.enable_retries": 0,
       "grpc.use_local_subchannel_pool": 1,
       [AVOIDED_SERVER]: avoidedServer,
@@ -236,7 +240,7 @@ export class Session {
     this.#cancelTimer();
     this.#heartbeatIntervalMs = Math.max(1, welcome.heartbeatIntervalMs || welcome.leaseMs / 4);
     this.#idleHeartbeatIntervalMs = welcome.idleHeartbeatIntervalMs;
-    // The lease counts from the hello, and so does the beat: a slow welcome has used up part of it.
+    // The lease counts from the hello, so the first heartbeat does too. Otherwise the lease could expire after a slow welcome.
     this.#planBeat(this.#heartbeatIntervalMs);
     this.#events.onWelcome(welcome, this.#helloSentAt);
     this.#restWhenIdle();
@@ -267,7 +271,7 @@ export class Session {
     return this.#clock.now() - this.#beatAt >= this.#heartbeatIntervalMs;
   }
 
-  /** The worker was given something: if it has rested for longer than it may now, it beats at once. */
+  /** Returns to the normal heartbeat interval when jobs arrive. If a heartbeat is already due by that interval, it is sent at once. */
   #stopResting(): void {
     if (!this.#isResting || this.#isEnded || this.#isClosing) return;
     this.#isResting = false;

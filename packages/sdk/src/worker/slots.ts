@@ -17,16 +17,18 @@ export interface SlotsOptions {
 
 export class Slots {
   readonly #options: SlotsOptions;
-  /** In the order in which they came, which is the order in which the server counts them as started. */
+  /** The attempts that wait for slots, in the order of their arrival. The server counts them as started in that order. */
   #ready = new Set<Attempt>();
-  /** Those of them that have started: functions that wait to get their slots back. */
+  /** The waiting attempts that have already started: functions that have lent their slots, and wait to get them back. */
   #resuming = new Map<Attempt, (hasSlot: boolean) => void>();
   readonly #lending = new SlotLending();
   /** A handler must not inherit the asynchronous context, such as the span, of the function whose slot it gets. */
   readonly #fillApart = AsyncResource.bind(() => this.fill());
   #takenSlots = 0;
   #readySlots = 0;
-  /** From then on more jobs can arrive than there are slots. */
+  /**
+   * Whether the worker has ever offered lent slots. If so, more jobs can arrive than `slots` and `prefetch` allow, and `add` accepts them.
+   */
   #hasLent = false;
   #isWatching = false;
 
@@ -60,7 +62,7 @@ export class Slots {
     return true;
   }
 
-  /** It has no slots from now on, and waits for none. */
+  /** Frees the slots of an attempt, or ends its wait for them. Does nothing if the attempt neither has slots nor waits. */
   release(attempt: Attempt): void {
     if (attempt.hasSlots) this.#takenSlots -= slotsOf(attempt);
     else if (this.#ready.delete(attempt)) this.#readySlots -= slotsOf(attempt);
@@ -81,15 +83,15 @@ export class Slots {
     return ready;
   }
 
-  /** Gives the free slots to those that wait. */
+  /** Gives the free slots to the waiting attempts, in order. */
   fill(): void {
     const { settings, mayStart, start } = this.#options;
-    // One walk: looking for the first anew costs a step for each that left from the head before.
+    // The set is iterated once. A new iterator for each attempt would have to skip all entries that were deleted before.
     for (const next of this.#ready) {
-      // The others wait behind it: the server counts on this order.
+      // If the first attempt does not fit, later ones must not overtake it, because the server assumes that they start in order.
       if (this.#takenSlots + slotsOf(next) > settings.slots && this.#takenSlots > 0)
         return this.#watchWaits();
-      // For each: the handler before may have blocked the process past the lease.
+      // This is checked for each attempt, because the previous handler may have blocked the process until the lease expired.
       if (next.phase === "ready" && !mayStart(next)) return;
       this.#resume(next, true);
       this.release(next);

@@ -89,16 +89,15 @@ class StreamWorker implements GuestWorker {
   readonly #closed = deferred<void>();
   #phase: Phase = "idle";
   #lifetime: Lifetime;
-  /** Why it drains, if that is a failure. */
-  /** Why its latest connection has failed. */
+  /** Why the latest connection has failed. */
   #outage: string | undefined;
   #session: Session | undefined;
-  /** It has sent this worker away, so it is the last one to connect to. */
+  /** The server that has sent the worker away, refused it or fallen silent. The next connection tries that server last. */
   #leftServer: string | undefined;
   #client: BatonClient | undefined;
   /** For stored values and the checkpoints of jobs. */
   #services: Services | undefined;
-  /** Of the latest server. */
+  /** Whether a server has welcomed the current stream. */
   #isWelcomed = false;
   #wasEverWelcomed = false;
   #hasStarted = false;
@@ -279,7 +278,7 @@ class StreamWorker implements GuestWorker {
     if (slots === before) return;
     this.#settings.slots = slots;
     logger.info("changed the slots", { before, slots });
-    // What it holds comes along to the next connection.
+    // The server learns the number of slots from a hello, so the worker reconnects. It keeps its attempts.
     if (this.#phase === "running") this.#session?.leave();
   }
 
@@ -415,7 +414,7 @@ class StreamWorker implements GuestWorker {
     this.#outgoing.outcomes.discard(welcome.stale);
     this.#attempts.dropStale(welcome.stale);
     this.#confirmLease(sentAt, welcome.leaseMs);
-    // Only now it is known that no server has stored it.
+    // An outcome may be replaced only after a welcome, which shows that no server has stored it.
     const failed = this.#outgoing.outcomes.failUndeliverable();
     if (failed?.error !== undefined) {
       const { jobId, attempt, error } = failed;
@@ -543,13 +542,13 @@ class StreamWorker implements GuestWorker {
     if (told !== undefined && this.#failures === 1) onError(told, undefined);
   }
 
-  /** The server says that it will never take this worker: no use in asking again. */
+  /** Fails the start and ends the worker, after an error that connecting again would not change. */
   #refuse(error: unknown): void {
     this.#started.reject(toBatonError(error, this.#settings.connection.address));
     this.#finish();
   }
 
-  /** When nothing runs there is nothing to fear: what waits does not start before there is a lease again. */
+  /** Handles an expired lease. It warns only if handlers are running, because waiting attempts do not start without a lease. */
   #onExpired(isOrphaned: boolean): void {
     const runningCount = this.#attempts.expire(isOrphaned);
     if (runningCount > 0) {
@@ -562,7 +561,7 @@ class StreamWorker implements GuestWorker {
     this.#checkDone();
   }
 
-  /** What was written in one turn of the event loop goes out together: batches form by themselves, without timers. */
+  /** Sends everything that was queued in one turn of the event loop together, so that batches form without timers. */
   #planFlush(): void {
     if (this.#isFlushPlanned) return;
     this.#isFlushPlanned = true;
@@ -594,7 +593,8 @@ class StreamWorker implements GuestWorker {
   }
 
   /**
-   * Ends a worker that drains as soon as nothing is on its way to it and everything is told, or nobody would listen any more.
+   * Ends a draining or stopping worker once no further job can arrive, no attempt is left and every outcome is acknowledged. It also
+   * ends a worker that has no server and no reason to wait for one, which would otherwise never exit.
    */
   #checkDone(): void {
     if (this.#phase !== "draining" && this.#phase !== "stopping") return;
@@ -639,7 +639,9 @@ class StreamWorker implements GuestWorker {
     else this.#session.abort("the worker was stopped");
   }
 
-  /** Its own connection: the worker's carries one stream. Made for the first handler that submits. */
+  /**
+   * The client for `ctx.enqueue`, created on first use. It has its own connection, because the worker's connection ends with each stream.
+   */
   #ownClient(): BatonClient {
     const { connectionOptions, logger, middleware } = this.#settings;
     return (this.#client ??= new BatonClient({ ...connectionOptions, logger, middleware }));
@@ -653,5 +655,5 @@ class StreamWorker implements GuestWorker {
   }
 }
 
-/** Failures in a row of which one is told as a warning. */
+/** While connections keep failing, one in this many failures is logged as a warning. */
 const OUTAGE_TOLD_EVERY = 10;

@@ -1,5 +1,5 @@
 /**
- * Text of at most so many bytes of UTF-8, ending in a mark that says how long it was. A cut never splits a character.
+ * Cuts a text to `bytesMax` bytes of UTF-8. A cut text ends in a mark that gives its former length. A cut never splits a character.
  *
  * @param bytesMax at least 64
  */

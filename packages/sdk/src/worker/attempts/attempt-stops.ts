@@ -37,7 +37,7 @@ export class AttemptStops {
     }
     const giveUp = (): void =>
       this.#giveUp(attempt, `${message} The handler did not end within ${graceMs} ms.`);
-    // The process of an isolated handler is killed.
+    // The process of an isolated handler is killed when its attempt ends, so no permits need to be kept for it.
     const keepsPermits = (): boolean => order.holdsPermits === true && attempt.onEnd === undefined;
     const end = (): void => (keepsPermits() ? this.#keepOverdue(attempt, giveUp) : giveUp());
     const expire = (): void => {
@@ -48,7 +48,12 @@ export class AttemptStops {
     attempt.stop(reason, message);
   }
 
-  /** Calls back when this time is over, and returned results are stored. @returns what cancels it */
+  /**
+   * Calls `callback` after `graceMs`. If one of `attempts` is still storing a value or a checkpoint then, the call waits for that, up to
+   * `TRANSFER_MS_MAX`. Otherwise a handler that has returned in time would lose its result just because the result is large.
+   *
+   * @returns a function that cancels the call
+   */
   afterGrace(graceMs: number, callback: () => void, attempts: readonly Attempt[]): () => void {
     const { clock, values, pendingCommit } = this.#options;
     const isMoving = (attempt: Attempt): boolean => {
@@ -80,7 +85,7 @@ export class AttemptStops {
   }
 }
 
-/** Undefined: stale_lease, and reasons of a newer server, which will end the attempt itself. */
+/** Returns undefined for `stale_lease`, and for a reason that only a newer server knows. That server ends the attempt itself. */
 export function toStopReason(reason: string): StopReason | undefined {
   switch (reason) {
     case "cancelled":

@@ -96,23 +96,25 @@ export class Attempts {
     return this.#runningCount;
   }
 
-  /** Whether nothing is held: nothing waits or runs, and every outcome is acknowledged. */
+  /** Whether the worker holds no attempt: none waits or runs, and every outcome is acknowledged. */
   get isIdle(): boolean {
     return this.#byJob.size === 0;
   }
 
-  /** Whether anything waits or runs. */
+  /** Whether an attempt waits for a slot or runs. */
   get isBusy(): boolean {
     return this.#runningCount > 0 || this.slots.hasReady;
   }
 
-  /** Those that have not started. */
+  /** The jobs of the attempts that wait for a slot and have not started. */
   waiting(): readonly LeasedJob[] {
     if (!this.slots.hasReady) return [];
     return [...this.#byJob.values()].filter(({ phase }) => phase === "ready").map(({ job }) => job);
   }
 
-  /** What to present to a new server: everything that is claimed, outcomes on their way included. */
+  /**
+   * The attempts to list in a hello. They include those with unacknowledged outcomes, because the server takes back what is not listed.
+   */
   held(): HeldAttempt[] {
     const now = this.#options.clock.now();
     for (const { transfers } of this.#byJob.values()) transfers?.restart();
@@ -134,7 +136,12 @@ export class Attempts {
     this.#runner.inlineResultBytesMax = resultBytesMax;
   }
 
-  /** Takes jobs in. One that is held already, or older than what is held, is ignored. @param contactAt their deadlines count from it */
+  /**
+   * Adds the jobs that a server has sent, and starts those that find slots. A server can send an attempt again after a reconnection. So an
+   * attempt is ignored if the worker holds it, or a later attempt of its job: it would run twice otherwise.
+   *
+   * @param contactAt when the last answered heartbeat or hello was sent. The jobs' deadlines count from this instant.
+   */
   accept(jobs: readonly LeasedJob[], gate: StartGate, contactAt: number): void {
     if (this.#renewal.isDueAfter(jobs.length, this.#byJob.size)) {
       this.#byJob = new Map(this.#byJob);
@@ -171,7 +178,10 @@ export class Attempts {
     for (const item of this.#batches.itemsOf(attempt)) this.#report(item, ending);
   }
 
-  /** Forgets all that have not started, between two connections. The next server sends those again that are still leased to this worker. */
+  /**
+   * Forgets the attempts that have not started, after the end of a stream whose gate was sealed. They may have been returned to their
+   * queues, so they must not start. The next server sends again those that are still leased to this worker.
+   */
   forgetWaiting(): void {
     for (const item of this.slots.clear().flatMap((one) => this.#batches.itemsOf(one))) {
       item.end("over");
@@ -179,13 +189,13 @@ export class Attempts {
     }
   }
 
-  /** Starts what there is room for: free slots, and an outbox that is not full. Without a lease nothing. */
+  /** Starts waiting attempts while slots are free, the outbox is not full and the lease is valid. */
   pump(): void {
     this.#options.beforeStart();
     this.slots.fill();
   }
 
-  /** What the server asks to stop. */
+  /** Carries out a server's orders to stop attempts. An order without a known reason means that the attempt is stale. */
   stop(stops: readonly StopAttempt[]): void {
     for (const order of stops) {
       const attempt = this.#byJob.get(order.jobId);
@@ -193,7 +203,8 @@ export class Attempts {
       const stopReason = toStopReason(order.reason);
       if (stopReason !== undefined) this.#stop(attempt, stopReason, order);
       else if (attempt.phase === "running" && attempt.job.isAtMostOnce === true) {
-        // If the server dies before it has stored the end, the next one sends a forgotten attempt again.
+        // An at-most-once attempt is reported, not dropped. If the server died before it had stored the end, the next server would send a dropped
+        // attempt again, and the handler would run twice.
         attempt.stop("lease_lost", order.message);
         this.#giveUp(attempt, order.message);
       } else this.#drop(attempt, order.message);
@@ -209,7 +220,7 @@ export class Attempts {
       if (attempt.phase === "reported") this.#tellStale({ jobId, attempt: number });
       this.#drop(attempt, "the server reports that this worker no longer owns the attempt");
       this.#byJob.delete(jobId);
-      // The server knows only that the worker was silent.
+      // The server knows only that the worker was silent, so it learns from this outcome that the event loop was blocked.
       const { blocked: error } = attempt;
       if (error === undefined) continue;
       const outcome = { jobId, attempt: number, kind: "lost", error };
@@ -217,7 +228,7 @@ export class Attempts {
     }
   }
 
-  /** Outcomes that the server has taken or refused. */
+  /** Forgets the attempts whose outcomes the server has stored, or has refused as stale. */
   acknowledge(outcomes: readonly Outcome[], stale: readonly AttemptRef[]): void {
     for (const { jobId, attempt: number } of outcomes) {
       const attempt = this.#byJob.get(jobId);
@@ -263,7 +274,7 @@ export class Attempts {
     for (const attempt of this.#byJob.values()) attempt.isExpired = false;
   }
 
-  /** Whether it holds an attempt, or the outcome of one, whose task goes on without a lease. */
+  /** Whether the worker holds an attempt, or its outcome, whose task keeps running when the lease expires. */
   get outlastLease(): boolean {
     return [...this.#byJob.values()].some((attempt) => attempt.outlastsLease);
   }
@@ -288,19 +299,24 @@ export class Attempts {
     this.#isTaking = true;
   }
 
-  /** Asks every handler to stop, because the worker does. */
+  /** Aborts the signal of every running handler, because the worker is stopping. */
   stopAll(): void {
     for (const attempt of this.#byJob.values()) {
       if (attempt.phase === "running") attempt.stop("worker_stopped", "the worker was stopped");
     }
   }
 
-  /** Calls back when this time is over, and returned results are stored. @returns what cancels it */
+  /**
+   * Calls `callback` after `graceMs`. If a running attempt is still storing a value or a checkpoint then, the call waits for that.
+   * Otherwise a stopping worker would discard the result of a handler that has returned in time.
+   *
+   * @returns a function that cancels the call
+   */
   afterGrace(graceMs: number, callback: () => void): () => void {
     return this.#stops.afterGrace(graceMs, callback, [...this.#byJob.values()]);
   }
 
-  /** Aborts everything that still runs, and reports it as lost. */
+  /** Aborts every running handler, and reports its attempt without waiting for the handler to end. */
   giveUpAll(reason: "worker_stopped" | "lease_lost", message: string): void {
     for (const attempt of this.#running()) {
       attempt.stop(reason, message);
@@ -430,7 +446,7 @@ export class Attempts {
   }
 }
 
-/** Back to the queue at once: not a failure, and not a loss, of which a job survives only few. */
+/** Returns a job to its queue at once. A failure would use up its retries, and a job survives only a few lost attempts. */
 const GIVEN_BACK: Ending = { kind: "snoozed", delayMs: 0 };
 
 /**

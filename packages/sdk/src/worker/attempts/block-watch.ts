@@ -1,7 +1,7 @@
 import { performance } from "node:perf_hooks";
 
 const LAP_MS = 250;
-/** Bun and Deno always report zero. CPU time stands in there, which misses a blocking system call. */
+/** Bun and Deno always report an event loop utilization of zero. CPU time is used there instead, which misses a blocking system call. */
 const HAS_UTILIZATION = !("bun" in process.versions || "deno" in process.versions);
 
 function activeMs(): number {

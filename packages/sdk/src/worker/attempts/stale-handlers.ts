@@ -12,7 +12,7 @@ export class StaleHandlers {
   }
 
   add(attempt: Attempt): void {
-    // The oldest come first.
+    // Removes the entries that are older than an hour. The map has the oldest first, so the first younger entry ends the search.
     for (const jobId of this.#byJob.keys()) {
       if (this.isRunning(jobId)) break;
       this.#byJob.delete(jobId);

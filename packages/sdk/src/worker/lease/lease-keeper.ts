@@ -32,10 +32,10 @@ export interface LeaseKeeperOptions {
 export class LeaseKeeper {
   /** The whole lease. 0 until a server has named the default. It never changes after that: a shorter one would end before what was granted. */
   leaseMs: number;
-  /** Of the current connection. */
+  /** The start gate of the current connection. */
   gate = new StartGate();
   readonly #options: LeaseKeeperOptions;
-  /** What the stream has granted. */
+  /** The lease that answers on the stream have granted, without the renewals by the thread. */
   readonly #lease = new Lease();
   readonly #cells = makeCells();
   readonly #thread: ThreadLink | undefined;
