@@ -12,7 +12,7 @@ import type {
 import { controlOf } from "../../jobs/control-errors.ts";
 import { Transfers } from "../../values/transfers.ts";
 import { toJobInfo } from "../attempt-context.ts";
-import { AbandonedHandlers } from "./abandoned-handlers.ts";
+import { StaleHandlers } from "./stale-handlers.ts";
 import { AttemptStops, toStopReason, type AttemptStopsOptions } from "./attempt-stops.ts";
 import { Attempt, LEASE_EXPIRED_MESSAGE, type Ending, type StopReason } from "../attempt.ts";
 import { BlockedLoop, type BlockedLoopOptions } from "./blocked-loop.ts";
@@ -21,13 +21,13 @@ import type { FailureLog } from "../failure-log.ts";
 import { HandlerRunner, type Thrown } from "./handler-runner.ts";
 import { messageOf } from "../job-error.ts";
 import type { StartGate } from "../lease/start-gate.ts";
-import type { Outbox } from "../outbox.ts";
+import type { OutcomeOutbox } from "../outcome-outbox.ts";
 import { Slots } from "../slots.ts";
 import type { WorkerFigures } from "../worker-figures.ts";
 import { TableRenewal } from "../../base/table-renewal.ts";
 
 export interface AttemptsOptions extends AttemptStopsOptions, BlockedLoopOptions {
-  readonly outbox: Outbox;
+  readonly outbox: OutcomeOutbox;
   readonly failures: FailureLog;
   readonly figures: WorkerFigures;
   /** Called before waiting jobs start. */
@@ -41,7 +41,7 @@ export class Attempts {
   readonly #options: AttemptsOptions;
   #byJob = new Map<string, Attempt>();
   readonly #renewal = new TableRenewal();
-  readonly #abandoned: AbandonedHandlers;
+  readonly #staleHandlers: StaleHandlers;
   readonly #batches: HeldBatches;
   readonly #runner: HandlerRunner;
   readonly #stops: AttemptStops;
@@ -53,13 +53,13 @@ export class Attempts {
     this.#options = options;
     this.#batches = new HeldBatches(options.settings.tasks);
     const { settings, clock, outbox, lease, values, sink } = options;
-    this.#abandoned = new AbandonedHandlers(clock);
+    this.#staleHandlers = new StaleHandlers(clock);
     this.#blockedLoop = new BlockedLoop(options, () => this.#running());
     this.#runner = new HandlerRunner(options, {
       onReturned: (attempt) => {
         this.#blockedLoop.handlerEnded(attempt);
         attempt.hasReturned = true;
-        this.#abandoned.ended(attempt);
+        this.#staleHandlers.ended(attempt);
       },
       onEnding: (attempt, ending, thrown) => this.#end(attempt, ending, thrown),
     });
@@ -96,23 +96,25 @@ export class Attempts {
     return this.#runningCount;
   }
 
-  /** Whether nothing is held: nothing waits or runs, and every outcome is acknowledged. */
+  /** Whether the worker holds no attempt: none waits or runs, and every outcome is acknowledged. */
   get isIdle(): boolean {
     return this.#byJob.size === 0;
   }
 
-  /** Whether anything waits or runs. */
+  /** Whether an attempt waits for a slot or runs. */
   get isBusy(): boolean {
     return this.#runningCount > 0 || this.slots.hasReady;
   }
 
-  /** Those that have not started. */
+  /** The jobs of the attempts that wait for a slot and have not started. */
   waiting(): readonly LeasedJob[] {
     if (!this.slots.hasReady) return [];
     return [...this.#byJob.values()].filter(({ phase }) => phase === "ready").map(({ job }) => job);
   }
 
-  /** What to present to a new server: everything that is claimed, outcomes on their way included. */
+  /**
+   * The attempts to list in a hello. They include those with unacknowledged outcomes, because the server takes back what is not listed.
+   */
   held(): HeldAttempt[] {
     const now = this.#options.clock.now();
     for (const { transfers } of this.#byJob.values()) transfers?.restart();
@@ -134,7 +136,12 @@ export class Attempts {
     this.#runner.inlineResultBytesMax = resultBytesMax;
   }
 
-  /** Takes jobs in. One that is held already, or older than what is held, is ignored. @param contactAt their deadlines count from it */
+  /**
+   * Adds the jobs that a server has sent, and starts those that find slots. A server can send an attempt again after a reconnection. So an
+   * attempt is ignored if the worker holds it, or a later attempt of its job: it would run twice otherwise.
+   *
+   * @param contactAt when the last answered heartbeat or hello was sent. The jobs' deadlines count from this instant.
+   */
   accept(jobs: readonly LeasedJob[], gate: StartGate, contactAt: number): void {
     if (this.#renewal.isDueAfter(jobs.length, this.#byJob.size)) {
       this.#byJob = new Map(this.#byJob);
@@ -147,14 +154,13 @@ export class Attempts {
     for (const job of jobs) {
       const known = this.#byJob.get(job.jobId);
       if (known !== undefined && known.job.attempt >= job.attempt) continue;
-      if (known !== undefined)
-        this.#abandon(known, `attempt ${job.attempt} of the job has arrived`);
+      if (known !== undefined) this.#drop(known, `attempt ${job.attempt} of the job has arrived`);
       const attempt = new Attempt(job, connection.namespace, this.#outlastsLease(job));
       attempt.gate = gate;
       if (job.deadlineMs !== undefined) attempt.deadlineAt = contactAt + job.deadlineMs;
       this.#byJob.set(job.jobId, attempt);
       const isBehindPostponed = job.batchId !== undefined && job.batchId === postponedBatchId;
-      if (isBehindPostponed || this.#abandoned.isRunning(job.jobId)) {
+      if (isBehindPostponed || this.#staleHandlers.isRunning(job.jobId)) {
         postponedBatchId = job.batchId;
         this.#report(attempt, POSTPONED);
       } else if (job.batchId === undefined) this.#admit(attempt);
@@ -172,7 +178,10 @@ export class Attempts {
     for (const item of this.#batches.itemsOf(attempt)) this.#report(item, ending);
   }
 
-  /** Forgets all that have not started, between two connections. The next server sends those again that are still leased to this worker. */
+  /**
+   * Forgets the attempts that have not started, after the end of a stream whose gate was sealed. They may have been returned to their
+   * queues, so they must not start. The next server sends again those that are still leased to this worker.
+   */
   forgetWaiting(): void {
     for (const item of this.slots.clear().flatMap((one) => this.#batches.itemsOf(one))) {
       item.end("over");
@@ -180,13 +189,13 @@ export class Attempts {
     }
   }
 
-  /** Starts what there is room for: free slots, and an outbox that is not full. Without a lease nothing. */
+  /** Starts waiting attempts while slots are free, the outbox is not full and the lease is valid. */
   pump(): void {
     this.#options.beforeStart();
     this.slots.fill();
   }
 
-  /** What the server asks to stop. */
+  /** Carries out a server's orders to stop attempts. An order without a known reason means that the attempt is stale. */
   stop(stops: readonly StopAttempt[]): void {
     for (const order of stops) {
       const attempt = this.#byJob.get(order.jobId);
@@ -194,23 +203,24 @@ export class Attempts {
       const stopReason = toStopReason(order.reason);
       if (stopReason !== undefined) this.#stop(attempt, stopReason, order);
       else if (attempt.phase === "running" && attempt.job.isAtMostOnce === true) {
-        // If the server dies before it has stored the end, the next one sends a forgotten attempt again.
+        // An at-most-once attempt is reported, not dropped. If the server died before it had stored the end, the next server would send a dropped
+        // attempt again, and the handler would run twice.
         attempt.stop("lease_lost", order.message);
         this.#giveUp(attempt, order.message);
-      } else this.#abandon(attempt, order.message);
+      } else this.#drop(attempt, order.message);
     }
     this.pump();
   }
 
-  /** What a new server says is not ours: abandoned without an outcome. */
-  abandon(refs: readonly AttemptRef[]): void {
+  /** Drops the attempts that a welcome calls stale. If a blocked event loop has cost one of them, the worker reports that cause. */
+  dropStale(refs: readonly AttemptRef[]): void {
     for (const { jobId, attempt: number } of refs) {
       const attempt = this.#byJob.get(jobId);
       if (attempt === undefined || attempt.job.attempt !== number) continue;
       if (attempt.phase === "reported") this.#tellStale({ jobId, attempt: number });
-      this.#abandon(attempt, "the server reports that this worker no longer owns the attempt");
+      this.#drop(attempt, "the server reports that this worker no longer owns the attempt");
       this.#byJob.delete(jobId);
-      // The server knows only that the worker was silent.
+      // The server knows only that the worker was silent, so it learns from this outcome that the event loop was blocked.
       const { blocked: error } = attempt;
       if (error === undefined) continue;
       const outcome = { jobId, attempt: number, kind: "lost", error };
@@ -218,7 +228,7 @@ export class Attempts {
     }
   }
 
-  /** Outcomes that the server has taken or refused. */
+  /** Forgets the attempts whose outcomes the server has stored, or has refused as stale. */
   acknowledge(outcomes: readonly Outcome[], stale: readonly AttemptRef[]): void {
     for (const { jobId, attempt: number } of outcomes) {
       const attempt = this.#byJob.get(jobId);
@@ -264,7 +274,7 @@ export class Attempts {
     for (const attempt of this.#byJob.values()) attempt.isExpired = false;
   }
 
-  /** Whether it holds an attempt, or the outcome of one, whose task goes on without a lease. */
+  /** Whether the worker holds an attempt, or its outcome, whose task keeps running when the lease expires. */
   get outlastLease(): boolean {
     return [...this.#byJob.values()].some((attempt) => attempt.outlastsLease);
   }
@@ -278,30 +288,35 @@ export class Attempts {
     return [...this.#byJob.values()].filter(({ phase }) => phase === "running");
   }
 
-  /** Takes nothing any more; what waits for a slot goes back to its queue at once, without counting as a failure. */
-  giveBack(): void {
+  /** Takes no further jobs. The attempts that wait for a slot go back to their queues at once, which counts as no failure. */
+  stopTaking(): void {
     this.#isTaking = false;
     for (const attempt of this.slots.clear()) this.#giveBack(attempt);
   }
 
-  /** Undoes {@link giveBack}. */
+  /** Undoes {@link stopTaking}. */
   takeAgain(): void {
     this.#isTaking = true;
   }
 
-  /** Asks every handler to stop, because the worker does. */
+  /** Aborts the signal of every running handler, because the worker is stopping. */
   stopAll(): void {
     for (const attempt of this.#byJob.values()) {
       if (attempt.phase === "running") attempt.stop("worker_stopped", "the worker was stopped");
     }
   }
 
-  /** Calls back when this time is over, and returned results are stored. @returns what cancels it */
+  /**
+   * Calls `callback` after `graceMs`. If a running attempt is still storing a value or a checkpoint then, the call waits for that.
+   * Otherwise a stopping worker would discard the result of a handler that has returned in time.
+   *
+   * @returns a function that cancels the call
+   */
   afterGrace(graceMs: number, callback: () => void): () => void {
     return this.#stops.afterGrace(graceMs, callback, [...this.#byJob.values()]);
   }
 
-  /** Aborts everything that still runs, and reports it as lost. */
+  /** Aborts every running handler, and reports its attempt without waiting for the handler to end. */
   giveUpAll(reason: "worker_stopped" | "lease_lost", message: string): void {
     for (const attempt of this.#running()) {
       attempt.stop(reason, message);
@@ -361,7 +376,11 @@ export class Attempts {
     }
   }
 
-  /** Ends a running attempt in its handler's place and frees its slot. */
+  /**
+   * Abandons the handler of a running attempt: reports an outcome without waiting for the handler, and frees its slot.
+   *
+   * @param isAbandoned tells the server that the handler has outlived its grace period
+   */
   #giveUp(attempt: Attempt, message: string, { isAbandoned = false } = {}): void {
     if (this.#batches.of(attempt)?.salvage(attempt) === true) return;
     const { jobId, attempt: number, task } = attempt.job;
@@ -382,17 +401,21 @@ export class Attempts {
     });
   }
 
-  /** Ends an attempt that is not ours, without an outcome. One whose outcome is on its way waits for the answer. */
-  #abandon(attempt: Attempt, message: string): void {
+  /**
+   * Forgets an attempt that this worker no longer owns, and reports no outcome, which the server would refuse. An attempt whose outcome is
+   * already in the outbox is left alone: the acknowledgement removes it.
+   */
+  #drop(attempt: Attempt, message: string): void {
     if (attempt.phase !== "ready" && attempt.phase !== "running") return;
     const { jobId, attempt: number, task } = attempt.job;
     const fields = { jobId, attempt: number, task, message };
     this.#options.settings.logger.warn("this worker no longer owns an attempt", fields);
-    this.#release(attempt);
-    if (attempt.phase === "running") {
+    if (attempt.phase === "ready") {
+      this.#release(attempt);
+    } else {
       this.#freeSlots(attempt);
-      // The process of an isolated handler is killed.
-      if (attempt.onEnd === undefined && !attempt.hasReturned) this.#abandoned.add(attempt);
+      // The process of an isolated handler is killed below. Any other handler may go on, and the job's next attempt must not start beside it.
+      if (attempt.onEnd === undefined && !attempt.hasReturned) this.#staleHandlers.add(attempt);
     }
     attempt.stop("lease_lost", message);
     attempt.end("over");
@@ -423,7 +446,7 @@ export class Attempts {
   }
 }
 
-/** Back to the queue at once: not a failure, and not a loss, of which a job survives only few. */
+/** Returns a job to its queue at once. A failure would use up its retries, and a job survives only a few lost attempts. */
 const GIVEN_BACK: Ending = { kind: "snoozed", delayMs: 0 };
 
 /**

@@ -3,7 +3,7 @@ import { OVERDUE_MS_MAX } from "../../base/limits.ts";
 import type { Attempt } from "../attempt.ts";
 import type { Clock } from "../clock.ts";
 
-export class AbandonedHandlers {
+export class StaleHandlers {
   readonly #clock: Clock;
   readonly #byJob = new Map<string, { readonly attempt: Attempt; readonly at: number }>();
 
@@ -12,7 +12,7 @@ export class AbandonedHandlers {
   }
 
   add(attempt: Attempt): void {
-    // The oldest come first.
+    // Removes the entries that are older than an hour. The map has the oldest first, so the first younger entry ends the search.
     for (const jobId of this.#byJob.keys()) {
       if (this.isRunning(jobId)) break;
       this.#byJob.delete(jobId);
