@@ -120,8 +120,9 @@ export interface LeasedAttempt {
   logLineCount: number;
   /**
    * It was sent after the worker had announced its drain. If the worker then closes its stream in order, it has not started this attempt.
+   * Never set for an attempt that the worker has brought along, because a seal can begin a drain while the worker is still joining.
    */
-  readonly isAfterDrain: boolean;
+  isAfterDrain: boolean;
   /** Set for an item of a batch: the slots that all items share. */
   readonly shared?: SharedSlots | undefined;
 }
@@ -463,7 +464,7 @@ export class WorkerSession {
       isCancelRequested: job.isCancelRequested,
       stop: undefined,
       logLineCount: 0,
-      isAfterDrain: this.isDraining,
+      isAfterDrain: false,
       shared: job.batch && this.#sharedSlots(job.batch.id),
     };
     // Only the first job after a sign of life starts the wait for an answer. That matters only if the server ends a dead worker's jobs

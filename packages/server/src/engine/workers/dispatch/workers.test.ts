@@ -86,6 +86,18 @@ describe("Workers", () => {
       assert.equal(session.find(jobId, 1)?.attempt, 1);
     });
 
+    it("counts only what it sends as unstarted, if the stream is sealed meanwhile", async () => {
+      const id = await aWorker(db);
+      const [jobId, sentId] = [await dispatch.holds(id, lane), await dispatch.holds(id, lane)];
+
+      const joining = join({ id, presented: [{ jobId, attempt: 1, runningMs: 2_000 }] });
+      present(dispatch.workers.byId(id)).isDraining = true;
+      const { session } = await joining;
+
+      const marks = [jobId, sentId].map((one) => session.find(one, 1)?.isAfterDrain);
+      assert.deepEqual(marks, [false, true]);
+    });
+
     it("gives what the table says it holds and it does not present", async () => {
       const id = await aWorker(db);
       const jobId = await dispatch.holds(id, lane, { input: '{"a":1}' });

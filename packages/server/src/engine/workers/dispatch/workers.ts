@@ -519,6 +519,7 @@ export class Workers {
     const leased = this.#track(session, job, ofTask);
     job.serial = leased.serial = session.sentCount += 1;
     job.deadlineAtMs = leased.deadlineAtMs;
+    leased.isAfterDrain = session.isDraining;
     return job;
   }
 
