@@ -326,6 +326,8 @@ describe("values of a table", () => {
     [Buffer.from("n\n1\xC3", "latin1"), /not valid utf-8.*csv.encoding/],
     [Buffer.from("n\n1\n", "utf16le"), /not valid utf-8.*csv.encoding/],
     ["\uFEFFn\n1\n", /not valid windows-1252/, { encoding: "windows-1252" }],
+    [Buffer.from("имя\nЯна\n", "utf16le"), /not valid utf-8.*csv.encoding/],
+    ["\uFEFFимя\nЯна\n", /not valid windows-1251/, { encoding: "windows-1251" }],
     [Buffer.from("PK\x03\x04\xFF", "latin1"), /workbook or a ZIP archive/],
   ];
   for (const [text, message, csv] of malformed) {

@@ -26,7 +26,7 @@ export class TextStream {
     for await (const bytes of this.#bytes()) {
       const chunk = this.#decode(decoder, bytes);
       if (chunk === "") continue;
-      if (isFirst && isMisread(chunk)) throw this.#refusal("");
+      if (isFirst && isMisread(chunk, bytes, this.encoding)) throw this.#refusal("");
       const text: string = followsReturn && chunk.startsWith("\n") ? chunk.slice(1) : chunk;
       [isFirst, followsReturn] = [false, chunk.endsWith("\r")];
       yield text.includes("\r") ? text.replaceAll(/\r\n?/g, "\n") : text;
@@ -52,10 +52,14 @@ export class TextStream {
   }
 }
 
+const UTF8_MARK = Buffer.from("\uFEFF");
+
 /**
- * Some wrong encodings fit the bytes, and would give wrong values without an error. The start of the text then has the zeros of UTF-16,
- * the byte order mark of UTF-8 as three letters, or that of UTF-16 reversed.
+ * Some wrong encodings fit the bytes, and would give wrong values without an error. The start then has the byte order mark of UTF-8, that
+ * of UTF-16 reversed, or the zeros of UTF-16. In a Cyrillic or Arabic header, only a delimiter or the line end has such a zero.
  */
-function isMisread(start: string): boolean {
-  return start.slice(0, 4).includes("\0") || /^(?:ï»¿|\uFFFE)/.test(start);
+function isMisread(start: string, bytes: Uint8Array, encoding: string): boolean {
+  if (encoding !== "utf-8" && UTF8_MARK.equals(bytes.subarray(0, UTF8_MARK.length))) return true;
+  const firstLine = /^[^\r\n]*[\r\n]?.?/.exec(start)?.[0] ?? "";
+  return start.startsWith("\uFFFE") || firstLine.includes("\0");
 }
