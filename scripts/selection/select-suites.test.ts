@@ -25,8 +25,16 @@ describe("--since", () => {
     "packages/server/test/kafka.slow.test.ts": ["kafka"],
     "packages/server/test/access/a-keycloak.ts": ["keycloak"],
     "deploy/helm/baton/.helmignore": ["cluster", "image", "manifests"],
-    "package.json": ["git-url", "light", "other-tools"],
-    "scripts/prepare-root.mjs": ["image", "manifests", "git-url", "light", "other-tools", "wheels"],
+    "package.json": ["bundled-worker", "git-url", "light", "other-tools"],
+    "scripts/prepare-root.mjs": [
+      "image",
+      "manifests",
+      "bundled-worker",
+      "git-url",
+      "light",
+      "other-tools",
+      "wheels",
+    ],
     "node_modules/openid-client": ["keycloak"],
   };
   for (const [file, names] of Object.entries(cases)) {

@@ -1,5 +1,5 @@
 import { notifyManager, useQuery, useQueryClient, type Query } from "@tanstack/react-query";
-import { useCallback, useEffect, useSyncExternalStore } from "react";
+import { useCallback, useSyncExternalStore } from "react";
 import { connectionStore, Refusal } from "../api/client.ts";
 import { Note } from "../parts/note.tsx";
 import { instantText } from "../parts/time-text.ts";

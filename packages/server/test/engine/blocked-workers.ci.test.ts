@@ -6,6 +6,7 @@ import { describe, it, type TestContext } from "node:test";
 import { credentials } from "@grpc/grpc-js";
 import { JobFailedError, task, type JobHandle } from "@baton/sdk";
 
+import { aTcpProxy } from "../../src/torture/tcp-proxy.ts";
 import { aServer } from "../cli.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
 import { until } from "../until.ts";
@@ -96,6 +97,30 @@ describe("a worker that cannot begin its jobs", { concurrency: true }, () => {
     await baton.worker({ tasks, logger, credentials: credentials.createInsecure() });
 
     assert.match(warnings.join(), /cannot renew the lease from a thread.*use the option tls/);
+  });
+
+  it("renews its lease without the thread when its stream goes silent", async (t) => {
+    const proxy = await aTcpProxy(t, baton.server.address);
+    const gate = Promise.withResolvers<string>();
+    const name = randomUUID();
+    const work = task({ name, idempotent: false, run: () => gate.promise });
+    const options = {
+      name,
+      address: proxy.address,
+      credentials: credentials.createInsecure(),
+      leaseMs: 4_000,
+    };
+    await baton.worker({ ...options, tasks: [work] });
+    const job = await baton.client.enqueue(name, {});
+    await sent(job);
+
+    const letNewOnesPass = proxy.silence();
+    letNewOnesPass();
+    const renewed = "select from baton.worker where name = $1 and renewed_at is not null";
+    await until(async () => (await baton.pool.query(renewed, [name])).rowCount === 1);
+    gate.resolve("kept");
+
+    assert.deepEqual(await endOf(job), ["kept", 1]);
   });
 
   it("does not start a job whose deadline has passed while its process was suspended", async (t) => {

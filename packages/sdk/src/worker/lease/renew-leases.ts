@@ -1,6 +1,6 @@
 /**
- * Runs in the thread, which is the only caller of `RenewLease`. It renews the lease of a worker whose stream does not, for whatever reason.
- * If the reason is a blocked event loop, it also returns the jobs that the worker has not begun.
+ * The only caller of `RenewLease`. It runs in the thread, and renews the lease of a worker whose stream does not, for whatever reason. If
+ * the reason is a blocked event loop, it also returns the jobs that the worker has not begun.
  */
 import type { MessagePort } from "node:worker_threads";
 
@@ -43,6 +43,31 @@ export function watchWorkers(port: MessagePort): void {
   look();
 }
 
+/**
+ * Watches a worker that cannot use the thread, in its own event loop. That does not help during a block. But without it, a frozen server
+ * would cost the worker its jobs.
+ */
+export function watchWithoutThread(
+  workerId: string,
+  worker: WatchedWorker,
+  connection: Connection,
+  onPulse: () => void,
+): Pick<WatchedLease, "update" | "close"> {
+  const lease = new WatchedLease(workerId, worker, () => 0, connection);
+  const timer = setTimeout(() => {
+    timer.refresh();
+    onPulse();
+    lease.look();
+  }, LOOK_INTERVAL_MS).unref();
+  return {
+    update: (next) => lease.update(next),
+    close: () => {
+      clearTimeout(timer);
+      lease.close();
+    },
+  };
+}
+
 class WatchedLease {
   readonly #workerId: string;
   readonly #blockedMs: () => number;
@@ -51,15 +76,17 @@ class WatchedLease {
   #connection: Connection | undefined;
   #sealed: { readonly stream: SealedStream; readonly at: number } | undefined;
 
-  constructor(workerId: string, worker: WatchedWorker, blockedMs: () => number) {
+  /** @param own the worker's own connection, in place of one from its options */
+  constructor(workerId: string, worker: WatchedWorker, blockedMs: () => number, own?: Connection) {
     this.#workerId = workerId;
     this.#worker = worker;
     this.#blockedMs = blockedMs;
     this.#renewer = new Renewer({
       clock: { ...systemClock, now: () => this.#now() },
       random: Math.random,
-      connection: () => (this.#connection ??= this.#resolve()),
-      sharingKey: () => sharingKeyOf(this.#worker.options, this.#worker.environment),
+      connection: () => own ?? (this.#connection ??= this.#resolve()),
+      sharingKey: () =>
+        own ? workerId : sharingKeyOf(this.#worker.options, this.#worker.environment),
       avoidedServer: () => this.#worker.avoidedServer,
       request: () => this.#request(),
       onAnswer: (sentAt, leaseMs) => this.#onAnswer(sentAt, leaseMs),

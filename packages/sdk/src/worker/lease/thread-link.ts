@@ -2,6 +2,7 @@
 import { withCurrentCredentials, type ConnectionOptions } from "../../transport/connection.ts";
 import { messageOf } from "../job-error.ts";
 import type { WorkerSettings } from "../options.ts";
+import { watchWithoutThread } from "./renew-leases.ts";
 import { postToThread, releaseThread, useThread, type WatchedWorker } from "./shared-thread.ts";
 import { processNow } from "./thread-cells.ts";
 
@@ -26,6 +27,8 @@ export class ThreadLink {
   #optionsAt = -Infinity;
   #told = "";
   #isOpen = false;
+  #hasFailed = false;
+  #withoutThread: ReturnType<typeof watchWithoutThread> | undefined;
 
   constructor(settings: WorkerSettings, workerId: string, onPulse: () => void) {
     this.#settings = settings;
@@ -60,13 +63,23 @@ export class ThreadLink {
 
   /** Tells the thread what has changed. @param needsToken the thread is about to call a server */
   tell(news: ThreadNews, needsToken: boolean): void {
+    const origin = processNow() - performance.now();
+    if (this.#hasFailed) {
+      const worker = { ...news, options: {}, environment: {}, origin };
+      this.#withoutThread ??= watchWithoutThread(
+        this.#workerId,
+        worker,
+        this.#settings.connection,
+        this.#onPulse,
+      );
+      this.#withoutThread.update(worker);
+    }
     if (!this.#isOpen) return;
     if (needsToken || performance.now() > this.#optionsAt + TOKEN_INTERVAL_MS) this.#readOptions();
     const [options, environment] = [this.#options, this.#environment];
     const told = JSON.stringify([options, news.connection, news.avoidedServer]);
     if (options === undefined || told === this.#told) return;
     this.#told = told;
-    const origin = processNow() - performance.now();
     try {
       postToThread({ workerId: this.#workerId, worker: { ...news, options, environment, origin } });
     } catch (error) {
@@ -75,7 +88,8 @@ export class ThreadLink {
   }
 
   close(): void {
-    this.#isOpen = false;
+    this.#isOpen = this.#hasFailed = false;
+    this.#withoutThread?.close();
     postToThread({ workerId: this.#workerId });
     releaseThread(this);
   }
@@ -83,10 +97,13 @@ export class ThreadLink {
   /** Gives up on the thread, and tells the user what that means. */
   fail(error: unknown): void {
     this.close();
+    this.#hasFailed = true;
     this.#settings.logger.warn(
-      "cannot renew the lease from a thread, so this worker's jobs run again elsewhere if its event loop is blocked or its server " +
-        `does not answer for longer than the lease: ${messageOf(error)}`,
+      "cannot renew the lease from a thread, so this worker's jobs run again elsewhere if its event loop is blocked " +
+        `for longer than the lease: ${messageOf(error)}`,
     );
+    // The pulse tells the news again, from which the watch without a thread begins.
+    this.#onPulse();
   }
 
   #readOptions(): void {

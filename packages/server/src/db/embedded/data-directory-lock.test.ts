@@ -39,7 +39,8 @@ describe("lockDataDirectory", () => {
       );
       for (const { started } of rows) tries.add(started);
       return isSecondHolder || tries.size >= 3;
-    }).finally(() => observer.end());
+    });
+    await observer.end();
     assert.equal(isSecondHolder, false);
 
     await first.release();

@@ -1,4 +1,5 @@
 /** The driver's client, with a current password and the parameters that the driver lacks. Every connection to a user's database is one of these. */
+import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 
 import pg from "pg";
@@ -73,7 +74,9 @@ function acceptMissingTls(client: pg.Client): void {
         return;
       }
       Object.assign(client, { ssl: false, enableChannelBinding: false });
-      Reflect.apply(Reflect.get(connection, "attachListeners"), connection, [stream]);
+      const attachListeners: unknown = Reflect.get(connection, "attachListeners");
+      assert(typeof attachListeners === "function", "the driver has this method");
+      Reflect.apply(attachListeners, connection, [stream]);
       // The driver sends its startup message on this event.
       connection.emit("sslconnect");
     });
