@@ -5,8 +5,6 @@
  */
 import { sql, type Statement } from "./sql.ts";
 
-/** With more entries than this before the live ones, skipping them is worth a further statement. */
-export const DEAD_ENTRIES_MAX = 2_000;
 /** The longest time between two reads from the start of an index. It bounds the wait of a row that a reader has wrongly skipped. */
 export const REST_MS_MAX = 30_000;
 /** A statement seldom takes longer than this from computing a row's position or time to its commit. */
@@ -17,9 +15,9 @@ const ENTRIES_PER_SECOND = 4_000;
 /** The floor of a search that skips nothing: the lowest `bigint`, which is below every queue position. */
 export const NO_FLOOR = sql`'-9223372036854775808'::bigint`;
 
-/** How long to wait before the next read from the start of an index, after one that has read this many entries. */
+/** The rest that a read from the start of an index earns by reading this many entries. See head-reads.ts. */
 export function restMsAfter(entryCount: number): number {
-  return Math.min(REST_MS_MAX, (entryCount / ENTRIES_PER_SECOND) * 1_000);
+  return (entryCount / ENTRIES_PER_SECOND) * 1_000;
 }
 
 /**

@@ -13,15 +13,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import { restMsAfter } from "../../../db/dead-entries.ts";
 import { isOutage } from "../../../db/errors.ts";
+import { HeadReads } from "../../../db/head-reads.ts";
 import type { LoopDependencies } from "../../background/dispatch/due-batches.ts";
 import { BadJobs } from "./bad-jobs.ts";
 import { BatchMeasure } from "../../../base/batch-measure.ts";
-import {
-  BATCH_BYTES_MAX,
-  LEASE_BATCH_MAX,
-  LEASE_LANES_MAX,
-  SLOW_POLL_MS,
-} from "../../../base/limits.ts";
+import { BATCH_BYTES_MAX, LEASE_BATCH_MAX, LEASE_LANES_MAX } from "../../../base/limits.ts";
 import type { TaskBatch } from "../../queues/domain/task-view.ts";
 import {
   jobLease,
@@ -75,7 +71,7 @@ export class Leaser {
   readonly #woken = new Set<WorkerGroup>();
   #isScheduled = false;
   #isStopped = false;
-  #pollRestsUntilMs = 0;
+  readonly #polls = new HeadReads();
   /** Lanes that count as empty while reads from their heads are slow, with the timer that wakes each for its next such read. */
   readonly #restingHeads = new Map<Lane, NodeJS.Timeout>();
   readonly #running = new Set<Promise<void>>();
@@ -125,12 +121,11 @@ export class Leaser {
     await this.#bad.retry();
     const { db, now } = this.#options;
     // Behind a long snapshot, a poll reads the dead entries of all lanes.
-    if (now() < this.#pollRestsUntilMs) return;
+    if (!this.#polls.beginIfDue(now())) return;
     const large = [...this.#options.lanes.all()].filter((lane) => lane.slots > 1);
     const wakeUps = large.map((lane) => lane.wakeUps);
     const { laneIds, entryCount } = await laneReady(db);
-    const restMs = restMsAfter(entryCount);
-    this.#pollRestsUntilMs = restMs > SLOW_POLL_MS ? now() + restMs : 0;
+    this.#polls.ended(restMsAfter(entryCount), now());
     const lanes = await this.#options.lanes.resolve(laneIds);
     // The last lease has found no job in these lanes, so their jobs may be where no lease looks.
     for (const lane of lanes) if (!lane.hasBacklog) lane.readyRanges.lookFromHead();

@@ -6,8 +6,9 @@
  * very slow or the clock was set back. So a read from the start of the index follows after a rest.
  */
 import type { Db } from "../../../db/db.ts";
-import { DEAD_ENTRIES_MAX, restMsAfter } from "../../../db/dead-entries.ts";
+import { restMsAfter } from "../../../db/dead-entries.ts";
 import { dueSurvey, type DueIndex } from "../../../db/due-index.ts";
+import { HeadReads } from "../../../db/head-reads.ts";
 
 /** While reads begin at the start of the index, the dead entries are counted after this many reads. */
 const READS_PER_SURVEY = 20;
@@ -18,10 +19,10 @@ export class DueStart {
   readonly #db: Db;
   readonly #index: DueIndex;
   readonly #now: () => number;
+  readonly #head = new HeadReads();
   #start: Date | undefined;
   #readCount = 0;
   #movesAtMs = 0;
-  #fullSurveyAtMs = 0;
 
   constructor(db: Db, index: DueIndex, now = (): number => performance.now()) {
     this.#db = db;
@@ -36,15 +37,15 @@ export class DueStart {
     const isSurveyDue =
       this.#start === undefined ? this.#readCount >= READS_PER_SURVEY : nowMs >= this.#movesAtMs;
     if (!isSurveyDue) return this.#start;
-    const isFull = this.#start === undefined || nowMs >= this.#fullSurveyAtMs;
+    const isFull = this.#head.beginIfDue(nowMs);
     const { start, entryCount } = await dueSurvey(
       this.#db,
       this.#index,
       isFull ? undefined : this.#start,
     );
-    this.#start = isFull && entryCount <= DEAD_ENTRIES_MAX ? undefined : start;
+    if (isFull) this.#head.ended(restMsAfter(entryCount), this.#now());
+    this.#start = this.#head.areCostly ? start : undefined;
     [this.#readCount, this.#movesAtMs] = [0, this.#now() + MOVE_MS];
-    if (isFull) this.#fullSurveyAtMs = this.#now() + restMsAfter(entryCount);
     return this.#start;
   }
 }

@@ -11,12 +11,14 @@
  *
  * Lanes with limits, and the buffers of batch tasks, use ready-ranges.ts instead. Poison jobs have their own index, and are always searched from the head.
  */
-import { REST_MS_MAX, WRITE_MS_MAX } from "../../../db/dead-entries.ts";
+import { WRITE_MS_MAX } from "../../../db/dead-entries.ts";
+import { HeadReads } from "../../../db/head-reads.ts";
 import { LANE_HEAD, type LanePosition } from "../store/job-lease.ts";
 
-/** A search from the head that takes longer than this is slow. Statements of 1,000 rows take 20 to 40 ms on a busy machine. */
-const SLOW_MS = 50;
-/** The rest between two searches from the head, as a multiple of their duration. */
+/**
+ * The rest between two searches from the head, as a multiple of their duration. The rest of `restMsAfter` would be about fifty times as
+ * long, and an urgent job from another server would wait for it even without a snapshot.
+ */
 const REST_TIMES = 10;
 
 export class LeaseStart {
@@ -30,12 +32,11 @@ export class LeaseStart {
   #looksBack = false;
   #lookedBackFrom: LanePosition | undefined;
   #headMs = 0;
-  #isHeadSlow = false;
-  #restsUntilMs = 0;
+  readonly #head = new HeadReads();
 
   /** The position at which the next search begins. */
   next(nowMs: number): LanePosition {
-    if (nowMs >= this.#restsUntilMs) return LANE_HEAD;
+    if (this.#head.beginIfDue(nowMs)) return LANE_HEAD;
     if (!this.#looksBack) return this.#end;
     this.#looksBack = false;
     this.#lookedBackFrom = this.#beforeMark;
@@ -52,10 +53,8 @@ export class LeaseStart {
   lookedFromHead(tookMs: number, nowMs: number, hasMore: boolean): void {
     const usualMs = Math.min(tookMs, this.#headMs);
     this.#headMs = tookMs;
-    this.#isHeadSlow = usualMs > SLOW_MS;
-    // An optimisation: the head rests only while the lane is busy, or while searching from there is slow.
-    if (hasMore || this.#isHeadSlow)
-      this.#restsUntilMs = nowMs + Math.min(REST_MS_MAX, usualMs * REST_TIMES);
+    // While the lane fills all slots, no search is needed to prove it empty, so skipping costs nothing.
+    this.#head.ended(usualMs * REST_TIMES, nowMs, hasMore);
   }
 
   /**
@@ -65,7 +64,7 @@ export class LeaseStart {
    * the next search begins further back
    */
   foundTooFew(from: LanePosition, nowMs: number): number {
-    if (!this.#isHeadSlow) {
+    if (!this.#head.areCostly) {
       this.lookFromHead();
       return 0;
     }
@@ -73,14 +72,14 @@ export class LeaseStart {
     // `from` is the very object that `next` returned, so the comparison says whether this search was that look-back. Without the look-back,
     // a job that committed just after jobs with later positions were leased would wait beside idle workers until the rest ends, for up to
     // REST_MS_MAX.
-    if (from === this.#lookedBackFrom) return Math.max(0, this.#restsUntilMs - nowMs);
+    if (from === this.#lookedBackFrom) return this.#head.restLeftMs(nowMs);
     this.#looksBack = true;
     return 0;
   }
 
   /** Makes the next search begin at the head. Call it when ready jobs may be before the remembered position. */
   lookFromHead(): void {
-    this.#restsUntilMs = 0;
+    this.#head.demand();
   }
 
   /** Notes the last job that a statement leased. */

@@ -14,12 +14,15 @@
  * None of this happens while the lane has few dead entries. Leases then search from the head, and a full survey now and then counts them.
  */
 import type { Db } from "../../../db/db.ts";
-import { DEAD_ENTRIES_MAX, restMsAfter, WRITE_MS_MAX } from "../../../db/dead-entries.ts";
+import { restMsAfter, WRITE_MS_MAX } from "../../../db/dead-entries.ts";
+import { HeadReads } from "../../../db/head-reads.ts";
 import { mergedRanges, type PositionRange } from "../../jobs/domain/position-ranges.ts";
 import { readySurvey, type Floors } from "../store/ready-survey.ts";
 
 /** While searches begin at the head, at least one in this many is preceded by a full survey. */
 const SEARCHES_PER_SURVEY = 50;
+/** A full survey is also due after this many jobs were leased. */
+const JOBS_PER_SURVEY = 2_000;
 const NO_FLOORS: Floors = { ordinary: 0, shared: undefined };
 
 interface SeenFloors {
@@ -29,7 +32,7 @@ interface SeenFloors {
 
 export class ReadyRanges {
   readonly #laneId: number;
-  #isInUse = false;
+  readonly #head = new HeadReads();
   #isSurveying = false;
   #searchCount = 0;
   /** The jobs that were leased since the last survey. */
@@ -42,8 +45,6 @@ export class ReadyRanges {
   #nextFloors: SeenFloors | undefined;
   /** The floors that the last survey has seen. If the lane has been quiet since, they are old enough to apply, and are higher than `#nextFloors`. */
   #lastFloors: SeenFloors | undefined;
-  #fullSurveyAtMs = 0;
-  #hasUnknownJobs = false;
   #surveys: Promise<unknown> = Promise.resolve();
 
   constructor(laneId: number) {
@@ -52,7 +53,7 @@ export class ReadyRanges {
 
   /** Records that jobs have become ready at their old positions. */
   returned(ranges: readonly PositionRange[]): void {
-    if (!this.#isInUse && !this.#isSurveying) return;
+    if (!this.#head.areCostly && !this.#isSurveying) return;
     this.#returned = mergedRanges([...this.#returned, ...ranges]);
   }
 
@@ -63,14 +64,14 @@ export class ReadyRanges {
 
   /** Makes the next survey a full one. Call it when jobs have become ready at unknown positions. */
   lookFromHead(): void {
-    this.#hasUnknownJobs = true;
+    this.#head.demand();
   }
 
   /** @returns the ranges that the next lease must search; undefined if it should search from the head */
   next(db: Db, now: () => number): Promise<readonly PositionRange[] | undefined> | undefined {
     this.#searchCount += 1;
-    const isDue = this.#searchCount >= SEARCHES_PER_SURVEY || this.#leasedCount > DEAD_ENTRIES_MAX;
-    if (!this.#isInUse && !isDue) return undefined;
+    const isDue = this.#searchCount >= SEARCHES_PER_SURVEY || this.#leasedCount > JOBS_PER_SURVEY;
+    if (!this.#head.areCostly && !isDue) return undefined;
     [this.#searchCount, this.#leasedCount] = [0, 0];
     // Several worker groups lease from one lane. Of two surveys at once, the older could finish last, and drop the jobs that returned.
     const survey = this.#surveys.then(() => this.#survey(db, now));
@@ -80,19 +81,16 @@ export class ReadyRanges {
 
   async #survey(db: Db, now: () => number): Promise<readonly PositionRange[] | undefined> {
     const startMs = now();
-    const isFull = !this.#isInUse || this.#hasUnknownJobs || startMs >= this.#fullSurveyAtMs;
+    const isFull = this.#head.beginIfDue(startMs);
     const known = isFull ? [] : mergedRanges([...this.#ranges, ...this.#returned]);
-    [this.#returned, this.#hasUnknownJobs] = [[], false];
+    this.#returned = [];
     this.#isSurveying = true;
     const survey = await readySurvey(db, this.#laneId, isFull ? NO_FLOORS : this.#floors, known);
     this.#isSurveying = false;
     this.#ranges = mergedRanges(survey.ranges);
     this.#raiseFloors(survey.floors, startMs, now());
-    if (isFull) {
-      this.#isInUse = survey.entryCount > DEAD_ENTRIES_MAX;
-      this.#fullSurveyAtMs = now() + restMsAfter(survey.entryCount);
-    }
-    return this.#isInUse ? this.#ranges : undefined;
+    if (isFull) this.#head.ended(restMsAfter(survey.entryCount), now());
+    return this.#head.areCostly ? this.#ranges : undefined;
   }
 
   /** The survey that has just ended has put all jobs above the old floors into the ranges, so the floors can rise. */
