@@ -13,7 +13,6 @@ import { storedBytesOf } from "@baton/sdk/internal";
 import { namesIn } from "../../../base/expression/template-input.ts";
 import { BATCH_BYTES_MAX } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
-import { isBehindSnapshot } from "../../../db/dead-entries.ts";
 import { formBatches, keyOf, type FormedBatch, type Item } from "../domain/form-batches.ts";
 import { templateContext } from "../../limits/domain/job-limit.ts";
 import type { TaskBatch } from "../../queues/domain/task-view.ts";
@@ -178,10 +177,7 @@ export class BatchBuffer {
     const all = await itemsReady(this.#db, {
       laneId,
       from: LANE_HEAD,
-      // Ranges can miss a job for some seconds, such as one whose requeue was not announced. So they are used only when needed.
-      ranges: isBehindSnapshot()
-        ? await this.#lane.readyRanges.next(this.#db, this.#now)
-        : undefined,
+      ranges: await this.#lane.readyRanges.next(this.#db, this.#now),
       most: this.#window,
       ...choice,
     });
