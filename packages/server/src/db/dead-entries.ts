@@ -28,25 +28,3 @@ export function restMsAfter(entryCount: number): number {
 export function entriesReadOf(index: string): Statement {
   return sql`pg_stat_get_xact_tuples_returned(${`baton.${index}`}::regclass)`;
 }
-
-/** The watchers that see an old snapshot at present. */
-const watchers = new Set<object>();
-
-/** Records whether a watcher of a database sees an old snapshot. A watcher that stops must record that it sees none. */
-export function noteSnapshot(watcher: object, isOld: boolean): void {
-  if (isOld) watchers.add(watcher);
-  else watchers.delete(watcher);
-}
-
-/**
- * Whether the statements about limit keys and batches should take the form that skips dead rows. That form costs a tenth of the throughput
- * where there are none. Both forms are correct at any time, so one answer serves all databases of this process.
- */
-export function isBehindSnapshot(): boolean {
-  return watchers.size > 0;
-}
-
-/** The name for a prepared statement whose text depends on {@link isBehindSnapshot}. */
-export function nameByForm(name: string): string {
-  return isBehindSnapshot() ? `${name}_skipping` : name;
-}

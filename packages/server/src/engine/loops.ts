@@ -32,7 +32,6 @@ import { hookStarts } from "./failure-hooks/dispatch/start-hooks.ts";
 import { tidyLeasesOnce } from "./lease/dispatch/lease-tidier.ts";
 import { runListener } from "./cluster/dispatch/notifier.ts";
 import { reapGoneOnce, Reaper, type ReapOptions } from "./cluster/dispatch/reaper.ts";
-import { SnapshotWatch } from "./background/dispatch/snapshot-watch.ts";
 import { Vacuumer } from "./background/dispatch/vacuumer.ts";
 import { PolledAttempts } from "./connections/dispatch/polled-attempts.ts";
 import { releaseSchemaJobsOnce } from "./deployments/dispatch/schema-release.ts";
@@ -284,7 +283,6 @@ async function pollJobsOnce({ db }: Core, dispatch: Dispatch): Promise<void> {
 function maintenanceLoops(core: Core, { announcer }: Dispatch): Loops {
   const { db, logger, now, stopping } = core;
   const sampler = new BacklogSampler();
-  const snapshots = new SnapshotWatch(stopping.signal);
   const marks = new TicketMarks();
   const vacuumer = new Vacuumer({
     db,
@@ -300,11 +298,7 @@ function maintenanceLoops(core: Core, { announcer }: Dispatch): Loops {
     }),
     watch_snapshots: unlessIdle(
       MARK_INTERVAL_MS,
-      async () => {
-        // Only the leader raises marks, because several servers would keep each other's marks from settling.
-        if ((await snapshots.passOnce(db)) && core.lease.isLeader) await marks.advance(db);
-        else marks.forget();
-      },
+      () => marks.passOnce(db, core.lease.isLeader),
       SWEEP_REST_TIMES,
     ),
     sample_backlog: every(

@@ -1,16 +1,16 @@
 /** While a backup holds a snapshot, each job leaves dead rows under its limit key. Later jobs must skip those, and overlook no live row. */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
-import { describe, it, type TestContext } from "node:test";
+import { describe, it } from "node:test";
 
 import fastCheck from "fast-check";
 
 import type { Database, Db } from "../../src/db/db.ts";
-import { noteSnapshot } from "../../src/db/dead-entries.ts";
 import { sql } from "../../src/db/sql.ts";
 import {
   limitKeyClearWaiting,
   limitKeyCount,
+  limitKeyFree,
   limitKeyGet,
 } from "../../src/engine/limits/store/permit.ts";
 import { waitingWake } from "../../src/engine/limits/store/waiting.ts";
@@ -39,16 +39,9 @@ async function insertTicket(db: Db, key: string, offset: number): Promise<void> 
     insert into baton.job_turn (job_id, key, position) values (${randomUUID()}, ${key}, ${NOW} + ${offset}::bigint)`);
 }
 
-/** A database whose statements take the form that skips dead rows. */
-function aSkippingDatabase(t: TestContext): Promise<Database> {
-  noteSnapshot(t, true);
-  t.after(() => noteSnapshot(t, false));
-  return aDatabase(t);
-}
-
 describe("the floor of an ordered key", () => {
   it("never hides the first ticket, whatever is inserted, moved or committed late", async (t) => {
-    const db = await aSkippingDatabase(t);
+    const db = await aDatabase(t);
     const [key, marks] = [await aKey(db), new TicketMarks()];
     const inOrder = sql`select job_id from baton.job_turn order by position, job_id`;
     const moves = fastCheck.constantFrom(
@@ -68,10 +61,9 @@ describe("the floor of an ordered key", () => {
       if (move === "retry")
         await db.query(sql`
           update baton.job_turn set position = position - (1::bigint << 61) where position > 0 and job_id = (${inOrder} limit 1)`);
-      if (move === "forget") noteSnapshot(t, false);
-      if (move === "mark") noteSnapshot(t, true);
+      if (move === "forget") await db.query(sql`update baton.limit_key set ticket_floor = null`);
       if (move === "mark") await marks.advance(db);
-      if (move === "count") await limitKeyCount(db, [{ key, freed: 0 }]);
+      if (move === "count") await limitKeyFree(db, new Map([[key, 0]]));
       if (move === "begin" && open === undefined) {
         const [written, commit] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
         const done = db.transaction(async (tx) => {
@@ -98,24 +90,39 @@ describe("the floor of an ordered key", () => {
   });
 
   it("does not hide an old ticket that is moved below it", async (t) => {
-    const db = await aSkippingDatabase(t);
+    const db = await aDatabase(t);
     const [key, marks] = [await aKey(db), new TicketMarks()];
     await insertTicket(db, key, -1_000);
     await marks.advance(db);
     await marks.advance(db);
-    await limitKeyCount(db, [{ key, freed: 0 }]);
+    await limitKeyFree(db, new Map([[key, 0]]));
 
     const [moved] = await db.query<{ job_id: string }>(sql`
       update baton.job_turn set position = (select ticket_floor - 1 from baton.limit_key) returning job_id`);
 
     assert.equal((await limitKeyGet(db, [key]))[0]?.first_id, present(moved).job_id);
   });
+
+  it("is removed by the next job while there is no old snapshot", async (t) => {
+    const db = await aDatabase(t);
+    const key = await aKey(db);
+    await db.query(sql`update baton.limit_key set ticket_floor = 1`);
+    await db.query(sql`insert into baton.settled_ticket_mark values (1)`);
+
+    await limitKeyFree(db, new Map([[key, 0]]));
+
+    assert.deepEqual(await db.query(sql`select ticket_floor from baton.limit_key`), [
+      { ticket_floor: null },
+    ]);
+  });
 });
 
 describe("the floor of parked jobs", () => {
   it("falls for a job that is parked, and expires for one that an older server has parked", async (t) => {
-    const db = await aSkippingDatabase(t);
+    const db = await aDatabase(t);
     const [key, laneId] = [await aKey(db), await aLane(db)];
+    // Floors rise while the mark is recent, however long this test takes.
+    await db.query(sql`select setval('baton.ticket_mark', ${NOW} + 3600000000)`);
     await jobInsert(db, [aNewJob(laneId), aNewJob(laneId), aNewJob(laneId)], false);
     const rows = await db.query<{ at: number }>(
       sql`select queue_position as at from baton.job order by 1`,
@@ -127,7 +134,7 @@ describe("the floor of parked jobs", () => {
     const wake = async () => (await waitingWake(db, [{ key, wake: 1 }]))[0]?.first;
     await park(third);
     await limitKeyCount(db, [{ key, freed: 0 }], new Map([[key, third]]));
-    await limitKeyCount(db, [{ key, freed: 1 }]);
+    await limitKeyFree(db, new Map([[key, 1]]));
 
     await park(second);
     await limitKeyCount(db, [{ key, freed: 0 }], new Map([[key, second]]));
@@ -146,14 +153,14 @@ describe("the row of a key", () => {
   const cleanup = suiteCleanup();
 
   it("gets its permit back while another transaction changes it", async (t) => {
-    const db = await aSkippingDatabase(t);
+    const db = await aDatabase(t);
     const key = await aKey(db);
     await limitKeyCount(db, [{ key, freed: -3 }]);
     const isBlocked = sql`select from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'`;
 
     const { counted } = await db.transaction(async (tx) => {
       await tx.query(sql`update baton.limit_key set opens_for = 7`);
-      const counting = limitKeyCount(db, [{ key, freed: 1 }]);
+      const counting = limitKeyFree(db, new Map([[key, 1]]));
       await until(async () => (await db.query(isBlocked)).length > 0);
       return { counted: counting };
     });

@@ -5,7 +5,6 @@
  *
  * dispatch/job-risks.ts reads `laneFacts` too, to decide whether a lane is a risk.
  */
-import { nameByForm } from "../../../db/dead-entries.ts";
 import { textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
@@ -235,7 +234,7 @@ export async function limitFacts(
      where job.id = any(${jobIds}::uuid[])
        and (limit_key.key = job.waits_for or limit_key.is_held or turn.blocker is not null)
      order by job.id, job_limit.name`,
-    nameByForm("limit_facts"),
+    "limit_facts",
   );
   const facts = rows.map(({ pause, ...row }) => ({
     ...row,

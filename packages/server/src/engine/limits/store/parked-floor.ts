@@ -1,11 +1,11 @@
 /**
  * Finds the jobs that are parked for a key without reading the dead index entries before them, which stay while a backup holds a snapshot.
  *
- * The key's row has a **floor**: the lowest queue position among its parked jobs. The end of a job raises the floor, and parking a job lowers
- * it. In case a job gets below the floor all the same, a floor expires, and the next search begins at the
- * head of the index. Such a job is woken late, but no limit is exceeded.
+ * The key's row has a **floor**: the lowest queue position among its parked jobs. Behind an old snapshot, the end of a job raises the
+ * floor. Parking a job lowers it. In case a job gets below the floor all the same, a floor expires, and the next search begins
+ * at the head of the index. Such a job is woken late, but no limit is exceeded.
  */
-import { isBehindSnapshot, NO_FLOOR, REST_MS_MAX } from "../../../db/dead-entries.ts";
+import { NO_FLOOR, REST_MS_MAX } from "../../../db/dead-entries.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 
 /** For an outer row named `limit_key`: whether it has a floor that has not expired. */
@@ -18,7 +18,7 @@ export const parkedFloor = sql`case when ${hasParkedFloor} then limit_key.parked
  * For an outer row named `limit_key`: the lowest position of a job that is parked for the key. It is null if there is none.
  * The search skips through the index, with one probe for each lane and priority.
  */
-const lowestParked = sql`(
+export const lowestParked = sql`(
     with recursive head as (
       (select lane_id, - priority as urgency, queue_position from baton.job
         where waits_for = limit_key.key and queue_position >= ${parkedFloor}
@@ -32,19 +32,12 @@ const lowestParked = sql`(
     select min(queue_position) from head)`;
 
 /**
- * The assignments for the floor, in an update of `baton.limit_key`.
+ * The assignments that raise the floor, in an update of `baton.limit_key`. They also remove a floor that has expired.
  *
- * @param isEnd whether attempts of the key end. Only then is the floor raised, because only then are parked jobs woken.
- * @param parked the lowest position that this transaction parks for the key, or null
+ * @param lowest the result of {@link lowestParked}. If it is null, the floor does not rise
  */
-export function parkedFloorAssignments(isEnd: Statement, parked: Statement): Statement {
-  // Another server may have set the floor, so every server must lower it.
-  if (!isBehindSnapshot())
-    return sql`parked_floor = least(limit_key.parked_floor, ${parked}),
-               parked_floor_until = case when ${hasParkedFloor} then limit_key.parked_floor_until end`;
-  return sql`(parked_floor, parked_floor_until) = (
-    select least(coalesce(found.lowest, limit_key.parked_floor), ${parked}),
-           case when ${hasParkedFloor} then limit_key.parked_floor_until
-                when found.lowest is not null then baton.clock() + ${REST_MS_MAX}::integer * interval '1 ms' end
-      from (select case when limit_key.has_waiting and ${isEnd} then ${lowestParked} end as lowest offset 0) as found)`;
+export function raiseParkedFloor(lowest: Statement): Statement {
+  return sql`parked_floor = coalesce(${lowest}, limit_key.parked_floor),
+    parked_floor_until = case when ${hasParkedFloor} then limit_key.parked_floor_until
+                              when ${lowest} is not null then baton.clock() + ${REST_MS_MAX}::integer * interval '1 ms' end`;
 }

@@ -6,14 +6,17 @@
  */
 import { dueIn, isAmong, type Among, type DueItem } from "../../../db/among.ts";
 import { isDue, isDueSoon } from "../../../db/due-index.ts";
-import { isBehindSnapshot, nameByForm } from "../../../db/dead-entries.ts";
 import { bigintArray, integerArray, textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import { isAnyReserved, keepersOf } from "./reservation.ts";
 import { keyRows, updateKeys } from "./key-row.ts";
-import { hasParkedFloor, parkedFloorAssignments } from "./parked-floor.ts";
-import { firstTickets, nextTicketFloor } from "../../ordering/store/ticket-floor.ts";
+import { hasParkedFloor, lowestParked, raiseParkedFloor } from "./parked-floor.ts";
+import {
+  areFloorsNeeded,
+  firstTickets,
+  nextTicketFloor,
+} from "../../ordering/store/ticket-floor.ts";
 import { firstOf } from "../../ordering/store/ticket.ts";
 
 /** A row of `baton.limit_key` as a lease reads it. `PermitKey` in domain/permits.ts explains the fields. */
@@ -64,7 +67,6 @@ export async function limitKeyLock(tx: Db, locks: readonly number[]): Promise<vo
  */
 function hasFollowers(ticketsMin: Statement): Statement {
   const isParked = sql`exists (select from baton.job where job.waits_for = '~' || limit_key.key offset 0)`;
-  if (!isBehindSnapshot()) return isParked;
   const tickets = firstTickets(sql`limit_key.key`, ticketsMin, sql`limit_key.ticket_floor`);
   return sql`case when limit_key.ticket_floor is null then ${isParked} else (select count(*) = ${ticketsMin} from ${tickets} as first) end`;
 }
@@ -80,7 +82,7 @@ export function limitKeyGet(tx: Db, keys: readonly string[]): Promise<readonly K
            date_part('epoch', next_at - baton.clock()) * 1000 as next_in_ms,
            date_part('epoch', closed_until - baton.clock()) * 1000 as closed_for_ms
       from ${keyRows(sql`${textArray(keys)}::text[]`)} as limit_key`,
-    nameByForm("limit_key_get"),
+    "limit_key_get",
   );
 }
 
@@ -108,33 +110,55 @@ export interface KeyChange {
 }
 
 /**
- * Changes the permits in use of keys that this transaction has locked.
+ * Changes the permits in use of keys that this transaction has locked. The end of an attempt uses {@link limitKeyFree} instead.
  *
  * @param blockedKeys the keys for which this transaction parks jobs, each with the lowest queue position among those jobs
- * @returns the keys that may have jobs to wake: jobs that are parked for permits, or behind a ticket
  */
-export function limitKeyCount(
+export async function limitKeyCount(
   tx: Db,
-  changes: readonly Pick<KeyChange, "key" | "freed">[],
+  counts: readonly Pick<KeyChange, "key" | "freed">[],
   blockedKeys: ReadonlyMap<string, number> = new Map(),
-): Promise<readonly Pick<KeyRow, "key" | "has_waiting" | "has_followers">[]> {
+): Promise<void> {
+  const changes = sql`
+      select unnest(${textArray(counts.map(({ key }) => key))}::text[]) collate "C" as key,
+             unnest(${integerArray(counts.map(({ freed }) => freed))}::integer[]) as freed,
+             unnest(${integerArray(counts.map(({ key }) => Number(blockedKeys.has(key))))}::integer[]) = 1 as is_blocked,
+             unnest(${bigintArray(counts.map(({ key }) => blockedKeys.get(key) ?? 0))}::bigint[]) as position`;
   const assignments = sql`
     in_use = greatest(0, limit_key.in_use - change.freed),
     has_waiting = limit_key.has_waiting or change.is_blocked,
-    ${isBehindSnapshot() ? sql`ticket_floor = ${nextTicketFloor},` : sql``}
-    ${parkedFloorAssignments(sql`change.freed > 0`, sql`case when change.is_blocked then change.position end`)}`;
-  const returned = sql`limit_key.key, limit_key.has_waiting, change.freed >= 0 and ${hasFollowers(sql`1`)} as has_followers`;
+    parked_floor = least(limit_key.parked_floor, case when change.is_blocked then change.position end)`;
+  await tx.query(
+    sql`with ${updateKeys({ changes, assignments })} select from updated limit 0`,
+    "limit_key_count",
+  );
+}
+
+/**
+ * Gives permits back to keys that this transaction has locked. Behind an old snapshot, it also raises their floors.
+ *
+ * @returns the keys that may have jobs to wake: jobs that are parked for permits, or behind a ticket
+ */
+export function limitKeyFree(
+  tx: Db,
+  freed: ReadonlyMap<string, number>,
+): Promise<readonly Pick<KeyRow, "key" | "has_waiting" | "has_followers">[]> {
+  const changes = sql`
+      select unnest(${textArray([...freed.keys()])}::text[]) collate "C" as key,
+             unnest(${integerArray([...freed.values()])}::integer[]) as freed`;
+  const found = sql`
+    ${hasFollowers(sql`1`)} as has_followers,
+    case when ${areFloorsNeeded} then ${nextTicketFloor} end as ticket_floor,
+    case when limit_key.has_waiting and ${areFloorsNeeded} then ${lowestParked} end as lowest_parked,`;
+  const assignments = sql`
+    in_use = greatest(0, limit_key.in_use - change.freed),
+    ticket_floor = change.ticket_floor,
+    ${raiseParkedFloor(sql`change.lowest_parked`)}`;
   return tx.query(
     sql`
-    with change as materialized (
-      select unnest(${textArray(changes.map(({ key }) => key))}::text[]) collate "C" as key,
-             unnest(${integerArray(changes.map(({ freed }) => freed))}::integer[]) as freed,
-             unnest(${integerArray(changes.map(({ key }) => Number(blockedKeys.has(key))))}::integer[]) = 1 as is_blocked,
-             unnest(${bigintArray(changes.map(({ key }) => blockedKeys.get(key) ?? 0))}::bigint[]) as position
-    ),
-    ${updateKeys({ assignments, returned })}
-    select * from updated where has_waiting or has_followers`,
-    nameByForm("limit_key_count"),
+    with ${updateKeys({ changes, found, assignments })}
+    select key, has_waiting, has_followers from updated where has_waiting or has_followers`,
+    "limit_key_free",
   );
 }
 
@@ -153,19 +177,16 @@ export async function limitKeyTime(tx: Db, times: readonly KeyTimes[]): Promise<
     next_at = coalesce(baton.clock() + change.next_in_ms * interval '1 ms', next_at),
     opens_at = coalesce(baton.clock() + change.opens_in_ms * interval '1 ms', opens_at),
     opens_for = change.opens_for`;
-  await tx.query(
-    sql`
-    with change as materialized (
+  const changes = sql`
       select * from unnest(
                ${times.map(({ key }) => key)}::text[],
                ${times.map(({ nextInMs }) => nextInMs ?? null)}::float8[],
                ${times.map(({ opensInMs }) => opensInMs ?? null)}::float8[],
                ${times.map(({ opensFor }) => opensFor)}::integer[]
-             ) as given(key, next_in_ms, opens_in_ms, opens_for)
-    ),
-    ${updateKeys({ assignments })}
-    select from updated limit 0`,
-    nameByForm("limit_key_time"),
+             ) as given(key, next_in_ms, opens_in_ms, opens_for)`;
+  await tx.query(
+    sql`with ${updateKeys({ changes, assignments })} select from updated limit 0`,
+    "limit_key_time",
   );
 }
 
@@ -270,12 +291,10 @@ export async function limitKeyClearWaiting(tx: Db, keys: readonly string[]): Pro
   // While the key has a floor, the flag stays. A search from the head would be slow, and one from the floor could overlook a job. The offset
   // keeps the search from becoming a join with all jobs that wait.
   const condition = sql`case when ${hasParkedFloor} then false else not exists (select from baton.job where job.waits_for = limit_key.key offset 0) end`;
+  const changes = sql`select unnest(${textArray(keys)}::text[]) as key`;
   await tx.query(
-    sql`
-    with change as materialized (select unnest(${textArray(keys)}::text[]) as key),
-    ${updateKeys({ assignments: sql`has_waiting = false`, condition })}
-    select from updated limit 0`,
-    nameByForm("limit_key_look"),
+    sql`with ${updateKeys({ changes, assignments: sql`has_waiting = false`, condition })} select from updated limit 0`,
+    "limit_key_look",
   );
 }
 

@@ -10,7 +10,6 @@
  * the keys again.
  */
 import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.ts";
-import { nameByForm } from "../../../db/dead-entries.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { Permits } from "../domain/job-limit.ts";
@@ -123,7 +122,7 @@ export async function waitingWake(
     told as (${insertJobEvents(sql`moved`, "queued")}
     )
     select lane_id, priority, queue_position from moved`,
-    nameByForm(fit ? "waiting_return_fit" : "waiting_return"),
+    fit ? "waiting_return_fit" : "waiting_return",
   );
   return rangesOf(rows);
 }

@@ -99,10 +99,7 @@ export async function givePermitsBack(tx: Db, ended: readonly Taking[]): Promise
   if (freed.size === 0) return NO_EFFECTS;
   const [, keys] = await Promise.all([
     store.limitKeyLock(tx, locksOf([...freed.keys()])),
-    store.limitKeyCount(
-      tx,
-      Array.from(freed, ([key, permits]) => ({ key, freed: permits })),
-    ),
+    store.limitKeyFree(tx, freed),
   ]);
   // `has_followers`: jobs are parked behind a ticket of the key. `has_waiting`: jobs may be parked for its permits. The filters only save
   // statements for keys that have no job to wake.

@@ -1,12 +1,23 @@
-/** Raises the settled mark, so that the floors of tickets can rise. store/ticket-floor.ts explains marks and floors. */
+/** Raises the settled mark behind an old snapshot, so that the floors of keys can rise. store/ticket-floor.ts explains marks and floors. */
 import type { Db } from "../../../db/db.ts";
+import { horizonRead } from "../../background/store/horizon.ts";
 import * as store from "../store/ticket-floor.ts";
 
+/** In transactions. A younger snapshot keeps too few dead rows to matter. */
+const SNAPSHOT_AGE_MIN = 20;
+
 export class TicketMarks {
+  /** The horizon at the last pass. A snapshot counts as old if two passes have seen it. */
+  #oldest: string | null = null;
   #raised: { readonly mark: string; readonly writers: ReadonlySet<string> } | undefined;
 
-  /** Gives up the mark that is not settled yet. Another server may raise marks before this server is the leader again. */
-  forget(): void {
+  /** Only the leader raises marks, because several servers would keep each other's marks from settling. */
+  async passOnce(db: Db, isLeader: boolean): Promise<void> {
+    const [{ oldest, age } = { oldest: null, age: 0 }] = isLeader ? await horizonRead(db) : [];
+    const isOld = age >= SNAPSHOT_AGE_MIN && oldest === this.#oldest;
+    this.#oldest = oldest;
+    if (isOld) return this.advance(db);
+    // The mark that is not settled yet is given up. Another server may raise marks before this server does so again.
     this.#raised = undefined;
   }
 

@@ -1,6 +1,5 @@
 /** Statements for ordered limits that count batches: consecutive jobs of a key can start together, in one batch. */
 import { textArray } from "../../../db/array-parameter.ts";
-import { nameByForm } from "../../../db/dead-entries.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import { firstTickets } from "./ticket-floor.ts";
@@ -46,6 +45,6 @@ export function ticketQueues(
     sql`
     select given.key, ${firstJobIds(sql`given.key`, sql`given.most`)}::text[] as ids
       from unnest(${textArray(wanted.map(({ key }) => key))}::text[], ${wanted.map(({ most }) => most)}::integer[]) as given(key, most)`,
-    nameByForm("turn_lines"),
+    "turn_lines",
   );
 }

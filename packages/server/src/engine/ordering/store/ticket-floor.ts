@@ -10,8 +10,9 @@
  *
  * A mark is **settled** when all transactions have ended that may have recorded a lower mark. A floor never rises above the settled mark. So
  * any ticket that appears below the floor afterwards is early, and is found. dispatch/ticket-marks.ts raises and settles marks.
+ *
+ * Marks rise only behind an old snapshot. At other times, the next job of a key removes its floor, and searches begin at the first ticket.
  */
-import { isBehindSnapshot } from "../../../db/dead-entries.ts";
 import type { Db } from "../../../db/db.ts";
 import { NO_FLOOR } from "../../../db/dead-entries.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
@@ -20,15 +21,21 @@ import { newestKeyRow } from "./newest-key-row.ts";
 /** An expression for the settled mark. It is null until the first old snapshot. */
 const settledMark = sql`(select max(mark) from baton.settled_ticket_mark)`;
 
+const nowPosition = sql`(extract(epoch from baton.clock()) * 1000000)::bigint`;
+
 /**
- * A subquery with the first tickets of a key, in their order. Name a statement that uses it with `nameByForm`.
+ * An expression for whether keys should keep floors: the leader has raised the mark in the last ten seconds, so it sees an old snapshot.
+ * Either answer is correct at any time, and only changes how many dead entries a search reads.
+ */
+export const areFloorsNeeded = sql`(select pg_sequence_last_value('baton.ticket_mark') > ${nowPosition} - 10000000)`;
+
+/**
+ * A subquery with the first tickets of a key, in their order.
  *
  * @param floor the key's `ticket_floor`, if the caller has read the key's row already
  */
 export function firstTickets(key: Statement, most: Statement, floor?: Statement): Statement {
   const columns = sql`turn.job_id, turn.key, turn.position, turn.is_dead, turn.passed_by`;
-  if (!isBehindSnapshot())
-    return sql`(select ${columns} from baton.job_turn as turn where turn.key = ${key} order by turn.position, turn.job_id limit ${most})`;
   if (floor === undefined)
     return sql`(select first.*
                   from (select (select ticket_floor from ${newestKeyRow(key)} as limit_key) as floor offset 0) as known
@@ -46,18 +53,17 @@ export function firstTickets(key: Statement, most: Statement, floor?: Statement)
 
 /** For an outer row named `limit_key`: the key's next floor. It stays null in a key that has never had a ticket, as an unordered key. */
 export const nextTicketFloor = sql`
-  case when ${settledMark} is null then limit_key.ticket_floor else
-    coalesce((select least(position, ${settledMark}) from baton.job_turn
-               where job_turn.key = limit_key.key and position >= coalesce(limit_key.ticket_floor, 0) order by position, job_id limit 1),
-             case when limit_key.ticket_floor is not null then ${settledMark} end)
-  end`;
+  (select coalesce((select least(position, settled.mark) from baton.job_turn
+                     where job_turn.key = limit_key.key and position >= coalesce(limit_key.ticket_floor, 0) order by position, job_id limit 1),
+                   case when limit_key.ticket_floor is not null then settled.mark end)
+     from (select ${settledMark} as mark offset 0) as settled
+    where settled.mark is not null)`;
 
 /** Raises the mark to the present. The lock keeps two servers from lowering it. @returns the new mark */
 export async function ticketMarkRaise(db: Db): Promise<string | undefined> {
   const [row] = await db.query<{ readonly mark: string }>(
     sql`
-    select setval('baton.ticket_mark', greatest(pg_sequence_last_value('baton.ticket_mark') + 1,
-                                                (extract(epoch from baton.clock()) * 1000000)::bigint))::text as mark
+    select setval('baton.ticket_mark', greatest(pg_sequence_last_value('baton.ticket_mark') + 1, ${nowPosition}))::text as mark
       from pg_advisory_xact_lock(hashtext('baton.ticket_mark'))`,
     "ticket_mark_raise",
   );

@@ -11,7 +11,6 @@
  */
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { textArray, uuidArray } from "../../../db/array-parameter.ts";
-import { nameByForm } from "../../../db/dead-entries.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { JobState } from "../../jobs/domain/job.ts";
@@ -269,7 +268,7 @@ export async function ticketWake(
     told as (${insertJobEvents(sql`moved`, "queued")}
     )
     select lane_id, priority, queue_position from moved`,
-    nameByForm("turn_wake"),
+    "turn_wake",
   );
   return rangesOf(rows);
 }
