@@ -3,7 +3,6 @@
  * They read the tables and not this server's memory, because a job's workers may be connected to any server. domain/wait-reasons.ts
  * explains each fact and decides what follows.
  */
-import { nameByForm } from "../../../db/dead-entries.ts";
 import { textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
@@ -242,7 +241,7 @@ export async function limitFacts(
      where job.id = any(${jobIds}::uuid[])
        and (limit_key.key = job.waits_for or limit_key.is_held or turn.blocker is not null)
      order by job.id, job_limit.name`,
-    nameByForm("limit_facts"),
+    "limit_facts",
   );
   const facts = rows.map(({ pause, ...row }) => ({
     ...row,
