@@ -29,7 +29,7 @@ export async function* checkRuns(
   const pages = pagesOf((cursor) => ask(runs.list, { ...filter, cursor }));
   for await (const page of pages) {
     for (const { id: runId, generation, pinnedVersion } of page.runs) {
-      // A deployment does not reach it.
+      // A pinned run stays on its code version, so a deployment does not affect it.
       if (pinnedVersion !== undefined) continue;
       const records: StepRecord[] = [];
       let first: ListStepRecordsResponse | undefined;
@@ -46,7 +46,7 @@ export async function* checkRuns(
       const stored = await ask(runs.get, { runId });
       const run = toRun({ ...stored, input: first?.input ?? stored.input });
       const mismatch = first?.inputProblem;
-      // It may have ended or begun again meanwhile, and an earlier version may have been a graph.
+      // The run may have ended or restarted while its records were read. Also, its version of the workflow may be a graph.
       if (
         run.state === "running" &&
         run.generation === generation &&
@@ -61,7 +61,7 @@ export async function* checkRuns(
 
 async function templatesOf(workflow: Workflow): Promise<InputTemplate[]> {
   const subscriptions = subscriptionsOf([], [workflow]).map(({ spec }) => toWireSubscription(spec));
-  // A worker too goes on without a schedule that it cannot encode.
+  // A schedule that cannot be encoded is skipped, as a worker would skip it.
   const schedules = await Promise.all(
     schedulesOf(workflow).map((one) =>
       toWireSchedule({ ...one, isDefinition: true }).catch(() => []),

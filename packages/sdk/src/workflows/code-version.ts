@@ -1,4 +1,4 @@
-/** Tells a deployment from a restart. A run pauses for an error of its code only if that code has another version. */
+/** The code version distinguishes a deployment from a restart. An error in a function pauses its run only if the version has changed. */
 import { createHash, randomUUID } from "node:crypto";
 import {
   existsSync,
@@ -15,22 +15,23 @@ import { environmentVariable } from "../base/runtime.ts";
 import { shown } from "../base/shown.ts";
 import { messageOf, ownCodeOf } from "../worker/job-error.ts";
 
-/** Lock files stand for the dependencies. */
+/** Source files and lock files. The lock files represent the dependencies, because node_modules is not read. */
 const SOURCE = /\.[cm]?[jt]sx?$|^(package-lock\.json|pnpm-lock\.yaml|(yarn|bun|deno)\.lock)$/;
-/** Hidden folders are caches, except the build of Next.js. */
+/** Hidden folders are assumed to be caches, except `.next`, which has the build output of Next.js. */
 const SKIPPED_FOLDER = /^node_modules$|^\.(?!next$)/;
-/** They are read while a worker starts: about a second at most. */
+/** The sources are read while a worker starts. These two limits keep that to about a second. */
 const ENTRIES_MAX = 30_000;
 const BYTES_MAX = 128 * 1024 * 1024;
 const VERSION = /^\P{C}{1,128}$/u;
 
-/** By folder. Files that change later are not the code of this process. */
+/** The digest of each project folder. It is computed once, because this process does not run files that change later. */
 const digests = new Map<string, string>();
 
 /**
- * @param given the setting
+ * @param given the `codeVersion` option
  * @param warn is called if the sources cannot be read
- * @returns gives the version of a function. A digest also has its text, since one process can have several of one name
+ * @returns a lookup of a function's version. A derived version also hashes the function's own source, because one process can have several
+ * functions of the same name
  * @throws BatonError invalid_argument
  */
 export function codeVersions(
@@ -48,9 +49,9 @@ export function codeVersions(
   };
 }
 
-/** Of all the code. Without functions it is only what was declared, which saves reading the sources. */
+/** The version of the whole project. Without durable functions, only a declared version counts, which saves reading the sources. */
 export function projectVersion(given: unknown, hasFunctions: boolean): string {
-  // `codeVersions` has warned.
+  // If the sources cannot be read, `codeVersions` has already warned about it.
   if (hasFunctions) return declaredVersion(given) ?? sourceDigest(entryFiles, () => undefined);
   const version = given ?? environmentVariable("BATON_CODE_VERSION");
   return typeof version === "string" && VERSION.test(version) ? version : "";
@@ -66,7 +67,7 @@ function declaredVersion(given: unknown): string | undefined {
 /** The files from which the application starts. A launcher such as `baton worker` replaces them. */
 export const entryFiles: string[] = process.argv.slice(1, 2);
 
-/** Of the projects that have these files. If they cannot be read, it is that of this process alone. */
+/** Hashes the projects that contain these files. If a project cannot be read, its digest is random, and so unique to this process. */
 function sourceDigest(files: readonly string[], warn: (message: string) => void): string {
   // An executable of `bun build --compile` has its bundle in a virtual folder.
   const bundle = files.find((file) => file.startsWith("/$bunfs/"));
@@ -96,7 +97,7 @@ function projectOf(folder: string): string {
   }
 }
 
-/** Relative paths and contents, in an order that is the same on every machine. */
+/** Yields the relative path and the content of each source file, in an order that is the same on every machine. */
 function* sourcesIn(root: string): Generator<string | Buffer> {
   const folders = ["."];
   let [entryCount, bytes] = [0, 0];
@@ -117,7 +118,7 @@ function* sourcesIn(root: string): Generator<string | Buffer> {
   }
 }
 
-/** A folder that this process may not read, such as that of a database, has none of its code. */
+/** Lists a folder. An unreadable folder, such as a database's data directory, counts as empty: this process cannot load code from it. */
 function entriesOf(folder: string): Dirent[] {
   try {
     return readdirSync(folder, { withFileTypes: true });

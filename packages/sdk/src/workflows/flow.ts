@@ -13,18 +13,18 @@ import type {
   StepOrder,
 } from "./workflow-definition.ts";
 
-/** A step, for `needs`. */
+/** A step that other steps can list in `needs`. */
 export interface NamedStep {
   readonly name: string;
   /** succeeded, failed, ignored, skipped or blocked. */
   readonly state: Reference<string>;
 }
 
-/** A step with its output, for inputs and conditions of others. */
+/** A step whose output and error can be used in the inputs and conditions of other steps. */
 export interface Step<Output = unknown>
   extends NamedStep, Undoable<Output, { readonly output: Reference<Output> }> {
   readonly output: Reference<Output>;
-  /** Of a step that failed. */
+  /** The step's error, if it failed. */
   readonly error: Reference<{ readonly code: string; readonly message: string }>;
 }
 
@@ -41,7 +41,7 @@ interface Undoable<Output, Done> {
     input: Template<NoInfer<Input>> | ((done: Done) => Template<NoInfer<Input>>),
     options?: StepJobOptions,
   ): Step<Output>;
-  /** The same in the fields of a definition: for a script, a jq filter, a request, or work known by name. */
+  /** Sets the compensation as a definition. Use this form for a script, a jq filter, an HTTP request, or a task or workflow by name. */
   compensate(undo: Compensation | ((done: Done) => Compensation)): Step<Output>;
 }
 
@@ -61,7 +61,7 @@ type Condition = string | ReferenceTo<boolean | null | undefined>;
 
 type Needs = Readonly<Record<string, NamedStep>>;
 
-/** When and whether a step runs. Steps that it refers to are needed without being named. */
+/** When and whether a step runs. A step also waits for the steps that it refers to, even if `needs` does not list them. */
 export interface StepOptions<Needed extends Needs = Needs> extends Omit<
   StepOrder,
   "delay" | "delayMs"
@@ -80,9 +80,9 @@ type StepInput<Input, Needed extends Needs> =
   | Template<Input>
   | ((context: { readonly needs: Needed }) => Template<Input>);
 
-/** The steps of a block. */
+/** Adds steps to a block: the workflow itself, or the body of a group, a loop, a case or an `eachSteps`. */
 export interface Flow {
-  /** Runs a job. The input may have references in place of any part; `options` come as for `client.enqueue`. */
+  /** Runs a job. Any part of the input may be a reference. The job options are those of `client.enqueue`. */
   task<Output = unknown>(
     name: string,
     task: string,
@@ -137,7 +137,7 @@ export interface Flow {
     options?: StepOptions<Needed>,
   ): Step<Output>;
   /**
-   * Runs a job for each item of a list. Its output is the list of theirs, with null for those that failed.
+   * Runs a job for each item of a list. The step's output is the list of the jobs' outputs, with null for each job that failed.
    *
    * @example flow.each("labels", order.items, printLabel, (item) => ({ sku: item.sku }))
    */
@@ -155,10 +155,10 @@ export interface Flow {
     steps: (flow: Flow, item: Reference<Item>, index: Reference<number>) => void,
     options?: StepOptions & StepBranchLimits,
   ): EachStep<unknown, Item>;
-  /** Steps that belong together, such as those that are optional together. */
+  /** Groups steps, so that an option such as `optional` applies to them as a whole. */
   group(name: string, steps: (flow: Flow) => void, options?: StepOptions): Step;
   /**
-   * Runs the steps of the case that has the value of `on`, otherwise those of `default`.
+   * Runs the steps of the case that matches the value of `on`. If no case matches, it runs the steps of `default`.
    *
    * @example flow.switch("carrier", order.country, { DE: (flow) => { … }, default: (flow) => { … } })
    */
@@ -169,7 +169,7 @@ export interface Flow {
     options?: StepOptions,
   ): Step;
   /**
-   * Repeats steps while the condition that they return is true.
+   * Repeats steps while the condition that the `steps` function returns is true.
    *
    * @example flow.loop("poll", (flow) => text`${flow.task("ask", ask).output.isBusy}`)
    */
@@ -178,7 +178,7 @@ export interface Flow {
     steps: (flow: Flow, iteration: Reference<number>) => Condition,
     options?: StepOptions & LoopOptions,
   ): Step;
-  /** Waits for a time, an instant or a signal. The output is what came with the signal. */
+  /** Waits for a duration, an instant or a signal. After a signal, the output is the signal's payload. */
   wait<Payload = unknown>(
     name: string,
     what: {
@@ -204,7 +204,7 @@ export interface Flow {
   ): Step;
   /** Sets variables of the run, which later steps read as `variables`. */
   set(name: string, variables: Readonly<Record<string, unknown>>, options?: StepOptions): Step;
-  /** Ends the run, whatever else runs. */
+  /** Ends the run, even if other steps are still running. */
   end(
     name: string,
     how: {
@@ -221,6 +221,6 @@ export interface Flow {
 export interface LoopOptions {
   /** @default 1,000 */
   readonly iterationsMax?: number | undefined;
-  /** Iterations whose outputs the step keeps. @default 1 */
+  /** How many iterations keep their outputs. @default 1 */
   readonly keptMax?: number | undefined;
 }

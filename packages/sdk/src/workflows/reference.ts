@@ -23,7 +23,7 @@ type Members<Value> = Value extends readonly (infer Item)[]
     ? { readonly [Key in keyof Value]-?: Reference<Value[Key]> }
     : unknown;
 
-/** Of what no type is known, everything can be said. */
+/** If the type of a value is unknown, a reference may name any property of it. */
 interface UnknownMembers {
   readonly [name: string]: Reference<unknown>;
 }
@@ -43,30 +43,30 @@ export interface ReferenceFacts {
   readonly converted: Set<string>;
   /** JSON Schema of its value. */
   readonly schema?: unknown;
-  /** Of `item` and `index`: whether an inner `each` has taken over their names. */
+  /** Set for `item` and `index`: whether an inner `each` currently shadows these names. */
   readonly isShadowed?: (() => boolean) | undefined;
 }
 
 const NAME = /^[A-Za-z_][\w-]*$/;
 const SCALAR_TYPES: readonly unknown[] = ["string", "number", "integer", "boolean"];
-/** Marks references, so that they are known even across two copies of this package. */
+/** Marks references, so that another copy of this package recognises them too. */
 const REFERENCE = Symbol.for("@baton/sdk reference");
 /**
- * How a reference begins once it is part of a string, so that a dollar sign before it differs from the escape `$${`. The mark is
- * white space for the server.
+ * The prefix of a reference that has been converted to a string. Without the mark U+FEFF, a dollar sign before the reference would look
+ * like the escape `$${`. The server reads the mark as white space.
  */
 export const MARKED = "${\uFEFF";
-/** How a reference begins that `+` has converted, unless its value is known to be a string. A template literal gives only {@link MARKED}. */
+/** The prefix of a reference that `+` has converted and that may not be a string. A template literal gives only {@link MARKED}. */
 export const ADDED = `${MARKED}\uFEFF`;
 
-/** Removes the marks of references, and keeps dollar signs directly before one from escaping it. */
+/** Removes the marks from references. Dollar signs directly before a reference are quoted, so that they do not escape it. */
 export function withoutMarks(written: string): string {
   return written.replace(/(?<!\$)(\$*)\$\{\uFEFF+/g, (_found, signs: string) =>
     signs === "" ? "${" : `\${'${signs}'}\${`,
   );
 }
 
-/** @param place without braces, for instance `check.output` */
+/** @param place the path of the value without `${}`, such as `check.output` */
 export function referenceTo<Value>(place: string, facts: ReferenceFacts): Reference<Value> {
   const type = memberOf(facts.schema, "type");
   const write = (): string => {
@@ -116,7 +116,7 @@ export function referenceTo<Value>(place: string, facts: ReferenceFacts): Refere
     defineProperty: change,
     deleteProperty: change,
   };
-  // Only a proxy of a function sees calls. What the type says of a value can only be known at the server.
+  // The target is a function, because only then can a proxy trap calls. Only the server sees the value, so its type is asserted.
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion
   return new Proxy<object>(() => undefined, traps) as Reference<Value>;
 }

@@ -11,7 +11,7 @@ export type RunAddress = string | KeyAddress;
 export interface KeyAddress {
   readonly workflow: string | Workflow;
   readonly key: string;
-  /** Starts a run if the key has no unfinished one, in the transaction of the message. */
+  /** If the key has no unfinished run, starts a run in the same transaction that stores the message. */
   readonly start?: KeyedStart | undefined;
 }
 
@@ -27,7 +27,7 @@ export interface RunMessage {
   readonly name: string;
   /** @default null */
   readonly payload?: unknown;
-  /** An address takes one message of each id. @default a new one; in a function, the idempotency key of the step */
+  /** Deduplicates messages to the same address. @default a new id; in a function, the idempotency key of the step */
   readonly id?: string | undefined;
 }
 

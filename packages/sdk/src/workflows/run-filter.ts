@@ -7,7 +7,7 @@ import type { RunActivity, RunState } from "./workflow-views.ts";
 export interface RunFilter {
   readonly workflow?: string | undefined;
   readonly states?: readonly RunState[] | undefined;
-  /** Matches only unfinished runs. */
+  /** Only unfinished runs have an activity, so this condition matches no finished run. */
   readonly activity?: RunActivity | undefined;
   readonly correlationId?: string | undefined;
   readonly tag?: string | undefined;
@@ -15,7 +15,7 @@ export interface RunFilter {
   readonly parentId?: string | undefined;
   /** Runs with an unrepaired dead step that has this error code or fingerprint. */
   readonly errorCode?: string | undefined;
-  /** Runs with unresolved steps, or without. */
+  /** True matches runs with unresolved steps, and false matches runs without any. */
   readonly hasUnresolved?: boolean | undefined;
   /** Unfinished runs that are pinned to this code version. */
   readonly pinnedVersion?: string | undefined;
@@ -53,7 +53,7 @@ export function toWireRunFilter(filter: RunFilter): wire.RunFilter {
   };
 }
 
-/** The conditions of a list of runs. Its request has them as fields of its own, in which an empty string means absent. */
+/** Converts a filter for a list request. That request has the conditions as top-level fields, where an empty string means absent. */
 export function toWireListFilter(filter: RunFilter): Omit<wire.ListRunsRequest, "cursor"> {
   const message = toWireRunFilter(filter);
   const { workflow = "", correlationId = "", tag = "", parentId = "", errorCode = "" } = message;

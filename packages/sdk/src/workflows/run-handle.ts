@@ -17,7 +17,7 @@ export interface CancelRunOptions {
 /** A started run. */
 export interface RunHandle<Output = unknown> {
   readonly id: string;
-  /** True when an idempotency, unique or debounce key led to an earlier run. */
+  /** True when an idempotency, unique or debounce key matched an earlier run. This is then the handle of that run. */
   readonly isDuplicate: boolean;
   /**
    * Waits for the end of the run, and gives its output.
@@ -27,7 +27,7 @@ export interface RunHandle<Output = unknown> {
   result(options?: WaitOptions): Promise<Output>;
   /** The run with its steps. @throws BatonError run_not_found */
   get(options?: GetRunOptions): Promise<Run<Output>>;
-  /** The run now and after each change; ends after its end, or quietly when the signal aborts. */
+  /** Yields the run now and after each change. The iteration stops when the run ends, or without an error when the signal aborts. */
   watch(
     options?: StepRange & { readonly signal?: AbortSignal | undefined },
   ): AsyncIterable<Run<Output>>;

@@ -1,4 +1,4 @@
-/** The part of the client that is about messages and published state. Each message has an id, so a lost response is safe to repeat. */
+/** The client's methods for messages and published state. Each message has an id, so a call can be retried after a lost response. */
 import { randomUUID } from "node:crypto";
 
 import { BatonError } from "../base/errors.ts";
@@ -37,7 +37,7 @@ export interface RunMessages {
   /**
    * Gives a message to a run, which buffers it until a step reads it. Resolves after the commit.
    *
-   * @throws BatonError run_not_found, run_finished, resource_exhausted while the buffer is full; those of a start
+   * @throws BatonError run_not_found, run_finished, resource_exhausted while the buffer is full; with `start`, the errors of `runs.start`
    */
   send(to: RunAddress, message: RunMessage): Promise<SentMessage>;
   /**
@@ -50,7 +50,7 @@ export interface RunMessages {
     message: RunMessage,
     options?: ResultOptions,
   ): Promise<Reply>;
-  /** What a run has published under this name. A key stands for its latest run. @throws BatonError run_not_found */
+  /** The value that a run has published under this name. A key addresses its latest run. @throws BatonError run_not_found */
   state<Value = unknown>(to: RunAddress, name: string): Promise<Value | undefined>;
 }
 
@@ -60,14 +60,14 @@ interface Starts {
     input: unknown,
     options: Omit<KeyedStart, "input">,
   ) => Promise<wire.StartRunRequest>;
-  /** Gives the server the workflow when it does not know it yet. */
+  /** Calls `send`. If the server does not know the workflow yet, registers the definition and calls `send` again. */
   readonly withWorkflow: <Answer>(
     workflow: KeyAddress["workflow"],
     send: () => Promise<Answer>,
   ) => Promise<Answer>;
 }
 
-/** Of one call. A server notices no earlier that its caller has left. */
+/** How long one long poll for a reply lasts. A server may not notice before then that its caller has left. */
 const WAIT_MS = 10_000;
 
 export function makeRunMessages(
@@ -89,7 +89,7 @@ export function makeRunMessages(
       name,
       id,
       startedBy: callingJob(),
-      // Not sent. A codec adds a fingerprint for it, by which the server compares a repeat.
+      // This field is not sent. It makes a codec add a fingerprint, with which the server compares a repeated message to the first.
       idempotencyKey: message.id,
       payload: Buffer.from(jsonText("payload", payload)),
     };
@@ -192,7 +192,7 @@ export function makeRunMessages(
   };
 }
 
-/** Without its start. @throws BatonError invalid_argument */
+/** Converts an address to its wire form, and leaves out its `start`. @throws BatonError invalid_argument */
 export function addressOf(to: RunAddress): wire.RunAddress {
   const given = typeof to === "string" ? { runId: to } : readKeyAddress(to);
   return { runId: "", workflow: "", key: "", start: undefined, ...given };

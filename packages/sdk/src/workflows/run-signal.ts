@@ -61,7 +61,7 @@ export function makeSignal(
     const send = (sealed: SignalRunRequest): Promise<unknown> => {
       if (id !== "") return ask(services.runs.signal, sealed);
       if (limits.beginOutageWait?.() === undefined) return once(services.runs.signal, sealed);
-      // A handler's signal waits through an outage, so its receipt must tell whether it was delivered.
+      // Inside a handler, a signal is retried through an outage. It has no id, so only a receipt can prevent a second delivery.
       const call = {
         method: services.runs.signal,
         request: sealed,

@@ -10,13 +10,13 @@ import { checkInt32, checkText } from "../transport/check-message.ts";
 import { readKeyAddress } from "./run-address.ts";
 
 export interface RunTokenOptions extends Durations<"expiresIn"> {
-  /** Streams that it can read. A final `*` matches any rest. */
+  /** Streams that the token can read. A name that ends with `*` matches by prefix. */
   readonly streams?: readonly (string | { readonly name: string })[] | undefined;
-  /** Names of messages that it can send and ask. */
+  /** Names of the messages that the token allows in `send` and `ask`. */
   readonly messages?: readonly string[] | undefined;
-  /** Names of published values that it can read. */
+  /** Names of the published values that the token can read. */
   readonly state?: readonly string[] | undefined;
-  /** Who gets it, such as a user's id. Each subject has message ids of its own. Without one, they must be random UUIDs. */
+  /** The token's holder, such as a user's id. Message ids are scoped to the subject. Without a subject, they must be random UUIDs. */
   readonly subject?: string | undefined;
   /** At most 24 hours. @default 15 minutes */
   readonly expiresInMs?: number | undefined;
@@ -24,7 +24,7 @@ export interface RunTokenOptions extends Durations<"expiresIn"> {
   readonly messageBytesMax?: number | undefined;
 }
 
-/** A unique key. Its token is for whichever run is the latest. */
+/** A unique key. A token for a key always applies to the key's latest run. */
 export interface TokenKey {
   readonly workflow: string | { readonly name: string };
   readonly key: string;
@@ -38,10 +38,13 @@ export interface RunToken {
 }
 
 export interface RunTokens extends Omittable<{
-  /** Like `create`, for all runs of a key, also before the first. */
+  /** Like `create`, but for all runs of a key. It can be called before the key's first run has started. */
   readonly createForKey?: (key: TokenKey, options: RunTokenOptions) => Promise<RunToken>;
 }> {
-  /** It ends with the key that has made it. @throws BatonError run_not_found; permission_denied unless the caller may do all that it grants */
+  /**
+   * Creates a token for a run. The token is valid only as long as the API key that created it.
+   * @throws BatonError run_not_found; permission_denied unless the caller may do all that the token grants
+   */
   create(runId: string, options: RunTokenOptions): Promise<RunToken>;
 }
 

@@ -32,9 +32,9 @@ export interface UnresolvedFilter extends RunFilter {
   readonly reason?: "in_doubt" | "compensation_failed" | "not_compensated" | "not_run" | undefined;
 }
 
-/** What a server takes in one call. */
+/** The most steps that a server dismisses in one call. */
 const DISMISSED_MAX = 100;
-/** As many as a server names for one page. */
+/** The most run ids that a group of questions lists. A server applies the same limit to each page. */
 const GROUP_RUN_IDS_MAX = 5;
 
 type ChangeOptions = NonNullable<Parameters<RunTriage["changeMany"]>[2]>;
@@ -42,7 +42,7 @@ type ChangeOptions = NonNullable<Parameters<RunTriage["changeMany"]>[2]>;
 export interface MoveOptions {
   /** A code version that a connected worker has. */
   readonly to: string;
-  /** Checks, and moves nothing. */
+  /** Only checks whether the code fits, and moves no run. */
   readonly isDryRun?: boolean | undefined;
 }
 
@@ -73,11 +73,14 @@ export interface RunTriage {
    * @throws BatonError run_not_found, step_not_found, change_refused
    */
   undo(id: string, step: string): Promise<void>;
-  /** Takes a step off the unresolved ones, and leaves its effect as it is. @throws BatonError run_not_found, step_not_found, change_refused */
+  /**
+   * Marks an unresolved step as dealt with, and leaves its effect as it is.
+   * @throws BatonError run_not_found, step_not_found, change_refused
+   */
   dismiss(id: string, step: string, options?: DismissOptions): Promise<void>;
   /** The unresolved steps of the runs that match, those of the newest runs first. */
   unresolved(filter?: UnresolvedFilter): AsyncIterable<ListedStep>;
-  /** Dismisses steps that `unresolved` has listed. One that has changed since has a `refusal`, and does not stop the others. */
+  /** Dismisses steps that `unresolved` has listed. A step that has changed since gets a `refusal`, and does not stop the others. */
   dismissMany(
     steps: readonly ListedStep[],
     options?: DismissOptions,
@@ -90,9 +93,9 @@ export interface RunTriage {
     kind: "retry" | "cancel" | "pause" | "resume" | "delete",
     filter: ChangeFilter<RunFilter>,
     options?: {
-      /** Of a retry. Without `questionsId`, they must completely answer exactly one group of the runs that match. */
+      /** For a retry. Without `questionsId`, the decisions must answer all questions of exactly one group of the matching runs. */
       readonly decisions?: RetryOptions["decisions"];
-      /** Of a retry: a group of `planRetryMany`. The other runs are left out, each with a `refusal`. */
+      /** For a retry: selects one group from `planRetryMany`. Runs outside of that group are not retried, and each gets a `refusal`. */
       readonly questionsId?: string | undefined;
       readonly reason?: string | undefined;
       readonly isDryRun?: boolean | undefined;
@@ -106,7 +109,7 @@ export interface RunTriage {
   /** Pins a run to another code version, if that fits its history. @throws BatonError run_not_found, change_refused */
   move(id: string, options: MoveOptions): Promise<void>;
   /**
-   * Moves all runs that match, each if the code fits. A run that stays has a `refusal`, and does not stop the others.
+   * Moves each matching run whose history fits the new code. A run that is not moved gets a `refusal`, and does not stop the others.
    *
    * @param filter must have `workflow` and `pinnedVersion`
    */
@@ -180,7 +183,7 @@ export function makeRunTriage({
       if (!Array.isArray(steps) || !steps.every(isListedStep))
         refuse(`steps must be a list of what runs.unresolved() returns, got ${shown(steps)}`);
       const dismissals: Dismissal[] = [];
-      // The last first: a dismissal can rename the later steps of its run.
+      // The batches are sent in reverse order, because dismissing a step can rename the later steps of its run.
       for (let end = steps.length; end > 0; end -= DISMISSED_MAX) {
         const some = steps.slice(Math.max(0, end - DISMISSED_MAX), end);
         const { items } = await once(runs.dismissMany, { steps: some, answer });
@@ -226,7 +229,7 @@ function changesOf(pages: readonly wire.RunChanges[]): readonly RunChange[] {
   return pages.flatMap(({ items }) => items.map((one) => toView(one)));
 }
 
-/** Each page has counted only its own runs. */
+/** Merges the groups of all pages, because each page counts only its own runs. */
 function groupsOf(pages: readonly wire.RunChanges[]): readonly QuestionGroup[] {
   const sums = new Map<string, wire.QuestionGroup>();
   for (const group of pages.flatMap(({ groups }) => groups)) {

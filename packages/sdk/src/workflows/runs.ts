@@ -12,7 +12,7 @@ import type { GetRunOptions, Run, RunLogLine, RunSummary, StepRange } from "./wo
 import type { RunMessages } from "./run-messages.ts";
 
 export interface StartRunOptions extends RunOptions {
-  /** With a transaction, other overloads apply, which return no handle of a run. */
+  /** Calls with a transaction use other overloads, which return an outbox handle instead of a run handle. */
   readonly tx?: never;
 }
 
@@ -21,7 +21,7 @@ export interface RunSignal {
   readonly name: string;
   /** The output of the step. @default null */
   readonly payload?: unknown;
-  /** A second signal with the same id counts for nothing, so that it can be sent again when its answer was lost. */
+  /** Deduplicates the signal: a second signal with the same id is ignored, so you can safely resend after a lost response. */
   readonly id?: string | undefined;
 }
 
@@ -29,24 +29,24 @@ export interface ApprovalDecision {
   /** @default true */
   readonly isApproved?: boolean | undefined;
   readonly comment?: string | undefined;
-  /** Of the approval that you saw. The decision is refused if the step has made another request since. */
+  /** The `execution` of the approval that you saw. The decision is refused if the step has requested approval again since. */
   readonly execution?: number | undefined;
 }
 
-/** Options of all runs of a call, or of each. */
+/** The options for all runs of a call, or a function that returns the options for each run. */
 export type StartRunsOptions<Input> =
   | StartRunOptions
   | ((input: Input, index: number) => StartRunOptions);
 
 export interface Runs extends RunTriage, RunMessages {
-  /** The handle of any run. It makes no call. */
+  /** Returns a handle for the run with this id, without calling the server. */
   handle<Output = unknown>(id: string): RunHandle<Output>;
   /**
    * Starts a run of the latest version of a workflow, or of a definition for this run alone. Resolves after the server has
    * committed it.
    *
-   * With what `workflow()` has made, the input is typed and checked, and a server that does not know the workflow yet is
-   * given it.
+   * If you pass the result of `workflow()`, the input is typed and validated. If the server does not know that workflow yet, the client
+   * registers it.
    *
    * @throws BatonError workflow_not_found, invalid_workflow, invalid_input, input_check_timed_out, payload_too_large,
    *   idempotency_conflict, unique_conflict, run_limit_reached
@@ -94,7 +94,7 @@ export interface Runs extends RunTriage, RunMessages {
     inputs: readonly Input[],
     options?: StartRunsOptions<Input>,
   ): Promise<readonly RunHandle<Output>[]>;
-  /** Writes the starts to the outbox in your transaction. Each starts by itself. */
+  /** Writes the starts to the outbox in your transaction. After the commit, each run starts independently of the others. */
   startMany<Input, Output>(
     workflow: Workflow<Input, Output> | string,
     inputs: readonly NoInfer<Input>[],
@@ -108,12 +108,15 @@ export interface Runs extends RunTriage, RunMessages {
   ): Promise<readonly RunHandle<Output>[]>;
   /** One run with its steps. A number, as from `ids.map(runs.get)`, is ignored. @throws BatonError run_not_found */
   get<Output = unknown>(id: string, options?: GetRunOptions | number): Promise<Run<Output>>;
-  /** All that match, or the first `limit` of them, newest first. */
+  /** Lists the matching runs, newest first, up to `limit`. */
   list(
     filter?: RunFilter,
     options?: { readonly limit?: number | undefined },
   ): AsyncIterable<RunSummary>;
-  /** The run now and after each change; ends after its end, or quietly when the signal aborts. @throws BatonError run_not_found */
+  /**
+   * Yields the run now and after each change. The iteration stops when the run ends, or without an error when the signal aborts.
+   * @throws BatonError run_not_found
+   */
   watch<Output = unknown>(
     id: string,
     options?: {
@@ -125,7 +128,7 @@ export interface Runs extends RunTriage, RunMessages {
   /** Log lines of all steps, in the order in which they arrived. @throws BatonError run_not_found */
   logs(id: string): AsyncIterable<RunLogLine>;
   /**
-   * The run when it is over, however it ended.
+   * Waits until the run has ended, and returns it, even if it failed or was cancelled.
    *
    * @throws BatonError run_not_found, deadline_exceeded after `timeoutMs` (the run goes on); the signal's reason when it aborts
    */
@@ -137,14 +140,14 @@ export interface Runs extends RunTriage, RunMessages {
   /** Deletes a finished run with its children and their jobs. @throws BatonError run_not_found, change_refused */
   delete(id: string): Promise<void>;
   /**
-   * Stops the steps, and then runs compensations and `finally` steps. A repeated call does not stop these.
+   * Stops the steps, and then runs compensations and `finally` steps. A second cancel does not interrupt that cleanup.
    *
    * @throws BatonError run_not_found, run_finished
    */
   cancel(id: string, reason?: string): Promise<void>;
   /** The same, optionally with force. */
   cancel(id: string, options?: string | CancelRunOptions): Promise<void>;
-  /** Tells a run something that a step waits for, now or later. @throws BatonError run_not_found, run_finished */
+  /** Sends a signal to a run. A step may already wait for it, or read it later. @throws BatonError run_not_found, run_finished */
   signal(id: string, signal: RunSignal): Promise<void>;
   /** Writes a signal to the outbox in your transaction. It is sent after the commit. */
   signal(id: string, signal: RunSignal, options: InTransaction): Promise<OutboxHandle>;
@@ -152,25 +155,28 @@ export interface Runs extends RunTriage, RunMessages {
   /** Repeated, because `ReturnType` and `Parameters` see only the last overload. */
   signal(id: string, signal: RunSignal): Promise<void>;
   /**
-   * Approves an approval step, or rejects it: then it fails.
+   * Approves or rejects an approval step. A rejected step fails.
    *
    * @throws BatonError run_not_found, run_finished, change_refused when the step does not wait for a decision
    */
   approve(id: string, step: string, decision?: ApprovalDecision): Promise<void>;
   /**
-   * Begins a run anew, whatever its state is. Every step takes effect again, so each effect that may still stand needs a decision.
+   * Restarts a run from its beginning, in any state. All steps run again, so each earlier effect that may still exist needs a decision.
    *
-   * @param input in place of its own
+   * @param input replaces the run's input
    * @throws BatonError run_not_found; change_refused if steps need decisions
    */
   restart(id: string, input?: unknown, options?: RetryOptions): Promise<void>;
-  /** Runs failed and cancelled steps again, and those behind them; it may need `{ decisions }`. A succeeded run stays as it is. @throws BatonError run_not_found; change_refused if steps need decisions */
+  /**
+   * Runs failed and cancelled steps again, and the steps that follow them. It may need `{ decisions }`. A succeeded run stays as it is.
+   * @throws BatonError run_not_found; change_refused if steps need decisions
+   */
   retry(id: string): Promise<void>;
   retry(id: string, options: RetryOptions): Promise<void>;
   /**
    * Runs a step and all that follow it again.
    *
-   * @param input in place of the step's own
+   * @param input replaces the step's input
    * @throws BatonError run_not_found, step_not_found
    */
   rerun(id: string, step: string, input?: unknown, options?: RetryOptions): Promise<void>;

@@ -10,12 +10,12 @@ import type { GroupedMethod } from "../transport/call-groups.ts";
 import type { Services } from "../transport/services.ts";
 import type { CallLimits, UnaryMethod } from "../transport/unary.ts";
 
-/** For names, tags and options. It also keeps a group below the server's 1,000 runs. */
+/** An estimate of a start's bytes besides its input: names, tags and options. It also keeps a group below the server's 1,000 runs. */
 const RUN_BYTES_AROUND = 512;
 
 /** Starts one run whose input is sealed. */
 export const START: GroupedMethod<StartRunRequest, StartRunResponse> = {
-  // A group has a transaction of its own, while single starts share one with those of other clients.
+  // Small groups are not worth it: a group needs its own transaction, while single starts share one with those of other clients.
   sizeMin: 16,
   bytesOf: ({ input, definition, idempotencyKey, limit, debounce }) =>
     definition || idempotencyKey || (limit ?? debounce)

@@ -8,10 +8,10 @@ import { ANSWERS, FACTS } from "../portable/retry-dangers.ts";
 import type { Services } from "../transport/services.ts";
 
 export interface RetryDecision {
-  /** As `planRetry` names it. A name that ends with `*` stands for all undecided steps that begin so. */
+  /** The step's name, as `planRetry` gives it. A name that ends with `*` matches all undecided steps with that prefix. */
   readonly step: string;
   /**
-   * A fact about the step's effect, or an order.
+   * Either a fact about the step's effect, or an instruction.
    *
    * - `happened`: the effect stands, so the step does not run.
    * - `never_happened`: the step runs under its old idempotency key.
@@ -21,7 +21,7 @@ export interface RetryDecision {
    * - `not_happened` leaves open whether the effect never happened or was reversed. Prefer one of those.
    */
   readonly answer: "happened" | "never_happened" | "reversed" | "again" | "keep" | "not_happened";
-  /** What a step in doubt that has happened returns, also to its compensation. */
+  /** If a step in doubt did have its effect: the result that it returns. Its compensation gets this result too. */
   readonly result?: unknown;
 }
 
@@ -31,18 +31,24 @@ export interface RedriveOptions {
 }
 
 export interface RetryOptions extends RedriveOptions {
-  /** About the steps whose effects the retry could repeat or lose. Without them, it is refused: see docs/troubleshooting.md#retry. */
+  /**
+   * Decisions about steps whose effects the retry could repeat or lose. If one is missing, the retry is refused: see
+   * docs/troubleshooting.md#retry.
+   */
   readonly decisions?: readonly RetryDecision[] | undefined;
   /** The `questionsId` of a plan. The call is refused if the run has other questions. */
   readonly questionsId?: string | undefined;
 }
 
 export interface DismissOptions {
-  /** What is true of the step's effect. Without it, a later repair asks. */
+  /** What happened to the step's effect. Without an answer, a later repair asks about the step. */
   readonly answer?: "happened" | "never_happened" | "reversed" | undefined;
 }
 
-/** If this SDK reaches a server that is not upgraded yet, a repair without this field could ship a refunded order. */
+/**
+ * Makes the server ask for decisions. A server that is not upgraded yet would otherwise repair without asking, and could ship a refunded
+ * order.
+ */
 const ASKING = { requireDecisions: true };
 
 /** The largest number of the wire's `int32`. */
@@ -86,7 +92,7 @@ export async function toWireAnswers(
   return { decisions, repairCount: repairCountOf(options), questionsId };
 }
 
-/** Their results are sealed as other payloads are. @throws BatonError invalid_argument */
+/** Converts decisions to their wire form, and seals their results like any other payload. @throws BatonError invalid_argument */
 async function toWireDecisions(
   { values }: Pick<Services, "values">,
   options: RetryOptions = {},

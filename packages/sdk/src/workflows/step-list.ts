@@ -21,12 +21,12 @@ interface UntypedStep extends Omit<Step, "output" | "compensate"> {
 /** What all blocks of one workflow share while it is built. */
 export class Draft {
   readonly names = new Set<string>();
-  /** The tasks that steps and compensations were given as objects. */
+  /** The tasks that steps and compensations refer to by object, not by name. */
   readonly tasks = new Set<Task>();
   readonly templates: TemplateCheck;
-  /** How many `each` surround the code that runs now. */
+  /** How many `each` steps enclose the builder code that is running. */
   #eachDepth = 0;
-  /** The blocks whose functions run now, the innermost last. */
+  /** The blocks whose builder functions are running, the innermost last. */
   readonly #open: { readonly list: StepList; readonly what: string }[] = [];
 
   constructor(workflow: string) {
@@ -44,16 +44,16 @@ export class Draft {
   }
 
   /**
-   * The steps that a function adds.
+   * Calls `add` with a new flow, and returns the steps that it adds.
    *
-   * @param what they are, for messages
+   * @param what describes the block in error messages
    */
   block(what: string, add: (flow: Flow) => unknown): StepDefinitions {
     const list = new StepList(this);
     this.#open.push({ list, what });
     try {
       const result = add(list);
-      // An async function that awaits nothing has added all its steps. Only `inspect` tells that at once.
+      // An async function that awaits nothing has added all its steps, and is accepted. Only `inspect` shows a promise's state at once.
       if (types.isPromise(result) && /<pending>|<rejected>/.test(inspect(result))) {
         refuseAsync(what, result);
       }
@@ -90,7 +90,7 @@ export class Draft {
 /** @throws BatonError invalid_argument: the result of a function is a promise */
 export function refuseAsync(what: string, result: unknown): void {
   if (!types.isPromise(result)) return;
-  // The rest of the function fails, for the same reason.
+  // The rest of the async function will fail too. Without this handler, that would be an unhandled rejection.
   result.catch(() => undefined);
   throw new BatonError(
     "invalid_argument",
@@ -265,7 +265,7 @@ class StepList implements Flow {
         return step;
       },
     };
-    // A step can be part of an input.
+    // A whole step can be used in an input, which must be JSON, so the method is hidden.
     return Object.defineProperty(step, "compensate", { enumerable: false });
   }
 
@@ -314,7 +314,7 @@ function inputOf(input: unknown, { needs = {} }: StepOptions = {}): unknown {
   return resultOf(input, { needs });
 }
 
-/** A template, or what a function makes of the context. */
+/** Returns a template as it is, or calls a function with the context to get the template. */
 function resultOf(given: unknown, context: object): unknown {
   if (typeof given !== "function" || isReference(given)) return given;
   return Reflect.apply(given, undefined, [context]);

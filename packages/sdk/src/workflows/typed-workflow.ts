@@ -8,18 +8,18 @@ import type { WorkflowSchedule } from "../schedules/schedule-options.ts";
 import type { WorkflowDefinition } from "./workflow-definition.ts";
 import type { FunctionCheck, Run } from "./workflow-views.ts";
 
-/** Marks workflows, so that they are known even across two copies of this package. */
+/** Marks workflows, so that another copy of this package recognises them too. */
 export const WORKFLOW: unique symbol = Symbol.for("@baton/sdk workflow");
 
 /**
  * A workflow that `workflow()` has made: a definition that knows the types of its input and its output.
  *
  * @typeParam Input  what runs are started with
- * @typeParam Output what they give
+ * @typeParam Output what runs return
  */
 export interface Workflow<in Input = never, out Output = unknown> extends WorkflowDefinition {
   /**
-   * Adds a schedule, which the server is told of when a worker with this workflow connects. Returns the workflow.
+   * Adds a schedule, and returns the workflow. A worker with this workflow registers the schedule when it connects.
    *
    * @example report.schedule({ cron: "30 0 * * *", timeZone: "Europe/Berlin", input: { day: "${tick.localDate}" } })
    * @throws BatonError invalid_argument: an unknown option, or two schedules with one name
@@ -27,12 +27,12 @@ export interface Workflow<in Input = never, out Output = unknown> extends Workfl
   schedule(schedule: WorkflowSchedule<Input>): Workflow<Input, Output>;
   readonly [WORKFLOW]: {
     readonly schema: StandardSchemaV1 | undefined;
-    /** Of a graph with a validator: the paths in the input that it reads without a task that has the same validator. */
+    /** Set for a graph with a validator: the input paths that it reads, other than through a task with the same validator. */
     readonly inputReads?: readonly (readonly string[])[] | undefined;
     /** Absent in a workflow that an older copy of this package made. */
     readonly schedules?: readonly WorkflowSchedule[];
     readonly declared?: Declared | undefined;
-    /** Of a durable function: the task that runs it, and a replay that runs no step. */
+    /** Set for a durable function: the task that runs it, and `check`, which replays a run without executing any step. */
     readonly function?:
       | {
           readonly task: Task;

@@ -13,7 +13,7 @@ import type { StepDefinition, StepDefinitions, WorkflowDefinition } from "./work
 type Path = readonly string[];
 
 interface ValidatorUse {
-  /** The places in the input that the graph reads as they were sent. */
+  /** The input paths whose values the graph reads as they were sent, without a task that validates them. */
   readonly inputReads: readonly Path[];
   /** Whether a start that has not run the validator could give a step a wrong or unchecked value. */
   readonly needsValidator: boolean;
@@ -45,7 +45,7 @@ export function validatorUse(
   };
   visit(steps, false);
   const isGuarded = checked.size > 0 && uncheckedReads.length === 0;
-  // These steps also run after the validator has refused the input, so only their reads count.
+  // `finally` steps run even after the validator has refused the input. No task can guard them, so only their reads are collected.
   visit(last, true);
 
   // The stored schema is missing if JSON Schema cannot express the validator's types, and it lacks the defaults that are computed.
@@ -77,7 +77,7 @@ function waitsFor(step: StepDefinition, names: ReadonlySet<string>): boolean {
   );
 }
 
-/** What a step or a compensation reads of the input. The code of a script or a filter has an `input` of its own. */
+/** The input paths that a step or a compensation reads. Scripts and jq filters are skipped: their `input` is that of the step. */
 function readsOf(action: StepDefinition, validating: ReadonlySet<string>): Path[] {
   const { script: _script, jq: _jq, input, ...others } = action;
   return inputPaths(referencesIn([others, validating.has(action.task ?? "") ? null : input]));
@@ -88,7 +88,7 @@ function inputPaths(references: readonly Path[]): Path[] {
 }
 
 const TEMPLATE = /(?<!\$)\$\{(?:"(?:[^"\\]|\\.)*"|[^}])*\}/g;
-/** A path ends before a quoted key, and then stands for the whole object that has that key. */
+/** Matches a quoted string or a path. A path is cut off before a quoted key, and so counts as a read of the whole object. */
 const QUOTED_OR_PATH =
   /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|(?<![\w.-])([A-Za-z_][\w-]*(?:\.[\w-]+|\[\d+\])*)/g;
 
@@ -107,7 +107,7 @@ function referencesIn(value: unknown, field = ""): Path[] {
 /** The kinds of zod's schemas and checks that can change a value. */
 const TRANSFORMS = ["overwrite", "transform", "pipe", "catch"];
 
-/** Whether a zod schema has one of these kinds at a path, around it or inside it. */
+/** Whether a zod schema has one of these kinds at a path, at a parent of the path, or below it. */
 function mayChange(schema: unknown, path: Path, kinds: readonly unknown[]): boolean {
   const part = (...keys: string[]): unknown => memberAt(schema, "_zod", "def", ...keys);
   const [key, ...rest] = path;

@@ -22,7 +22,7 @@ import { stableSchemaOf, VALIDATE_IN_TASK } from "./workflow-input.ts";
 
 export type { Workflow };
 
-/** What steps can refer to beside each other. */
+/** What steps can refer to, apart from other steps. */
 export interface RunContext<Input> {
   readonly input: Reference<Input>;
   readonly variables: Reference<unknown>;
@@ -159,7 +159,7 @@ function graphOf(options: LooseOptions): Workflow {
   return workflowOf(withoutMarks(jsonText("workflow", { ...definition, needsValidator })), extras);
 }
 
-/** The server would refuse each such start, but only when the first one is due. */
+/** Refuses at definition time. The server would refuse each such start too, but not before the first one is due. */
 function refuseStartBy(starter: string, name: string): never {
   const message = `${starter} cannot start workflow "${name}", because the server cannot run the validator of its input. ${VALIDATE_IN_TASK}`;
   throw new BatonError("invalid_argument", message);
@@ -185,7 +185,7 @@ export function workflowOf(definition: string, extras: Workflow[typeof WORKFLOW]
       schedules,
     },
   };
-  // Its enumerable fields are a definition.
+  // The method is hidden, so that the enumerable fields form a plain workflow definition.
   return Object.freeze(Object.defineProperty(made, "schedule", { enumerable: false }));
 }
 

@@ -1,4 +1,4 @@
-/** A workflow as JSON or YAML says it. docs/workflow-reference.md explains each field. */
+/** A workflow definition, as written in JSON or YAML. docs/workflow-reference.md explains each field. */
 import type { CancelOn, SignalOn } from "../app-events/declarations.ts";
 import type { OptionsAt } from "../jobs/enqueue-options.ts";
 import type { WhenFull } from "../jobs/task-limit.ts";
@@ -11,30 +11,30 @@ export interface WorkflowDefinition extends Durations<"timeout" | "retention" | 
   readonly inputSchema?: unknown;
   /** Only a client that has run the input's validator can start a run. `workflow()` sets it. */
   readonly needsValidator?: boolean | undefined;
-  /** Their values at the start. */
+  /** The initial values of the run's variables. */
   readonly variables?: Readonly<Record<string, unknown>> | undefined;
   /** By name. A step starts when the steps that it needs or refers to have ended. */
   readonly steps: StepDefinitions;
-  /** Of a durable function, which has no steps: the task whose jobs run it. */
+  /** Set for a durable function, which has no steps: the task whose jobs run the function. */
   readonly function?: (StepJobOptions & { readonly task?: string | undefined }) | undefined;
   /** Steps that run at the end, whatever happened. */
   readonly finally?: StepDefinitions | undefined;
-  /** A template. @default the output of the last step; of several, an object of them by name */
+  /** A template. @default the output of the last step; if there are several last steps, an object of their outputs by name */
   readonly output?: unknown;
   readonly timeoutMs?: number | undefined;
-  /** Deletes a run this long after its end, if the server's retention is not over earlier. */
+  /** Deletes a run this long after its end, unless the server's retention deletes it earlier. */
   readonly retentionMs?: number | undefined;
   /** The retention of a failed run. Without it, the run stays until it is repaired or dismissed. */
   readonly failedRetentionMs?: number | undefined;
   /** The first failure stops all other steps. @default false: what does not depend on the failed step runs */
   readonly failFast?: boolean | undefined;
-  /** The number of its runs that may run at the same time. A call that starts a run with a limit of its own replaces it. */
+  /** Limits how many runs may run at the same time. If a run is started with its own limit, that limit applies instead. */
   readonly limit?: WorkflowLimit | undefined;
-  /** Channels that are told when a run fails; or rules of notifications, which then hold for it, too. */
+  /** Names of channels to notify when a run fails, or of notification rules that then also apply to this workflow. */
   readonly notify?: readonly string[] | undefined;
   /** A workflow that is started when a run fails. */
   readonly onFailure?: string | undefined;
-  /** Of a function: a run stays on the code version that began it, until it is moved. @default false */
+  /** For a durable function: a run stays on the code version that began it, until it is moved. @default false */
   readonly pin?: boolean | undefined;
   /** App events that cancel its runs. */
   readonly cancelOn?: readonly CancelOn[] | undefined;
@@ -46,7 +46,7 @@ export interface WorkflowLimit {
   readonly count: number;
   /** A template such as `${input.customer}`: runs with one value share the count. @default all runs do */
   readonly key?: string | undefined;
-  /** What happens to a new run beyond it; `drop` cancels the new one, `replace` the others. @default "wait" */
+  /** What happens when a new run exceeds the limit. `drop` cancels the new run, and `replace` cancels the others. @default "wait" */
   readonly whenFull?: WhenFull | undefined;
 }
 
@@ -59,20 +59,20 @@ export interface StepJobOptions extends OptionsAt<"call"> {}
 export interface StepOrder extends Durations<"delay"> {
   /** Start when the first of `needs` has succeeded. @default when all have ended */
   readonly needsAny?: boolean | undefined;
-  /** Of the steps before it: none failed, all ended, or one failed. @default "succeeded" */
+  /** The step runs if none of the steps before it failed, if all of them ended, or if one failed. @default "succeeded" */
   readonly when?: "succeeded" | "ended" | "failed" | undefined;
   /** Its failure does not fail the run. */
   readonly optional?: boolean | undefined;
   /**
-   * If its dead job, or one of its child run, blocks an ordered key: `release` frees the key at once, and `keep` holds it until the run
-   * succeeds. @default "release" for an optional step
+   * Applies when a dead job of the step or of its child run blocks an ordered key. `release` frees the key at once, and `keep` blocks it
+   * until the run succeeds. @default "release" for an optional step
    */
   readonly keyOnFailure?: "release" | "keep" | undefined;
-  /** Time from the moment when it could run until its job may start. */
+  /** How long the step's job is delayed after the step has become ready to run. */
   readonly delayMs?: number | undefined;
 }
 
-/** Of a step that runs once for each item of a list. */
+/** Limits for a step that runs once for each item of a list. Each item is a branch. */
 export interface StepBranchLimits {
   /** Branches that run at the same time. @default all */
   readonly parallelMax?: number | undefined;
@@ -102,7 +102,7 @@ export interface StepDefinition extends StepJobOptions, StepOrder, StepBranchLim
   readonly needs?: string | readonly string[] | undefined;
   /** An expression; the step is left out when it is false. */
   readonly if?: string | undefined;
-  /** A template: of a job or of a workflow. */
+  /** A template for the input of the job or the child run. */
   readonly input?: unknown;
   readonly task?: string | undefined;
   /** JavaScript that computes the output; it sees `input`. */
@@ -116,14 +116,14 @@ export interface StepDefinition extends StepJobOptions, StepOrder, StepBranchLim
   /** The input of the built-in task `container`, as a template. */
   readonly container?: Readonly<Record<string, unknown>> | undefined;
   readonly workflow?: string | undefined;
-  /** @default its latest */
+  /** @default the latest version */
   readonly workflowVersion?: number | undefined;
-  /** With `workflow`: nothing waits for its end. @default false */
+  /** With `workflow`: the step does not wait for the child run to end. @default false */
   readonly detached?: boolean | undefined;
   /** Steps that belong together; with `each`, they run for each item. */
   readonly steps?: StepDefinitions | undefined;
   readonly switch?: unknown;
-  /** Of a switch: steps by the value of the case; `default` for all others. */
+  /** With `switch`: the steps for each value. The case `default` matches all other values. */
   readonly cases?: Readonly<Record<string, StepDefinitions>> | undefined;
   readonly loop?:
     | {
@@ -131,7 +131,7 @@ export interface StepDefinition extends StepJobOptions, StepOrder, StepBranchLim
         readonly while?: string | undefined;
         /** @default 1,000 */
         readonly iterationsMax?: number | undefined;
-        /** Iterations whose outputs it keeps. @default 1 */
+        /** How many iterations keep their outputs. @default 1 */
         readonly keptMax?: number | undefined;
       }
     | undefined;
@@ -164,7 +164,7 @@ export interface StepDefinition extends StepJobOptions, StepOrder, StepBranchLim
     | undefined;
   /** Does nothing but give this output, a template. */
   readonly pass?: unknown;
-  /** With `task`, `workflow` or `steps`: a template of a list; once for each item. */
+  /** A template that gives a list. The step's `task`, `workflow` or `steps` runs once for each item. */
   readonly each?: unknown;
   /** Runs when the step has succeeded and the run then fails, is cancelled or times out. */
   readonly compensate?: Compensation | undefined;

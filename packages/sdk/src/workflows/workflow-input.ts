@@ -13,7 +13,7 @@ import { WORKFLOW, type Workflow } from "./typed-workflow.ts";
 export const VALIDATE_IN_TASK =
   "Give the input to a first task that has the same validator, and let the other steps read that task's output";
 
-/** The JSON Schema of a validator, without computed defaults. */
+/** The JSON Schema of a validator, without computed defaults. These are found by converting the validator twice and comparing. */
 export function stableSchemaOf(validator: StandardSchemaV1): unknown {
   return commonPart(jsonSchemaOf(validator), jsonSchemaOf(validator));
 }
@@ -36,7 +36,7 @@ export async function validatedInput(workflow: Workflow, input: string): Promise
   if (problem !== undefined) throw new BatonError("invalid_input", problem, { task: name });
   const check = async (json: string): Promise<Validation> => {
     const exact = await validate(validator, readValue(json, largeIntegers));
-    // The steps of a graph get all digits, so a validator that wants a number may check the rounded one, as the JSON Schema does.
+    // The steps of a graph get all digits of a large integer. So the validator may check the rounded number, as the JSON Schema does.
     const mayRound = exact.kind === "invalid" && functionTask === undefined;
     return mayRound ? validate(validator, readValue(json, "round")) : exact;
   };
@@ -63,7 +63,7 @@ export async function validatedInput(workflow: Workflow, input: string): Promise
   );
 }
 
-/** Whether the server may fill in a default at this path, or around it. */
+/** Whether the server may fill in a default at this path, or at a parent of it. */
 function mayHaveDefault(schema: unknown, [key, ...rest]: readonly string[]): boolean {
   if (!isObject(schema)) return false;
   if ("default" in schema || "$ref" in schema) return true;
@@ -90,11 +90,11 @@ function withChanges(input: string, output: unknown): string {
   };
   const given = readValue(input);
   const merged = merge(given, output);
-  // Unchanged text keeps all digits of its numbers.
+  // If nothing changed, the original text is returned, so that its numbers keep all their digits.
   return isDeepStrictEqual(merged, given) ? input : jsonText("input", merged);
 }
 
-/** A schema without the defaults that differ in another conversion of its validator. */
+/** Compares two conversions of one validator, and returns the schema without the defaults that differ between them. */
 function commonPart(first: unknown, second: unknown): unknown {
   if (!isObject(first) || !isObject(second)) return first;
   if (Array.isArray(first)) return first.map((item, index) => commonPart(item, second[index]));

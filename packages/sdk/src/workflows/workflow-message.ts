@@ -1,4 +1,4 @@
-/** Workflows and runs as messages. */
+/** Converts the wire messages of workflows and runs to the SDK's views. */
 import { BatonError } from "../base/errors.ts";
 import { toView } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/workflow.ts";

@@ -17,9 +17,9 @@ export type RunState = "running" | "succeeded" | "failed" | "cancelled";
 /**
  * What a run in the state `running` does.
  *
- * - `active`: it or a run below it has a job that is due.
- * - `waiting`: for a time, a signal, an approval or its limit.
- * - `paused`: by a caller, with its workflow, because the deployed code does not fit, or to ask about a step after a repair.
+ * - `active`: the run or one of its descendants has a job that is due.
+ * - `waiting`: the run waits for a time, a signal, an approval or its limit.
+ * - `paused`: a caller has paused the run or its workflow, the deployed code does not fit, or a repair has a question about a step.
  * - `stopping`: its end is decided, and it stops its steps or cleans up.
  */
 export type RunActivity = "active" | "waiting" | "paused" | "stopping";
@@ -30,7 +30,7 @@ export interface RunSummary {
   /** Absent: the definition was sent with the run. */
   readonly workflowVersion: number | undefined;
   readonly state: RunState;
-  /** Absent: it has ended. */
+  /** Absent once the run has ended. */
   readonly activity: RunActivity | undefined;
   readonly startedAt: Date;
   readonly finishedAt: Date | undefined;
@@ -39,7 +39,7 @@ export interface RunSummary {
   readonly parentId: string | undefined;
   readonly correlationId: string | undefined;
   readonly tags: readonly string[];
-  /** Of the limit that it counts for. */
+  /** The key of the concurrency limit that the run counts against. */
   readonly limitKey: string | undefined;
   /** It waits for a run with the same key to end. */
   readonly isWaiting: boolean;
@@ -59,12 +59,12 @@ export interface Run<Output = unknown> extends RunSummary {
   /** When the first steps of a delayed run start; unset from then on. */
   readonly startsAt: Date | undefined;
   readonly input: unknown;
-  /** Of a run that succeeded. */
+  /** Set if the run has succeeded. */
   readonly output: Output | undefined;
   readonly variables: Readonly<Record<string, unknown>>;
   /** In the order of the definition. */
   readonly steps: readonly RunStep[];
-  /** Of all steps, also those outside the requested range. */
+  /** The number of all steps, including those outside the requested range. */
   readonly stepCount: number;
   /** The first 1,000 steps whose effects may remain. A run in any state can have some. */
   readonly unresolved: readonly UnresolvedStep[];
@@ -73,15 +73,15 @@ export interface Run<Output = unknown> extends RunSummary {
   readonly uniqueKey?: string | undefined;
   /** Its unread messages, if it has any. */
   readonly unreadCount?: number | undefined;
-  /** Of a function: the code versions that have added to its history, oldest first. */
+  /** For a durable function: the code versions that have added to its history, oldest first. */
   readonly codeVersions: readonly string[];
-  /** Of a function: the oldest of its earlier generations that can be read. */
+  /** For a durable function: the oldest of its earlier generations that can still be read. */
   readonly oldestGeneration?: number | undefined;
-  /** Set only if this is an earlier generation: the one that the run is in. */
+  /** Set only if this view shows an earlier generation: the number of the run's current generation. */
   readonly currentGeneration?: number | undefined;
 }
 
-/** A step with a compensation that has begun, and is neither part of a succeeded run nor undone. */
+/** A step that has a compensation and has begun, but was not undone and is not part of a succeeded run. */
 export interface UnresolvedStep extends View<wire.UnresolvedStep> {}
 
 /** The steps that a view of a run has. */
@@ -101,7 +101,7 @@ export interface GetRunOptions extends StepRange {
 /** A log line of a job of a run. */
 export interface RunLogLine extends LogLine {
   readonly step: string;
-  /** Of a step that runs for each item of a list. */
+  /** The branch that wrote the line, if the step runs for each item of a list. */
   readonly branch: number | undefined;
   readonly jobId: string;
 }
@@ -132,9 +132,9 @@ export interface RunStep extends Omit<
 }
 
 export interface StepDetails<Output = unknown> extends Pick<RunStep, "name" | "state" | "error"> {
-  /** The latest 100 of its code or of its latest job, oldest first. */
+  /** The latest 100 attempts of the step's code or of its latest job, oldest first. */
   readonly attempts: readonly Attempt[];
-  /** Absent: it has none, or the caller lacks `payloads:read`. */
+  /** Absent if the step has no output, or the caller lacks `payloads:read`. */
   readonly output: Output | undefined;
 }
 

@@ -71,10 +71,11 @@ export interface Workflows {
    */
   check(workflow: Workflow): AsyncIterable<FunctionCheck>;
   /**
-   * Keeps a definition as the next version of its workflow; one that did not change keeps its version. Runs that run keep
-   * theirs.
+   * Stores a definition as the next version of its workflow. An unchanged definition keeps its version. Runs in progress stay on the
+   * version that they started with.
    *
-   * @param options `isNewOnly`: one that any version had changes nothing, for programs that send it each time they start
+   * @param options with `isNewOnly`, a definition that equals any earlier version changes nothing. Use it in programs that send their
+   * definition each time they start
    * @throws BatonError invalid_workflow with `details.problems: {field, message}[]`
    */
   put(
@@ -215,7 +216,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
   const starts = new CallGroups(services, START, limits);
   const inOutbox = { namespace, isInOutbox: true };
   const entryOf = async (run: StartRunRequest) => entryOfRun(await encoded(run, codec), namespace);
-  /** Gives the server the workflow when it does not know it yet. */
+  /** Calls `send`. If the server does not know the workflow yet, registers the definition and calls `send` again. */
   const withWorkflow = async <Answer>(
     workflow: StartedWorkflow,
     send: () => Promise<Answer>,
@@ -387,7 +388,7 @@ export function makeRuns({ services, ask, once, explainWait }: Calls, limits: Ca
   return all;
 }
 
-/** Programs without types also pass an Error as the reason. */
+/** Checks for a plain object, because untyped programs also pass an Error as the reason. */
 function isCancelOptions(given: string | CancelRunOptions | undefined): given is CancelRunOptions {
   return Object.prototype.toString.call(given) === "[object Object]";
 }
