@@ -14,7 +14,10 @@ import { checkOptionNames } from "../base/option-names.ts";
 
 /** A change of all jobs that match a filter. */
 export interface BulkChange extends Omit<View<wire.BulkChange>, "filter" | "skipped"> {
-  /** The first 1,000 skipped jobs. For other work, `kind` is `run`, `event`, `schedule` or `undelivered`, and `jobId` is its id. `name` is that of an event. */
+  /**
+   * The first 1,000 skipped items. If an item is not a job, `kind` is `run`, `event`, `schedule` or `undelivered`, and `jobId` is the
+   * item's id. An event also has its `name`.
+   */
   readonly skipped: readonly Readonly<wire.SkippedJob>[];
   /** The conditions that were given, and the states that the change applies to. */
   readonly filter: Partial<View<Omit<wire.JobFilter, "all">>>;
@@ -65,7 +68,7 @@ export interface BulkChanges {
   stop(id: string): Promise<BulkChange>;
 }
 
-/** Between two reads of a running bulk change. It doubles, because most are over at once. */
+/** The interval between two polls of a running bulk change. It starts short and doubles, because most changes finish at once. */
 const POLL_MS_MIN = 20;
 const POLL_MS_MAX = 1_000;
 

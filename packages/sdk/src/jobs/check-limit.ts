@@ -53,7 +53,10 @@ export function checkLimit(limit: TaskLimit): void {
 
 type Validate = (input: unknown) => Validation | Promise<Validation>;
 
-/** The server orders jobs by their inputs as they are sent. Throws if the handler would get another key, as from a validator that lowercases it. */
+/**
+ * Wraps a validator, so that it throws if it changes an ordering key, for example by lowercasing it. The server orders jobs by their inputs
+ * as sent, so two jobs with the same validated key could otherwise run out of order.
+ */
 export function watchingKeys(
   task: string,
   validate: Validate,

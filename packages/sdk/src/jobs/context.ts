@@ -5,13 +5,13 @@ import type { TransactionSource } from "../functions/step-transaction.ts";
 import type { OutboxTransaction } from "../outbox/transaction.ts";
 import type { OpenStream } from "../streams/stream.ts";
 
-/** What a handler is given beside its input. A hand-made one for a test may omit these first methods, and `job.namespace`. */
+/** A handler's second argument. A hand-made context for a test may omit the four methods listed first, and `job.namespace`. */
 export interface TaskContext extends Omittable<{
   readonly enqueue?: EnqueueNext;
   /** Writes to a stream of the job, or of its run. A new attempt voids the chunks of this one. */
   readonly stream?: OpenStream;
   /**
-   * Saves any JSON of up to 64 KiB for the later attempts of the job, in place of the last checkpoint. Resolves when it is committed.
+   * Saves a JSON value of up to 64 KiB for later attempts of the job, and replaces the previous checkpoint. Resolves after the commit.
    * Counts as a heartbeat.
    *
    * @throws LeaseLost: the attempt is over. BatonError payload_too_large, invalid_argument (a secret, or no plain JSON, such as a `Date`)
@@ -38,19 +38,19 @@ export interface TaskContext extends Omittable<{
    */
   readonly inputText?: string | undefined;
   /**
-   * The fence: valid for this attempt only, growing with each one. Give it to your own writes (`where fence < $1`) and
-   * a stale worker cannot overwrite what its successor wrote.
+   * A fencing token: `attempt` grows with each attempt of the job. Check it in your own writes (`where fence < $1`), so that a stale worker
+   * cannot overwrite what its successor wrote.
    */
   readonly fence: { readonly jobId: string; readonly attempt: number };
   /** See {@link HandlerContext}. */
   readonly idempotencyKey?: string | undefined;
   /**
    * Aborted when the attempt shall stop. `signal.reason` is `Cancelled`, `TimedOut`, `LeaseLost` or `WorkerStopped`;
-   * rethrow it (`signal.throwIfAborted()`) or return a result within the grace.
+   * rethrow it (`signal.throwIfAborted()`) or return a result within the grace period.
    */
   readonly signal: AbortSignal;
   /**
-   * Shows how far the job is; any JSON value. Goes up at most every 100 ms, the latest value wins. Counts as a heartbeat.
+   * Reports the job's progress as any JSON value. The latest value is sent at most every 100 ms. Counts as a heartbeat.
    *
    * @throws BatonError payload_too_large (over 16 KiB), invalid_argument (not JSON)
    */
@@ -70,8 +70,8 @@ export interface HandlerContext extends TaskContext {
    */
   readonly idempotencyKey: string;
   /**
-   * Submits another job, to the server and the namespace of this one and, unless the options say otherwise, with its
-   * priority. A handler that is run again submits again: give the job an `idempotencyKey`.
+   * Submits another job to this job's server and namespace, by default with this job's priority. A handler that is run again submits again:
+   * give the job an `idempotencyKey`.
    *
    * @throws BatonError as `client.enqueue`
    */
@@ -100,7 +100,7 @@ export interface EnqueueNext {
   ): Promise<JobHandle<Output>>;
 }
 
-/** A task made by `task()`, as far as `enqueue` looks at it. */
+/** The members of a task that `enqueue` needs to infer its types. */
 export interface NextTask<in Input, out Output> {
   readonly name: string;
   readonly run: (input: Input, ctx: never) => Promise<Output>;

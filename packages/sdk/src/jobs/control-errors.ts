@@ -1,12 +1,12 @@
 /**
- * What a handler throws to steer its job, and what its `ctx.signal` is aborted with. All other errors mean: try again
- * as the retry policy says.
+ * The errors that a handler throws to control its job, and the reasons with which `ctx.signal` is aborted. Any other error is retried
+ * according to the retry policy.
  */
 import { brand } from "../base/brand.ts";
 import { DELAY_MS_MAX } from "../base/limits.ts";
 import { readDuration, type Duration } from "../time/duration.ts";
 
-/** Marks control errors, so that they are known even across two copies of this package. */
+/** Marks control errors, so that another copy of this package recognises them too. */
 const CONTROL: unique symbol = Symbol.for("@baton/sdk control error");
 
 export interface FatalOptions extends ErrorOptions {
@@ -57,7 +57,7 @@ export class RetryAfter extends Error {
   }
 }
 
-/** Not now: the job comes back after `delayMs`, and the attempt does not count as a failure. */
+/** Postpones the job: it runs again after `delayMs`, and the attempt does not count as a failure. */
 export class Snooze extends Error {
   static {
     brand(this, "Snooze");
@@ -103,8 +103,8 @@ export class RateLimited extends Error {
 }
 
 /**
- * The job ends as cancelled. It is also what `ctx.signal` is aborted with when the job is cancelled, so that
- * `ctx.signal.throwIfAborted()` does the right thing.
+ * Ends the job as cancelled. It is also the reason of `ctx.signal` when the job is cancelled, so `ctx.signal.throwIfAborted()` confirms the
+ * cancellation.
  */
 export class Cancelled extends Error {
   static {
@@ -121,7 +121,7 @@ export class Cancelled extends Error {
   }
 }
 
-/** Which limit ran out: of the attempt, between two heartbeats, or of the whole job. */
+/** Which time limit expired: the attempt's timeout, the heartbeat timeout, or the deadline of the whole job. */
 export type TimeoutReason = "timed_out" | "heartbeat_timed_out" | "deadline_exceeded";
 
 /** What `ctx.signal` is aborted with when a time limit ran out. */
@@ -140,8 +140,8 @@ export class TimedOut extends Error {
 }
 
 /**
- * What `ctx.signal` is aborted with when the job is this worker's no more: it was without contact for longer than its
- * lease, or the server gave the job to another. Stop at once; nothing the handler does from here on counts.
+ * What `ctx.signal` is aborted with when this worker has lost the job: the worker was disconnected for longer than its lease, or the server
+ * gave the job to another worker. Stop at once, because the server ignores this attempt from here on.
  */
 export class LeaseLost extends Error {
   static {

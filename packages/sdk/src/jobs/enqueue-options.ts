@@ -13,7 +13,7 @@ import { refuseTransaction } from "../outbox/misplaced.ts";
 import { readOptions, toDate } from "../time/time-options.ts";
 import { checkText, OPTION_KINDS } from "../transport/check-message.ts";
 
-/** The job options that a place allows. */
+/** The job options that can be set at a {@link Place}, such as a task or a schedule. */
 export type OptionsAt<At extends Place> = Pick<
   JobOptions,
   WithAliases<keyof RowsAt<At>> & keyof JobOptions
@@ -22,14 +22,14 @@ type WithAliases<Name> = Name | Alias<Name>;
 
 /** Absent options come from the task's definition, then from the server's defaults. */
 export interface EnqueueOptions extends JobOptions {
-  /** Only `client.enqueue` takes a transaction, and then returns no handle of a job. */
+  /** Only `client.enqueue` takes a transaction, and then returns an outbox handle instead of a job handle. */
   readonly tx?: never;
 }
 
-/** Options of all jobs of a bulk, or of each. */
+/** The options for all jobs of a bulk, or a function that returns the options for each job. */
 export type BulkOptions<Input> = EnqueueOptions | ((input: Input, index: number) => EnqueueOptions);
 
-/** With durations as milliseconds. */
+/** Checked options, with durations as milliseconds and `runAt` as a `Date`. */
 export type ReadEnqueueOptions = EnqueueOptions & { readonly runAt?: Date | undefined };
 
 /**
@@ -67,7 +67,7 @@ function lacksRunAt(options: EnqueueOptions): options is ReadEnqueueOptions {
 
 const RETRY_NAMES = Object.keys(JOB_OPTIONS.retry.fields);
 
-/** With durations as milliseconds. @throws BatonError invalid_argument: a text that is no duration */
+/** Converts the policy's durations to milliseconds. @throws BatonError invalid_argument: a text that is no duration */
 export function readRetryPolicy(retry: RetryPolicy | undefined): RetryPolicy | undefined {
   return typeof retry === "object" && retry !== null ? readOptions(retry, RETRY_NAMES) : retry;
 }

@@ -1,4 +1,4 @@
-/** `onFailure` of a task: an ordinary task of its own, which the server gives a job for each dead job. See docs/reliable-handlers.md. */
+/** A task's `onFailure` hook runs as a separate task, which gets one job for each dead job. See docs/reliable-handlers.md. */
 import { BatonError, refuse } from "../base/errors.ts";
 import type { Validation } from "../base/schema.ts";
 import { shown } from "../base/shown.ts";
@@ -9,10 +9,10 @@ import { messageOf } from "../worker/job-error.ts";
 import type { HandlerContext } from "./context.ts";
 import type { OptionsAt } from "./enqueue-options.ts";
 
-/** The name of a hook's task is this prefix and the name of its task. */
+/** The name of a hook's task is this prefix, followed by the name of the task that has the hook. */
 export const FAILURE_HOOK_PREFIX = "on-failure:";
 
-/** The member of a hook's context. It is found even across two copies of this package. */
+/** The key under which a hook's context has the failure. It is a registered symbol, so that two copies of this package share it. */
 export const FAILURE: unique symbol = Symbol.for("@baton/sdk failure");
 
 /** A dead job, as its failure hook sees it. */
@@ -21,13 +21,13 @@ export interface JobFailure<Input = unknown> {
   readonly jobId: string;
   /** The number of the dead job's last attempt, or 0 if the job never started. */
   readonly attempt: number;
-  /** The run that owns it. */
+  /** The run that owns the dead job, if any. */
   readonly runId: string | undefined;
   /** `code` is one of docs/errors.md, or the name of the handler's error class. */
   readonly error: { readonly code: string; readonly message: string };
-  /** As its handler gets it, except that secrets are not filled in. Undefined if the task's validator refuses it. */
+  /** The dead job's validated input, without secrets filled in. Undefined if the task's validator refuses the input. */
   readonly input: Input;
-  /** Before the validator. */
+  /** The dead job's input before validation. */
   readonly rawInput: unknown;
 }
 
@@ -53,7 +53,7 @@ const OPTION_NAMES = ["run", "queue", "maxAttempts", "retry", "attemptTimeoutMs"
 const NAME_CHARACTERS_MAX = 128 - FAILURE_HOOK_PREFIX.length;
 
 /**
- * The options of the task that runs a hook, or undefined without one.
+ * The options of the task that runs a hook. Returns undefined if there is no hook.
  *
  * @throws BatonError invalid_argument
  */
@@ -100,7 +100,7 @@ async function failureOf(
     const validation = await validate(rawInput);
     if (validation.kind === "valid") input = validation.value;
   } catch (error) {
-    // This may be why the job has died, so it must not keep the hook from running.
+    // The validator's error may be why the job has died, so it must not keep the hook from running.
     ctx.log.warn(`the validator has thrown, so the hook gets only rawInput: ${messageOf(error)}`);
   }
   return { jobId, attempt, runId, error: { code, message }, input, rawInput };

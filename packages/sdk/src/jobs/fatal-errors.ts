@@ -16,7 +16,7 @@ export function checkFatal(fatal: unknown): void {
     );
 }
 
-/** A predicate that throws or returns anything but true names no error, so that the step stays in doubt. */
+/** Whether an error was declared fatal. A predicate matches only by returning true. If it throws, the step stays in doubt. */
 export function isFatal(
   error: unknown,
   ...declared: readonly (FatalErrors | undefined)[]

@@ -46,7 +46,7 @@ export function toWireFilter(filter: JobFilter): WireJobFilter {
     finishedBefore: bound("finishedBefore"),
   };
   checkMessage({ ...filter, ...bounds }, "filter.");
-  // On the wire no ids would mean every job.
+  // On the wire, an empty list of ids would match every job.
   if (filter.jobIds?.length === 0) {
     throw new BatonError("invalid_argument", "filter.jobIds must hold at least one id, got none", {
       field: "jobIds",
@@ -67,7 +67,7 @@ export function toWireFilter(filter: JobFilter): WireJobFilter {
 export type ChangeFilter<Filter> = Filter & { readonly all?: boolean | undefined };
 
 /**
- * The filter of a change. The wire drops a condition that is `undefined` or an empty list, so the server could not refuse it.
+ * Converts the filter of a change. Empty conditions are refused here, because the wire drops them and the server would never see them.
  *
  * @throws BatonError invalid_argument
  */

@@ -8,13 +8,13 @@ import { withoutGivenSecrets } from "./given-secrets.ts";
 
 interface Kind<Request> {
   readonly name: string;
-  /** Empty unless the caller has given a key. */
+  /** The request's field for the key. It is empty unless the caller has given a key. */
   readonly field: keyof Request & string;
-  /** The bytes that tell a call from other calls. */
+  /** Encodes the parts of a request that are the same in every attempt. These bytes identify the call. */
   readonly lasting: (request: Request, namespace: string) => { finish(): Uint8Array };
 }
 
-/** These can differ between attempts. */
+/** Blanks the fields that can differ between two attempts of the same call. */
 const CHANGING = {
   ...{ delayMs: undefined, runAt: undefined, deadlineMs: undefined },
   ...{ priority: undefined, traceParent: "", startedBy: undefined },
@@ -59,7 +59,7 @@ export const EVENT: Kind<EmitRequest> = {
 /** Adds the key of the request at this index, unless middleware has given it one meanwhile. */
 type AddKey<Request> = (request: Request, index?: number) => Request;
 
-/** Makes one call. Outside of a handler, its requests stay as they are. */
+/** Calls `send` with a function that adds the keys to the requests. Outside of a handler, no keys are added. */
 export function withFollowUpKeys<Request, Answer>(
   kind: Kind<Request>,
   { namespace, isInOutbox = false }: { readonly namespace: string; readonly isInOutbox?: boolean },
@@ -76,8 +76,8 @@ export function withFollowUpKeys<Request, Answer>(
     const key = taken[index]?.key;
     return key === undefined || request[field] !== "" ? request : { ...request, [field]: key };
   }).catch((error: unknown) => {
-    // The failed call may have taken effect, and with other numbers a repeat would take effect again. An ask without a reply has been
-    // delivered, so the next one is a new message.
+    // The failed call may have taken effect, so its keys are given back: a retry with new keys would take effect twice. The exception is an
+    // ask that ends with `no_reply`. It was delivered, so the next ask is a new message.
     if (!(error instanceof BatonError && error.code === "no_reply"))
       for (const one of taken) one?.giveBack();
     throw error;

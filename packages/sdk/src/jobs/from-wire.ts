@@ -52,7 +52,7 @@ const OUTCOMES: readonly AttemptOutcome[] = [
   "timed_out",
   "lost",
 ];
-/** How the wire may leave out a null. */
+/** The wire may omit a result that is null. This is the JSON text that replaces it. */
 const JSON_NULL = Buffer.from("null");
 const LOG_LEVELS: readonly LogLevel[] = ["debug", "info", "warn", "error"];
 const WORKER_HEALTH: readonly WorkerView["health"][] = [
@@ -73,7 +73,7 @@ const STRATEGIES = JOB_OPTIONS.retry.fields.strategy.choices;
 const JITTERS = JOB_OPTIONS.retry.fields.jitter.choices;
 
 /**
- * A job.
+ * Converts a job's wire message to its view.
  *
  * @typeParam Output what the caller knows of the task's result; trusted, not checked
  * @param hasPayloads false for list entries without payloads, where an absent result does not mean null
@@ -164,7 +164,7 @@ export function toTaskDefinition(
 ): TaskDefinition {
   return {
     ...toView(task, "description", "queue"),
-    // Once one of them is set, the others are `{}` or 0: released programs rely on that.
+    // If any of `requires`, `prefers` and `slots` is set, the others are `{}` or 0. Released programs rely on that.
     ...(wants ?? toWants(wants)),
     retry: task.retry === undefined ? undefined : toRetryPolicy(task.retry),
     inputSchema:

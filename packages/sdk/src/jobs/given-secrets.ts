@@ -1,6 +1,6 @@
 /**
- * Keeps the secrets of a handler's job out of the jobs that the handler submits, with any client. The handler has only the values, and a
- * follow-up job would store them in clear.
+ * Keeps the secrets of a handler's job out of the jobs that the handler submits, with any client. The handler sees the plain values, so a
+ * follow-up job would otherwise store them unencrypted.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 
@@ -17,7 +17,7 @@ export interface SecretHolder {
   readonly job: { readonly secrets?: { readonly secrets: readonly RedactedValue[] } | undefined };
 }
 
-/** Registered, because a task's bundle can have its own copy of this package beside the worker's. */
+/** A registered symbol, because a task's bundle can have its own copy of this package beside the worker's. */
 const KEY = Symbol.for("@baton/sdk secret holder");
 const registry: typeof globalThis & { [KEY]?: AsyncLocalStorage<SecretHolder> } = globalThis;
 const holders = (registry[KEY] ??= new AsyncLocalStorage());
@@ -43,7 +43,7 @@ export function withoutGivenSecrets(spec: JobSpec, namespace: string): JobSpec {
   const given = String(spec.input);
   const input = redactJson(given, new Redactor(tagged).input);
   if (input === given) return spec;
-  // There, the reference would name another secret, or none.
+  // Secrets belong to a namespace. In another namespace, the reference would name a different secret, or none.
   if (namespace !== holder.namespace) {
     refuse(
       `cannot pass a secret of the namespace ${shown(holder.namespace)} to a job in ${shown(namespace)}; ` +

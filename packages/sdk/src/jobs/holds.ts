@@ -1,4 +1,4 @@
-/** The part of the client that is about holds: what is paused, and why something does not go on. */
+/** The client's methods for pauses, and for holds: the reasons why a job, a run or a queue waits. */
 import { checkOptionNames } from "../base/option-names.ts";
 import { toView, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/hold.ts";
@@ -32,7 +32,7 @@ export interface PauseOptions {
 export interface Holds {
   /** Everything that is paused, the latest first. */
   list(): Promise<readonly Pause[]>;
-  /** @throws BatonError when there is no such thing; a queue is created */
+  /** Pausing an unknown queue creates it. @throws BatonError if any other kind of resource is not found */
   pause(kind: PausableKind, name: string, options?: PauseOptions): Promise<Pause>;
   /** @throws BatonError not_paused */
   resume(kind: PausableKind, name: string): Promise<void>;
@@ -40,7 +40,7 @@ export interface Holds {
 
 export type ExplainedKind = "job" | "run" | "queue";
 
-/** Why something does not go on, and when it will. */
+/** Why a job, a run or a queue waits, and when it is expected to continue. */
 export interface Explanation extends Omit<View<wire.Explanation>, "holds"> {
   /** All wait reasons. */
   readonly holds: readonly Hold[];
@@ -48,7 +48,7 @@ export interface Explanation extends Omit<View<wire.Explanation>, "holds"> {
   readonly forecast: Forecast | undefined;
 }
 
-/** From the pace of the last minutes. It holds as long as nothing changes. */
+/** An estimate from the throughput of the last minutes. It assumes that nothing changes. */
 export interface Forecast extends View<wire.Forecast> {}
 
 export function makeHolds({ services: { holds }, ask }: Calls): Holds {

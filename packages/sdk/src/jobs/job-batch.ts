@@ -8,7 +8,7 @@ import { isAborted } from "./watch.ts";
 
 /** How far the jobs of a batch are. */
 export interface BatchProgress {
-  /** Jobs of the batch; two requests that led to one job count once. */
+  /** The number of distinct jobs in the batch. Two requests that were deduplicated to one job count once. */
   readonly totalCount: number;
   /** Succeeded, dead or cancelled, including those that were deleted since. */
   readonly endedCount: number;
@@ -21,7 +21,9 @@ export interface BatchProgress {
 export interface JobBatch<Output = unknown> extends ReadonlyArray<JobHandle<Output>> {
   /** How far the jobs are now. */
   progress(): Promise<BatchProgress>;
-  /** How far the jobs are, now and after changes; ends when all have ended, or quietly when the signal aborts. */
+  /**
+   * Yields the progress now and after changes. The iteration stops when all jobs have ended, or without an error when the signal aborts.
+   */
   watch(options?: { readonly signal?: AbortSignal | undefined }): AsyncIterable<BatchProgress>;
   /**
    * Waits until all jobs have succeeded.
@@ -43,18 +45,18 @@ export interface JobBatch<Output = unknown> extends ReadonlyArray<JobHandle<Outp
 /** What a batch asks its client for. */
 export interface BatchCalls extends Pick<ClientReader, "exact"> {
   countJobs(filter: JobFilter): Promise<JobCounts>;
-  /** The same for a watch: it outlasts an outage of the server. @throws the signal's reason */
+  /** Like `countJobs`, but keeps retrying through a server outage. @throws the signal's reason */
   pollJobs(filter: JobFilter, signal: AbortSignal | undefined): Promise<JobCounts>;
   readonly explainWait: ExplainWait;
-  /** With payloads. */
+  /** Lists jobs with their payloads. */
   jobs<Output>(filter: JobFilter): AsyncIterable<Job<Output>>;
 }
 
-/** Between two looks, at least; and so many times as long as a look takes. */
+/** Polls are 100 ms to 1 s apart. After a slow poll, the pause is `REST_TIMES` as long as that poll took, to spare the server. */
 const LOOK_MS_MIN = 100;
 const LOOK_MS_MAX = 1_000;
 const REST_TIMES = 10;
-/** A look that sat out an outage says nothing about its cost. */
+/** Caps the pause after a slow poll, which may have been slow only because it waited through an outage. */
 const REST_MS_MAX = 5_000;
 /** Jobs whose results are read together. */
 const RESULTS_PER_CALL = 500;

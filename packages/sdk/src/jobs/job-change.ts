@@ -6,7 +6,7 @@ import { readOptions } from "../time/time-options.ts";
 import { checkText } from "../transport/check-message.ts";
 import { readEnqueueOptions } from "./enqueue-options.ts";
 
-/** What a waiting job shall get, as in a submit. `delay: 0` runs it now. Absent options stay as they are. */
+/** New options for a waiting job, with the same meaning as in a submit. `delay: 0` runs it now. Absent options stay as they are. */
 export interface JobChange extends Pick<JobOptions, "delayMs" | "runAt" | "priority" | "queue"> {
   /** From now to the earliest start, such as `"15m"`. */
   readonly delay?: JobOptions["delay"] | 0;
@@ -25,7 +25,7 @@ export interface ReadJobChange {
   readonly queue: string | undefined;
 }
 
-/** With the delay as milliseconds. The server checks ranges. @throws BatonError invalid_argument */
+/** Checks a change, and converts its delay to milliseconds. The server checks ranges. @throws BatonError invalid_argument */
 export function readJobChange(given: JobChange): ReadJobChange {
   if (typeof given !== "object" || given === null)
     refuse(`a change must be an object such as { delay: 0 }, got ${shown(given)}`);

@@ -6,16 +6,16 @@ import type { JobChange } from "./job-change.ts";
 import type { Hold, Job, JobState, LogLine } from "./views.ts";
 import type { ReadStream } from "../streams/stream.ts";
 
-/** One job, from wherever its id came. `Output` is what its task returns, after its trip through JSON. */
+/** A handle for one job. `Output` is what its task returns, after a round trip through JSON. */
 export interface JobHandle<Output = unknown> {
   readonly id: string;
-  /** True when an idempotency, unique or debounce key led to an earlier job. */
+  /** True when an idempotency, unique or debounce key matched an earlier job. This is then the handle of that job. */
   readonly isDuplicate: boolean;
-  /** At acceptance, or when `findJob` found it; undefined for `client.job(id)`. */
+  /** The job's state when it was accepted, or when `findJob` found it. Undefined for `client.job(id)`. */
   readonly state: JobState | undefined;
   /**
-   * Waits for the job's end, through any number of reconnects. The client's logger says why a job does not start: as a
-   * warning when someone must act, such as to start a worker.
+   * Waits for the job's end, through any number of reconnects. If the job does not start, the client logs the reason. It logs a warning if
+   * you must act, for example by starting a worker.
    *
    * @returns what the handler returned; null when it returned nothing
    * @throws JobFailedError the job ended dead or cancelled; BatonError deadline_exceeded after `timeoutMs` (the job
@@ -24,7 +24,7 @@ export interface JobHandle<Output = unknown> {
   result(options?: ResultOptions): Promise<Output>;
   /** The job with its attempts. @throws BatonError job_not_found */
   get(): Promise<Job<Output>>;
-  /** The job now and after each change; ends after its final state, or quietly when the signal aborts. */
+  /** Yields the job now and after each change. The iteration stops when the job ends, or without an error when the signal aborts. */
   watch(options?: { readonly signal?: AbortSignal | undefined }): AsyncIterable<Job<Output>>;
   /**
    * Ends the job, or asks its worker to stop it.
@@ -53,13 +53,13 @@ export interface ResultOptions extends Durations<"timeout"> {
   readonly timeoutMs?: number | undefined;
 }
 
-/** With the timeout as milliseconds. @throws BatonError invalid_argument */
+/** Converts the timeout to milliseconds. @throws BatonError invalid_argument */
 export function readWaitOptions(options: ResultOptions): ResultOptions {
   return readDurations(options, ["signal", "timeoutMs"]);
 }
 
 /**
- * The first final state of a watched job, as result or error.
+ * Watches a job until it ends. Returns its result, or throws if it is dead or cancelled.
  *
  * @param watch starts the watch; its stream ends when the signal aborts
  */

@@ -13,7 +13,7 @@ import type { JobHandle } from "./job-handle.ts";
 import { SubmittedJob, type JobCalls } from "./submitted-job.ts";
 import { watchJob } from "./watch.ts";
 
-/** Kinds of holds that end without a hand: jobs wait like this on every good day. */
+/** Kinds of holds that are part of normal operation and need no operator, so the client does not warn about them. */
 const PASSING_HOLDS: ReadonlySet<string> = new Set([
   "scheduled",
   "retry_delayed",

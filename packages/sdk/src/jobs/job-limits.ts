@@ -31,9 +31,9 @@ export interface JobLimits {
   listSteps(): Promise<readonly StepLimitUse[]>;
   /** Creates or replaces a limit. */
   set(limit: JobLimit): Promise<JobLimitView>;
-  /** Jobs that wait for it go on. @throws BatonError limit_not_found */
+  /** Deletes a limit, which releases the jobs that wait for it. @throws BatonError limit_not_found */
   delete(name: string): Promise<void>;
-  /** Lets the keys of ordered limits go on that a dead job blocks. It stays dead. @throws BatonError job_not_found, job_not_dead */
+  /** Unblocks the keys of ordered limits that a dead job blocks. The job stays dead. @throws BatonError job_not_found, job_not_dead */
   skip(jobId: string): Promise<{ readonly wasBlocking: boolean }>;
 }
 

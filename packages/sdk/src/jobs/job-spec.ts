@@ -1,4 +1,4 @@
-/** From what a producer says to the message that is sent. */
+/** Converts a producer's job requests and task definitions to wire messages. */
 import { BatonError } from "../base/errors.ts";
 import { taggedJson } from "../base/json-text.ts";
 import { invalidInput, type Validation } from "../base/schema.ts";
@@ -37,8 +37,8 @@ export interface JobRequest {
 }
 
 /**
- * Checks one request and encodes it. Answers at once unless the task's validator is asynchronous, so that bulks save a
- * turn for each job.
+ * Checks one request and encodes it. It returns a promise only if the task's validator is asynchronous, which saves a bulk one `await` for
+ * each job.
  *
  * @param details added to the error's details, for instance the index in a bulk
  * @throws BatonError invalid_input (its schema refuses it), invalid_argument (options, or no JSON); or rejects with it
@@ -76,7 +76,10 @@ export function toJobSpec(
     : validated(spec, answer, details);
 }
 
-/** The last step before a job is sent: gives its input the stored form, and says so by `fillSecrets`. @see withReferences */
+/**
+ * The last step before a job is sent: converts the secrets in its input to their stored form, and sets `fillSecrets`.
+ * @see withReferences
+ */
 export function withSecrets(spec: JobSpec): JobSpec {
   if (!isJson(spec.inputContentType || undefined) || !spec.input.includes(SECRET_BEGIN))
     return spec;
@@ -101,7 +104,7 @@ export function toWireTaskDefinition(definition: Task | TaskDefinition): WireTas
   const { requires, prefers, slots, ...options } = pickOptions(optionsAt("task"), definition);
   return {
     ...WireTaskDefinition.create(),
-    // As they are, so that the check of the message refuses null.
+    // The options are copied unchanged, so that the check of the message sees a null and refuses it.
     ...options,
     queue: definition.queue ?? "",
     name: definition.name,
@@ -139,7 +142,7 @@ export function encodeInput(
   return Buffer.from(taggedJson("input", input ?? null, { ...details, task }));
 }
 
-/** As JSON they would become an object with a property for each byte. */
+/** Bytes need a content type. As JSON, they would become an object with a property for each byte. */
 function bytesWithoutType(
   bytes: Uint8Array,
   details: Readonly<Record<string, unknown>>,

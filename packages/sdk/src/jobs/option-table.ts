@@ -56,7 +56,7 @@ const DEBOUNCE = {
   },
 } as const satisfies OptionTable;
 
-/** A submit takes all of them. An absent one comes from the task, then from `default`. */
+/** A submit accepts all of these options. An absent option comes from the task's definition, and then from `default`. */
 export const JOB_OPTIONS = {
   queue: { kind: "name", default: "default", places: EVERYWHERE, about: "Queue of the job." },
   priority: {
@@ -256,7 +256,7 @@ export type RowsAt<At extends Place> = {
   [Name in keyof Rows as At extends PlacesOf<Rows[Name]> ? Name : never]: Rows[Name];
 };
 
-/** The job options that a place allows. */
+/** The job options that can be set at a {@link Place}, such as a task or a schedule. */
 export function optionsAt<At extends Place>(place: At): RowsAt<At>;
 export function optionsAt(place: Place): OptionTable {
   const rows = Object.entries<Option>(JOB_OPTIONS);

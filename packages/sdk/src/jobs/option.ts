@@ -7,7 +7,7 @@ export type WantedLabels = Readonly<Record<string, string>>;
 export type Place = "task" | "schedule" | "step" | "call" | "function";
 
 type OptionType =
-  /** A duration is whole milliseconds. Its name ends in `Ms`; without that, it takes text such as `5m`. */
+  /** A duration is whole milliseconds, and its name ends in `Ms`. The same name without `Ms` takes text such as `5m`. */
   | { readonly kind: "integer" | "duration"; readonly min: number; readonly max: number }
   /** 1 to `max` characters. A key has no control characters. */
   | { readonly kind: "key" | "text"; readonly max: number }
@@ -36,7 +36,7 @@ export type Option = OptionType & {
 
 export type OptionTable = Readonly<Record<string, Option>>;
 
-/** The rows that have these facts. */
+/** The rows of a table that are assignable to `Facts`, such as `{ isRequired: true }`. */
 export type RowsWith<Table, Facts> = {
   [Name in keyof Table as Table[Name] extends Facts ? Name : never]: Table[Name];
 };

@@ -16,7 +16,7 @@ export interface SearchOptions {
 
 export interface SearchHit extends View<wire.SearchHit> {}
 
-/** It can be short or empty while `nextCursor` is set. */
+/** A page can be short or empty even though more hits follow. Continue as long as `nextCursor` is set. */
 export interface SearchPage extends View<wire.SearchResponse, "nextCursor"> {}
 
 export async function search(

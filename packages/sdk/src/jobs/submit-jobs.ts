@@ -10,7 +10,7 @@ import { submitOnce, type Submission } from "./submit-once.ts";
 /** Submits one job whose input is sealed. @see submitOnce */
 export const SUBMIT: GroupedMethod<JobSpec, SubmitResponse> = {
   sizeMin: 2,
-  // A group could overtake an earlier call, whose input would then win the debounce.
+  // A debounced job is never grouped. A group could overtake an earlier call, whose older input would then win the debounce.
   bytesOf: (job) => (job.debounce ? Infinity : jobBytesMost(job)),
   keysOf: ({ idempotencyKey, uniqueKey }) => [idempotencyKey, uniqueKey].filter(Boolean),
   alone: submitJob,

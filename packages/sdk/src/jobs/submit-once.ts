@@ -22,7 +22,10 @@ export interface Submission<Request, Response, Receipt> {
   readonly recover: UnaryMethod<RecoverRequest, Receipt>;
   /** Undefined when the receipt is empty: the call was not committed, and never will be. */
   readonly responseOf: (receipt: Receipt) => Response | undefined;
-  /** Of a group: the response that has its calls sent alone. A limit gives it only once the request id is fenced. */
+  /**
+   * Set for a group of calls: the response that makes the client send each call on its own. If a limit refuses the group, this response is
+   * used only after an empty receipt has shown that the group can no longer commit.
+   */
   readonly declined?: Response | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** Bulk without an end: one call for each batch, in order, as fast as the server takes them. */
+/** Submits any number of jobs from an iterable: one call for each batch, in order, as fast as the server accepts them. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { BatonError } from "../base/errors.ts";
@@ -30,9 +30,9 @@ export interface SubmitStreamProgress {
 
 export interface SubmitStreamResult {
   readonly acceptedCount: number;
-  /** Of the accepted ones: led to an earlier job by an idempotency key or a unique key. */
+  /** How many of the accepted jobs matched an earlier job by an idempotency key or a unique key. */
   readonly duplicateCount: number;
-  /** The first 100. */
+  /** The first 100 refused batches. */
   readonly refused: readonly RefusedBatch[];
   readonly refusedBatchCount: number;
 }
@@ -44,7 +44,7 @@ export interface RefusedBatch {
   readonly error: BatonError;
 }
 
-/** These say nothing about a batch, and every later one would meet them too. */
+/** These errors end the stream: they are not caused by a batch, so every later batch would fail in the same way. */
 const ENDING_CODES: ReadonlySet<string> = new Set([
   "connection_failed",
   "route_not_found",
@@ -100,7 +100,7 @@ export async function submitStream(
       sending.catch(() => undefined);
       sentBatchCount += 1;
       onProgress?.({ sentCount: answeredCount + jobs.length, sentBatchCount });
-      // Lets the call leave while a synchronous iterable fills the next batch.
+      // Yields to the event loop, so that the call is sent before a synchronous iterable fills the next batch.
       await nextTurn();
     }
     await sending;

@@ -25,9 +25,8 @@ export interface JobCalls extends Pick<ClientReader, "exact"> {
 }
 
 /**
- * The handle of a job. What it can do is made when it is first asked for, because a bulk gives a thousand handles of which
- * few are used; and everything works when taken apart by name (`const { id, result } = handle`). A copy by `{ ...handle }`
- * has only its data.
+ * The handle of a job. Its methods are getters that create a closure on demand, because a bulk returns a thousand handles of which few are
+ * used. Destructuring works (`const { id, result } = handle`), but a copy by `{ ...handle }` has only the data.
  */
 export class SubmittedJob<Output> implements JobHandle<Output> {
   readonly id: string;

@@ -1,13 +1,13 @@
-/** Limits that the definition of a task brings. */
+/** The limits that a task's definition can declare. */
 import { toView } from "../base/view.ts";
 import type { JobLimit as WireLimit } from "../gen/baton/v1/limit.ts";
 
 export interface JobRate {
   readonly count: number;
   readonly perMs: number;
-  /** Starts at once, after a rest. @default 1 */
+  /** How many jobs may start at once after an idle period. @default 1 */
   readonly burst?: number | undefined;
-  /** Counts anew at each full `perMs` of the UTC clock, and lets jobs start at any time in between. @default equal distances */
+  /** Uses fixed windows of `perMs`, aligned to the UTC clock. Jobs may start at any time in a window. @default evenly spaced starts */
   readonly isWindowed?: boolean | undefined;
 }
 
@@ -23,9 +23,9 @@ export interface TaskLimit {
    * submit without a value is refused. With `${input.customerId?}`, such a job is accepted, and is not limited. @default all jobs share them
    */
   readonly key?: string | undefined;
-  /** Jobs with one key that run at the same time, or permits when jobs take several. @default any number */
+  /** How many jobs with one key may run at the same time. With `permits`, it is the number of permits. @default any number */
   readonly count?: number | undefined;
-  /** How many jobs with one key start in a time, at equal distances but for a burst. @default any number */
+  /** How many jobs with one key may start in a period. Starts are evenly spaced, except for a burst. @default any number */
   readonly rate?: JobRate | undefined;
   /** How many permits a job takes: a number, or a template that gives one. @default 1 */
   readonly permits?: number | string | undefined;
@@ -37,13 +37,13 @@ export interface TaskLimit {
    */
   readonly whenFull?: WhenFull | undefined;
   /**
-   * The jobs of a key run one at a time, in the order in which they were accepted, also through retries. Only `false` ends the order of
-   * a limit. See docs/ordering.md.
+   * The jobs of a key run one at a time, in the order in which they were accepted, also through retries. Once a limit is ordered, only an
+   * explicit `false` turns that off. See docs/ordering.md.
    */
   readonly ordered?: boolean | undefined;
   /** With `ordered`: whether a dead job blocks its key until it is redriven or skipped. @default "block" */
   readonly whenDead?: "block" | "skip" | undefined;
-  /** With `ordered`: limits with the same name here, also of other tasks, keep one order for equal keys. */
+  /** With `ordered`: limits with the same `sharedAs`, also those of other tasks, share one order for each key. */
   readonly sharedAs?: string | undefined;
   /** What `count` and `rate` count for a batch handler. @default "items" */
   readonly counts?: "items" | "batches" | undefined;
@@ -73,7 +73,7 @@ export function toWireLimit(
     rate: rate && {
       burst: undefined,
       ...rate,
-      // Untyped code can leave it out. The server refuses 0 with a message, where `undefined` would make a worker reconnect for ever.
+      // Untyped code can omit `perMs`. The server refuses 0 with a message, whereas `undefined` would make a worker reconnect for ever.
       perMs: rate.perMs ?? 0,
       isWindowed: rate.isWindowed ?? false,
     },
@@ -100,7 +100,7 @@ export function toTaskLimit({
 
 type Choice = "whenFull" | "ordered" | "whenDead" | "counts" | "sharedAs";
 
-/** Defaults are absent. */
+/** Narrows the wire's strings to their union types. `whenFull`, `whenDead` and `counts` are unset if they have their defaults. */
 export function withChoices<Limit extends Pick<WireLimit, Choice>>({
   whenFull,
   ordered,

@@ -29,15 +29,15 @@ import { checkFatal, type FatalErrors } from "./fatal-errors.ts";
 import { JOB_OPTIONS, optionsAt } from "./option-table.ts";
 import type { TaskLimit } from "./task-limit.ts";
 
-/** Everything of a task but its input and its code. Workers with the task take jobs from its `queue`. */
+/** A task's options, apart from its validator and its handlers. Workers with the task take jobs from its `queue`. */
 export interface TaskSettings extends OptionsAt<"task">, Pick<EventSettings, "on"> {
   /** 1 to 128 characters without `*`, such as `send-mail`; what jobs are enqueued for. */
   readonly name: string;
-  /** For people. */
+  /** A human-readable description. */
   readonly description?: string | undefined;
-  /** Channels that are told when its jobs are dead; or rules of notifications, which then hold for it, too. @default none */
+  /** Names of channels to notify when a job becomes dead, or of notification rules that then also apply to this task. @default none */
   readonly notify?: readonly string[] | undefined;
-  /** JSON Schema of the input. The server refuses jobs that do not fit it. @default what the validator of `input` says of itself */
+  /** JSON Schema of the input. The server refuses jobs that do not fit it. @default derived from the `input` validator */
   readonly inputSchema?: Readonly<Record<string, unknown>> | undefined;
   /** How many of its jobs run at the same time, on all workers together. @default as many as there are slots */
   readonly limits?: readonly TaskLimit[] | undefined;
@@ -90,7 +90,7 @@ export interface SchemaBatchTaskOptions<
   Schema extends StandardSchemaV1,
   Output,
 > extends TaskSettings {
-  /** Of one item. */
+  /** Validates one item of a batch. */
   readonly input: Schema;
   readonly batch: BatchSettings;
   readonly run: BatchHandler<StandardSchemaV1.InferOutput<Schema>, Output>;
@@ -98,7 +98,7 @@ export interface SchemaBatchTaskOptions<
   readonly onFailure?: OnFailure<StandardSchemaV1.InferOutput<Schema> | undefined> | undefined;
 }
 
-/** The same without a validator. */
+/** A task without a validator whose handler takes many jobs at once. */
 export interface PlainBatchTaskOptions<Input, Output> extends TaskSettings {
   readonly input?: undefined;
   readonly batch: BatchSettings;
@@ -107,7 +107,7 @@ export interface PlainBatchTaskOptions<Input, Output> extends TaskSettings {
   readonly onFailure?: OnFailure<Input> | undefined;
 }
 
-/** Marks tasks, so that they are known even across two copies of this package. */
+/** Marks tasks, so that another copy of this package recognises them too. */
 const TASK: unique symbol = Symbol.for("@baton/sdk task");
 
 /**
@@ -120,28 +120,28 @@ export interface Task<in Input = never, out Output = unknown> extends TaskSettin
   /** Checks the input and runs the handler: what a worker does with a job, for tests of the task itself. */
   readonly run: (input: Input, ctx: TaskContext) => Promise<Output>;
   /**
-   * Adds a schedule, which the server is told of when a worker with this task connects. Returns the task.
+   * Adds a schedule, and returns the task. A worker with this task registers the schedule when it connects.
    *
    * @example task({ name: "report", run }).schedule({ cron: "0 9 * * 1-5", timeZone: "Europe/Lisbon" })
    * @throws BatonError invalid_argument: an unknown option, or two schedules with one name
    */
   schedule(schedule: TaskSchedule<Input>): Task<Input, Output>;
-  /** Of a task whose handler takes many jobs at once. */
+  /** Set if the task's handler takes many jobs at once. */
   readonly batch?: BatchSettings | undefined;
   readonly [TASK]: TaskSteps;
 }
 
-/** The two steps of a task, apart, for producers and workers. */
+/** A task's internals. Validating and handling are separate steps, because a producer only validates. */
 export interface TaskSteps {
   readonly schema: StandardSchemaV1 | undefined;
   readonly validate: (input: unknown) => Validation | Promise<Validation>;
   /** Runs the handler on an input that `validate` has returned. */
   readonly handle: (input: unknown, ctx: TaskContext) => unknown;
-  /** Of a batch task, whose `handle` runs a batch of one. */
+  /** Set for a batch task: its handler. `handle` then calls it with a batch of one. */
   readonly handleBatch?: BatchHandler | undefined;
   readonly schedules: readonly TaskSchedule[];
   readonly declared?: Declared | undefined;
-  /** The task that runs its `onFailure`. A worker with this task has that one too. */
+  /** The task that runs this task's `onFailure`. A worker registers both tasks. */
   readonly failureHook?: Task<unknown> | undefined;
   /** See {@link defineTask}. */
   readonly takesAnyInteger?: boolean | undefined;
@@ -178,8 +178,8 @@ export function task(given: LooseTaskOptions): Task {
 }
 
 /**
- * @param takesAnyInteger the handler is the SDK's own, and runs even if its input has a large integer that the user's code cannot get. A
- *   failure hook must report the job that has died of it, and a function that has begun must pause.
+ * @param takesAnyInteger set for the SDK's own handlers, which must run even if the input has a large integer that the user's code cannot
+ * get. A failure hook must report the job that died of such an integer, and a function that has begun must pause.
  */
 export function defineTask(
   given: LooseTaskOptions,
@@ -252,7 +252,7 @@ function checkAbortOnLeaseExpiry(given: unknown): void {
 const COLLECTED: unique symbol = Symbol.for("@baton/sdk isolated tasks");
 const shared: typeof globalThis & { [COLLECTED]?: Map<string, Task> } = globalThis;
 
-/** The isolated tasks that are defined from now on, by name. For the process of an isolated attempt. */
+/** Starts to collect the isolated tasks that get defined, by name. The process of an isolated attempt finds its task this way. */
 export function collectTasks(): ReadonlyMap<string, Task> {
   return (shared[COLLECTED] ??= new Map());
 }
@@ -267,7 +267,6 @@ export function isTask(value: unknown): value is Task {
   return typeof value === "object" && value !== null && TASK in value;
 }
 
-/** The steps of a task. */
 export function stepsOf(definition: Task): TaskSteps {
   return definition[TASK];
 }

@@ -50,7 +50,7 @@ export interface Job<Output = unknown> extends Omit<
   readonly createdAt: Date;
   /** Oldest first; only from `getJob` and `handle.get`, otherwise empty. */
   readonly attempts: readonly Attempt[];
-  /** Why a waiting job does not run. Not in lists of more than 100 jobs. */
+  /** Why a waiting job does not run. Lists of more than 100 jobs leave it out. */
   readonly holds: readonly Hold[];
 }
 
@@ -75,7 +75,7 @@ export interface JobFilter {
   readonly jobIds?: readonly string[] | undefined;
   /** Code of the latest error, or the fingerprint of an error group. */
   readonly errorCode?: string | undefined;
-  /** Only finished jobs. */
+  /** The two bounds of the finish time match only finished jobs. */
   readonly finishedAfter?: Date | string | undefined;
   readonly finishedBefore?: Date | string | undefined;
 }
@@ -140,13 +140,13 @@ export interface QueueView extends View<wire.Queue, "pauseReason"> {}
 export interface TaskDefinition extends Pick<JobOptions, keyof RowsAt<"task">> {
   readonly name: string;
   readonly description?: string | undefined;
-  /** Channels that are told when its jobs are dead, and rules that hold for it. */
+  /** Names of channels to notify when a job becomes dead, and of notification rules that apply to this task. */
   readonly notify?: readonly string[] | undefined;
   /** JSON Schema. */
   readonly inputSchema?: Readonly<Record<string, unknown>> | undefined;
   /** How many of its jobs run at the same time. */
   readonly limits?: readonly TaskLimit[] | undefined;
-  /** As the worker that connected last has declared it. Only workers set it. */
+  /** The batch settings of the worker that connected last. Only workers set them. */
   readonly batch?: BatchSettings | undefined;
   /** Each dead job gets a job of the task `on-failure:<name>`. Only workers set it. */
   readonly hasFailureHook?: boolean | undefined;
@@ -157,8 +157,8 @@ export interface WorkerView extends View<wire.Worker> {
   /** detached: no connection, but its lease is not over. */
   readonly state: "active" | "paused" | "draining" | "detached" | "gone";
   /**
-   * suspected: its connection is gone, its lease is not over. failed: its jobs were taken back. recovered: back for less than a minute.
-   * left: it said goodbye.
+   * suspected: the worker is disconnected, but its lease has not expired. failed: its jobs were reclaimed. recovered: it came back less
+   * than a minute ago. left: it shut down cleanly.
    */
   readonly health: "active" | "suspected" | "failed" | "recovered" | "left";
 }
@@ -173,7 +173,7 @@ export interface LoopView extends View<wire.Loop> {}
 
 /** A problem of an installation, and what to do about it. */
 export interface Finding extends Omit<View<wire.Finding>, "kind" | "harm"> {
-  /** Of the risks that it reports. */
+  /** The kind of the risks that this finding reports. */
   readonly kind?: string | undefined;
   /** The harm of the risks that this finding reports: `effects`, `stalled`, `failures` or `housekeeping`. */
   readonly harm?: string | undefined;

@@ -24,8 +24,8 @@ import type { Job, JobEvent, JobFilter } from "./views.ts";
 type WatchTarget = CallTarget & Pick<Services, "jobs" | "parseJson" | "values">;
 
 /**
- * One job: its present shape, again after each change, and the end after its final state. After a reconnect the
- * present shape comes again. Ends quietly when `signal` aborts.
+ * Yields a job now and after each change, until it has ended. After a reconnect, the current state is yielded again. Stops without an error
+ * when `signal` aborts.
  *
  * @throws BatonError job_not_found, connection_failed (no server for 5 minutes)
  */
@@ -50,8 +50,8 @@ export async function* watchJob<Output>(
 }
 
 /**
- * Changes of state of matching jobs, from now on or after a sequence. After a reconnect it goes on behind the last
- * event or position that it got.
+ * Yields the state changes of matching jobs, from now on or after `afterSequence`. After a reconnect, it resumes after the last event or
+ * position that it received.
  */
 export async function* watchEvents(
   to: WatchTarget,
@@ -74,7 +74,7 @@ export async function* watchEvents(
   }
 }
 
-/** A stream of responses as a generated client opens it, and what they must have: it is typed by its generator only. */
+/** How to open a server stream and recognise its responses. The guard is needed because a stream's iterator is untyped. */
 export interface Watched<Response> {
   readonly open: () => ClientReadableStream<Response>;
   readonly isResponse: (response: object) => response is Response & object;
@@ -112,7 +112,7 @@ export async function* resumed<Response>(
       for await (const response of open(to, watched, signal)) {
         if (isMarked(response)) {
           watched.dropUnused?.(response);
-          // Each response repeats the input.
+          // Each response repeats the input, so downloaded values are cached.
           known = known === undefined || known.size > KNOWN_VALUES_MAX ? new Map() : known;
           await to.values?.open(response, { known, signal });
         }
@@ -139,7 +139,7 @@ export async function* resumed<Response>(
   }
 }
 
-/** Read through a call, because the signal changes behind the compiler's back. */
+/** A function, because TypeScript would narrow `signal.aborted` and assume that it cannot change across an `await`. */
 export function isAborted(signal: AbortSignal | undefined): boolean {
   return signal?.aborted === true;
 }
@@ -183,11 +183,11 @@ function checked<Response>(
   throw new BatonError("internal", "the stream delivered something that it should not have");
 }
 
-/** A broken connection, a restarting server, or a watcher that was too slow and resumes by its sequence. */
+/** Whether a watch can reconnect after this error: the connection broke, the server restarts, or the watcher was too slow. */
 function mayResume(error: unknown): boolean {
-  // A watch has no deadline of its own, so that is a proxy's.
+  // A watch sets no deadline, so an exceeded deadline comes from a proxy.
   if (isLate(error)) return true;
-  // Of the download of a value.
+  // A BatonError comes from the download of a stored value, so its cause decides.
   if (error instanceof BatonError) return mayResume(error.cause);
   return isTransient(error) || (isServiceError(error) && error.code === Rpc.RESOURCE_EXHAUSTED);
 }
