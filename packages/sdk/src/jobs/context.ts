@@ -70,8 +70,8 @@ export interface HandlerContext extends TaskContext {
    */
   readonly idempotencyKey: string;
   /**
-   * Submits another job to this job's server and namespace, by default with this job's priority. A handler that is run again submits again:
-   * give the job an `idempotencyKey`.
+   * Submits another job to this job's server and namespace, by default with this job's priority. Without an `idempotencyKey`, the job gets
+   * an automatic key, so a retry that makes the same call gets the same job. See docs/job-reference.md#follow-up-jobs.
    *
    * @throws BatonError as `client.enqueue`
    */
