@@ -1,5 +1,5 @@
 /**
- * A cache that drops the least recently used values beyond `bytesMax`, keys included. A larger value is made again each time.
+ * An LRU cache of at most `bytesMax`, keys included. A value above that size is not cached, and is computed again each time.
  * lru-cache 11.5 would do the same, but would add 3.2 MiB to every install of the SDK.
  *
  * @returns a function that gives the value of a key, and makes it if it is absent

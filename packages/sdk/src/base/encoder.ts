@@ -1,11 +1,11 @@
 import { BinaryWriter } from "@bufbuild/protobuf/wire";
 
-/** Enough for a part of a stored value. */
+/** A writer is reused only after messages up to this size, which is enough for one part of a stored value. */
 const KEPT_BYTES_MAX = 2 * 1024 * 1024;
 /** Shorter messages may be on V8's heap, where asking for their buffer costs more than a copy. */
 const COPIED_BYTES_MAX = 4 * 1024;
 
-/** Absent while it is in use, and after a failure, which leaves part of a message in it. */
+/** The shared writer. It is unset while in use, and is dropped after a failure, which leaves part of a message in it. */
 let spare: BinaryWriter | undefined;
 
 /** Serialises messages with one shared writer. Allocating a new writer's memory costs more than encoding a small message. */

@@ -55,9 +55,9 @@ export type ServerErrorCode =
 export type BatonErrorCode = ClientErrorCode | ServerErrorCode | (string & {});
 
 /**
- * The one error class of this package. `code` says what happened and is stable, `message` is for people, `details`
- * hold ids, indexes and limits; `cause` is the error underneath, if there was one. `details.mayHaveHappened` is true
- * where a call that changes something got no answer.
+ * The base error class of this package. `code` says what happened and is stable, and `message` is human-readable. `details` has ids,
+ * indexes and limits, and `cause` is the underlying error, if any. `details.mayHaveHappened` is true if a call that changes something got
+ * no response.
  */
 export class BatonError extends Error {
   static {
@@ -109,7 +109,7 @@ function failureMessage(job: Job): string {
   return `${subject} is ${job.state} after ${attempts}${error}`;
 }
 
-/** Whether a bulk was refused for this reason, among others. @param items `details.items` of its error */
+/** Whether any item of a refused bulk has this error code. @param items `details.items` of the bulk's error */
 function hasItemCode(items: unknown, code: string): boolean {
   return (
     Array.isArray(items) &&
@@ -125,7 +125,7 @@ export function refuse(message: string): never {
   throw new BatonError("invalid_argument", message);
 }
 
-/** Whether a call failed for want of a definition. A new namespace has none; the first one creates it. */
+/** Whether a call failed because its task or workflow is not defined. A missing namespace counts too: its first definition creates it. */
 export function lacksDefinition(error: unknown, kind: "task" | "workflow"): boolean {
   if (!(error instanceof BatonError)) return false;
   const code = `${kind}_not_found` as const;

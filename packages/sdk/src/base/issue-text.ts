@@ -1,6 +1,6 @@
 /**
- * What a validator complains of, in the server's wording: `input.width must be at least 1, got 0`. Issues of zod say what
- * they expected; those of other validators keep their own message behind the name of the field.
+ * Formats a validator's issue in the server's wording: `input.width must be at least 1, got 0`. Only zod's issues say what was expected.
+ * Issues of other validators keep their own message, after the name of the field.
  */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
@@ -8,7 +8,7 @@ import { shown } from "./shown.ts";
 
 /**
  * @param input what was checked
- * @param root  its name; empty: fields have names without it
+ * @param root  the input's name. If it is empty, field names have no prefix
  */
 export function issueText(issue: StandardSchemaV1.Issue, input: unknown, root = "input"): string {
   const path = (issue.path ?? []).map((part) => (typeof part === "object" ? part.key : part));
@@ -17,7 +17,7 @@ export function issueText(issue: StandardSchemaV1.Issue, input: unknown, root = 
     return text === "" ? String(key) : `${text}.${String(key)}`;
   }, root);
   const value = path.reduce<unknown>((part, key): unknown => Reflect.get(Object(part), key), input);
-  // To a validator of objects each byte is an unknown property.
+  // An object validator would report each byte as an unknown property.
   if (input instanceof Uint8Array && path.length + unknownCount(issue) > 0) {
     return `input must be JSON, got ${input.length} bytes`;
   }

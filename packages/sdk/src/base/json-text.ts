@@ -8,7 +8,7 @@ import { types } from "./runtime.ts";
 import { withReferences } from "./secret.ts";
 import { shown } from "./shown.ts";
 
-/** What to say of a value that JSON does not keep. */
+/** Describes a value that JSON would lose or change. Returns undefined for any other value. */
 type Loss = (value: unknown) => string | undefined;
 
 /**
@@ -25,7 +25,7 @@ export function jsonText(
   return withReferences(taggedJson(name, value, details), true);
 }
 
-/** The same for the input of a job, in which each `secret(name)` keeps its tag until the job is sent. */
+/** Like {@link jsonText}, for the input of a job: each `secret(name)` keeps its tag until the job is sent. */
 export function taggedJson(
   name: string,
   value: unknown,
@@ -36,8 +36,8 @@ export function taggedJson(
 }
 
 /**
- * The same for what a task or a function stores itself: a result or a checkpoint. A replay or a retry could not read a `bigint` back
- * without `largeIntegers: "bigint"`, so it is refused then.
+ * Like {@link jsonText}, for what a task or a function stores itself: a result or a checkpoint. A `bigint` is refused without
+ * `largeIntegers: "bigint"`, because a replay or a retry could not read it back.
  */
 export function ownJson(name: string, value: unknown, largeIntegers: LargeIntegers): string {
   const writing = { details: { field: name }, takesBigInt: largeIntegers === "bigint" };
@@ -54,14 +54,14 @@ export function lossyJson(
 }
 
 interface Writing {
-  /** Of the error. */
+  /** The details of the error that a refused value causes. */
   readonly details: Readonly<Record<string, unknown>>;
   readonly takesBigInt: boolean;
 }
 
 function checkedJson(name: string, value: unknown, writing: Writing): string {
   const text = stringify(name, value, writing);
-  // Each loss leaves a trace in the text. Most values have none of them, and need no second look.
+  // Each kind of loss leaves a trace in the JSON text, such as `{}` for a Set. The value is only traversed if its text has that trace.
   const find = (trace: string, lossOf: Loss): string | undefined =>
     text.includes(trace) && hasLoss(value, lossOf)
       ? findFault({ place: name, key: "", value }, [], lossOf)
@@ -89,7 +89,7 @@ function stringify(name: string, value: unknown, { details, takesBigInt }: Writi
   throw new BatonError("invalid_argument", message, details, { cause });
 }
 
-/** For a value that `JSON.stringify` has accepted, so it has no cycle. */
+/** Whether any part of a value would be lost. Call it only after `JSON.stringify` has succeeded, because it does not detect cycles. */
 function hasLoss(value: unknown, lossOf: Loss): boolean {
   if (typeof value !== "object" || value === null) return lossOf(value) !== undefined;
   if ("toJSON" in value)
@@ -105,7 +105,7 @@ function nulledBy(value: unknown): string | undefined {
   return types.isDate(value) && Number.isNaN(value.getTime()) ? "an invalid Date" : undefined;
 }
 
-/** JSON makes an object of a typed array or a `Buffer`, which no reader takes for bytes. */
+/** JSON turns a typed array or a `Buffer` into an object, which would not be read back as bytes. */
 function spreadBy(value: unknown): string | undefined {
   if (!ArrayBuffer.isView(value)) return undefined;
   return "toJSON" in value
@@ -125,7 +125,7 @@ function hiddenBy(value: unknown): string | undefined {
   return hasGetter ? "an object with only private fields; give its class a toJSON" : undefined;
 }
 
-/** Whether release 0.5 has accepted the refused value. These losses are looked for last, so the value has no other. */
+/** Whether release 0.5 accepted the value that this error refuses. These losses are checked last, so the value has no other loss. */
 export function wasAcceptedEarlier(error: unknown): boolean {
   const losses = / must be JSON, got (a Buffer|a typed array|an object with only private fields);/;
   return error instanceof BatonError && losses.test(error.message);
@@ -168,10 +168,10 @@ export function jsonFault(
   return `${name} must be JSON: ${reason}`;
 }
 
-/** What servers take. */
+/** The deepest nesting that servers accept. */
 const DEPTH_MAX = 200;
 
-/** Follows the way of `JSON.stringify` to the first value that stops it. */
+/** Traverses a value as `JSON.stringify` does, and describes the first part that would fail or be lost. */
 function findFault(
   { place, key, value }: { readonly place: string; readonly key: string; readonly value: unknown },
   parents: readonly object[],
@@ -212,7 +212,7 @@ function toJson(value: unknown, key: string): unknown {
   return typeof method === "function" ? Reflect.apply(method, value, [key]) : value;
 }
 
-/** The name that a place begins with. */
+/** The root of a path, such as `input` for `input.items[0]`. */
 function nameOf(place: string): string {
   return /^[^.[]*/.exec(place)?.[0] ?? place;
 }

@@ -6,7 +6,7 @@ export interface WorkerLogger {
   error(message: string, fields?: Readonly<Record<string, unknown>>): void;
 }
 
-/** Warnings and errors on stderr, one line each; the rest nowhere. */
+/** Writes warnings and errors to stderr, one line each, and discards the other levels. */
 export const stderrLogger: WorkerLogger = {
   debug: () => undefined,
   info: () => undefined,
@@ -23,7 +23,7 @@ function line(
   return `baton ${level}: ${message}${shown.join("")}\n`;
 }
 
-/** Plain where that is clear, JSON elsewhere. */
+/** Formats a log field. A string without spaces, quotes or `=` stays as it is, and any other value becomes JSON. */
 export function valueText(value: unknown): string {
   return typeof value === "string" && /^[^\s"=]+$/.test(value) ? value : JSON.stringify(value);
 }

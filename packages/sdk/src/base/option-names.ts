@@ -51,7 +51,7 @@ export function isOneEditApart(one: string, other: string): boolean {
   return a.slice(1) === b || a === b.slice(1) || a.slice(1) === b.slice(1) || swapped === b;
 }
 
-/** `delay` beside `delayMs`. */
+/** The name of a duration option without its unit, such as `delay` for `delayMs`. */
 export type Alias<Name> = Name extends `${infer Stem}Ms` ? Stem : never;
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Replaces the values of secrets by their references. Workers and servers use the same rules, which differ by the harm that a
- * wrong match does: in a message it costs a word, in data it changes what programs compute.
+ * Replaces the values of secrets by their references, with the same rules in workers and servers. Messages are redacted more eagerly than
+ * data: a false match only costs a word in a message, but in data it changes what programs compute.
  */
 import { boundedCache } from "./bounded-cache.ts";
 
@@ -14,16 +14,16 @@ export interface RedactedValue {
 
 /** Shorter values occur in other text by chance, so they match only as whole words. */
 export const SHORT_SECRET_CHARACTERS_MAX = 7;
-/** A part of this length counts as the secret in a message. Longer than `https://`, which many secrets begin with. */
+/** In a message, any substring of a secret with this length is redacted. It is longer than `https://`, which many secrets begin with. */
 const FRAGMENT_CHARACTERS = 10;
-/** Bounds the memory of an attempt with many large secrets. Whole values are found beyond it, too. */
+/** Bounds the memory of an attempt with many large secrets. Beyond this limit, whole values are still found. */
 const FRAGMENTS_MAX = 200_000;
-/** The user name or password beside a secret in Basic credentials. Longer texts in Base64 count as files. */
+/** The longest user name or password beside a secret in Basic credentials. Longer Base64 texts are assumed to be files. */
 const BASIC_OTHER_BYTES_MAX = 256;
 /** Estimated memory of a pattern or a fragment, without its characters. */
 const ENTRY_BYTES = 100;
 
-// Attempts with the same secrets share these: the fragments of a private key take milliseconds and most of a megabyte.
+// Attempts with the same secrets share these caches, because the fragments of a private key cost milliseconds and most of a megabyte.
 const cachedEncodings = boundedCache<readonly Pattern[]>(4 * 2 ** 20, (patterns) =>
   patterns.reduce((bytes, { text }) => bytes + ENTRY_BYTES + 2 * text.length, 0),
 );
@@ -59,7 +59,7 @@ export class Redactor {
       }));
   }
 
-  /** Redacts an error or a log line: values, their encodings, and what is left of either after a cut. */
+  /** Redacts an error or a log line: secret values, their encodings, and truncated parts of either. */
   readonly message = (text: string): string => {
     this.#fragments ??= cachedFragments(JSON.stringify(this.#plain), () =>
       fragmentsOf([...this.#encodings(), ...this.#plain.flatMap(insideBase64)]),
@@ -86,7 +86,7 @@ export class Redactor {
   readonly input = (text: string): string =>
     replace(text, find(text, this.#plain, COMPOUND_WORD), "skip");
 
-  /** The longest secret that begins before an index of a text, and ends behind it. */
+  /** Finds the secret that spans an index of a text. If several do, returns the earliest, and then the longest. */
   findAcross(text: string, index: number): Match | undefined {
     return find(text, this.#encodings(), COMPOUND_WORD)
       .filter(({ start, end }) => start < index && end > index)
@@ -176,9 +176,9 @@ function decodeString(literal: string): string {
   }
 }
 
-/** Matches at an index that is next to a letter or digit of the same word. */
+/** Patterns that tell whether a letter or digit comes directly before or after an index. */
 const WORD = { before: /(?<=[\p{L}\p{N}])/uy, after: /(?=[\p{L}\p{N}])/uy };
-/** The same for words such as `INV-4821` and `4821.50`. */
+/** Like `WORD`, but texts such as `INV-4821` and `4821.50` count as one word. */
 const COMPOUND_WORD = {
   before: /(?<=[\p{L}\p{N}][-._]?|\d,)/uy,
   after: /(?=[-._]?[\p{L}\p{N}]|,\d)/uy,
@@ -262,11 +262,11 @@ function encodings(pattern: Pattern): readonly Pattern[] {
     URL.canParse(text) ? new URL(text).href : text,
   ]);
   return [
-    // URLs drop line breaks and `..`, which can leave next to nothing.
+    // URLs drop line breaks and `..`, so an encoding can be very short. It is then ignored, because it would match by chance.
     ...[...texts]
       .filter(({ length }) => length >= Math.min(text.length, FRAGMENT_CHARACTERS))
       .map((encoded) => ({ ...pattern, text: encoded })),
-    // As words only: a file in Base64 must stay readable.
+    // Base64 matches only as a whole word. Otherwise a match inside a Base64-encoded file would corrupt that file.
     ...[bytes.toString("base64"), bytes.toString("base64url")].map((encoded) => ({
       ...pattern,
       text: encoded,
@@ -275,13 +275,13 @@ function encodings(pattern: Pattern): readonly Pattern[] {
   ];
 }
 
-/** A value in Base64 behind one or two other bytes, as in HTTP Basic authentication. */
+/** The Base64 forms of a value that follows other bytes, as in HTTP Basic authentication. The encoding depends on the alignment. */
 function insideBase64(pattern: Pattern): readonly Pattern[] {
   const bytes = Buffer.from(pattern.text);
   return [1, 2].map((offset) => ({ ...pattern, text: bytes.toString("base64", offset) }));
 }
 
-/** References by fragment. */
+/** Maps each fragment of the patterns to the reference that replaces it. */
 function fragmentsOf(patterns: readonly Pattern[]): ReadonlyMap<string, string> {
   const fragments = new Map<string, string>();
   for (const { text, reference } of patterns) {

@@ -1,4 +1,4 @@
-/** What the checks of options and payloads use of Node, with substitutes for browsers and edge runtimes. An import would break their bundlers. */
+/** The Node APIs that option and payload checks use, with fallbacks for browsers and edge runtimes, whose bundlers cannot import them. */
 import type { InspectOptions } from "node:util";
 
 const globals: { readonly process?: Partial<NodeJS.Process> } = globalThis;

@@ -1,4 +1,4 @@
-/** Inputs and the validators that people bring along: zod, valibot, arktype, anything of Standard Schema v1. */
+/** Validates inputs with the user's validator: zod, valibot, arktype, or any other that implements Standard Schema v1. */
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import { BatonError } from "./errors.ts";
@@ -23,7 +23,7 @@ export interface InputIssue {
   readonly message: string;
 }
 
-/** Asks a validator. Answers at once unless the validator is asynchronous, so that hot paths save a turn. */
+/** Runs a validator. It returns a promise only if the validator is asynchronous, which saves hot paths an `await`. */
 export function validate<Schema extends StandardSchemaV1>(
   schema: Schema,
   value: unknown,
@@ -97,7 +97,7 @@ export function jsonSchemaOf(
   try {
     return properties.jsonSchema.input({ target: "draft-2020-12" });
   } catch {
-    // The specification lets a converter throw for what JSON Schema cannot say; the task works without.
+    // The specification lets a converter throw for what JSON Schema cannot express. The task then works without a schema.
     return undefined;
   }
 }

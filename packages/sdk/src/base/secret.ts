@@ -1,22 +1,22 @@
 /**
  * References to secrets in inputs. `secret(name)` is a string, so that it fits every schema and can be part of a longer text. A
- * random tag tells it from the same text of a user. The tag is removed before anything is sent.
+ * random tag distinguishes it from the same text typed by a user. The tag is removed before anything is sent.
  */
 import { refuse } from "./errors.ts";
 import { shown } from "./shown.ts";
 
 export const SECRET_BEGIN = "${secret.";
-/** As the server finds them: with a second dollar it is text. */
+/** Matches references as the server does. A second dollar sign escapes a reference, and makes it plain text. */
 const REFERENCE = /(\$?)\$\{secret\.([^{}"\\\s]+?)(?:#([\da-f]{32}))?\}/g;
 const TAGS = Symbol.for("@baton/sdk secret tags");
 
-/** By name, so that a tag which was logged gives no other secret away. All copies of this package share them. */
+/** Each secret has its own tag, so that a leaked tag exposes no other secret. All copies of this package share the tags. */
 const shared: typeof globalThis & { [TAGS]?: Map<string, string> } = globalThis;
 const tags = (shared[TAGS] ??= new Map<string, string>());
 
 /**
- * Stands for the value of a secret, as a string of a job's input or a part of one. The job's worker gets the value. It holds only
- * in this process, so do not store it.
+ * A placeholder for the value of a secret, as a string in a job's input or as part of a string. The job's worker gets the value. The
+ * placeholder is valid only in this process, so do not store it.
  *
  * @example client.enqueue(charge, { authorization: `Bearer ${secret("payment-key")}` })
  * @throws BatonError invalid_argument
@@ -33,9 +33,9 @@ export function secret(name: string): string {
 }
 
 /**
- * JSON as the server takes it: each `secret(name)` is a reference.
+ * Converts JSON to the form that the server expects, in which each `secret(name)` is a reference without its tag.
  *
- * @param fillSecrets whether text that looks like a reference is one. If not, it gets the escape of the stored form
+ * @param fillSecrets whether untagged text that looks like a reference counts as one. If not, it is escaped with a second dollar sign
  * @throws BatonError invalid_argument
  */
 export function withReferences(json: string, fillSecrets: boolean): string {

@@ -2,7 +2,7 @@ import { trusted } from "./trusted.ts";
 
 /**
  * Adds an enumerable getter to short-lived objects. V8 allocates the getter of an object literal in the old generation, so all that it
- * closes over survives until a full collection. This one exists once, and finds its closure in the object.
+ * closes over survives until a full collection. This getter is shared instead, and calls a closure that is stored in each object.
  */
 export function sharedGetter<Name extends string>(
   name: Name,

@@ -16,7 +16,7 @@ const READERS = new Map<unknown, (value: never) => unknown>([
   ["object", (members: object) => mapMembers(members, fromTagged)],
 ]);
 
-/** Leaves a `Map` and the like as it is, for the step to refuse. @throws RangeError the value contains itself */
+/** Tags the parts that JSON lacks. A `Map` and the like stay untagged, so that the step refuses them. @throws RangeError on a cycle */
 export function toTagged(value: unknown): unknown {
   if (typeof value === "bigint" || (typeof value === "number" && !Number.isFinite(value)))
     return tagged(typeof value, String(value));
@@ -34,7 +34,7 @@ export function toTagged(value: unknown): unknown {
   return TAG in members ? tagged("object", members) : members;
 }
 
-/** @param path of the value @returns the first part that would not come back as it is, in words @throws RangeError it contains itself */
+/** @param path the value's name @returns describes the first part that would not survive a round trip @throws RangeError on a cycle */
 export function untaggable(path: string, value: unknown): string | undefined {
   if (typeof value === "function" || typeof value === "symbol")
     return `${path} is a ${typeof value}`;

@@ -1,4 +1,4 @@
-/** Finds what JavaScript did wrong with references and values before they reached a step of `workflow()`. */
+/** Detects references and values that JavaScript has mangled before they reached a step of `workflow()`, as in `reference + 1`. */
 import { ADDED, COMPUTE, isReference, MARKED, withoutMarks } from "../workflows/reference.ts";
 import { BatonError } from "./errors.ts";
 import { shown } from "./shown.ts";
@@ -10,7 +10,7 @@ const REFERENCE_OR_QUOTED = new RegExp(
 );
 /** What is left of a sum without its references: nothing, or numbers. */
 const NUMBERS = /^(?:-?(?:0|[1-9]\d*)(?:\.\d+)?)?$/;
-/** JSON has `{}` for these, or an object of indexes. */
+/** The built-in classes that JSON turns into `{}`, or into an object of indexes. */
 const NO_JSON =
   /^\[object (?:(?:Weak)?(?:Map|Set)|RegExp|Promise|\w+Array|ArrayBuffer|\w*Generator|.* Iterator)\]$/;
 
@@ -30,7 +30,7 @@ export class TemplateCheck {
     if (typeof value === "string") return this.#checkText(field, value);
     // Throws when the reference is out of its scope.
     if (isReference(value)) return void value.toJSON();
-    // `NaN` is what arithmetic makes of a reference. `jsonText` warns about an infinity.
+    // `NaN` is what arithmetic makes of a reference. `jsonText` refuses an infinity later.
     if (!isJson(value)) throw fault(field, `must be JSON, got ${shown(value)}`);
     // `jsonText` reports cycles.
     if (typeof value !== "object" || value === null || parents.includes(value)) return;
@@ -49,7 +49,7 @@ export class TemplateCheck {
     }
   }
 
-  /** A condition, in which references stand without braces. @throws BatonError invalid_argument */
+  /** Checks a condition, and removes the `${}` around its references. @throws BatonError invalid_argument */
   condition(field: string, given: unknown): string {
     const condition = isReference(given) ? given.toJSON() : given;
     if (typeof condition !== "string") {
@@ -72,7 +72,8 @@ export class TemplateCheck {
   }
 
   /**
-   * `==`, `table[reference]` and string functions convert a reference to a string, and then drop that. Every run would get the same result.
+   * Refuses a reference that was converted to a string which no step uses. That happens with `==`, `table[reference]` and string functions,
+   * and would give every run the same result.
    *
    * @throws BatonError invalid_argument
    */
@@ -111,7 +112,7 @@ function isJson(value: unknown): boolean {
   if (typeof value === "number") return !Number.isNaN(value);
   if (typeof value !== "object") return !["function", "symbol", "bigint"].includes(typeof value);
   if (value === null) return true;
-  // By its tag, because test runners have classes of another realm.
+  // `instanceof` would fail under test runners that use another realm, so the tag is compared.
   const tag = Object.prototype.toString.call(value);
   if (tag === "[object Date]") return !Number.isNaN(Number(value));
   return "toJSON" in value || !NO_JSON.test(tag);

@@ -1,19 +1,19 @@
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 
-/** What a decoder puts where bytes are not UTF-8, or what the text really says. */
+/** A decoder puts this character in place of invalid UTF-8. A valid text can also contain it. */
 const REPLACEMENT = "\uFFFD";
 
 /**
- * Reads texts without making a view of their bytes first. Most fields of most messages are short texts, and the views cost
- * more than the texts: a third of what decoding a job took. A byte order mark is part of the text.
+ * Decodes strings without creating a view of their bytes first. Most fields are short strings, and the views took a third of the time to
+ * decode a job. A byte order mark is kept as part of the string.
  */
 export class TextReader extends BinaryReader {
   readonly #bytes: Buffer;
   readonly #decodeUtf8: ((bytes: Uint8Array) => string) | undefined;
 
   /**
-   * @param decodeUtf8 asked for texts that may be no UTF-8, and may throw
-   * @default puts U+FFFD where they are none
+   * @param decodeUtf8 called for strings that may be invalid UTF-8, and may throw
+   * @default replaces invalid bytes with U+FFFD
    */
   constructor(bytes: Uint8Array, decodeUtf8?: (bytes: Uint8Array) => string) {
     super(bytes, decodeUtf8);

@@ -1,6 +1,6 @@
 /**
- * Spans of OpenTelemetry around handlers and steps, and the context that jobs carry from their submit to their worker. For programs
- * that have `@opentelemetry/api`, an optional peer; in others nothing happens here.
+ * OpenTelemetry spans around handlers and steps, and the trace context that jobs carry from their submit to their worker.
+ * `@opentelemetry/api` is an optional peer dependency. If it is not installed, these functions do nothing.
  */
 import type { JobError } from "../gen/baton/v1/job.ts";
 import type { LeasedJob } from "../gen/baton/v1/worker.ts";
@@ -12,10 +12,10 @@ import { messageOf } from "../worker/job-error.ts";
 
 type Api = NonNullable<ReturnType<typeof requireOpenTelemetry>>;
 
-/** Null: this program has none. */
+/** Null if `@opentelemetry/api` is not installed, and undefined until the first use. */
 let found: Api | null | undefined;
 
-/** Loaded when it is first needed, as the commands of a terminal need it never. */
+/** Loads the API on first use, because CLI commands never need it. */
 function openTelemetry(): Api | null {
   if (found === undefined) found = requireOpenTelemetry();
   return found;
@@ -30,7 +30,7 @@ export function activeTraceParent(): string | undefined {
   return `00-${span.traceId}-${span.spanId}-${span.traceFlags.toString(16).padStart(2, "0")}`;
 }
 
-/** A trace as logs name it. Absent for jobs without one. */
+/** The trace id of a `traceparent`, for log lines. Undefined for a job without a trace. */
 export function traceIdOf(traceParent: string): string | undefined {
   return TRACE_PARENT.exec(traceParent)?.[1];
 }
@@ -42,13 +42,13 @@ export interface StepSpan extends Pick<HandlerSpan, "run"> {
   end(error: JobError | undefined): void;
 }
 
-/** Starts it as a child of the active span. Undefined without one. */
+/** Starts a step's span as a child of the active span. Returns undefined if no span is active. */
 export function startStepSpan(name: string, runId: string, attempt: number): StepSpan | undefined {
   const api = openTelemetry();
   if (api?.trace.getSpan(api.context.active()) === undefined) return undefined;
   const { trace, context, SpanStatusCode } = api;
   const attributes = { "baton.run_id": runId, "baton.step": name, "baton.attempt": attempt };
-  // Repetitions share a name, since collectors group spans by it.
+  // The suffix of a repeated step, such as `~2`, is removed, because collectors group spans by name.
   const span = trace
     .getTracer("@baton/sdk", VERSION)
     .startSpan(`step ${name.replace(/~\d+/, "")}`, { attributes });
@@ -114,7 +114,7 @@ export function startHandlerSpan(job: LeasedJob): HandlerSpan | undefined {
     },
     parent,
   );
-  // Without a tracer, and for traces that are not recorded: the context still goes on to further jobs.
+  // If the job has a trace, even a span that is not recorded is kept, so that its context propagates to further jobs.
   if (!span.isRecording() && traceId === "") return undefined;
   const inside = trace.setSpan(parent, span);
   return {
@@ -128,7 +128,7 @@ export function startHandlerSpan(job: LeasedJob): HandlerSpan | undefined {
         });
         const recorded =
           error instanceof Error ? { name: error.name, message, ...(stack && { stack }) } : message;
-        // The error itself says more, such as its code.
+        // If there are no secrets to redact, the original error is recorded, because it has more details, such as its code.
         span.recordException(
           job.secrets === undefined && error instanceof Error ? error : recorded,
         );

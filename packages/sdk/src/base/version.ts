@@ -1,4 +1,4 @@
-/** Of this package; a test keeps it equal to package.json. */
+/** The version of this package. A test keeps it equal to package.json. */
 export const VERSION = "0.6.0";
 /** How this package introduces itself to servers. */
 export const SDK = `baton-sdk-js/${VERSION}`;

@@ -1,4 +1,4 @@
-/** Views follow from the generated messages, with their fields and comments. A new field of a message needs no code here. */
+/** The client's views are derived from the generated messages, with their fields and comments. So a new field needs no code here. */
 
 /**
  * A message as the client shows it: read-only, and with every key.

@@ -1,4 +1,4 @@
-/** Warnings of one client: each text once in a while, and only so many, however often their causes return. */
+/** Rate-limits the warnings of one client: each text is logged at most once a minute, and at most 20 texts a minute. */
 import type { WorkerLogger } from "./logger.ts";
 
 const WINDOW_MS = 60_000;

@@ -1,4 +1,4 @@
-/** What JSON costs in memory. Parsed, a text can take 20 to 50 times its size. The syntax is not checked. */
+/** Estimates the memory of parsed JSON, which can be 20 to 50 times the size of its text. The syntax is not checked. */
 
 const [QUOTE, COMMA, COLON, LIST, BACKSLASH, OBJECT] = [0x22, 0x2c, 0x3a, 0x5b, 0x5c, 0x7b];
 /** Estimates for V8, with room for a copy. Each includes the first value inside. */
@@ -7,7 +7,7 @@ const ITEM_BYTES = 48;
 /** The most that a byte of valid JSON can cost, as in `[[[]]]`. */
 export const PARSED_FACTOR_MAX: number = NESTED_BYTES / 2;
 
-/** About the memory that the objects, lists and members of a text take when it is parsed. The characters of strings come on top. */
+/** Estimates the memory of the objects, lists and members of a JSON text once it is parsed. The characters of strings are not counted. */
 export function parsedBytesOf(given: Uint8Array | string): number {
   const json = typeof given === "string" ? Buffer.from(given) : given;
   let bytes = 0;
@@ -20,7 +20,7 @@ export function parsedBytesOf(given: Uint8Array | string): number {
   return bytes;
 }
 
-/** The same with its characters: one byte for each in the text, and up to two in the strings of its value. */
+/** {@link parsedBytesOf} plus the characters: one byte for each in the text, and up to two in the parsed strings. */
 export function heldBytesOf(json: Uint8Array | string): number {
   return 3 * json.length + parsedBytesOf(json);
 }

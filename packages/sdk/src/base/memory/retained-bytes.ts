@@ -1,6 +1,6 @@
 /**
- * What parsed JSON keeps of V8's heap. `parsedBytesOf` is faster, but counts records and numbers up to ten times: that suits a limit
- * that delays work, and not one that stops it. The sizes are those of 64-bit Node. The syntax is not checked.
+ * Estimates how much of V8's heap parsed JSON retains. `parsedBytesOf` is faster, but overestimates records and numbers up to tenfold. That
+ * suits a limit that delays work, but not a limit that stops it. The sizes are those of 64-bit Node. The syntax is not checked.
  */
 import { isAscii } from "node:buffer";
 import { randomInt } from "node:crypto";
@@ -11,10 +11,10 @@ const [QUOTE, COMMA, MINUS, ZERO, NINE] = [0x22, 0x2c, 0x2d, 0x30, 0x39];
 const [LIST, LIST_END, OBJECT, OBJECT_END] = [0x5b, 0x5d, 0x7b, 0x7d];
 const [BACKSLASH, LETTER_U] = [0x5c, 0x75];
 const SLOT_BYTES = 8;
-/** With the slot of the first value inside. */
+/** These sizes include the slot of the first value inside. */
 const [LIST_BYTES, OBJECT_BYTES, EMPTY_OBJECT_BYTES] = [56, 32, 56];
 const STRING_BYTES = 20;
-/** Of a number that is no small integer, unless its list has only numbers. */
+/** V8 boxes a number that is not a small integer, unless it is in a list of only numbers. */
 const BOX_BYTES = 16;
 const SMALL_DIGITS_MAX = 9;
 /** Objects with the same names in the same order share a hidden class. */
@@ -24,11 +24,11 @@ const CLASSES_MAX = 1_024;
 /** An object with this many members is a hash table. */
 const TABLE_MEMBERS = 128;
 const ENTRY_BYTES = 56;
-/** A name such as "34" makes a list with holes. */
+/** V8 stores a numeric name such as "34" in a sparse array. */
 const [FIRST_INDEX_BYTES, INDEX_BYTES] = [320, 96];
-/** Deeper values count as the worst, so that this scan takes little memory itself. */
+/** JSON that is nested more deeply gets the worst-case estimate, so that this scan needs little memory itself. */
 const [DEPTH_MAX, WORST_FACTOR] = [10_000, 48];
-/** Random, so that a sender cannot make different names look alike. */
+/** Random, so that a sender cannot craft names with colliding hashes. */
 const HASH_FACTOR = 2 * randomInt(2 ** 29, 2 ** 30) + 1;
 
 /** A list or object whose end has not come yet. */
@@ -60,7 +60,7 @@ class Open {
     return true;
   }
 
-  /** Without its slots and strings. */
+  /** The size of the list or object itself, without its slots and strings. */
   get bytes(): number {
     const { nameCount, indexCount } = this;
     const boxes = this.hasOnlyNumbers ? 0 : this.boxCount * BOX_BYTES;
@@ -72,7 +72,7 @@ class Open {
   }
 }
 
-/** @param classes the hidden classes of the texts that are kept with it. It adds its own. */
+/** @param classes hashes of the hidden classes of other texts that are retained together with this text. Its classes are added. */
 export function retainedBytesOf(text: Uint8Array, classes: Set<number> = new Set()): number {
   const json = Buffer.from(text.buffer, text.byteOffset, text.length);
   const isPlain = isAscii(json) && !json.includes("\\u");
@@ -106,7 +106,7 @@ export function retainedBytesOf(text: Uint8Array, classes: Set<number> = new Set
   return bytes;
 }
 
-/** One character beyond Latin-1 makes V8 take two bytes for each. */
+/** The bytes of a string's characters. If any character is beyond Latin-1, V8 uses two bytes for all of them. */
 function characterBytes(json: Buffer, start: number, end: number): number {
   let [count, width] = [0, 1];
   for (let at = start; at < end; at += 1) {

@@ -1,4 +1,4 @@
-/** Runs work in the order of its arrival, as much at once as fits. Work that would never fit runs alone. */
+/** A weighted first-in, first-out semaphore. Work that is heavier than the limit runs alone. */
 export class Semaphore {
   readonly #weightMax: number;
   readonly #uncountedWeight: number;
@@ -10,7 +10,7 @@ export class Semaphore {
     [this.#weightMax, this.#uncountedWeight] = [weightMax, uncountedWeight];
   }
 
-  /** Of the running work, and at most the limit. */
+  /** The total weight of the running work. It never exceeds the limit. */
   get weight(): number {
     return this.#weight;
   }
