@@ -1,7 +1,7 @@
 /**
- * A replay that a worker drops never goes on, so it would keep the permits of a limiter at the top of a module for good. Rejecting
- * its steps frees them, but also runs its `catch` and `finally` blocks. So that happens only once another replay is stuck, and from
- * then on at once for a function whose replay has got free by it.
+ * A replay that a worker drops never continues, so it would hold the permits of a module-level limiter for ever. Rejecting its steps frees
+ * the permits, but also runs its `catch` and `finally` blocks. So its steps are rejected only once another replay is stuck. If that
+ * unblocks the stuck replay, the function is known to share something, and its later replays are released as soon as they are dropped.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { getHeapStatistics } from "node:v8";
@@ -15,21 +15,21 @@ import { causesOf } from "./step-failed.ts";
 export const SHARED_ADVICE =
   "The function shares a limiter, lock or promise with other runs. Create it inside the function, or use the option limit of steps and calls.";
 
-/** The latest are enough: the replay that has taken the last permit is among them. */
+/** Only the latest abandoned replays are remembered, because the replay that has taken the last permit is among them. */
 const REPLAYS_MAX = 1_000;
 const BYTES_MAX = Math.min(16 * 1024 * 1024, RETAINED_BYTES_MAX / 8);
-/** These end loops that catch every rejection. */
+/** Code that catches every rejection in a loop would spin for ever. Beyond these limits, its steps no longer reject. */
 const REJECTIONS_MAX = 50_000;
 const REJECTIONS_PER_NAME_MAX = 100;
 
 const ABANDONED = new BatonError("invalid_argument", SHARED_ADVICE);
-/** With their bytes, the oldest first. */
+/** The abandoned replays with their estimated bytes, the oldest first. */
 const abandoned = new Map<PendingSteps, number>();
 const sharing = new WeakSet<object>();
 let abandonedBytes = 0;
 let unwindingCount = 0;
 
-/** Whether an error has come from another replay, as through a chain of promises. */
+/** Whether an error was caused by releasing an abandoned replay. It can reach another replay through a shared promise. */
 export function isOfAbandonedReplay(error: unknown): boolean {
   return causesOf(error).includes(ABANDONED);
 }
@@ -37,9 +37,9 @@ export function isOfAbandonedReplay(error: unknown): boolean {
 /** The steps of one replay whose promises have not settled. */
 export class PendingSteps {
   readonly steps = new Set<PromisedStep>();
-  /** Its steps only reject. */
+  /** The replay was released, so each step that it creates is rejected. */
   isReleased = false;
-  /** Its code is reacting to that. */
+  /** The replay's code is still reacting to those rejections. */
   isUnwinding = false;
   readonly #code: object;
   readonly #onRelease: () => void;
@@ -73,7 +73,11 @@ export class PendingSteps {
     }
   }
 
-  /** Releases the abandoned replays of this function. @param isAll also those of others @returns whether this one has moved then */
+  /**
+   * Releases the abandoned replays of this function.
+   * @param isAll also those of other functions
+   * @returns whether that has unblocked this replay
+   */
   async unblock(isAll: boolean, hasMoved: () => boolean): Promise<boolean> {
     const suspects = [...abandoned.keys()].filter((one) => isAll || one.#code === this.#code);
     for (const one of suspects) void one.#release();
@@ -108,14 +112,14 @@ export class PendingSteps {
   }
 }
 
-/** The variables of a function can take far more than its history. Bun would walk its whole heap to tell. */
+/** Measures the heap, because a function's variables can be far larger than its history. Bun is exempt: it would walk its whole heap. */
 function isHeapTight(): boolean {
   if ("bun" in process.versions) return false;
   const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
   return used > limit / 8;
 }
 
-/** Code that unwinds can throw anywhere, which must not end the application. */
+/** A released replay can throw anywhere. Its unhandled rejections must not end the process, so they become warnings. */
 function warnOf(reason: unknown): void {
   if (!isOfAbandonedReplay(reason))
     process.emitWarning(`unhandled rejection while a replay was dropped: ${messageOf(reason)}`);

@@ -8,7 +8,7 @@ import type { Waiter } from "./waiter.ts";
 /** How long a check lets the code await something that is no step, such as an import. */
 export const STRAY_MS = 5_000;
 
-/** @param program has not started @param lingerMs see `ExecutionHost` @returns why a worker would pause the run */
+/** @param program must not have started @param lingerMs see `ExecutionHost` @returns why a worker would pause the run, if it would */
 export async function mismatchOf(
   program: DurableProgram,
   waiter: Waiter,
@@ -31,7 +31,7 @@ export async function checkFunction(
   program: DurableProgram,
   waiter: Waiter,
 ): Promise<FunctionCheck> {
-  // A check goes through many runs.
+  // The wait is short, because a check goes through many runs.
   const mismatch = await mismatchOf(program, waiter, 100);
   const { open, history, cursor } = program.replay;
   const next = [...open.values()].filter(
@@ -51,7 +51,7 @@ export async function checkFunction(
 function undoWarnings({
   replay: { changedUndos, cursor, history },
 }: DurableProgram): ReadonlySet<string> {
-  // A chat marks its tools in doubt, which have never had a compensation.
+  // A chat marks its tools in doubt as undoable, although they never had a compensation. That is no change of the code.
   const changed = [...changedUndos].filter((name) => !history.steps.has(`${PATCH}doubt ${name}`));
   const removed = cursor.unused.filter(
     ({ name, isUndoable }) => isUndoable && cursor.isRemoved(name),

@@ -1,4 +1,4 @@
-/** The steps that undo a step. */
+/** Builds the steps that undo a step: its compensation and its recovery. */
 import { trusted } from "../base/trusted.ts";
 import { Fatal } from "../jobs/control-errors.ts";
 import { readValue, type LargeIntegers } from "../values/large-integers.ts";
@@ -6,7 +6,7 @@ import { messageOf } from "../worker/job-error.ts";
 import type { History, RecordedStep } from "./core/history.ts";
 import { instantly, type Step, type StepSpec } from "./core/step.ts";
 
-/** What the code gets for a step that has ended well. */
+/** The value to which a step's promise resolves: its result, or the fallback of a wait that has timed out. */
 export function resultOf(
   spec: StepSpec,
   recorded: RecordedStep,

@@ -8,7 +8,7 @@ export interface ContextFacts {
   readonly resultChecks: ((result: unknown) => void)[];
 }
 
-/** A member of `ctx`. An entry of a WeakMap would keep each run in memory until a full garbage collection. */
+/** The key of these facts in `ctx`. A WeakMap instead would keep each run in memory until a full garbage collection. */
 export const FACTS = Symbol("facts");
 
 export function factsOf(ctx: object): ContextFacts | undefined {

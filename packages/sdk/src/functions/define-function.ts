@@ -45,9 +45,12 @@ export interface DurableSettings
    * @default an integer that a number would change fails a new run with `invalid_input`, and pauses a run that has begun
    */
   readonly largeIntegers?: "bigint" | "round" | undefined;
-  /** New names of steps by their old names. Runs that began earlier keep the old names and keys. A final `*` in both matches any rest. */
+  /**
+   * Maps the old names of steps to their new names. Runs that began earlier keep the old names and keys. If both names end with `*`, they
+   * are prefixes.
+   */
   readonly renamed?: Readonly<Record<string, string>> | undefined;
-  /** Steps that runs may have recorded, and that the code has dropped on purpose. A final `*` matches any rest. */
+  /** Steps that runs may have recorded, and that the code has dropped on purpose. A name that ends with `*` matches by prefix. */
   readonly removed?: readonly string[] | undefined;
 }
 
@@ -92,10 +95,10 @@ const OPTION_NAMES = optionNames<LooseFunctionOptions>({
   ...{ on: true, cancelOn: true, signalOn: true },
 });
 
-/** With `function:` before it, it is the name of a task. */
+/** The function's task is named `function:<name>`, and a task's name has at most 128 characters. */
 const NAME_CHARACTERS_MAX = 119;
 
-/** As long as a step may take by default: one that succeeds after a cancellation must be recorded, to be compensated. */
+/** Equals a step's default timeout. A step that succeeds after a cancel must still be recorded, or it could not be compensated. */
 const CANCEL_GRACE_MS = 3_600_000;
 
 /** @throws BatonError invalid_argument */
@@ -135,7 +138,7 @@ export function defineFunction(given: LooseFunctionOptions): {
     ...pickOptions(optionsAt("task"), ofJobs),
     abortOnLeaseExpiry,
   });
-  // Runs can start before a worker has defined the task.
+  // The definition repeats the job options, because runs can start before a worker has defined the task.
   const job = { task: task.name, ...ofJobs };
   const declared = readDeclared("workflow", settings);
   const definition = {

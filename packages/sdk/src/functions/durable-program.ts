@@ -31,9 +31,11 @@ export class DurableProgram implements Steps {
   readonly #body: FunctionBody;
   readonly #options: ProgramOptions;
   readonly #rejections: Rejections = new Map();
-  /** The steps by the functions that get their results. `Promise.race` and `Promise.any` give all their promises the same one. */
+  /**
+   * Maps each `then` callback to its step. `Promise.race` and `Promise.any` pass one callback to all their promises, which reveals them.
+   */
   readonly #receivers = new WeakMap<object, PromisedStep>();
-  /** The async contexts of other runs reach code that steps call, such as `testFunction`. */
+  /** The steps of this program. The async context can also have a step of another run, as when a step calls `testFunction`. */
   readonly #own = new WeakSet<Step>();
   readonly #pending: PendingSteps;
   /** The latest wait for a signal whose creator has since awaited something. */
@@ -43,13 +45,13 @@ export class DurableProgram implements Steps {
   #moveCount = 0;
   #hasEnded = false;
   #hasRejected = false;
-  /** It has thrown the error of another replay. Its own next replay need not, so it can neither pause nor compensate. */
+  /** The code has thrown an error of an abandoned replay. The next replay may not throw it, so the run can neither pause nor compensate. */
   #isPoisoned = false;
 
   constructor(history: History, body: FunctionBody, options: ProgramOptions) {
     [this.#body, this.#options] = [body, options];
     this.replay = new Replay(history, body);
-    // Before all records, `ctx.log` is silent.
+    // With `after` at -1, a released replay counts as replaying, so `ctx.log` stays silent while its code unwinds.
     this.#pending = new PendingSteps(body.identity, () => (this.replay.after = -1));
     const isCodeChanged = (step?: string): boolean => options.isCodeChanged(step) === true;
     const isSameCode = (): boolean => options.isCodeChanged() === false;
@@ -74,12 +76,12 @@ export class DurableProgram implements Steps {
     return this.isSharing ? { warning: SHARED_ADVICE, ...end } : end;
   }
 
-  /** Other runs may wait for what it holds, so it must not be kept. */
+  /** The function shares a limiter or lock with other runs. They may wait for what this replay holds, so the worker must not cache it. */
   get isSharing(): boolean {
     return this.#pending.isSharing;
   }
 
-  /** Why the run must pause, unless the code still moves. */
+  /** Why the run must pause, unless the code goes on to create another step or to end. See `Lifecycle.departure`. */
   get departure(): string | undefined {
     return this.lifecycle.departure;
   }
@@ -97,7 +99,10 @@ export class DurableProgram implements Steps {
     return this.lifecycle.awaitsOther;
   }
 
-  /** Does the next thing. @returns when the code has reacted; undefined if only steps can go on */
+  /**
+   * Carries out commands until the code has something to react to.
+   * @returns a promise that resolves when the code has reacted; undefined if there is nothing to deliver
+   */
   advance(): Promise<unknown> | undefined {
     if (this.#isPoisoned) return undefined;
     if (this.#rejections.size > 0)
@@ -118,19 +123,23 @@ export class DurableProgram implements Steps {
     this.lifecycle.planned(plan);
   }
 
-  /** It has awaited something that is no step for too long. Pauses the run, so that the time which has passed decides no result. */
+  /** The code has awaited something that is no step for too long. Pauses the run, so that no result depends on timing. */
   stall(message: string): void {
     if (this.isEnding && this.replay.cursor.firstMissed === undefined)
       this.#end({ kind: "returned", value: undefined });
     else this.replay.reject(message);
   }
 
-  /** It will never go on. @param messageBytes what its messages take in memory */
+  /** Drops this replay for good. @param messageBytes the memory that its messages take */
   abandon(messageBytes = 0): void {
     this.#pending.abandon(Math.max(messageBytes, this.replay.history.bytes));
   }
 
-  /** Frees what abandoned replays hold, if it may wait for that. @param isAll also of other functions @returns whether it has moved */
+  /**
+   * If this replay seems stuck, releases abandoned replays, which may hold a lock that it waits for.
+   * @param isAll also those of other functions
+   * @returns whether the code has moved on
+   */
   async unblock(isAll = false): Promise<boolean> {
     const { cursor, unrecorded } = this.replay;
     const isBehind = cursor.firstMissed !== undefined && unrecorded.size === 0 && !this.#hasEnded;
@@ -266,7 +275,7 @@ export class DurableProgram implements Steps {
     return true;
   }
 
-  /** A step of the runtime. */
+  /** Opens a step that the runtime creates, and not the code: the `(failure)` record, a recovery or a compensation. */
   #begin(spec: StepSpec): false {
     const step = this.#stepOf(
       spec,

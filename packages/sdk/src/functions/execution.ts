@@ -1,8 +1,8 @@
 /**
- * Runs a durable function for the jobs of its run: it carries out the commands of the core, and brings it the results.
+ * Runs a durable function for the jobs of its run: it carries out the commands of the core, and reports their results back.
  *
- * No step starts while a record can still be delivered, so a replay starts nothing. Between two jobs an execution is only memory: it
- * can be dropped, or catch up with the history later.
+ * No step starts while a record can still be delivered, so a replay starts nothing. Between two jobs, an execution exists only in memory.
+ * The worker can drop it, or let it catch up with the history in the next job.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 
@@ -30,7 +30,7 @@ const POLL_MS_MIN = 20;
 const STALL_MS = 60_000;
 const STALLED = `The function has awaited something that is no step for ${STALL_MS} ms. Move it into a step: await ctx.step("name", () => …). Create a limiter or lock inside the function.`;
 
-/** A step that the worker has no time for. The next job goes to a worker that has. */
+/** A step that cannot finish before this worker's deadline. The run's next job goes to a worker that has enough time for it. */
 interface NextStep {
   readonly name: string;
   readonly timeoutMs: number;
@@ -67,12 +67,12 @@ export class Execution {
   readonly program: DurableProgram;
   readonly scheduler: Scheduler;
   readonly keys: StepKeys;
-  /** Of the current job. */
+  /** The host of the current job. Each job replaces it. */
   host: ExecutionHost;
   readonly #options: ExecutionOptions;
   readonly #attempts = new Map<Step, StepAttempt>();
   #isHeld: boolean;
-  /** The shortest of those that the scheduler has just left out. */
+  /** Of the steps that the last scheduling has held back for lack of time, the one that needs the least. */
   #nextStep: NextStep | undefined;
   #suspendedAt: number | undefined;
 
@@ -100,7 +100,8 @@ export class Execution {
   /**
    * Runs the function until it ends or only waits.
    *
-   * @param isKept from an earlier job @param isClean no earlier job or attempt has left a step unrecorded @throws LeaseLost
+   * @param isKept the execution was cached by an earlier job @param isClean no earlier job or attempt has left a step unrecorded @throws
+   * LeaseLost
    */
   async activate(isKept = false, isClean = true): Promise<ActivationEnd> {
     const { signal, expiry } = this.host;
@@ -118,7 +119,8 @@ export class Execution {
       return await this.#drive();
     } catch (error) {
       for (const attempt of this.#attempts.values()) attempt.abort(error);
-      // Permits end with this job. And after a lost lease, the worker holds the run's next job back until this one has returned.
+      // Limited steps must end first, because their permits end with this job. After a lost lease, all steps must end first: the worker
+      // holds the run's next job back only until this one has returned.
       const mustWait = (step: Step): boolean =>
         isLimited(step) || signal.reason instanceof LeaseLost;
       while ([...this.#attempts.keys()].some(mustWait) && (await waiter.wait(OVERDUE_MS_MAX)));
@@ -184,7 +186,10 @@ export class Execution {
     return this.program.lifecycle.isAdopting ? [] : this.scheduler.schedule();
   }
 
-  /** The deadline counts before any record of the step: one that is recorded as running and does not run would be in doubt. */
+  /**
+   * Holds back a step that does not fit before the worker's deadline. That must precede any record of it, because a step that is recorded
+   * as running and never runs would be in doubt.
+   */
   #intentOf(step: Step): Intent {
     const intent = this.program.intentOf(step);
     const { fits } = this.host;
@@ -207,7 +212,7 @@ export class Execution {
     return false;
   }
 
-  /** A frozen process can get here before the timer of its lease, while another worker has gone on with the run. */
+  /** A process that was frozen can resume here before its lease timer fires, although another worker has taken over the run. */
   #hasLease(): boolean {
     return this.host.hasLease?.() ?? true;
   }
@@ -250,7 +255,7 @@ export class Execution {
     if (host.signal.aborted) attempt.abort(host.signal.reason);
   }
 
-  /** Waits for running code, and meanwhile notes it in the history and reads what the server adds to that. */
+  /** Waits for running attempts. Meanwhile, it records slow attempts as running, and polls the history for new records. */
   async #watchAttempts(): Promise<void> {
     const isPolling = this.program.replay.history.waitingCount > 0;
     const [oldest] = this.#attempts.values();
@@ -270,7 +275,7 @@ export class Execution {
     if (isPolling || this.program.isEnding) await this.#exchange();
   }
 
-  /** Whether nothing can happen until one of these calls ends, or a message comes. */
+  /** Whether the function only waits for the calls in these records, or for a message. The server may then delay its answer. */
   #onlyCalls(records: readonly NewStepRecord[]): boolean {
     const {
       scheduler,

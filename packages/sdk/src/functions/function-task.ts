@@ -37,14 +37,15 @@ interface JobInput {
 }
 
 /**
- * A function that waits for a call, a retry or a message usually goes on soon, so its worker keeps it, and the next job replays nothing. One that
- * only waits for timers, signals or approvals is kept only if its history is long, since a loop would otherwise take quadratic time.
+ * A function that waits for a call, a retry or a message usually goes on soon, so its worker keeps it in memory, and the next job replays
+ * nothing. A function that only waits for timers, signals or approvals is kept only if its history is long. Without that, a loop would take
+ * quadratic time.
  */
 const KEPT_MS = 10_000;
 const KEPT_MAX = 1_000;
 const KEPT_BYTES_MAX = 64 * 1024 * 1024;
 const KEPT_STEPS_MIN = 50;
-/** Unfinished runs of which a function remembers that it has begun them. */
+/** How many unfinished runs a function remembers as begun by this process. */
 const BEGUN_MAX = 10_000;
 const TOO_LARGE_SNOOZE_MS = 60_000;
 
@@ -74,7 +75,7 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
     const host = { log, lingerMs: given.lingerMs ?? 0, ...activation, signal, checkpoint };
     const cache = kept.get(worker) ?? new KeptExecutions();
     kept.set(worker, cache);
-    // Behind a new connection the database may have been restored, and lack records that a kept function has.
+    // The key includes the connection: after a reconnect, the database may have been restored, and lack records that a kept function has.
     const key = `${runId} ${given.epoch} ${activation.connection}`;
     const revision = job.attempt === 1 ? given.revision : undefined;
     const isOriginal = begun.delete(runId) || revision !== undefined;
@@ -104,7 +105,8 @@ export function functionTask(code: DurableFunction, settings: Omit<TaskSettings,
       cache.keep(key, own());
     else abandon(own());
     if (end.kind === "failed") throw fatalOf(end.error);
-    // The server plans repairs by the rules, and a worker of 0.5 can still go on with a history that has no record of `durable`.
+    // The server plans repairs by `rules`. They stay unset for a history of the older form, so that a worker of 0.5 can still go on with
+    // it.
     const rules = replay.history.isOlder ? undefined : "durable";
     if (end.kind !== "mismatch") return { ...end, rules, ...(endsClean && { isClean: true }) };
     const offer = replay.offers.get(end.value);
@@ -208,7 +210,7 @@ function isWorthKeeping({ open, history }: Replay): boolean {
 
 interface Kept {
   readonly execution: Execution;
-  /** As `MessageMemory` has counted them. */
+  /** The memory of the run's messages, as `MessageMemory` has counted it. */
   readonly messageBytes: number;
 }
 
@@ -235,7 +237,7 @@ class KeptExecutions {
 
   keep(key: string, kept: Kept): void {
     abandon(this.take(key));
-    // It would leave no room for the messages of running functions.
+    // Keeping such a large execution would leave no memory for the messages of running functions.
     if (kept.messageBytes > RETAINED_BYTES_MAX / 3) return abandon(kept);
     const bytes = Math.max(kept.execution.program.replay.history.bytes, kept.messageBytes);
     this.#bytes += bytes;

@@ -52,7 +52,7 @@ export function makeContext(
   const { replay, largeIntegers } = steps;
   const create = (name: string, spec: Unnamed): Promise<never> =>
     steps.create({ name: checkedName(name), ...spec });
-  // A retry can hand a value back.
+  // A retry can reset this step with its earlier value attached. That value is then reused, and no new one is drawn.
   const value = (name: string, kind: string, draw: () => unknown): Promise<never> => {
     const { output } = replay.history.resets.get(replay.nameOf(checkedName(name))) ?? {};
     return create(name, {
@@ -94,7 +94,7 @@ export function makeContext(
         signal,
         largeIntegers,
       });
-      // Its table tells whether it has committed, so it needs no declaration to run again.
+      // The result table shows whether the transaction has committed, so the step can run again without being declared idempotent.
       const code: StepCode["run"] = (own) =>
         runOnce(source, attemptOf(own), (tx) => run(trusted(tx), own));
       return create(

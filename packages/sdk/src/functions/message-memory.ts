@@ -1,15 +1,15 @@
 /**
- * Counts the messages and signals of a run before its function parses them. The function may keep them all, and every replay reads
- * them again: a run that ended one worker would end the next.
+ * Estimates the memory of a run's messages and signals before its function parses them. The function may keep them all, and every replay
+ * reads them again. So a run that made one worker run out of memory would crash the next worker too.
  */
 import { RETAINED_BYTES_MAX } from "../base/memory/heap.ts";
 import { retainedBytesOf } from "../base/memory/retained-bytes.ts";
 import type { StepRecord } from "../gen/baton/v1/function.ts";
 import { Snooze } from "../jobs/control-errors.ts";
 
-/** Of one run, and of all running functions. */
+/** The limit for one run, and also for all running functions together. */
 const BYTES_MAX = RETAINED_BYTES_MAX;
-/** A run with less never waits for others. */
+/** A run whose messages take less than this is never snoozed to make room for other runs. */
 const LIGHT_BYTES_MAX = BYTES_MAX / 64;
 const SNOOZE_MS = 1_000;
 
@@ -17,14 +17,14 @@ let processBytes = 0;
 
 export class MessagesTooLarge extends Error {}
 
-/** Of one job of a function. */
+/** Counts the message memory of one job of a function. */
 export class MessageMemory {
-  /** It outlasts `release`: a replay that has given way would otherwise be kept as a small one, and fill the heap. */
+  /** `release` does not reset this count. A snoozed replay would otherwise be remembered as small, and such replays would fill the heap. */
   bytes = 0;
   #releasedBytes = 0;
   readonly #classes = new Set<number>();
 
-  /** Also for what a kept function has from earlier jobs. */
+  /** Counts more bytes. It is also called for the messages that a kept function has from earlier jobs. */
   add(bytes: number): void {
     this.bytes += bytes;
     processBytes += bytes;
@@ -42,7 +42,7 @@ export class MessageMemory {
       );
     if (!isIdle || processBytes <= BYTES_MAX) return;
     if (this.bytes <= Math.max(before, LIGHT_BYTES_MAX)) return;
-    // At once, or the other runs of the same acknowledgement would give way too.
+    // Released at once, or the other runs in the same acknowledgement would still see full memory, and would be snoozed too.
     this.release();
     throw new Snooze(SNOOZE_MS, "The messages of other runs fill the worker's memory.");
   }

@@ -18,8 +18,8 @@ import { written } from "./stored-bytes.ts";
 import type { ReceivedMessage, StepTimeout } from "./workflow-context.ts";
 
 /**
- * Records a reply or a published value. It resolves at once, so that the record shares the checkpoint of the next step, which starts
- * only after that. The function has gone on by then, so no stop may cancel it.
+ * Records a reply or a published value. It resolves at once, so that the record shares a checkpoint with the next step, which starts only
+ * after that commit. The record counts as clean-up: the function has already gone on, so a stop must not cancel it.
  */
 export function post(steps: Steps, spec: Omit<StepSpec, "work">, value: unknown): Promise<void> {
   const work = written(steps, value, (one) =>
@@ -30,7 +30,7 @@ export function post(steps: Steps, spec: Omit<StepSpec, "work">, value: unknown)
 }
 
 export function receivedOf(steps: Steps, { name, output, arrival }: StepRecord): ReceivedMessage {
-  // Named after its wait, since replies can come in any order.
+  // A reply is named after the wait that received its message, because the code can reply in any order.
   const spec = {
     name: name.replace("signal:", "reply:").replace(/~(?=\d+$)/, "#"),
     kind: "reply",
@@ -49,7 +49,7 @@ export function outgoingStep(
   message: RunMessage | undefined,
   options: StepTimeout = {},
 ): Omit<StepSpec, "name"> {
-  // A look ahead makes results up as functions. Anywhere else, the server refuses the step.
+  // If a part is a function, the step gets no request, and the server refuses it.
   const parts = [to, typeof to === "object" && to?.key, message, message?.name, message?.id];
   if (parts.some((part) => typeof part === "function"))
     return { kind, work: { fillsSecrets: false } };

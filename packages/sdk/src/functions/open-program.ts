@@ -38,7 +38,7 @@ export async function openProgram(
   open: OpenOptions,
 ): Promise<DurableProgram> {
   const options = { ...open, keyPrefix: `${id}:${generation}` };
-  // The function may change its input, and each replay needs the original.
+  // The input is kept as text, because the function may mutate it, and each replay needs the original.
   const { name: workflow, schema, largeIntegers } = code;
   const input = { workflow, schema, largeIntegers, text: stringifyValue(given ?? null) };
   history.bytes += input.text.length;

@@ -15,7 +15,10 @@ export interface Steps {
   readonly largeIntegers: LargeIntegers;
   create(spec: StepSpec): Promise<never>;
   race(name: string, branches: Branches, keep: readonly unknown[]): Promise<unknown>;
-  /** @returns a function that throws a stop which has come since this call, for code that no step would tell of it */
+  /**
+   * For code that awaits no step which a stop would reject.
+   * @returns a function that throws `Cancelled` if a stop has come since this call
+   */
   watchForStop(): () => void;
   continueAsNew(input: unknown): void;
 }
@@ -24,7 +27,7 @@ export type Branches = readonly (readonly [key: string, branch: RaceBranch])[];
 
 /** A function with its input. */
 export interface FunctionBody extends Changes {
-  /** The same in all its runs. */
+  /** Identifies the function: it is the same object in all its runs. */
   readonly identity: object;
   readonly largeIntegers: LargeIntegers;
   readonly run: (steps: Steps) => Promise<unknown>;
@@ -37,7 +40,7 @@ export interface ProgramOptions {
   readonly isCodeChanged: (discarded?: string) => boolean | undefined;
   /** The run has ended, and only this step is undone. */
   readonly undo?: string | undefined;
-  /** Is woken when the code moves. */
+  /** Is woken when the code creates a step or ends. */
   readonly waiter: Waiter;
   /** Replaces the code of steps, in tests. */
   readonly intercept?: ((spec: StepSpec, name: string) => StepSpec) | undefined;
@@ -49,7 +52,7 @@ export interface Branch {
   isLost: boolean;
 }
 
-/** Where in a function code runs, also after its awaits. */
+/** The async context of a function's code: which step, clean-up or race branches it runs in. */
 export interface Scope {
   /** Absent inside a step. */
   readonly facts?: ContextFacts | undefined;

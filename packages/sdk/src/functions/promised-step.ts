@@ -1,7 +1,7 @@
 /** A step with the promise that the function's code gets. That promise tells when the code awaits it. */
 import { Step, type Position, type StepSpec } from "./core/step.ts";
 
-/** @param onResult of `then`; absent for an `await` */
+/** @param onResult the callback that was passed to `then`; absent for an `await` */
 type Observer = (step: PromisedStep, onResult?: unknown) => void;
 
 const ignore = (): void => undefined;
@@ -13,7 +13,7 @@ export class PromisedStep extends Step {
   hasResult = false;
   /** The code has called its `catch`. */
   isCaught = false;
-  /** Of a wait that has lost a race: the one that continues it in a later race. */
+  /** If this wait has lost a race and is raced again: the new step that continues it. */
   successor: PromisedStep | undefined;
 
   constructor(spec: StepSpec, name: string, position: Position, observer?: Observer) {
@@ -32,7 +32,8 @@ export class StepPromise extends Promise<never> {
   #observer: Observer | undefined;
 
   static {
-    // `await` reads it. As `Promise`, it also makes `Promise.race` call `then` with its own resolving function.
+    // `await` reads `constructor`, so this getter detects it. Returning `Promise` also makes `Promise.race` call `then` directly, with its
+    // own resolving function.
     void Object.defineProperty(this.prototype, "constructor", {
       get(this: StepPromise): PromiseConstructor {
         if (#step in this && this.#step !== undefined) this.#observer?.(this.#step);
@@ -46,7 +47,7 @@ export class StepPromise extends Promise<never> {
   }
 
   observe(step: PromisedStep, observer: Observer | undefined): void {
-    // A step can fail before the function awaits it.
+    // A step can fail before the function awaits it, which must not count as an unhandled rejection.
     void super.then(undefined, ignore);
     this.#step = step;
     this.#observer = observer;

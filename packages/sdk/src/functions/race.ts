@@ -1,4 +1,4 @@
-/** `ctx.race`. The order of the records decides it, so the function goes on at once, and the race's own record follows. */
+/** `ctx.race`. The order of the branches' records decides the winner, so the function need not wait for the race's own record. */
 import type { Lifecycle } from "./core/lifecycle.ts";
 import { isWait, posting, type Step, type StepSpec } from "./core/step.ts";
 import { asCleanUp, currentScope, type Branch, type Branches } from "./program.ts";
@@ -11,9 +11,9 @@ export const RACE_FORM =
 interface Runner {
   readonly key: string;
   readonly promise: Promise<unknown>;
-  /** It is this step. */
+  /** Set if the branch is a single step. */
   readonly step?: PromisedStep | undefined;
-  /** It is a function. */
+  /** Set if the branch is a function. */
   readonly branch?: Branch;
 }
 
@@ -94,13 +94,13 @@ function enter(program: Racing, key: string, given: RaceBranch): Runner {
   if (original === undefined) return { key, promise: given };
   let step = original.successor ?? original;
   const { dueMs = step.spec.dueMs } = program.lifecycle.replay.history.steps.get(step.name) ?? {};
-  // A wait that has lost an earlier race goes on, until the same instant.
+  // A wait that has lost an earlier race was cancelled. A new step continues it, with the same deadline.
   if (step.cancellation === "race" && isWait(step.spec.kind) && step.spec.kind !== "approval")
     step = original.successor = program.open({ ...step.spec, dueMs });
   return { key, step, promise: step.promise };
 }
 
-/** @returns its steps that must be cancelled or undone */
+/** Marks a branch as lost. @returns its steps that must be cancelled or undone */
 function lose(branch: Branch): PromisedStep[] {
   branch.isLost = true;
   const matters = ({ state, spec }: Step): boolean =>

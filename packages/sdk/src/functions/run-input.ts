@@ -1,4 +1,4 @@
-/** The input of a run. Its validator runs once, and what that has changed is recorded. */
+/** The input of a run. Its validator runs once. If that changes the input, the result is recorded, so that every replay gets it. */
 import { isDeepStrictEqual } from "node:util";
 
 import type { StandardSchemaV1 } from "@standard-schema/spec";
@@ -33,8 +33,8 @@ async function validated({ workflow, schema, text, largeIntegers }: RunInput): P
 }
 
 /**
- * @returns what gives the function its input
- * @throws Fatal before any record, so that a retry validates again
+ * @returns a callback that provides the function's input
+ * @throws Fatal if the input is invalid. Nothing is recorded then, so a retry validates again
  */
 export async function fixInput(
   history: History,
@@ -105,7 +105,7 @@ async function adoptedInput(history: History, input: RunInput): Promise<(steps: 
   }
 }
 
-/** For a run that has steps. Failing it before its code runs would leave them without their compensations. */
+/** Pauses a run that already has steps. Failing it before its code runs would leave those steps without their compensations. */
 function pausing(problem: string): (steps: Steps) => unknown {
   return ({ replay }) => {
     replay.reject(`The code no longer accepts the input of the run: ${problem}`);
@@ -113,7 +113,7 @@ function pausing(problem: string): (steps: Steps) => unknown {
   };
 }
 
-/** The validated value, with the first values of all members that the caller has omitted. */
+/** The validated value, in which each member that the caller has omitted keeps the default that was first recorded for it. */
 function withFirstDefaults(value: unknown, first: unknown, given: unknown): unknown {
   if (given === undefined) return first ?? value;
   if (!isObject(value) || !isObject(first) || !isObject(given)) return value;

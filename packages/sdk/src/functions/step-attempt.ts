@@ -31,21 +31,21 @@ export interface AttemptFacts extends Pick<StepContext, "attempt" | "idempotency
   readonly workflow: string;
   readonly host: Activation & { readonly log: TaskLog };
   readonly largeIntegers: LargeIntegers;
-  /** Before this attempt. */
+  /** How many attempts have failed before this one. */
   readonly failures: number;
   /** An earlier attempt may have had the effect. */
   readonly wasInDoubt: boolean;
   /** The code of an earlier attempt may still run. */
   readonly hasTimedOut: boolean;
-  /** Called once. @param record absent: the attempt was aborted, and counts for nothing */
+  /** Called once. @param record undefined if the attempt was aborted, and does not count */
   readonly onEnd: (record: NewStepRecord | undefined) => void;
 }
 
 export class StepAttempt {
   readonly startedAt = performance.now();
-  /** The history shows that it runs. */
+  /** The attempt has been recorded as running. */
   isNoted = false;
-  /** It has thrown `RateLimited` with this time. */
+  /** If the code has thrown `RateLimited`: the delay for which the step's limits close. */
   closesLimitsMs = 0;
   /** The step was aborted for an expired lease, and its code may have returned with half of its work done. */
   isVoid = false;
@@ -106,7 +106,7 @@ export class StepAttempt {
             this.#watch(code),
           )
         : code();
-    // The keys of its calls must last as long as the run, and not only as long as the function's job.
+    // The idempotency keys of the step's calls must last as long as the run, and not only as long as the function's job.
     const work = (): Promise<unknown> =>
       withOutageWaits(this, () => currentScope.run({ step }, call), runId);
     const result = step.context.runInAsyncScope(() => {
@@ -156,7 +156,7 @@ export class StepAttempt {
   }
 
   #openChunks(): ChunkSource {
-    // Code that outlives its attempt must not take the place of the next one.
+    // Code that outlives its attempt gets a closed stream, so that it cannot replace the chunks of the next attempt.
     this.#chunks ??= this.#isOver
       ? new ChunkSource(() => undefined)
       : this.#facts.host.openChunks?.(this.#step.name);
@@ -191,7 +191,7 @@ export class StepAttempt {
     }
     if (ending.kind === "snoozed") {
       if (ending.closesLimits) this.closesLimitsMs = ending.delayMs;
-      // A rate limit has refused the request.
+      // `RateLimited` says that this attempt had no effect, so the step is only in doubt if it was before.
       return this.#end(
         ending,
         ending.closesLimits && isIdempotent !== undefined ? wasInDoubt : undefined,
@@ -206,12 +206,13 @@ export class StepAttempt {
     if (!this.#hasRun) return this.#end(own, wasInDoubt, true);
     if (ending.kind !== "failed" || hasReturned)
       return this.#end(own, true, controlOf(thrown)?.kind === "retry_after");
-    // A refusal under a key answers for the earlier attempts that have ended. `byKey` also covers a request that arrives late.
+    // For an idempotent step, a fatal error shows that the earlier attempts had no effect either. The doubt stays if one of them has timed
+    // out and may still run, or if a `byKey` compensation should block a request that arrives late.
     const mayComeLate = wasInDoubt && (hasTimedOut || undo?.by === "key");
     this.#end(own, isIdempotent === true && !mayComeLate ? false : wasInDoubt || undefined);
   }
 
-  /** The code may go on, and only its limits wait for it. */
+  /** Fails the attempt, although its code may run on. A limited step first waits for that code, so that it keeps its permits meanwhile. */
   #timeOut(): void {
     // The code has ended in time, and only its chunks wait for the server.
     if (this.#chunks?.isClosed === true) return;

@@ -13,19 +13,19 @@ export class StepFailed extends Error {
   /** The name of the step. */
   readonly step: string;
   /**
-   * The `code` of a `Fatal`; of another error its own `name`, else its `code`, else its class name; or one of Baton's codes, such as
-   * `signal_timed_out`.
+   * The `code` of a `Fatal`, or one of Baton's codes, such as `signal_timed_out`. For any other error, it is the error's own `name`, else
+   * its `code`, else its class name.
    */
   readonly code: string;
   /** The `code` of the original error as text, whatever its name. */
   readonly causeCode: string | undefined;
 
-  /** @param isCodeFinal otherwise the `code` of a plain `Error` is taken from its stack */
+  /** @param isCodeFinal if false, the generic code `Error` is replaced by the error's own `code`, which is parsed from the stack */
   constructor(step: string, { code, message, stack }: JobError, isCodeFinal = false) {
     super(prefixOf(step) + message);
     this.name = "StepFailed";
     this.step = step;
-    // See `toWireError`.
+    // `toWireError` appends the error's own code to the stack.
     this.causeCode = /\n {2}code: (.*)$/.exec(stack.split("\ncaused by: ")[0] ?? "")?.[1];
     this.code = code === "Error" && !isCodeFinal ? (this.causeCode ?? code) : code;
     if (stack !== "") this.stack = `${this.name}: ${this.message}\ncaused by: ${stack}`;
@@ -44,7 +44,7 @@ export function originalMessageOf({ step, message }: StepFailed): string {
 /** The error with which a step rejects. */
 export function errorOf({ name, error, kind, isKeyless = false }: StepRecord): StepFailed {
   const recorded = error ?? { code: "cancelled", message: "It was cancelled.", stack: "" };
-  // A replay must see the code that the function has seen, also with a worker of schema 0121.
+  // A replay must see the same error code as the first execution, even if a worker of schema 0121 (`isKeyless`) ran that.
   return new StepFailed(name, recorded, kind === "step" || isKeyless);
 }
 
@@ -60,7 +60,9 @@ export function causesOf(thrown: unknown): readonly Error[] {
   return [...errors];
 }
 
-/** Each names the step whose result an error of its library is about, so that a retry repeats it. */
+/**
+ * Hooks for library integrations. Each returns the step whose result has caused an error of its library, so that a retry repeats that step.
+ */
 export const blamers: ((error: Error) => string | undefined)[] = [];
 
 /** The steps whose failures have caused an error. */

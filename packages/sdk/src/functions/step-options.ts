@@ -32,7 +32,7 @@ export type StepOptions = Omit<FunctionStepOptions<never>, "compensate"> &
   Pick<CallOptions, "compensate">;
 export type Unnamed = Omit<StepSpec, "name">;
 
-/** With its number and `.compensate`, a name stays below the server's 200. */
+/** The limit of 160 characters leaves room for a number and `.compensate` within the server's limit of 200. */
 const NAME = /^(?!\(|.*(?:~\d+|\.compensate)$)[^\p{C}]{1,160}$/u;
 
 const CODE_DEFAULTS = { maxAttempts: 10, timeoutMs: 3_600_000 };
@@ -62,7 +62,10 @@ const LIMIT_OPTIONS = optionNames<StepLimit>({
 });
 const RATE_OPTIONS = ["count", "perMs", "burst", "isWindowed"];
 
-/** With a compensation, it runs again only if it is declared idempotent. @param isRepeatable it needs no such declaration */
+/**
+ * Builds the step of `ctx.step`. A step with a compensation runs again only if it is declared idempotent.
+ * @param isRepeatable the step may run again without that declaration
+ */
 export function codeStep(
   run: StepCode["run"],
   options: StepOptions | undefined,
@@ -83,11 +86,12 @@ export function codeStep(
 export function callStep(target: Target, input: unknown, options: CallOptions): Unnamed {
   const { compensate, idempotent, ...rest } = readOptions(options, CALL_OPTIONS);
   const isIdempotent = idempotentOf(idempotent, compensate !== undefined);
-  // The false that `compensate` implies leaves a task its retries.
+  // `compensate` implies `idempotent: false`, but only an explicit false takes a task's retries away.
   const isAtMostOnce = isTask(target)
     ? idempotent === false || target.idempotent === false
     : idempotent === false && typeof target === "string";
-  // No option sets the timeout of its compensation, which would never fit before a deadline.
+  // No option sets the compensation's timeout, and the default would never fit before a worker's deadline. So the call's timeout is the
+  // estimate.
   const attemptMs = rest.attemptTimeoutMs ?? (isTask(target) ? target.attemptTimeoutMs : undefined);
   const neededMs = Math.min(attemptMs || Infinity, CODE_DEFAULTS.timeoutMs);
   return {
@@ -97,7 +101,7 @@ export function callStep(target: Target, input: unknown, options: CallOptions): 
   };
 }
 
-/** @param canBeInDoubt it needs the declaration to run again */
+/** @param canBeInDoubt the step has a compensation, so it counts as not idempotent unless declared otherwise */
 function idempotentOf(given: unknown, canBeInDoubt: boolean): boolean | undefined {
   if (given === undefined) return canBeInDoubt ? false : undefined;
   return typeof given === "boolean"
@@ -153,7 +157,7 @@ function undoOf(
     refuse(
       `compensate must be a function, { byKey: (key) => … } or { call, input: (result) => … }, got ${shown(compensate)}`,
     );
-  // Now, while nothing has to be undone yet.
+  // Checks the target now, so that a mistake does not surface only when the step must be undone.
   callOf(call, null, {});
   return { by: "call", input, call: (given) => callOf(call, given, {}) };
 }
@@ -203,7 +207,10 @@ export function asking(request: object): StepRequest {
   return posting(jsonText("step", request));
 }
 
-/** The server fills all references of an input or none, so beside a `secret(name)` the other text is escaped. */
+/**
+ * The server fills in all secret references of an input or none. So if the input has a `secret(name)`, text that only looks like a
+ * reference is escaped, unless `fillSecrets` is set.
+ */
 function askingForTask(request: object, input: unknown, fillSecrets: boolean): StepRequest {
   const tagged = taggedJson("step", { input });
   const hasSecret = tagged !== withReferences(tagged, true);

@@ -38,7 +38,9 @@ export type TransactionSource<Tx extends OutboxTransaction> =
   /** A pool of pg. The second signature lets the compiler find the first. */
   | { connect(): Promise<Tx>; connect(callback: never): void };
 
-/** The row is claimed first, so an attempt that overlaps with another one waits for it, and then reads its result. */
+/**
+ * Commits `run` at most once per key. The key's row is claimed first, so an overlapping attempt waits, and then reads the stored result.
+ */
 export async function runOnce(
   source: unknown,
   { idempotencyKey: key, signal, isOfJob = false, largeIntegers }: Attempt,
@@ -56,7 +58,7 @@ export async function runOnce(
       const own = encode(await run(tx, transactionId), largeIntegers);
       signal.throwIfAborted();
       text = await firstId(tx, WRITE, [own, key, transactionId]);
-      // Not `Fatal`, which would state that it had no effect. The next attempt finds the row, and fails for good.
+      // The code has committed by itself. `Fatal` would claim that it had no effect. The next attempt finds the row, and fails for good.
       if (text === undefined && (await firstId(tx, READ_KEY, [key])) !== undefined)
         throw new BatonError("invalid_argument", `ctx.transaction ${STAYS_OPEN}`);
     }
@@ -72,8 +74,9 @@ export async function runOnce(
 }
 
 /**
- * Asks PostgreSQL, because libraries and wrappers can hide a failed commit. The status finds an outer transaction that is still
- * open, and the row a rollback to a savepoint. An error here would fail a step that has written, so it is retried.
+ * Asks PostgreSQL whether the transaction has committed, because libraries and wrappers can hide a failed commit. The transaction's status
+ * reveals an outer transaction that is still open, and a missing row reveals a rollback to a savepoint. Errors are retried, because they
+ * would otherwise fail a step whose writes have committed.
  */
 async function readCommitted(
   source: unknown,
@@ -119,12 +122,12 @@ const STAYS_OPEN = "needs one transaction that stays open while its code runs";
 const COMMITTED_EARLY =
   "the code of ctx.transaction has committed by itself, without a result; undo it by hand and skip this step";
 
-/** Together they outlast a restart of PostgreSQL. */
+/** The delays between retries of the commit check. Together they outlast a restart of PostgreSQL. */
 const CHECK_DELAYS_MS = [0, 200, 1_000, 4_000, 10_000];
-/** The longest that a timer takes. */
+/** The longest delay that a timer accepts. */
 const NO_LIMIT_MS = 2 ** 31 - 1;
 
-/** The commit is durable whatever the session's setting: a crash must not take back a step that is recorded. */
+/** Turns `synchronous_commit` on if the session has it off, because a database crash must not roll back a step that Baton has recorded. */
 const BEGIN = `select pg_current_xact_id()::text as id,
          set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)
    where to_regclass('baton_outbox.step_result') is not null`;
@@ -142,7 +145,7 @@ const WRITE = `with written as (
      where key = $2::text and pg_current_xact_id()::text = $3::text returning result)
   select result as id from written`;
 
-/** Inside the transaction, so that a result which is no JSON rolls the writes back. */
+/** Called inside the transaction, so that a result which is not JSON rolls the writes back. */
 function encode(result: unknown, largeIntegers: LargeIntegers): string {
   if (result === undefined) return "";
   try {
@@ -176,7 +179,7 @@ async function transact(
     );
   const client = await call(source, "connect");
   let isBroken = false;
-  // A client outside its pool has no listener, so a lost connection would end the process.
+  // A checked-out client has no error listener, so a lost connection would crash the process.
   const onError = (): void => void (isBroken = true);
   call(client, "on", "error", onError);
   try {
@@ -192,7 +195,7 @@ async function transact(
   }
 }
 
-/** Prisma ends a transaction after 5 s by default. This one ends with its attempt, and Prisma then refuses its statements. */
+/** Prisma ends a transaction after 5 s by default. This lifts that limit, and ends the transaction when the attempt is aborted instead. */
 function transactInPrisma(source: unknown, work: Work<unknown>, signal?: AbortSignal): unknown {
   const bounded: Work<unknown> = async (tx) => {
     if (signal === undefined) return work(tx);

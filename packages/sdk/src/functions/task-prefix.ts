@@ -1,2 +1,2 @@
-/** Before the name of a function, it is the name of its task. */
+/** The task of a durable function is named by this prefix and the function's name. */
 export const FUNCTION_TASK_PREFIX = "function:";

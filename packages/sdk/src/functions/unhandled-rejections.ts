@@ -12,7 +12,9 @@ const noted = new WeakMap<Promise<unknown>, Rejections>();
 let watchCount = 0;
 let isListening = false;
 
-/** Call it before a step rejects. Node reports before the next turn of the event loop, so the listener stays only that long. */
+/**
+ * Call it before a step rejects. Node reports unhandled rejections before the next turn of the event loop, so it listens only that long.
+ */
 export function watchRejections<Thrown extends Error>(
   error: Thrown,
   unhandled: Rejections,
@@ -29,6 +31,6 @@ export function watchRejections<Thrown extends Error>(
 function onUnhandled(reason: unknown, promise: Promise<unknown>): void {
   const [unhandled] = causesOf(reason).flatMap((error) => owners.get(error) ?? []);
   if (unhandled !== undefined) noted.set(promise, unhandled.set(promise, reason));
-  // What Node does without a listener.
+  // The rejection is not a step's. Without another listener, Node would have thrown it, so do the same.
   else if (process.listenerCount("unhandledRejection") === 1) throw reason;
 }

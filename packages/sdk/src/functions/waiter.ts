@@ -1,14 +1,14 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 
-/** Lets an execution wait until its function or one of its attempts has moved. */
+/** Lets an execution sleep until its function has created a step or ended, or until an attempt has ended. */
 export class Waiter {
-  /** The function has moved, or is over. */
+  /** Called when the function has created a step or has ended. */
   onMove: () => void = () => undefined;
   #wake: (() => void) | undefined;
 
   /** @returns false if the time is over first */
   async wait(ms: number): Promise<boolean> {
-    // The function may be in the middle of a reaction.
+    // The function may have more microtasks to run, so it gets one more turn of the event loop.
     return (await within(ms, (done) => (this.#wake = done))) && nextTurn(true);
   }
 

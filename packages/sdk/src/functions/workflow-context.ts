@@ -54,18 +54,21 @@ export interface WorkflowContext<Input = never> extends Omittable<{
   /** Waits without a worker. @param until a duration, milliseconds, or an instant */
   readonly sleep: (name: string, until: Duration | number | Date) => Promise<void>;
 
-  /** The payload of the next signal of this name, also of one that was sent earlier. Without `onTimeout`, a timeout fails the step with `signal_timed_out`. */
+  /**
+   * Waits for the next signal of this name, which may have been sent earlier, and returns its payload. Without `onTimeout`, a timeout fails
+   * the step with `signal_timed_out`.
+   */
   readonly waitFor: {
     <Payload = unknown>(signal: string, options?: StepTimeout): Promise<Payload>;
     <Payload = unknown, Fallback = null>(
       signal: string,
       options: FunctionWaitOptions<Fallback | Payload>,
     ): Promise<Payload | Fallback>;
-    /** What `Parameters` sees. */
+    /** Combines both forms, because `Parameters` sees only the last overload. */
     (signal: string, options?: StepTimeout | FunctionWaitOptions<unknown>): Promise<unknown>;
   };
 
-  /** Like `waitFor`, and gives the means to reply. */
+  /** Like `waitFor`, but returns the payload together with a `reply` function. */
   readonly receive: {
     <Payload = unknown>(name: string, options?: StepTimeout): Promise<ReceivedMessage<Payload>>;
     <Payload = unknown, Fallback = null>(
@@ -80,7 +83,7 @@ export interface WorkflowContext<Input = never> extends Omittable<{
   /** Gives a message to another run, exactly once. It waits without a worker while that run's buffer is full. */
   readonly send: (name: string, to: RunAddress, message: RunMessage) => Promise<SentMessage>;
 
-  /** Also waits for the reply. It fails with `no_reply`, or at its timeout with `signal_timed_out`. */
+  /** Like `send`, but also waits for the reply. It fails with `no_reply`, or at its timeout with `signal_timed_out`. */
   readonly ask: <Reply = unknown>(
     name: string,
     to: RunAddress,
@@ -88,7 +91,7 @@ export interface WorkflowContext<Input = never> extends Omittable<{
     options?: StepTimeout,
   ) => Promise<Reply>;
 
-  /** The output of another run; for a key, of its latest one. It fails with `run_failed` unless that run succeeds. */
+  /** Waits for another run, and returns its output. A key addresses its latest run. It fails with `run_failed` unless that run succeeds. */
   readonly join: <Output = unknown>(
     name: string,
     run: RunAddress,
@@ -127,7 +130,7 @@ export interface WorkflowContext<Input = never> extends Omittable<{
    */
   readonly cleanup: <Result>(run: () => Promise<Result>) => Promise<Result>;
 
-  /** False for a run that older code has taken past this point, and true for all others. A run keeps its answer. */
+  /** Returns false if older code has already taken this run past this point, and true otherwise. Every replay gets the same answer. */
   readonly patched: (name: string) => boolean;
 
   /** The time by the database's clock. */
@@ -176,7 +179,7 @@ export type RaceResult<Branches> = {
   };
 }[keyof Branches];
 
-/** The same for promises, in a form that generic code can resolve. */
+/** {@link RaceResult} for branches that are promises, in a form that TypeScript can resolve in generic code. */
 type PromiseRaceResult<Branches> = {
   [Key in keyof Branches]: { readonly winner: Key; readonly value: Awaited<Branches[Key]> };
 }[keyof Branches];
@@ -213,7 +216,7 @@ export interface FunctionStepOptions<Result, UndoInput = unknown>
   readonly limit?: StepLimit | undefined;
   /** Several limits with different names. An attempt starts when all of them allow it. */
   readonly limits?: readonly StepLimit[] | undefined;
-  /** Of one attempt; 0 means no limit. @default 1 hour */
+  /** The timeout of one attempt; 0 means no limit. @default 1 hour */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -233,20 +236,21 @@ export interface StepLimit {
 
 export interface Undoable<Result, UndoInput> {
   /**
-   * It has its effect once for each idempotency key, so it may run again when its outcome is unknown: after an error, a timeout or
-   * a lost worker, and to get the result that its compensation needs. Without `compensate`, a step runs again unless this is false.
-   * The job of a call runs at most once if this is false, whatever its task says.
+   * Declares that the step has its effect at most once for each idempotency key. It may then run again when its outcome is unknown: after
+   * an error, a timeout or a lost worker, and to get the result that its compensation needs. Without `compensate`, a step runs again unless
+   * this is false. The job of a call runs at most once if this is false, whatever its task says.
    */
   readonly idempotent?: boolean | undefined;
   /**
-   * Undoes the step if it loses a race, or its run fails, is cancelled or times out. Code runs as a step, with the step's retry
-   * options. `byKey` gets the step's idempotency key in place of its result, and also runs if the step only may have taken effect.
-   * Such a step stays unresolved unless `byKey` returns `{ settled: true }`: it has undone the effect, or blocked the key against a late request.
+   * Undoes the step if it loses a race, or its run fails, is cancelled or times out. A function runs as a step of its own, with this step's
+   * retry options. `byKey` gets the step's idempotency key in place of its result, so it also runs if the step is in doubt. Such a step
+   * stays unresolved unless `byKey` returns `{ settled: true }`, which states that it has undone the effect, or has blocked the key against
+   * a late request.
    */
   readonly compensate?:
     | ((result: Result, step: StepContext) => unknown)
     | ({ readonly byKey: (key: string, step: StepContext) => unknown } & Omittable<{
-        /** Only so that code for the other form of object compiles. */
+        /** Unused with `byKey`. These members exist only so that code written for `{ call, input }` compiles. */
         readonly call?: Task<NoInfer<UndoInput>>;
         readonly input?: (result: Result) => NoInfer<UndoInput>;
       }>)

@@ -49,8 +49,8 @@ export function obstacleIn({ steps }: History): string | undefined {
 }
 
 /**
- * Why this code cannot take a step over. The older form repeats an attempt that was lost or has failed, unless the step forbids that.
- * `durable` does so for a step with a compensation only if it is declared idempotent. It would fail a run that the old code can finish.
+ * Why this code cannot adopt a recorded step. The older form retries an attempt that was lost or has failed, unless the step forbids that.
+ * `durable` retries a step with a compensation only if it is declared idempotent, so it would fail a run that the old code can finish.
  */
 export function obstacleAt(history: History, { name, spec }: Step): string | undefined {
   const recorded = history.steps.get(name);

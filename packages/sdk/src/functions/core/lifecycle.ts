@@ -28,14 +28,16 @@ export type Ending =
 export type Command<Own> =
   | { readonly kind: "start" }
   | { readonly kind: "resolve" | "reject"; readonly step: Own; readonly recorded: RecordedStep }
-  /** The steps reject with `Cancelled`. Without any, the code has nothing to react to. */
+  /** The steps reject with `Cancelled`. If the list is empty, the code has nothing to react to. */
   | { readonly kind: "cancel"; readonly steps: readonly Own[] }
   | UndoCommand<Own>;
 
 export interface Circumstances {
   /** See `History.hasOtherCode`. */
   readonly isCodeChanged: (discarded?: string) => boolean;
-  /** Whether this code version is known to have made all records. Both can be false, if the records have no version. */
+  /**
+   * Whether this code version is known to have made all records. If the records have no version, this and `isCodeChanged` are both false.
+   */
   readonly isSameCode?: () => boolean;
   /** The run has ended, and only this step is undone. */
   readonly undo?: string | undefined;
@@ -175,7 +177,7 @@ export class Lifecycle<Own extends Step> {
     this.#signals.awaited(step, this.replay.turn);
   }
 
-  /** The code gets a stop in another way than from a step that settles now. */
+  /** The code learns of a stop without a step that rejects now, as when `ctx.cleanup` throws the stop afterwards. */
   unwinds(): void {
     this.#isUnwinding = true;
   }

@@ -83,7 +83,7 @@ export class Scheduler {
     return this.#outbox.length > 0;
   }
 
-  /** Whether no code runs or is about to, and no request waits for room. */
+  /** Whether no code runs or is about to, and no request is queued behind `WAITS_MAX`. */
   get isIdle(): boolean {
     return this.running.size + this.#queued.size === 0 && !this.#sent.some(({ start }) => start);
   }
@@ -120,7 +120,7 @@ export class Scheduler {
     return this.#begin(this.hasRecords ? left.filter(({ kind }) => kind === "abort") : left);
   }
 
-  /** An attempt has ended. @param record absent: it was aborted, and counts for nothing */
+  /** An attempt has ended. @param record undefined if the attempt was aborted, and does not count */
   attempted(step: Step, record: NewStepRecord | undefined): void {
     this.running.delete(step);
     // The step has ended in another way meanwhile, for example by an operator's skip, so this outcome is not recorded.
@@ -261,7 +261,7 @@ export class Scheduler {
       return { kind: "run", step, code: work, wasInDoubt, hasPermits: false };
     const lossesMax = isRecovery === true ? RECOVERIES_MAX : undefined;
     const record = permitRequest(step, limits, history, lossesMax);
-    // A step that is due has just ended a wait, and reuses that room at once. In `#queued`, it could lose the room to a later step.
+    // A step that is due has just ended a wait, so it can reuse its share of `WAITS_MAX`. In `#queued`, a later step could take that share.
     const isDue = state === "due" && (attempts > 0 || waitsFor !== undefined);
     return isDue ? this.#record(step, record) : this.#queue(step, record);
   }

@@ -22,7 +22,7 @@ const HASH_CHARACTERS = 22;
 /** The key of a `send` or `ask` is the default id of its message. */
 const KEYED_KINDS: ReadonlySet<string> = new Set(["step", "task", "send", "ask"]);
 
-/** @param prefix `<run id>:<generation>` @param mayBeShort a name that fits a header stays in its key all the same */
+/** @param prefix `<run id>:<generation>` @param mayBeShort allows the short form, which is used only for a name that fits no header */
 export function formatKey(
   prefix: string,
   round: number,

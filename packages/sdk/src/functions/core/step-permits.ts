@@ -4,7 +4,7 @@ import { wireError } from "../../worker/job-error.ts";
 import type { History } from "./history.ts";
 import type { Step } from "./step.ts";
 
-/** The protocol wants a request with each waiting record. The server disregards it beside `limits`. */
+/** The protocol requires a request with each waiting record. The server ignores this one, because the record has `limits`. */
 const ASK_AGAIN = '{"wait":{"forMs":10000}}';
 /**
  * How often a limited step may lose its worker, as for jobs. The worker counts this itself: to the server, each request for permits is

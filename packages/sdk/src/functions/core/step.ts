@@ -61,7 +61,7 @@ export interface StepSpec {
   readonly target?: string | undefined;
   /** Either code that runs here, or what the server is asked for. */
   readonly work: StepCode | StepRequest;
-  /** The task that it calls, unless the code gives only a name. `testFunction` judges the task's mock by it. */
+  /** The task that the step calls, unless the code gives only a name. `testFunction` applies the task's options to its mock. */
   readonly task?: Task | undefined;
   readonly undo?: Undo | undefined;
   readonly isIdempotent?: boolean | undefined;
@@ -177,7 +177,7 @@ export class Step implements Position {
   }
 }
 
-/** Code of the SDK that only gives a value. */
+/** Wraps code of the SDK that only returns a value: one attempt, without a timeout. */
 export function instantly(run: StepCode["run"]): StepCode {
   return { run: brief(run), maxAttempts: 1, timeoutMs: 0 };
 }

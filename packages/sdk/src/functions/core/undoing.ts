@@ -34,7 +34,7 @@ export type UndoCommand<Own> =
   | { readonly kind: "plan"; readonly request: PlanRequest }
   | { readonly kind: "record"; readonly spec: StepSpec }
   | { readonly kind: "recover"; readonly step: Own }
-  /** @param result absent: the step is undone by its key */
+  /** @param result undefined if the step is undone by its key */
   | { readonly kind: "compensate"; readonly step: Own; readonly result: RecordedStep | undefined };
 
 interface Closing {

@@ -15,7 +15,7 @@ interface Request {
   readonly approval?: { readonly timeoutMs?: number };
 }
 
-/** Runs a task or a workflow, or stands for another run. @returns the fields of its final record */
+/** Runs the mock of a task, a workflow or another run. @returns the fields of the step's final record */
 export type Callee = (
   step: StepRecord,
   input: unknown,
@@ -26,10 +26,10 @@ export class MemoryHistory {
   nowMs: number;
   history = new History();
   readonly published = new Map<string, Buffer | undefined>();
-  /** By the arrivals of their messages. Undefined: there will be none. */
+  /** Resolves each ask, by the arrival number of its message. An undefined reply means that no reply will come. */
   readonly #replies = new Map<number | undefined, (reply: Buffer | undefined) => void>();
   #records: StepRecord[] = [];
-  /** By arrival: whether the run still has the key of an app event. */
+  /** For the signals of app events, by arrival number: checks whether the event's key still matches the run. */
   readonly #keyChecks = new Map<number | undefined, (() => boolean) | undefined>();
   #signals: { name: string; payload: Buffer; arrival?: number | undefined }[] = [];
   #signalCount = 0;
@@ -93,7 +93,7 @@ export class MemoryHistory {
     return new Promise((resolve) => void this.#replies.set(this.#signalCount, resolve));
   }
 
-  /** Ends the asks whose messages were read. @param isAll the others too */
+  /** Ends the asks whose messages were read, without a reply. @param isAll also the asks whose messages are unread */
   endAsks(isAll: boolean): void {
     for (const [arrival, end] of this.#replies)
       if (isAll || !this.#signals.some((one) => one.arrival === arrival)) end(undefined);
@@ -104,7 +104,7 @@ export class MemoryHistory {
     this.append({ name, kind: "stop", state: "succeeded", error: wireError(code, message) });
   }
 
-  /** @param unread waits whose signals stay */
+  /** Begins the next generation. @param unread the waits whose signals go back to the buffer */
   beginAgain(unread: readonly string[]): void {
     for (const step of unread) {
       const { target: name = "", output: payload, arrival } = this.history.steps.get(step) ?? {};

@@ -1,4 +1,4 @@
-/** The concurrency limits of one run's steps. Rates take no time, like the backoff after a failed attempt. */
+/** The concurrency limits of one run's steps. Rate limits are ignored in tests, as is the backoff after a failed attempt. */
 import { parseTrusted } from "../../jobs/from-wire.ts";
 import type { StepLimit } from "../workflow-context.ts";
 
@@ -14,7 +14,7 @@ export class MemoryPermits {
     this.#claims.delete(step);
   }
 
-  /** Whether the step has asked, and those before it leave enough permits. */
+  /** Whether the step has asked for permits, and the steps that asked before it leave enough of them. */
   allows(step: string): boolean {
     const taken = new Map<string, number>();
     for (const [other, limits] of this.#claims) {

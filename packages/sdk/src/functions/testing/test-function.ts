@@ -41,7 +41,7 @@ const OPTION_NAMES = optionNames<TestFunctionOptions>({
 });
 /** The default of servers. */
 const RESULT_BYTES_MAX = 100 * 1024 * 1024;
-/** Without a wait between them. */
+/** The most replays in a row without a wait. It ends the test of a function that loops for ever. */
 const REPLAYS_MAX = 2_000;
 const WHOLE = { depth: null, maxArrayLength: null, maxStringLength: null };
 const quiet = (): void => undefined;
@@ -82,7 +82,7 @@ class MemoryRun implements TestRun<never> {
   readonly #seen = new Map<string, string>();
   /** The tasks that the code has called, by name. */
   readonly #tasks = new Map<string, Task>();
-  /** By message id. */
+  /** The name and payload of each sent message, by message id. */
   readonly #sent = new Map<string, unknown>();
   readonly #replies = new Map<string, Promise<Buffer | undefined>>();
   readonly #isPinned: boolean;
@@ -258,7 +258,7 @@ class MemoryRun implements TestRun<never> {
         throw invalid(`The function has run ${REPLAYS_MAX} steps without a wait.`);
       [this.state, this.error] = ["running", undefined];
       let end = await this.#replay();
-      // Once more, to compare.
+      // Replays a second time, to detect code that is not deterministic.
       if (end.kind !== "held" && end.kind !== "mismatch") end = await this.#replay();
       if (end.kind === "suspended") return;
       if (end.kind !== "mismatch") this.#take(end);
@@ -300,7 +300,7 @@ class MemoryRun implements TestRun<never> {
     [this.state, this.error] = [state, error && { code: error.code, message: error.message }];
   }
 
-  /** Goes on until a further step has ended. */
+  /** Replays the function from its start, and lets it run until one more step has ended. */
   async #replay(): Promise<ActivationEnd> {
     const [{ id }, generation, isOriginal] = [this, this.#generation, this.#isOriginal];
     const revision = this.#server.revision === 0 ? 0 : undefined;
@@ -345,7 +345,7 @@ class MemoryRun implements TestRun<never> {
 
   #mocked(spec: StepSpec): StepSpec {
     const run = mockOf(this.#options.steps, spec.name);
-    // Names that differ at their ends are those of items, as `mail a` and `mail b`.
+    // A name that differs in its last character is no typo, but names another item, as with `mail a` and `mail b`.
     const isMeant = (name: string): boolean =>
       name.at(-1) === spec.name.at(-1) && !/\d/.test(name) && isOneEditApart(name, spec.name);
     const misspelt = Object.keys(this.#options.steps ?? {}).find(isMeant);
@@ -400,7 +400,7 @@ class MemoryRun implements TestRun<never> {
     const error =
       ending.kind === "snoozed" ? toWireError(Reflect.get(settlement, "error")) : ending.error;
     const isRefused = ending.kind === "failed" && !LOST_RESULTS.has(error.code);
-    // A child run accounts for its own steps.
+    // A failed child run is never in doubt, because it tracks the effects of its own steps.
     return { state: "failed", error, isInDoubt: kind === "task" && !isRefused };
   }
 }

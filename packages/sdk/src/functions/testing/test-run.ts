@@ -1,4 +1,4 @@
-/** What tests of a durable function give and get. See docs/testing.md. */
+/** The options and the run handle of `testFunction`. See docs/testing.md. */
 import type { FatalErrors } from "../../jobs/fatal-errors.ts";
 import type { Duration } from "../../time/duration.ts";
 import type { Workflow } from "../../workflows/typed-workflow.ts";
@@ -15,7 +15,7 @@ export interface TestFunctionOptions {
   readonly steps?: Readonly<Record<string, (step: StepContext) => unknown>> | undefined;
   /** Mocks of `ctx.send`, `ctx.ask` and `ctx.join`, by the names of their steps. Each gets the payload. A send needs none. */
   readonly messages?: Readonly<Record<string, (payload: never) => unknown>> | undefined;
-  /** The option `fatal` of the worker. That of a called task applies to its mock without this. */
+  /** The worker's `fatal` option. The `fatal` option of a called task applies to its mock in any case. */
   readonly fatal?: FatalErrors | undefined;
   /** When the run starts. @default the current time */
   readonly now?: Date | undefined;
@@ -36,13 +36,13 @@ export interface TestRun<Output = unknown> {
   readonly state: "running" | "paused" | "succeeded" | "failed" | "cancelled";
   /** Why it has failed, was cancelled or is paused. */
   readonly error: { readonly code: string; readonly message: string } | undefined;
-  /** Of the current generation, in the order of their starts. */
+  /** The steps of the current generation, in the order in which they started. */
   readonly steps: readonly TestStep[];
   /** What its steps wrote to a stream. */
   readonly chunks: TestChunks;
   /** The names of its unresolved steps, once it has ended. */
   readonly unresolved: readonly string[];
-  /** @throws Error with the run's `code` unless it has succeeded; for one that waits, the message says for what */
+  /** @throws Error with the run's `code` unless it has succeeded. If the run still waits, the message says for what */
   result(): Promise<Output>;
   signal(name: string, payload?: unknown): Promise<void>;
   send(message: RunMessage): Promise<void>;
