@@ -87,7 +87,9 @@ const KEY_NAMES = optionNames<ApiKeyRequest>({
   tasks: true,
   expiresInMs: true,
 });
-/** Without `expiresAt`: ignoring it would make a key that never expires. */
+/**
+ * Fields of a listed key that `create` ignores. `expiresAt` is refused instead, because ignoring it would make a key that never expires.
+ */
 const KEY_READ_ONLY_NAMES = ["id", "createdBy", "createdAt", "revokedAt", "lastUsedAt"];
 
 export function makeKeys({ services: { access }, ask, once }: Calls): ApiKeys {
