@@ -21,7 +21,10 @@ export const downloadLinks: Experimental_DownloadFunction = async (links) => {
   return createDownload()(links);
 };
 
-/** Inputs that release 0.5 has stored, as for `continueAsNew`, have a `Uint8Array` as an object, which the library takes for the references of providers. */
+/**
+ * Restores file bytes from inputs that release 0.5 has stored, as for `continueAsNew`. These have a `Uint8Array` as a plain object, which
+ * the AI SDK mistakes for a provider's file reference.
+ */
 export function restoreBytes(prompt: Prompt): void {
   for (const file of filesOf(prompt)) {
     const bytes: unknown[] =
@@ -57,7 +60,7 @@ export async function downloadFiles(
     const content = contents[index];
     if (!content) continue;
     file.data = { type: "data", data: content.data };
-    // As the library does: a provider refuses an image whose type is wrong.
+    // Detects the image type from its bytes, as the AI SDK does, because providers refuse an image with a wrong media type.
     const start = Buffer.from(content.data.slice(0, 12)).toString("latin1");
     const [detected] =
       Object.entries(SIGNATURES).find(([, signature]) => signature.test(start)) ?? [];

@@ -1,4 +1,4 @@
-/** The library's option `toolApproval`. By itself it ends a call that needs a person, and the call looks finished. */
+/** Makes the AI SDK's option `toolApproval` wait. By itself, the AI SDK returns when a tool needs approval, which looks like success. */
 import type { Telemetry, ToolApprovalConfiguration, ToolApprovalStatus, ToolSet } from "ai";
 
 import { trusted } from "../base/trusted.ts";
@@ -32,7 +32,8 @@ export function durableApproval<Tools extends ToolSet, Context>(
 ): ToolApprovalConfiguration<Tools, Context> {
   async function decide(given: ToolApprovalStatus, call: ToolCall): Promise<ToolApprovalStatus> {
     const { type, reason } = typeof given === "object" ? given : { type: given, reason: undefined };
-    // Every call counts: where ids repeat, changed rules must not pass an approval to a later call.
+    // Every call takes a number, even if it needs no approval. Otherwise, with repeated ids, changed rules could give an approval to a
+    // later call.
     const name = `allow ${toolStepName(call.toolName, call.toolCallId)}`;
     let step = freeName(ctx, name);
     const { steps: past, isOver = false } =
@@ -69,12 +70,15 @@ export function durableApproval<Tools extends ToolSet, Context>(
   );
 }
 
-/** By `ctx`, the ids of those without an answer. */
+/** For each `ctx`, the ids of the provider's approval requests that have no answer yet. */
 const providerRequests = new WeakMap<object, Set<string>>();
-/** By the input of a tool call. */
+/** The `ctx` of each tool call, keyed by the call's input object. */
 const contexts = new WeakMap<object, WorkflowContext>();
 
-/** Only telemetry sees the request, and the library ignores what it throws. A failed step that nothing awaits fails the run. */
+/**
+ * Fails the run when the AI SDK requests an approval that nothing waits for. Only telemetry sees the request, and errors thrown there are
+ * ignored. So this starts a failing step without awaiting it, which fails the run.
+ */
 const GUARD: Telemetry = {
   onStepEnd({ content }) {
     for (const part of content) {

@@ -35,7 +35,7 @@ import { fromTagged, toTagged } from "../base/tagged-json.ts";
 export interface DurableModelOptions extends Omit<FunctionStepOptions<unknown>, "compensate"> {
   /** Gets an `AgentChunk` for each delta and tool call, also under `generateText`. */
   readonly stream?: AgentStream | undefined;
-  /** Of its steps, which are then told apart only by their order. @default "model" and a hash of the last user message */
+  /** The name of the model's steps, which are then told apart only by their order. @default "model" and a hash of the last user message */
   readonly name?: string | undefined;
   /** In place of the library's `experimental_download`. It runs inside the step. @default createDownload() */
   readonly download?: Experimental_DownloadFunction | undefined;
@@ -44,7 +44,7 @@ export interface DurableModelOptions extends Omit<FunctionStepOptions<unknown>, 
 /** About an hour, at the longest backoff. */
 const WAITS_PER_WARNING = 60;
 
-/** By the timestamp of a response, which the library's error for an unreadable output has too. */
+/** The step of each response, keyed by its timestamp object. The AI SDK's error for an unreadable output carries the same object. */
 const stepsByTime = new WeakMap<object, string>();
 blamers.push((error) => {
   const timestamp = memberAt(error, "response", "timestamp") ?? {};
@@ -135,7 +135,7 @@ export function durableModel(
     specificationVersion: "v4",
     provider: model.provider,
     modelId: model.modelId,
-    // Leaves all downloads to the step.
+    // Claims support for all URLs, so that the AI SDK downloads nothing, and downloads happen inside the step.
     supportedUrls: { "*/*": [/^/] },
     doGenerate: (request) => respond(request, stream !== undefined),
     doStream: (request) =>

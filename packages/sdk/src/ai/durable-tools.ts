@@ -66,7 +66,7 @@ interface PlainTool {
   readonly toModelOutput?: (result: { readonly output: unknown }) => unknown;
 }
 
-/** An error on its way past the library's catch. */
+/** Wraps an error that `execute` returns instead of throwing, so that the AI SDK does not catch it. */
 class Interruption {
   readonly error: unknown;
 
@@ -75,11 +75,14 @@ class Interruption {
   }
 }
 
-/** The tool has had its effect. A model that is told of a failure would call it again. */
+/** With these codes, the tool has taken effect, and only its result is lost. They are hidden from the model, which would call it again. */
 const LOST_RESULT_CODES = ["invalid_result", "payload_too_large"];
 
 const runningStep = new AsyncLocalStorage<StepContext>();
-/** By the `messages` that the calls of one response share: under `toolCallConcurrency`, the library goes on with the queued ones. */
+/**
+ * The interruption of each response, keyed by the `messages` that its calls share. With `toolCallConcurrency`, the AI SDK still starts the
+ * queued calls, which must not run.
+ */
 const interruptions = new WeakMap<object, Interruption>();
 
 /** The step of the tool that is running, with its `idempotencyKey`. @throws BatonError invalid_argument: there is none */
@@ -230,7 +233,7 @@ async function attempt(
   try {
     return toTagged(output);
   } catch {
-    // It has no JSON, so the step fails with `invalid_result`. A throw would repeat the effect.
+    // The output is not serialisable, so the step fails with `invalid_result`. Throwing here would retry the step, and repeat the effect.
     return output;
   }
 }

@@ -11,7 +11,7 @@ interface ModelCallFacts {
   readonly error?: string | undefined;
 }
 
-/** By the beginning of the library's name, where the semantic conventions have another. */
+/** Maps the AI SDK's provider names, by prefix, to those of the semantic conventions where they differ. */
 const PROVIDERS = [
   [/^(?:google[.-]?)?vertex/i, "gcp.vertex_ai"],
   [/^google\b/, "gcp.gemini"],
@@ -34,7 +34,7 @@ export function describeToolCall(toolName: string, toolCallId: string): void {
   });
 }
 
-/** @param hasOtherSpan with two spans, collectors would count its tokens twice */
+/** @param hasOtherSpan another integration reports this call; a second report would make collectors count its tokens twice */
 export function describeModelCall(
   runId: string,
   facts: ModelCallFacts,

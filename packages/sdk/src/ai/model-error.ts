@@ -4,7 +4,7 @@ import { memberAt } from "../base/member-at.ts";
 import { controlOf, Fatal, RateLimited, RetryAfter } from "../jobs/control-errors.ts";
 import { messageOf } from "../worker/job-error.ts";
 
-/** Of the waits that no header sets. Providers count their rates per minute. */
+/** The longest backoff when no header sets the wait. Providers count their rates per minute. */
 const BACKOFF_MS_MAX = 60_000;
 /** The longest quota window of providers. */
 const RETRY_AFTER_MS_MAX = 86_400_000;
@@ -47,9 +47,9 @@ export function modelError(thrown: unknown, attempt: number): Error {
   return Object.assign(new RetryAfter(waitMs, message, { cause: thrown }), { name });
 }
 
-/** The provider may refuse what the prompt contains, and not its sender. */
+/** HTTP statuses that may be caused by the content of the prompt, and not by the account that sends it. */
 const BAD_PROMPT: ReadonlySet<unknown> = new Set([400, 413, 415, 422]);
-/** The library cannot make a request of it, or an error part says so. */
+/** Errors that blame the prompt's content: the AI SDK cannot build a request from it, or the provider's error part says so. */
 const BAD_CONTENT =
   /^(?:AI_(?:InvalidPrompt|InvalidDataContent|InvalidMessageRole|MessageConversion|MissingToolResults|UnsupportedFunctionality)Error|InvalidCharacterError|ERR_INVALID_URL|context_length_exceeded)$/;
 

@@ -1,6 +1,6 @@
 /**
- * The library decides each tool call anew in a replay, with the tools and rules of today. This reads from the history what became of it.
- * A round is a response, its calls, and the model call that has followed them.
+ * In a replay, the AI SDK decides each tool call again, with the current tools and rules. This file reads from the history what really
+ * happened to the call. A round is a model response, its tool calls, and the model call that followed them.
  */
 import { fromTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
@@ -13,26 +13,26 @@ import { numbered, toolStepName } from "./step-names.ts";
 
 export interface PastCall {
   readonly part: Extract<ModelResponse["content"][number], { readonly type: "tool-call" }>;
-  /** That of its tool. */
+  /** The step that has run the call's tool. */
   step?: RecordedStep;
-  /** One with its id and another name, as after `repairToolCall`. */
+  /** A step with the call's id but another tool name, as after `repairToolCall`. */
   repaired?: RecordedStep;
 }
 
 /** What has become of a call that the library is about to make. */
 interface Fate {
-  /** By what stands before the call's name in theirs: `approve`, `allow`, or nothing for the tool itself. */
+  /** The call's recorded steps, by the prefix of their names: `approve`, `allow`, or empty for the tool's own step. */
   readonly steps: ReadonlyMap<string, RecordedStep>;
-  /** Another model call has followed, so without a step it has not run. */
+  /** Whether another model call has followed. If so, a call without a step has never run. */
   readonly isOver: boolean;
 }
 
 export interface Round {
   readonly response: ModelResponse;
   readonly calls: readonly PastCall[];
-  /** That of the response, and then all that have the id of a call. */
+  /** The step of the response, followed by all steps whose names have the id of one of its calls. */
   readonly steps: readonly RecordedStep[];
-  /** With it, a call without a step has certainly not run. */
+  /** The step of the next model call. If it exists, a tool call without a step has certainly not run. */
   readonly next: RecordedStep | undefined;
 }
 
@@ -45,7 +45,7 @@ export function pastOf(ctx: object): Past | undefined {
   return pasts.get(ctx);
 }
 
-/** The next name of its kind that no earlier round has. */
+/** The next numbered form of a step name. It skips the names of recorded steps that this replay has left out. */
 export function freeName(ctx: object, name: string): string {
   const past = pastOf(ctx);
   return numbered(ctx, name, (one) => [one, `approve ${one}`].some((own) => past?.isLeftOut(own)));
@@ -55,7 +55,7 @@ function nameOf({ part }: PastCall): string {
   return toolStepName(part.toolName, part.toolCallId);
 }
 
-/** Of the name of a step, such as `approve refund call_0 #2`. */
+/** Splits a step name such as `approve refund call_0 #2`. */
 function partsOf(
   step: RecordedStep,
 ): Record<"kind" | "call" | "id" | "count", string> & { readonly step: RecordedStep } {
@@ -64,13 +64,13 @@ function partsOf(
 }
 
 class Past {
-  /** Those that this replay has been given, the latest last. */
+  /** The rounds whose responses this replay has delivered, the latest last. */
   readonly rounds: Round[] = [];
   readonly replay: Replay;
   /** The steps of these rounds, and of those that have followed. */
   readonly #known = new Set<string>();
   #byAfter: Map<number, RecordedStep[]> | undefined;
-  /** By the id of a call, unless a new response has used it since. */
+  /** The round of each call id, unless a later response has reused the id. */
   readonly #byCall = new Map<string, Round>();
   /** By round and name, how many calls the library has made. */
   readonly #runs = new Map<string, number>();
@@ -131,7 +131,8 @@ class Past {
   /**
    * `repairToolCall` can change a call's name and id, so neither has to be in the response.
    *
-   * @param purpose the library asks once for each @returns undefined if only the name of its step can tell
+   * @param purpose the AI SDK asks about each call once for each purpose
+   * @returns undefined if only the name of its step can tell
    */
   fateOf(toolName: string, toolCallId: string, purpose: "allow" | "run"): Fate | undefined {
     const { cursor, after } = this.replay;

@@ -10,7 +10,7 @@ interface Memory {
   readonly onDrop?: () => void;
 }
 
-/** After such a refusal, asks Anthropic to drop the blocks that no longer fit, and failing that sends no reasoning. */
+/** Calls the model. If signed reasoning is refused, asks Anthropic to drop the mismatched blocks, and then tries without any reasoning. */
 export async function withSignedReasoning<Answer>(
   request: ModelRequest,
   call: (request: ModelRequest) => PromiseLike<Answer>,

@@ -8,10 +8,10 @@ import { currentScope } from "../functions/program.ts";
 import { requireLibrary } from "./library-version.ts";
 
 type Callback = (event: { readonly callId?: string; readonly execute?: () => unknown }) => unknown;
-/** Of one call of the library: the latest start of each kind that a replay has held back. */
+/** For one call of the AI SDK: the latest start event of each kind that a replay has held back. */
 type Held = Map<string, () => unknown>;
 
-/** Those that see every event. */
+/** Integrations that `quietReplays` must not wrap: Baton's own, and those that are wrapped already. */
 const seeing = new WeakSet<Telemetry>();
 const ENDS: Readonly<Record<string, readonly string[]>> = {
   onLanguageModelCallEnd: ["onLanguageModelCallStart"],
@@ -27,7 +27,7 @@ export function registerOwnTelemetry(integration: Telemetry): void {
   registerTelemetry(integration);
 }
 
-/** Lets the registered integrations see only what is new. Outside of the code of functions, they get all as before. */
+/** Wraps the registered integrations, so that they get no replayed events. Outside durable functions, they get every event. */
 export function quietReplays(): void {
   const integrations = globalThis.AI_SDK_TELEMETRY_INTEGRATIONS ?? [];
   for (const [index, one] of integrations.entries()) {
@@ -54,12 +54,12 @@ function quiet(integration: Telemetry): Telemetry {
         if (name === "onEnd") calls.delete(callId);
         return execute?.();
       }
-      // A call that has begun in the replay goes on.
+      // A call that began during the replay continues live, so its held start events are sent first.
       calls.delete(callId);
       for (const start of held.values()) void Promise.resolve(start()).catch(() => undefined);
       return callback(event);
     };
-  // Its methods may use private members, and it may be frozen.
+  // A proxy over an empty object, because the integration may be frozen, and its methods may use private members.
   return new Proxy<Telemetry>(
     {},
     {

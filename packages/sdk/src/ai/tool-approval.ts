@@ -39,7 +39,7 @@ export async function askApproval(
         brief((own) => writeChunk(own, stream, chunk)),
       );
   };
-  // So that a page takes the buttons away.
+  // On a cancel, writes a rejection to the stream, so that a page removes its approval buttons.
   const withdraw = async (error: unknown): Promise<never> => {
     const { history, isReplaying = false } = factsOf(ctx)?.replay ?? {};
     const isNew = !isReplaying || history?.steps.has(`${step} response`) === true;
@@ -76,7 +76,10 @@ export async function askApproval(
   return refusal;
 }
 
-/** Ids of calls can repeat in the next generation, where an old button must not decide. Earlier releases have recorded the plain name. */
+/**
+ * Adds the generation to the name, because call ids can repeat in the next generation, where an old button must not decide the new call. A
+ * name that an earlier release has recorded without the generation is kept.
+ */
 function uniqueInRun(ctx: WorkflowContext, name: string): string {
   const { steps, resets } = factsOf(ctx)?.replay.history ?? {};
   const isRecorded = [name, `${name} details`].some(
@@ -85,7 +88,12 @@ function uniqueInRun(ctx: WorkflowContext, name: string): string {
   return ctx.run.generation === 1 || isRecorded ? name : `${name} in ${ctx.run.generation}`;
 }
 
-/** @returns details that are too long point to the step that has them. By their hash, an approval holds in a retry only for the same content. */
+/**
+ * Replaces details that are too long with their beginning, their hash and the name of the step that has them. Because of the hash, an
+ * approval stays valid in a retry only for the same content.
+ *
+ * @returns `whole` itself if it fits
+ */
 export function detailsOf(title: string, whole: unknown, step: string): unknown {
   const text = JSON.stringify(whole);
   if (title.length + text.length <= CHUNK_CHARACTERS_MAX) return whole;

@@ -1,4 +1,6 @@
-/** Tells the model what has happened, where changed tools or a changed `stopWhen` have made the library remember something else. */
+/**
+ * Corrects a prompt from the history. After a change of the tools or of `stopWhen`, a replay can rebuild messages that omit calls that ran.
+ */
 import { memberAt } from "../base/member-at.ts";
 import { fromTagged } from "../base/tagged-json.ts";
 import { trusted } from "../base/trusted.ts";
@@ -14,13 +16,13 @@ type Result = Extract<
 >;
 
 export const NOT_RUN = "The call was not run.";
-/** A model that is told of a plain failure calls the tool again, under a new key. */
+/** Added to the error of a call in doubt. After a plain failure, the model would call the tool again, under a new idempotency key. */
 export const MAY_HAVE_EFFECT = "It may have taken effect, so check that before you repeat it.";
 
 /** By `ctx`, the calls in doubt. Their errors tell them apart where ids repeat. */
 const doubts = new WeakMap<object, { readonly toolCallId: string; readonly error: string }[]>();
 
-/** Only prompts say so. The function must see the error that it has seen under earlier releases. */
+/** Notes a call in doubt, for a warning in later prompts. The error itself must stay as earlier releases have shown it to the function. */
 export function noteDoubt(ctx: object, toolCallId: string, failure: StepFailed): void {
   if (pastOf(ctx)?.replay.history.isInDoubt(failure.step) === true)
     doubts.set(ctx, [
@@ -78,7 +80,7 @@ function withLeftOutCalls(ctx: object, prompt: ModelRequest["prompt"]): ModelReq
     }
     return messages;
   };
-  // From the end: ids can repeat, and programs drop the oldest messages.
+  // Rounds are matched from the end, because call ids can repeat, and programs drop the oldest messages.
   return prompt.toReversed().map(mend).toReversed().flat();
 }
 
