@@ -41,7 +41,7 @@ export interface AppSubscriptionSpec extends StartOn {
 }
 
 export interface AppSubscription extends Omit<View<wire.AppSubscription>, "input" | "options"> {
-  /** Of its jobs or runs. */
+  /** The options of the jobs or runs that it starts. */
   readonly options?: unknown;
   readonly input: unknown;
 }

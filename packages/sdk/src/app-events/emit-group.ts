@@ -5,7 +5,7 @@ import type { GroupedMethod } from "../transport/call-groups.ts";
 import type { Services } from "../transport/services.ts";
 import { callUnary, type CallLimits } from "../transport/unary.ts";
 
-/** Of name, id and trace context. */
+/** Estimated size of an event's name, id and trace context. */
 const HEAD_BYTES = 512;
 
 export const EMIT: GroupedMethod<EmitRequest, EmittedAppEvent> = {
@@ -21,7 +21,7 @@ export const EMIT: GroupedMethod<EmitRequest, EmittedAppEvent> = {
       { events },
       options,
     ).catch((error: unknown) => {
-      // A rate limit may have room for some of them.
+      // A rate limit that refuses the group may still admit some of its events, so they are sent one by one.
       if (error instanceof BatonError && error.code === "resource_exhausted") return { events: [] };
       throw error;
     });

@@ -9,9 +9,9 @@ import { readEnqueueOptions, type EnqueueOptions } from "../jobs/enqueue-options
 
 /** `retention` deletes the event that long after its emit, if the server's retention is not over earlier. */
 export interface EmitOptions extends Pick<EnqueueOptions, "retention" | "retentionMs"> {
-  /** A name takes one event of each id, for at least 7 days. @default a new one */
+  /** Deduplicates events with the same name and id, for at least 7 days. @default a new one */
   readonly id?: string | undefined;
-  /** Its jobs and runs get them. They are never encrypted, so keys and filters can name `order:42` as `tags.order`. */
+  /** Tags for the event's jobs and runs. They are never encrypted, so keys and filters can read the tag `order:42` as `tags.order`. */
   readonly tags?: readonly string[] | undefined;
 }
 
@@ -21,7 +21,7 @@ export interface EmittedAppEvent {
   readonly isDuplicate: boolean;
   /** The jobs and runs that it starts, cancels or signals. 0: nothing took it. */
   readonly subscriberCount: number;
-  /** Those of them whose delivery was refused. */
+  /** The number of subscribers whose delivery was refused. */
   readonly quarantinedCount: number;
 }
 
@@ -64,7 +64,7 @@ export function eventTags({ tags }: { readonly tags?: unknown }): string[] | und
   return tags.length === 0 ? undefined : [...tags];
 }
 
-/** An id that the SDK has made is a duplicate only of the same call. */
+/** Clears `isDuplicate` if the SDK has generated the id, because the earlier event can then only come from a retry of this call. */
 export function asEmitted(answer: EmittedAppEvent, { id }: EmitOptions): EmittedAppEvent {
   return { ...answer, isDuplicate: answer.isDuplicate && id !== undefined };
 }
