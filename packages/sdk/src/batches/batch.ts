@@ -28,7 +28,7 @@ export interface BatchContext {
   readonly heartbeat: () => void;
 }
 
-/** Gives each item an outcome. It cannot return them. */
+/** Must call `succeed` or `fail` on each item. It cannot return the results instead. */
 export type BatchHandler<Input = unknown, Output = unknown> = (
   items: BatchItem<Input, Output>[],
   ctx: BatchContext,

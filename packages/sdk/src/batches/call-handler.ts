@@ -17,7 +17,7 @@ export async function callHandler(
     const message = "the handler returned without calling item.succeed(result) or item.fail(error)";
     if (first === undefined || items.some((item) => item.hasOutcome || item.signal.aborted))
       return failure("outcome_missing", message);
-    // A working handler can leave out all items, as in an outage.
+    // A correct handler can also skip all items, for example in an outage. So the items are retried, unless its source shows otherwise.
     if (!givesNoOutcome(Function.prototype.toString.call(handler))) {
       warnOnce(
         `The batch handler of "${first.job.task}" gave no item an outcome`,
@@ -25,7 +25,7 @@ export async function callHandler(
       );
       return failure("outcome_missing", message);
     }
-    // No retry could succeed, and each would repeat its work.
+    // The handler's source can never give an outcome, so each retry would repeat its work and fail again.
     const error = new Fatal(`${message}. A redrive repeats its effects`, {
       code: "outcome_missing",
     });
@@ -35,7 +35,7 @@ export async function callHandler(
   }
 }
 
-/** A handler that returns its results has done its work, and each retry would repeat that. */
+/** Fails the items fatally if the handler has returned their results. It has done its work, which each retry would repeat. */
 function refuseResults(items: readonly Item[], returned: unknown): void {
   if (!Array.isArray(returned) || returned.every((result) => result === undefined)) return;
   if (items.some((item) => item.hasOutcome)) return;
@@ -55,7 +55,7 @@ export function alone(
   };
 }
 
-/** @throws the error of one that is no success */
+/** @throws the error of a failed outcome */
 export function resultOf(outcome: ItemOutcome): unknown {
   if (outcome.kind === "threw") throw outcome.error;
   return outcome.value;

@@ -1,6 +1,7 @@
 /**
- * Reads from a batch handler's source that it cannot give an outcome: each mention of its list and its items has a form that only reads them.
- * Any other mention, even in a comment, may hand an item to code that gives one.
+ * Detects from a batch handler's source text that it can never give an item an outcome. That is so if every mention of its list and of its
+ * items matches a pattern that only reads them. Any other mention, even in a comment, might pass an item to code that calls `succeed` or
+ * `fail`.
  */
 const NAME = String.raw`[\w$]+`;
 const PARAMETER = new RegExp(
@@ -41,7 +42,7 @@ export function givesNoOutcome(source: string): boolean {
   return !new RegExp(escapes.join("|")).test(rest);
 }
 
-/** A variable, and no property of the same name. */
+/** A pattern that matches the variable, but not a property of the same name. */
 function mentionOf(name: string): string {
   return String.raw`(?<![\w$]\.?)${name.replaceAll("$", "\\$")}(?![\w$])`;
 }

@@ -17,11 +17,11 @@ interface Joined {
 }
 
 export class HeldBatch {
-  /** Waits for the slots, and holds them for all items. */
+  /** A placeholder attempt that waits for the worker's slots, and holds them for all items. */
   readonly holder: Attempt;
-  /** Those that have not ended, in the server's order. */
+  /** The items that have not ended, in the server's order. */
   readonly items = new Set<Attempt>();
-  /** As it has arrived. */
+  /** The number of items with which the batch has arrived. */
   size = 0;
   readonly #handler: BatchHandler;
   /** All items, as they have arrived. */
@@ -31,7 +31,7 @@ export class HeldBatch {
   readonly #complete = deferred<void>();
   /** Items that got the error which the handler threw. */
   readonly #sharing = new Set<Attempt>();
-  /** How to give up the items whose grace periods are over. */
+  /** For each item whose grace period is over, the function that abandons it. */
   readonly #expired = new Map<Attempt, () => void>();
   #called: Promise<void> | undefined;
 
@@ -66,7 +66,7 @@ export class HeldBatch {
     return (this.#called ??= this.#call());
   }
 
-  /** Stands for the handler of one item. */
+  /** Called in place of one item's handler. Settles with the outcome that the batch handler gives to that item. */
   join(attempt: Attempt, input: unknown, ctx: TaskContext): Promise<unknown> {
     if (attempt.job.lacksBatchKey === true) ctx.log.warn(LACKS_KEY);
     return new Promise<ItemOutcome>((settle) => {
@@ -100,7 +100,7 @@ export class HeldBatch {
     return this.#joined.delete(attempt);
   }
 
-  /** An error of the whole batch ends no item: even a fatal one can be about another. */
+  /** Turns an error that the handler threw for the whole batch into a retry. Even a fatal error may have been caused by another item. */
   endingOf(attempt: Attempt, ending: Ending): Ending {
     if (!this.#sharing.has(attempt) || attempt.stopReason !== undefined) return ending;
     if (ending.kind === "succeeded" || ending.kind === "snoozed") return ending;
@@ -111,7 +111,10 @@ export class HeldBatch {
     if (this.#awaited.delete(attempt) && this.#awaited.size === 0) this.#complete.resolve();
   }
 
-  /** The handler cannot stop at an item that it does not get, such as an invalid one. Those behind it would overtake it. */
+  /**
+   * In an ordered batch, snoozes the items after one that has not reached the handler, such as an invalid item. The handler cannot see that
+   * gap, so they would overtake the missing item.
+   */
   #cutAtGap(): void {
     const line = this.#line;
     const gap = line.findIndex((attempt) => !this.#joined.has(attempt) || !this.items.has(attempt));
@@ -142,7 +145,7 @@ export class HeldBatch {
   }
 }
 
-/** Gives each item the secrets of all: the handler can mention any of them in an error or a chunk. */
+/** Gives each item the secrets of all items for redaction, because the handler can put any of them into any item's error or chunk. */
 export function shareSecrets(jobs: readonly LeasedJob[]): void {
   const all = jobs.flatMap((job) => job.secrets?.secrets ?? []);
   if (all.length === 0) return;

@@ -1,4 +1,4 @@
-/** The batches of a worker. Toward its slots, the holder of a batch stands for all items. */
+/** The batches of a worker. Each batch takes its slots through one placeholder attempt, its `holder`. */
 import { stepsOf, type Task } from "../jobs/task.ts";
 import type { Attempt } from "../worker/attempt.ts";
 import { HeldBatch, shareSecrets } from "./held-batch.ts";

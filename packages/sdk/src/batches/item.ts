@@ -6,7 +6,7 @@ export type ItemOutcome =
   | { readonly kind: "returned"; readonly value: unknown }
   | { readonly kind: "threw"; readonly error: unknown; readonly isShared?: boolean };
 
-/** Like the context of a single job, it makes each member on first use, and works when taken apart. */
+/** One item of a batch. Like the context of a single job, it creates each member on first use, and can be destructured. */
 export class Item implements BatchItem {
   readonly input: unknown;
   readonly #ctx: TaskContext;
