@@ -30,11 +30,11 @@ export interface ChatToolOptions extends Omit<
   FunctionStepOptions<unknown>,
   "compensate" | "idempotent"
 > {
-  /** It has its effect once for each `toolStep().idempotencyKey`, so it is retried, and a stop lets it finish. */
+  /** The tool takes effect once for each `toolStep().idempotencyKey`, so it is retried, and a stop lets it finish. */
   readonly idempotent?: boolean | undefined;
-  /** It has no effect, so it is retried, and regenerate and edit forget its calls. */
+  /** The tool has no effect, so it is retried, and regenerate and edit forget its calls. */
   readonly readOnly?: boolean | undefined;
-  /** Of its approval, if `toolApproval` or `needsApproval` asks for one. With `approvers`, the page cannot decide. */
+  /** Options of the tool's approval, if `toolApproval` or `needsApproval` asks for one. With `approvers`, the page cannot decide. */
   readonly approval?: Omit<FunctionApprovalOptions, "details"> | undefined;
 }
 
@@ -119,7 +119,7 @@ export function withAgentOf(
       const tools = { ...fixed.tools, ...own.tools };
       return await use({ ...fixed, ...own, tools, steps: { ...fixed.steps, ...own.steps } });
     } finally {
-      // The step has had its effect, and must not fail for this.
+      // An error of `close` is only logged, because the step has already taken effect.
       await Promise.resolve()
         .then(close)
         .catch((error: unknown) => log.warn(`close has failed: ${String(error)}`));

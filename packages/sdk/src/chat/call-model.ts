@@ -1,4 +1,4 @@
-/** The code of a model step: one call through `streamText`, whose tools do not run. It returns all that the turn goes by. */
+/** The code of a model step: one call of `streamText`, without running its tools. Its result has all that the turn needs to continue. */
 import { isStepCount, streamText } from "ai";
 import type {
   FinishReason,
@@ -53,11 +53,11 @@ export interface ModelCall {
   readonly steps: TurnSteps;
   readonly name: string;
   readonly attempt: number;
-  /** Of this prompt so far. The first may be a passing fault; after each further one, the next omission is tried. */
+  /** How often this prompt has been refused. The first refusal may be transient; after each further one, the next omission is tried. */
   readonly refusals: number;
   readonly policy: RetryRule;
   readonly conversation: Conversation;
-  /** Of this turn. */
+  /** The messages of this turn so far. */
   readonly messages: readonly ModelMessage[];
   readonly finished: readonly FinishedStep[];
 }
@@ -76,25 +76,27 @@ export interface ModelOutcome {
   };
   /** What later prompts leave out. */
   readonly omission?: Omission | undefined;
-  /** Tagged. */
+  /** The model's messages, encoded by `toTagged`. */
   readonly messages?: unknown;
-  /** Those that the page has got. */
+  /** The chunks that were sent to the page. */
   readonly chunks?: readonly UIMessageChunk[];
   readonly calls?: readonly CallPlan[];
   /** The model must be called again. */
   readonly hasMore?: boolean;
-  /** The provider has run a tool that may have one. */
+  /** The provider has run a tool that may have a side effect. */
   readonly hasEffect?: boolean;
   readonly finishReason?: FinishReason | undefined;
   readonly step?: Pick<FinishedStep, "text" | "usage">;
   readonly notes?: Notes;
 }
 
-/** A user would rather try again than watch a longer wait. */
+/** If a retry would wait longer than this, the turn fails. A user would rather try again than watch a longer wait. */
 const WAIT_MS_MAX = 120_000;
 const STEPS_DEFAULT = 20;
 const START_STEP = { type: "start-step" } as const;
-/** Of the parsed prompts of all calls in this process. A page adds to them, and the library copies each several times. */
+/**
+ * Memory budget for the parsed prompts of all calls in this process. Pages control their size, and the AI SDK copies each several times.
+ */
 const PROMPTS_BYTES_MAX = HEAP_BYTES / 4;
 const PROMPTS = new Semaphore(PROMPTS_BYTES_MAX, PROMPTS_BYTES_MAX / 64);
 
@@ -184,7 +186,7 @@ class ModelAttempt {
     return this.#outcomeOf(agent, response, await result.finalStep, await result.responseMessages);
   }
 
-  /** Leaves the page with what the model will see. */
+  /** Handles a failed or stopped call, and resets the page to the partial answer that the model will see later. */
   async fail(error: unknown): Promise<ModelOutcome> {
     const { steps } = this.#call;
     this.#step.signal.throwIfAborted();
@@ -293,7 +295,7 @@ class ModelAttempt {
       own !== undefined || (this.#response !== undefined && mayBlamePrompt(thrown));
     if (mayBeContent || control?.kind === "fatal") {
       const forPage = own ?? "The model has refused the request.";
-      // As a wait, so that a worker of an earlier release replays it as a retry.
+      // A refusal is recorded as a 1 ms wait, so that a worker of an earlier release replays it as a retry.
       return mayBeContent && Math.max(refusals, 1) <= this.omissions.length
         ? { forPage, isRefusal: true, waitMs: 1 }
         : { forPage };

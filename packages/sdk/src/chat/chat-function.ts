@@ -19,20 +19,23 @@ export interface ChatSettings {
   readonly idleMs: number | undefined;
 }
 
-/** A replay costs at most a generation, and each generation copies the conversation. Running chats depend on these numbers. */
+/**
+ * Limits after which a chat continues as a new generation. They trade the cost of a replay against that of copying the conversation.
+ * Running chats replay with these numbers, so they must not change.
+ */
 const GENERATION = {
   stepsMax: 60,
   charactersMax: 4 * 1024 * 1024,
   receivedBytesMax: 32 * 1024 * 1024,
 };
-/** With a message and its turn, it fits the 100 MiB of an input, also in base64. */
+/** Size limit of a conversation. With one more message and its turn, it still fits the 100 MiB of an input, even in base64. */
 const CONVERSATION_CHARACTERS_MAX = 32 * 1024 * 1024;
-/** A run has 10,000 streams. */
+/** Each turn has its own stream, and a run can have at most 10,000 streams. */
 const TURNS_MAX = 9_900;
 const QUEUED_MAX = 10;
-/** Of the questions of all open turns, when parsed. */
+/** Limit of the parsed size of the questions of all open turns. */
 const QUEUED_BYTES_MAX = 64 * 1024 * 1024;
-/** A history that has passed a limit of bytes without this patch must replay as it was recorded. */
+/** The patch id of the byte limits. A history that exceeded them before they existed must replay as it was recorded. */
 const COUNTS_BYTES = "counts-bytes";
 
 type Refusal = NonNullable<ChatReply["error"]>;
@@ -42,12 +45,12 @@ export class Chat {
   readonly #input: CarriedInput;
   readonly #settings: ChatSettings;
   readonly #conversation: Conversation;
-  /** The first is running. */
+  /** The open turns, in order. The first is running. */
   readonly #turns: Turn[] = [];
   readonly #spent = { steps: 0, characters: 0, receivedBytes: 0 };
   #messageCount = 0;
   #isIdle = false;
-  /** Servers list unresolved steps when a generation ends, so it ends after a turn that has one. */
+  /** Whether a turn has left a step in doubt. The generation then ends, because servers list unresolved steps only at its end. */
   #hasDoubt = false;
   #wake: () => void = () => undefined;
 
@@ -117,7 +120,7 @@ export class Chat {
     }
   }
 
-  /** A restart repeats the numbers, but not the generation. */
+  /** A turn's id includes the generation, because a restart of the run repeats the turn numbers. */
   get #nextId(): string {
     return `${this.#ctx.run.generation}-${this.#conversation.turnCount + 1}`;
   }
@@ -149,7 +152,7 @@ export class Chat {
 
   #refusalOf(asked: Question, runId: unknown): Refusal | undefined {
     const { question, changes } = asked;
-    // A worker of an earlier release has refused this message, and a replay must do the same.
+    // If the patch is missing, a worker of an earlier release has refused this message, and a replay must do the same.
     if (changes !== undefined && !this.#ctx.patched(`changes ${this.#messageCount}`))
       return {
         code: "unavailable",

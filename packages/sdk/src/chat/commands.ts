@@ -62,7 +62,7 @@ function withChanges({ question, runId, body, removed = [], added: given = [] }:
   return questionOf(fieldsOf(question), { runId, body, changes: { removed, added } });
 }
 
-/** Calls, results, approvals and instructions come only from the worker. */
+/** Reads a message that the page has added. Tool calls, results, approvals and instructions are refused: only the worker makes those. */
 function addedOf(message: Fields): Command {
   const { role, parts } = message;
   if (role === "user") return questionOf(message);
@@ -101,7 +101,7 @@ function questionOf(
   return { kind: "question", question: { id, role, parts: own, metadata }, ...rest };
 }
 
-/** Without options for the provider, and without references to the files that it has. */
+/** Copies only the known fields of a part, so that a page can set no provider options, and cannot refer to files at the provider. */
 function partOf({
   type,
   text,
@@ -122,7 +122,7 @@ function isId(given: unknown): given is string {
   return typeof given === "string" && given !== "" && given.length <= ID_CHARACTERS_MAX;
 }
 
-/** Its reply repeats the ids, and must fit a record. */
+/** A claim's size is limited, because the reply repeats its ids, and must fit into a record. */
 function isClaim(given: unknown): given is Claim {
   const { by, calls } = fieldsOf(given);
   return (

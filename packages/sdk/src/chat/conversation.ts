@@ -53,7 +53,7 @@ export interface Notes {
 
 /** Its contents are JSON texts, which only a model call has to parse. */
 export interface PastTurn {
-  /** Absent: only the model sees it. */
+  /** Absent for a turn that only the model sees. */
   readonly id?: string | undefined;
   readonly questionId?: string | undefined;
   readonly questionHash?: string | undefined;
@@ -61,7 +61,7 @@ export interface PastTurn {
   readonly messages: string;
   /** The beginning of the turn up to its last call with an effect: the number of its messages, and its chunks. */
   readonly effects?: { readonly count: number; readonly chunks: string } | undefined;
-  /** It is only the message `questionId`, of either role, which the page has added. */
+  /** The turn consists only of the message `questionId`, which the page has added. That message can have either role. */
   readonly isAdded?: boolean | undefined;
   /** What the model still sees of it after an omission. Its effects stay stored, for regenerate. */
   readonly cutTo?: "effects" | "nothing" | undefined;
@@ -74,7 +74,7 @@ export interface TurnStart {
   readonly chunks: UIMessageChunk[];
 }
 
-/** A conversation that takes more when parsed stays text between model calls. */
+/** Limit for caching parsed messages. A larger conversation is kept as text, and parsed again for each model call. */
 const CACHED_BYTES_MAX = 4 * 1024 * 1024;
 
 export class Conversation {
@@ -109,14 +109,14 @@ export class Conversation {
     return this.#turns.length;
   }
 
-  /** To try a change on. */
+  /** A shallow copy, on which a change can be tried. */
   copy(): Conversation {
     const copy = new Conversation({});
     [copy.notes, copy.#turns] = [this.notes, [...this.#turns]];
     return copy;
   }
 
-  /** What `messages` would take beside its characters. */
+  /** The estimated memory of the parsed `messages`, apart from their characters. */
   get parsedBytes(): number {
     return this.#turns.reduce((sum, turn) => {
       if (turn.cutTo === "nothing") return sum;
@@ -126,7 +126,7 @@ export class Conversation {
     }, 0);
   }
 
-  /** @param questionId only what a turn with this question would leave */
+  /** @param questionId counts only the turns before this question, which a regenerate or an edit would keep */
   characters(questionId?: string): number {
     const end = this.#turns.findIndex(
       (turn) => questionId !== undefined && turn.questionId === questionId,
@@ -161,7 +161,7 @@ export class Conversation {
     this.#turns.push(turn);
   }
 
-  /** The model keeps calls with effects here too. @param ids of messages */
+  /** Removes messages. As in `begin`, the model keeps seeing calls that had effects. @param ids of messages */
   remove(runId: string, ids: readonly string[]): TurnEntry["removed"] {
     if (ids.length === 0) return undefined;
     const named = new Set<string | undefined>(ids);
@@ -187,7 +187,7 @@ export class Conversation {
     const indexOf = (id: string): number =>
       this.#turns.findIndex(({ questionId }) => questionId === id);
     return added.flatMap(({ message, before = turn.question.id }, number) => {
-      // The page has missed the reply to it.
+      // The message is stored already. The page sends it again because it has missed the reply.
       if (indexOf(message.id) >= 0) return [];
       const index =
         [before, turn.question.id].map(indexOf).find((one) => one >= 0) ?? this.#turns.length;
@@ -223,7 +223,7 @@ export class Conversation {
     return withNotes(running, placesIn(this.#turns.length));
   }
 
-  /** The ids of the page's messages that it touches. */
+  /** The ids of the page's messages that an omission affects. */
   idsIn({ parts, turns }: Omission, runId: string, running: Omit<PastTurn, "messages">): string[] {
     const places = [...parts, ...turns.flatMap((turn) => [[turn, 0] as const, [turn, 1] as const])];
     return places.flatMap(([index, message]) => {
@@ -233,13 +233,13 @@ export class Conversation {
     });
   }
 
-  /** One at a time, since together they may not fit the heap. */
+  /** Parses one turn at a time, because all of them together may not fit into the heap. */
   *#eachTurn(running: readonly ModelMessage[]): Generator<readonly ModelMessage[], undefined> {
     for (const turn of this.#turns) yield turn.cutTo === "nothing" ? [] : this.#messagesOf(turn);
     yield running;
   }
 
-  /** Also frees the downloads whose links go. */
+  /** Replaces each turn with the result of `change`, and drops the downloaded files whose links no longer appear. */
   #rewrite(change: (turn: PastTurn, index: number) => readonly PastTurn[]): void {
     const before = this.#turns;
     this.#turns = before.flatMap(change);
@@ -282,7 +282,7 @@ export function hashOf(value: unknown): string {
     .slice(0, 22);
 }
 
-/** As `convertToModelMessages` makes it. A later release of the library must not change the past. */
+/** Does what `convertToModelMessages` does. It is a copy, so that an upgrade of the AI SDK cannot change the replay of past turns. */
 function modelMessageOf({ role, parts }: UIMessage): ModelMessage {
   const content = parts.flatMap(
     (part): Extract<ModelMessage, { role: "user" }>["content"][number][] => {

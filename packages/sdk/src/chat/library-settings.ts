@@ -69,7 +69,7 @@ export function librarySettings(
       facts,
     ),
     ...{ maxRetries: 0, stopWhen: isStepCount(1), onError: () => undefined },
-    // The library would validate all earlier messages in each call.
+    // The AI SDK would validate all earlier messages in each call. So it gets only the last question here, and the rest from `prepareStep`.
     messages: [messages.findLast(({ role }) => role === "user") ?? { role: "user", content: "" }],
     async prepareStep(given) {
       const own = await prepareStep?.({
@@ -131,7 +131,7 @@ function observer({ notes, newNotes, onRequest, onRawInput }: CallFacts): Langua
   };
 }
 
-/** Links expire, and a conversation goes on. */
+/** Downloads each link once, and keeps its content in the notes, because a conversation can outlive its links. */
 function downloadOnce(
   download: Experimental_DownloadFunction,
   { notes, newNotes }: CallFacts,

@@ -13,11 +13,11 @@ type Part = Exclude<ModelMessage["content"], string>[number];
 export type Place = readonly [turn: number, message: number, part: number];
 
 export interface Omission {
-  /** Each gives way to a note. */
+  /** Parts that are each replaced by a note. */
   readonly parts: readonly Place[];
-  /** Each loses what follows its last call with an effect. */
+  /** Turns that are cut off after their last call with an effect. */
   readonly turns: readonly number[];
-  /** The turns lose those calls too. */
+  /** Whether those turns also lose their calls with effects. */
   readonly hidesEffects: boolean;
 }
 
@@ -38,9 +38,9 @@ export const TURNS_LEFT_OUT: ModelMessage = {
   content:
     "[Messages are left out here. Their tool calls may have taken effect, so check that before you repeat one.]",
 };
-/** A note in place of a shorter part saves little. */
+/** A part counts as large above this size. Replacing a shorter part with a note saves little. */
 const LARGE_CHARACTERS = 2_000;
-/** Of the parts that are tried one by one. It keeps the omissions of a call below 20. */
+/** How many parts are tried one by one. This keeps the omissions of one call below 20. */
 const SINGLES_MAX = 5;
 
 /**
@@ -64,7 +64,7 @@ export function omissionsOf(
     omission(largest.slice(0, 1)),
     omission(largest),
     omission(all.filter(({ isFile }) => isFile)),
-    // Before the fresh parts, or a full context would cost the model each new result.
+    // Old content is tried before the fresh parts. Otherwise a full context window would hide each new result from the model.
     omission(accepted.filter(isLarge)),
     omission([], firstHalf(old)),
     omission([], old),
@@ -100,12 +100,12 @@ export function withNotes(
   });
 }
 
-/** Of the whole question of a turn. */
+/** An omission of all parts of a turn's question. */
 export function questionOmission(turn: number, question: ModelMessage): Omission {
   return omission(partsOf(question).map((_, part) => ({ place: [turn, 0, part] })));
 }
 
-/** Regenerate shows the chunks of kept calls again. Outputs that the model has lost must not fill the conversation from there. */
+/** Replaces large outputs in the chunks that are kept for regenerate. Omitted outputs would otherwise still fill up the conversation. */
 export function withoutLargeOutputs(chunksJson: string): string {
   const chunks: { readonly output?: unknown }[] = trusted(JSON.parse(chunksJson));
   return JSON.stringify(
@@ -181,7 +181,7 @@ function hasFile(part: Part): boolean {
   return part.output.type === "content" && part.output.value.some((one) => !("text" in one));
 }
 
-/** Undefined for a part that only goes with its turn, such as signed reasoning, or a call, whose input says what was done. */
+/** The note that replaces a part. Undefined if the part can only be omitted with its whole turn, as signed reasoning or a tool call. */
 function noteFor(part: Part): Part | undefined {
   if (part.type === "tool-result") return { ...part, output: noteForOutput(part.output) };
   return part.type === "text" || hasFile(part) ? { type: "text", text: LEFT_OUT } : undefined;

@@ -11,7 +11,7 @@ interface PageFacts {
   /** The messages before the question. */
   readonly shown: readonly UIMessage[];
   readonly questionId: string;
-  /** The ids of all messages that it is known to have had. A stored one that it has never had may come from another tab. */
+  /** The ids of all messages that the page is known to have had. Any other stored message may come from another tab. */
   readonly had: ReadonlySet<string>;
 }
 
@@ -40,13 +40,13 @@ export function changesOf(
       } else isBehind ||= stored?.role === "user";
     }
   }
-  // It has got its history in another way, so it may as well have removed them.
+  // This page has loaded answers without the transport, so the missing messages may have been removed instead of never seen.
   if (isBehind && page.shown.some((one) => turnOf(one) !== undefined && !page.had.has(one.id)))
     throw changed("The conversation has messages that the page does not show.");
   return { removed, added: addedIn([...shown.values()], kept, runId), isBehind };
 }
 
-/** The stored input is the one that would run. @throws BatonError conversation_changed */
+/** Refuses an approval if the page shows another input than the stored one, which would run. @throws BatonError conversation_changed */
 export function requireStoredInputs({ turns }: Stored, answer: UIMessage): void {
   const stored = latestCalls(turns.find((one) => one.answer?.id === answer.id)?.answer);
   for (const { approval, toolCallId, input } of latestCalls(answer)) {
@@ -71,7 +71,7 @@ function addedIn(
   for (const message of shown.toReversed()) {
     const { id } = message;
     const index = kept.get(id);
-    // The place of an answer says nothing: those to queued questions arrive out of order.
+    // The position of an answer is not checked, because answers to queued questions arrive out of order.
     if (turnOf(message)?.runId === runId) {
       if (index === undefined) throw changed(`The message ${id} is no longer in the conversation.`);
     } else if (index !== undefined) {
@@ -93,7 +93,7 @@ function messagesOf(
   return state === "running" ? messages.set(answerIdOf(runId, turn), undefined) : messages;
 }
 
-/** An answer that the page has not read to its end is only behind. */
+/** Whether the page's message equals the stored one. An unfinished answer counts as equal, because one side may only be behind. */
 function isSame(own: UIMessage, stored: UIMessage | undefined): boolean {
   if (stored === undefined || isUnfinished(own) || isUnfinished(stored)) return true;
   const [ours, theirs] = [contentOf(own), contentOf(stored)];
@@ -109,7 +109,7 @@ function isUnfinished(message: UIMessage): boolean {
   return turnOf(message) !== undefined && !["done", "stopped", "failed"].includes(state);
 }
 
-/** What a model would get of it. Pages are free to change the rest, such as metadata. */
+/** The content of a message that a model would get. Pages are free to change the rest, such as metadata. */
 function contentOf({ parts }: UIMessage): readonly string[] {
   return parts.flatMap((part) => {
     if (part.type === "text") return part.text.trim() === "" ? [] : part.text;

@@ -44,7 +44,7 @@ export class PageHistory {
     return stored;
   }
 
-  /** The reply to a question comes before the first entry of its turn. */
+  /** Remembers an accepted question until the history has it, because the reply arrives before the first entry of its turn. */
   expect(runId: string, turn: string, question: UIMessage): void {
     this.#expected.push({ runId, entry: { turn, question, state: "running", waits: 0 } });
   }

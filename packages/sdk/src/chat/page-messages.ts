@@ -26,7 +26,7 @@ export function isAnswered({ messages }: { readonly messages: readonly UIMessage
   const last = messages.at(-1);
   if (last === undefined || !isWaiting(last)) return false;
   const { approvals, outputs } = answersIn(last);
-  // At once, since a reload would lose it.
+  // A tool output is sent at once, because a reload would lose it.
   if (outputs.length > 0) return true;
   const [calls, received] = [latestCalls(last), receivedOf(last)];
   if (calls.some(({ state }) => state === "approval-requested")) return false;
@@ -51,7 +51,7 @@ export function isWaiting(message: UIMessage | undefined): boolean {
   return memberAt(message?.metadata, "state") === "waiting";
 }
 
-/** Those that the chat has not received. */
+/** The approvals and tool outputs in a message that the chat has not received yet. */
 export function answersIn(message: UIMessage): { approvals: Decision[]; outputs: ToolOutput[] } {
   const [calls, received] = [latestCalls(message), receivedOf(message)];
   return {

@@ -10,7 +10,10 @@ type Call = Extract<UIMessageChunk, { readonly type: "tool-input-available" }>;
 
 export class PageTools {
   readonly #ask: (answers: Answers) => Promise<ChatReply>;
-  /** It changes when calls are handed over. So a response that is aborted before that leaves its claim to the next. */
+  /**
+   * The id under which this page claims calls. It changes only after a hand-over, so if a response is aborted earlier, the next one keeps
+   * the claim.
+   */
   #claimant: string | undefined;
 
   constructor(ask: (answers: Answers) => Promise<ChatReply>) {

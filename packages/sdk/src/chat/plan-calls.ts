@@ -34,11 +34,11 @@ export interface CallPlan {
   readonly pageId: string;
   readonly toolName: string;
   readonly providerOptions?: ProviderMetadata | undefined;
-  /** Tagged, as its schema has read it. */
+  /** The input as the tool's schema has parsed it, encoded by `toTagged`. */
   readonly input: unknown;
-  /** As the model has written it. */
+  /** The input as the model has written it. */
   readonly rawInput?: unknown;
-  /** Absent if `input` has lost something, such as a class. */
+  /** The hash of the tool's input schema. Absent if encoding `input` has lost something, such as a class. */
   readonly schemaHash?: string | undefined;
   readonly runsIn: "worker" | "page" | "provider";
   /** Tagged: all that the model gets for a call that is invalid, denied or cut off. */
@@ -55,7 +55,7 @@ export interface CallPlan {
   readonly options?: FunctionStepOptions<unknown> | undefined;
   /** For the page. */
   readonly chunks: readonly UIMessageChunk[];
-  /** Those that let the page run it after its approval. */
+  /** The chunks that let the page run the call after its approval. */
   readonly allowed?: readonly UIMessageChunk[] | undefined;
 }
 
@@ -70,14 +70,14 @@ export interface SeenCall {
 
 interface Response {
   readonly step: string;
-  /** The results that the library has made itself. Those of each call are taken out. */
+  /** The tool results that the AI SDK has made itself. `planCall` removes those of its call. */
   readonly results: ToolContent;
-  /** It has ended early, so its calls may be incomplete. */
+  /** The response has ended early, so its calls may be incomplete. */
   readonly isCut: boolean;
 }
 
 const APPROVAL_OPTIONS = ["title", "approvers", "timeoutMs"];
-/** A call that hangs holds up its conversation. */
+/** The default timeout of a tool, because a call that hangs blocks its conversation. */
 const TOOL_TIMEOUT_MS = 600_000;
 const CUT = "The call was not run, because the response was cut off.";
 
@@ -156,7 +156,7 @@ export async function planCall(
   } = toolOptionsOf(agent, toolName, part.input);
   checkOptionNames(given, ["maxAttempts", "retry", "timeout", "timeoutMs", "limit", "limits"]);
   const options = given.timeout === undefined ? { timeoutMs: TOOL_TIMEOUT_MS, ...given } : given;
-  // Here, where a bad option fails only this turn.
+  // The options are validated here, inside the model's step, where a bad option fails only this turn.
   codeStep(() => undefined, { ...options, idempotent, fatal });
   const isWhole = tool !== undefined && untaggable("input", part.input) === undefined;
   const schemaHash = isWhole ? await schemaHashOf(tool) : undefined;
@@ -213,7 +213,7 @@ function parsed(text = ""): unknown {
   try {
     return JSON.parse(text.trim() || "{}");
   } catch {
-    // `repairToolCall` has mended it.
+    // The model's text was invalid JSON, which `repairToolCall` has repaired.
     return undefined;
   }
 }

@@ -10,7 +10,7 @@ export const SAY = "say";
 export const TURNS = "chat:turns";
 /** The stream of `CallEntry`. Pages cannot read it. */
 export const CALLS = "chat:calls";
-/** Before the id of a turn, it is the stream of that turn's `UIMessageChunk`. */
+/** Prefix of each turn's stream of `UIMessageChunk`. The turn's id follows it. */
 export const TURN = "chat:turn:";
 
 export type ChatCommand =
@@ -22,7 +22,7 @@ export type ChatCommand =
   | Answers;
 
 interface Asking {
-  /** Of the latest answer that the sender has seen. */
+  /** The run of the latest answer that the sender has seen. */
   readonly runId?: string | undefined;
   readonly body?: unknown;
 }
@@ -73,9 +73,9 @@ export interface ToolOutput {
 export interface ChatReply {
   readonly runId: string;
   readonly turn?: string | undefined;
-  /** To a question: the turns that it waits for. */
+  /** In the reply to a question: the turns that must end before its own. */
   readonly behind?: readonly string[] | undefined;
-  /** To answers that leave a call open: the number of the wait in which the turn stays. */
+  /** In the reply to answers that leave a call open: the number of the wait in which the turn stays. */
   readonly waits?: number | undefined;
   readonly claim?: ClaimReply | undefined;
   readonly error?: { readonly code: string; readonly message: string } | undefined;
@@ -100,7 +100,7 @@ export interface TurnEntry extends Pick<ChatMetadata, "state" | "waits"> {
   readonly replaces?: string | undefined;
   /** The turns whose questions, and those whose answers, the page has removed. */
   readonly removed?: Readonly<Record<"question" | "answer", readonly string[]>> | undefined;
-  /** It is only a message that the page has added, before that turn. */
+  /** Set if the entry is only a message that the page has added: the turn before which it goes. */
   readonly before?: string | undefined;
   readonly question?: UIMessage | undefined;
   readonly answer?: UIMessage | undefined;
@@ -128,7 +128,7 @@ interface Piece {
   readonly data: { readonly text: string; readonly index: number; readonly count: number };
 }
 
-/** Escaped again, and encrypted, they stay below 1 MiB. */
+/** Size of a piece. Even when it is escaped again and encrypted, it stays below the 1 MiB of a chunk. */
 const PIECE_CHARACTERS = 100_000;
 
 export function* piecesOf<Value>(value: Value): Generator<Value | Piece, undefined> {

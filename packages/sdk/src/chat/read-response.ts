@@ -14,7 +14,7 @@ interface ResponseOptions {
   readonly isReplay: boolean;
   readonly signal: AbortSignal | undefined;
   readonly tools: PageTools;
-  /** The page gets the answer. */
+  /** Called when the page gets the first chunk of the answer. */
   readonly onStart: () => void;
 }
 
@@ -74,7 +74,10 @@ async function* chunksOf(
   }
 }
 
-/** A step that was lost with its worker writes again. The page drops a response that was not recorded, and runs no tool twice. */
+/**
+ * After a worker is lost, its step writes again. This filter drops repeated chunks and unrecorded responses, so the page runs no tool
+ * twice.
+ */
 function repeatFilter(): (chunk: UIMessageChunk) => readonly UIMessageChunk[] {
   const called = new Set<string>();
   let [index, count, isInStep] = [0, 0, false];

@@ -13,7 +13,7 @@ import type { SeenCall } from "./plan-calls.ts";
 type Delta = Extract<UIMessageChunk, { readonly type: "text-delta" | "reasoning-delta" }>;
 
 export class Response {
-  /** Those that were written, with each text in one piece. */
+  /** The chunks that were written, with the deltas of each text merged. */
   readonly chunks: UIMessageChunk[] = [];
   readonly calls: SeenCall[] = [];
   /** The inputs of the calls, as the provider has sent them. */
@@ -77,13 +77,13 @@ export class Response {
     const { toolCallId, toolName, dynamic = false } = part;
     const pageId = this.#pageIdOf(toolCallId);
     this.calls.push({ part, pageId, rawInput: this.rawInputs.shift() });
-    // This keeps its place among the texts.
+    // If the call's input was not streamed, a start chunk reserves its position among the texts.
     return this.#begun.delete(toolCallId)
       ? []
       : convert({ type: "tool-input-start", id: pageId, toolName, dynamic });
   }
 
-  /** Some providers number their calls in each response. */
+  /** Makes a call's id unique for the page, because some providers restart their numbering in each response. */
   #pageIdOf(id: string): string {
     return this.#earlierIds().has(id) ? `${id} ${this.#name}` : id;
   }
@@ -103,7 +103,7 @@ export class Response {
   }
 }
 
-/** The turn writes its own. */
+/** Parts that are not forwarded to the page, because the turn writes its own chunks for them. */
 const LEFT_OUT: ReadonlySet<string> = new Set([
   ...["start", "start-step", "finish-step", "finish", "abort", "error"],
   ...["tool-error", "tool-output-denied"],

@@ -104,7 +104,7 @@ export function runTool(call: Call): {
   };
 }
 
-/** After an approval, as the library does: a deployment may have changed the tool, or denied it. */
+/** Checks a call again after its approval, as the AI SDK does: a deployment may have changed the tool, or its rule may deny the call. */
 export function checkTool(step: StepContext, call: Call): Promise<ToolResult> {
   const { plan } = call;
   return call.withAgent(step, async (agent) => {
@@ -132,7 +132,7 @@ function approvalStatusOf({ toolApproval, tools, toolsContext }: ChatAgent, call
   return typeof rule === "function" ? Reflect.apply(rule, undefined, [input, options]) : rule;
 }
 
-/** Of a tool that runs in the page, which can send anything. */
+/** Validates the output of a tool that runs in the page, because a page can send anything. */
 export function acceptOutput(
   step: StepContext,
   { plan, withAgent }: Call,
@@ -189,7 +189,7 @@ function isOnlyComputed(raw: unknown, was: unknown, is: unknown, again: unknown)
     });
 }
 
-/** Never throws, since that would repeat the effect. */
+/** Converts a tool's output to its result. Never throws, because a retry of the step would repeat the tool's effect. */
 async function resultOf(
   tool: ToolSet[string] | undefined,
   { toolCallId }: CallPlan,

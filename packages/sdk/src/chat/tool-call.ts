@@ -19,7 +19,7 @@ const STOPPED =
 /** Baton's own codes, after which nobody knows whether the tool has had its effect. */
 const INTERRUPTED: ReadonlySet<string> = new Set(["worker_lost", "timed_out", "skipped"]);
 const LOST_RESULT: ReadonlySet<string> = new Set(["invalid_result", "payload_too_large"]);
-/** Of the answers in the reply to a claim. The page sees larger ones when the turn goes on. */
+/** Size limit of the tool outputs in the reply to a claim. The page sees larger ones when the turn continues. */
 const GIVEN_CHARACTERS_MAX = 64 * 1024;
 
 /** @param calls of the latest response of the turn */
@@ -66,7 +66,7 @@ export class ToolCall {
     this.parts = trusted(fromTagged(plan.parts ?? []));
   }
 
-  /** The name of its step, too. */
+  /** The id of the call's approval, which is also the name of the approval's step. */
   get approvalId(): string | undefined {
     return this.#plan.approval?.id;
   }
@@ -96,7 +96,7 @@ export class ToolCall {
     return this.#plan.pageId;
   }
 
-  /** Its answer while the turn waits for others, and so has not written it. */
+  /** The decision or output that this call has received, but that the turn has not written yet because it waits for other calls. */
   get given(): UIMessageChunk | undefined {
     const { pageId: toolCallId, approvalId = "" } = this;
     if (this.hasEnded) return undefined;
@@ -116,12 +116,12 @@ export class ToolCall {
       : { ...own, type: "tool-output-error", errorText };
   }
 
-  /** The page learns of a call only when it is recorded. */
+  /** The chunks that announce the call. They are written only after the call is recorded. */
   get opening(): readonly UIMessageChunk[] {
     return this.#plan.chunks;
   }
 
-  /** The library gives the model the results of its own loop first, then those of the page, of approved calls, and of rejected ones. */
+  /** Sorts results as the AI SDK does: first those of its own loop, then those of the page, of approved calls, and of rejected calls. */
   get rank(): number {
     const { approval, runsIn, parts } = this.#plan;
     if (approval !== undefined) return this.#isAllowed ? 2 : 3;
@@ -174,7 +174,7 @@ export class ToolCall {
     }
   }
 
-  /** Takes it to its end, or to where it needs the page's output. */
+  /** Advances the call until it ends, or needs the page's output. */
   async advance(): Promise<void> {
     const steps = this.#steps;
     if (!this.hasEnded && !this.#isAllowed) await this.#takeDecision();
@@ -298,7 +298,7 @@ export class ToolCall {
   }
 }
 
-/** As the library words the error of a tool. A model that is told of a plain failure would call it again. */
+/** Words a tool's error as the AI SDK does. It adds a warning if the tool may have taken effect, or the model would call it again. */
 function errorTextOf(
   { code, message }: Pick<StepFailed, "code" | "message">,
   { readOnly }: CallPlan,

@@ -29,13 +29,15 @@ export interface DurableChatTransport<
    * @param isShown whether the page will show them, as it does by default. Those that it then lacks count as removed.
    */
   history(isShown?: () => boolean): Promise<Message[]>;
-  /** Stops the latest turn that it has sent or resumed, and those that this one waits for. */
+  /** Stops the latest turn that this transport has sent or resumed, and the turns that it is queued behind. */
   stop(): Promise<void>;
 }
 
 type Request = Parameters<ChatTransport<UIMessage>["sendMessages"]>[0];
 
-/** Errors about a question itself. `useChat` keeps showing it, and every later one would fail with it. */
+/**
+ * Errors that refuse a question itself. `useChat` keeps showing that question, so it is left out of later requests, which would fail too.
+ */
 const REFUSALS: ReadonlySet<string> = new Set([
   "invalid_input",
   "payload_too_large",
@@ -54,7 +56,7 @@ export class Transport implements DurableChatTransport {
   #loadsHistory = false;
   /** What `history` has given with an unfinished turn. That may have ended since. */
   #unfinished: Stored | undefined;
-  /** The turn that it has sent or resumed last, after those that it waits for. */
+  /** The turn that was last sent or resumed, preceded by the turns that it is queued behind. */
   #latest: Promise<readonly string[]> = Promise.resolve([]);
   #stopTimer: ReturnType<typeof setTimeout> | undefined;
 
@@ -122,7 +124,7 @@ export class Transport implements DurableChatTransport {
   }: {
     readonly abortSignal?: AbortSignal | undefined;
   }): Promise<ReadableStream<UIMessageChunk> | null> {
-    // `useChat` aborts its earlier resume for this one.
+    // `useChat` aborts its earlier resume before it starts this one. That abort must not stop the turn.
     clearTimeout(this.#stopTimer);
     const shown = this.#unfinished;
     const { runId, turns, open } = shown ?? (await this.#history.read());
@@ -219,7 +221,7 @@ export class Transport implements DurableChatTransport {
   }
 
   async #stop(named: Promise<readonly string[]>): Promise<void> {
-    // The last first, so that none begins because an earlier one has stopped.
+    // Turns are stopped in reverse order, so that no queued turn begins because an earlier one has stopped.
     for (const turn of (await named).toReversed()) await this.#ask({ stop: turn });
   }
 
@@ -240,7 +242,7 @@ export class Transport implements DurableChatTransport {
   }
 }
 
-/** The request goes on, so that its turn can be stopped. */
+/** Rejects on an abort, but lets the request continue, because its reply names the turn that must be stopped. */
 function unlessAborted<Value>(
   promise: Promise<Value>,
   signal: AbortSignal | undefined,

@@ -76,13 +76,13 @@ export class TurnSteps {
     }
   }
 
-  /** Of a step that has failed, by the rules of all functions. */
+  /** Whether a failed step may have taken effect, by the same rules as in any durable function. */
   isInDoubt(name: string): boolean {
     return factsOf(this.ctx)?.replay.history.isInDoubt(name) === true;
   }
 
   /**
-   * Has the server account for a step in doubt as for one with a compensation. A real `compensate` would run the tool again at a cancel.
+   * Marks a step in doubt as undoable, so that the server lists it as unresolved. A real `compensate` would run the tool again at a cancel.
    *
    * @returns false if a worker of an earlier release has gone on without that
    */
@@ -102,7 +102,7 @@ export class TurnSteps {
     this.count += 1;
     this.chunks.push(...chunks);
     const code = brief(async (step: StepContext) => {
-      // First, so that a page which has seen the end of a response finds it in the history.
+      // The history entry is written first, so that a page that has seen the end of a response finds it in the history.
       if (entry !== undefined) {
         const answer = entry.state === "running" ? undefined : await this.#answer();
         const entries = [...earlier, { ...entry, turn: this.turn, answer }];

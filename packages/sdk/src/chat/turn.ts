@@ -45,7 +45,7 @@ const TOO_LONG = { state: "failed", errorText: "The answer has become too long."
 export class Turn {
   readonly id: string;
   readonly asked: Question;
-  /** About what it has added to the history. */
+  /** The approximate size of what the turn has added to the history. */
   characters = 0;
   /** It waits for people, or for a tool of the page. */
   isWaiting = false;
@@ -53,11 +53,11 @@ export class Turn {
   readonly #steps: TurnSteps;
   #messages: ModelMessage[] = [];
   #effects: { readonly count: number; readonly chunkCount: number } | undefined;
-  /** Since the latest wait, after which the library would begin a new loop. */
+  /** The model steps since the latest wait for the page, after which the AI SDK would begin a new loop. */
   #finished: FinishedStep[] = [];
   #calls: readonly ToolCall[] = [];
   #body: unknown;
-  /** Ids of messages. */
+  /** The ids of the messages whose content this turn has omitted from the prompt. */
   readonly #omitted = new Set<string>();
   #waits = 0;
   #isYielding = false;
@@ -79,7 +79,7 @@ export class Turn {
     return this.#steps.count;
   }
 
-  /** Of its latest response. */
+  /** The tool calls of the turn's latest response. */
   get calls(): readonly ToolCall[] {
     return this.#calls;
   }
@@ -97,7 +97,7 @@ export class Turn {
     return !this.isWaiting && !this.#isEnding;
   }
 
-  /** So that a page which loads meanwhile has its question. */
+  /** Writes the question to the history while the turn is queued, so that a page that loads meanwhile shows it. */
   showQueued(): void {
     this.#queued = this.#steps.show(`queue ${this.id}`, [], {
       ...this.#metadata("running"),
@@ -110,7 +110,7 @@ export class Turn {
     this.#wake();
   }
 
-  /** Lets it stop where it would wait, since the conversation goes on. */
+  /** Makes the turn stop instead of waiting for an approval or the page, because a later question has arrived or the chat is ending. */
   yield(): void {
     this.#isYielding = true;
     this.#wake();
@@ -171,7 +171,7 @@ export class Turn {
               ...(end.finishReason && { finishReason: end.finishReason }),
             },
           ];
-    // It tells the page that the latest response was recorded.
+    // An open step gets its `finish-step`, which tells the page that the latest response was recorded.
     const { type } = steps.chunks.findLast((chunk) => chunk.type.endsWith("-step")) ?? {};
     await steps.show(
       `end ${id}`,
