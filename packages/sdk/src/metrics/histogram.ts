@@ -2,7 +2,7 @@
 export class Histogram {
   /** Upper bounds, ascending; a value that equals one belongs to it. */
   readonly bounds: readonly number[];
-  /** For each bound the values up to it and above the one before; last those above all. */
+  /** The count of each bucket, not cumulative. The last element counts the values above all bounds. */
   readonly counts: number[];
   sum = 0;
 

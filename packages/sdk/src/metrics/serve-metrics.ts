@@ -5,7 +5,7 @@ import { isIPv4 } from "node:net";
 
 import { METRICS_CONTENT_TYPE } from "./metrics-text.ts";
 
-/** Scrapers and people; the rest waits. */
+/** Enough for scrapers and manual requests. */
 const CONNECTIONS_MAX = 50;
 
 export interface ServeMetricsOptions {
@@ -61,8 +61,8 @@ async function answer(
   if (!isReading || path !== "/metrics") {
     return say(response, 404, "Not found. Metrics are at /metrics.");
   }
-  // A web page can make its visitor's browser ask here, and by DNS rebinding read the answer. The browser then sends the
-  // page's own name.
+  // With DNS rebinding, a web page could read these metrics through its visitor's browser. Such a request has the page's own name in its
+  // `Host` header.
   const name = (headers.host ?? "localhost").replace(/:\d*$/, "").replace(/^\[(.*)\]$/, "$1");
   if (isLoopback(host) && !isLoopback(name)) {
     return say(response, 403, "Metrics on a loopback address answer only to loopback names.");
