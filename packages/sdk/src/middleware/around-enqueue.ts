@@ -26,7 +26,7 @@ export async function aroundEnqueue<Result extends AcceptedJob>(
     if (!Array.isArray(changed) || changed.length !== length) {
       throw layer.fault(`must pass next an array of ${length} jobs, got ${shown(changed)}`);
     }
-    // A job that lost its idempotency key by an oversight would run twice.
+    // Options that the middleware omits are kept. A job that lost its idempotency key by accident could run twice.
     const whole = (changed as readonly PendingJob[]).map((job, index) => ({
       ...job,
       options: { ...jobs[index]?.options, ...job.options },
@@ -47,7 +47,7 @@ export async function aroundEnqueue<Result extends AcceptedJob>(
   return sent;
 }
 
-/** A middleware that does not await `next` must not end the process. */
+/** Marks a promise as handled, so that a middleware that does not await `next` causes no unhandled rejection. */
 export function handled<Value>(promise: Promise<Value>): Promise<Value> {
   promise.catch(() => undefined);
   return promise;

@@ -11,13 +11,13 @@ import { handled } from "./around-enqueue.ts";
 import type { RunMiddleware } from "./middleware.ts";
 
 export interface Handler {
-  /** The same as `ctx.signal`, whose first use would count as the handler's. */
+  /** The same signal as `ctx.signal`. Reading it from `ctx` would count as the handler using the signal. */
   readonly signal?: AbortSignal;
   readonly contextOf: (job: LeasedJob) => HandlerContext;
   readonly run: (job: LeasedJob) => Promise<Settlement>;
 }
 
-/** Never rejects, and never settles while the handler runs: its retry could start beside it. */
+/** Never rejects. It settles only after the handler has ended, or a retry could start while the handler still runs. */
 export async function aroundRun(
   [layer, ...inner]: readonly RunMiddleware[],
   job: LeasedJob,

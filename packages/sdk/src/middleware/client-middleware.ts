@@ -39,7 +39,7 @@ function toPendingJob(spec: JobSpec): PendingJob {
   return { task: spec.task, input, options: optionsOfSpec(spec) };
 }
 
-/** The options that give this message. */
+/** Converts a job's message back to the options that would produce it. */
 export function optionsOfSpec(spec: JobSpec): PendingJob["options"] {
   const {
     task: _task,
