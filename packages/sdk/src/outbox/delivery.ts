@@ -35,7 +35,7 @@ export type EntryRequest = Awaited<
   ReturnType<typeof jobOfEntry | typeof runOfEntry | typeof signalOfEntry | typeof eventOfEntry>
 >;
 
-/** The way of one namespace's entries to Baton: from a relay, or within a server. Calls of Baton throw only BatonError. */
+/** How one namespace's entries reach Baton: from a relay, or within a server. Its calls to Baton throw only BatonError. */
 export interface Route<Entry extends ClaimedEntry = ClaimedEntry> {
   readonly pool: OutboxPool;
   readonly logger: WorkerLogger;
@@ -45,7 +45,7 @@ export interface Route<Entry extends ClaimedEntry = ClaimedEntry> {
   send(request: EntryRequest, entry: Entry): Promise<unknown>;
   /** Commits the first of these events together, in their order. @returns how many */
   emitFirst?(requests: readonly EmitRequest[], entries: readonly Entry[]): Promise<number>;
-  /** What the entry's request has created. If nothing, it never will. */
+  /** The jobs or runs that the entry's request has created. If there are none, the request id becomes void. */
   recover(entry: Entry): Promise<readonly unknown[]>;
   /** Deletes accepted entries. */
   finish(ids: readonly string[]): Promise<void>;
@@ -57,9 +57,9 @@ const UNKNOWN_ATTEMPTS_MAX = 2_880;
 /** About a minute, which outlasts a claim. */
 const EARLY_ATTEMPTS_MAX = 9;
 const ERROR_CHARACTERS_MAX = 2_000;
-/** Of an event that shares a commit. Larger ones gain little, and need their turns in the memory budget. */
+/** Size limit of an event that shares a commit with others. Larger events gain little, and must go through the memory budget. */
 const SHARING_CHARACTERS_MAX = 16 * 1024;
-/** A claim bounds only text. */
+/** The memory budget for parsed options. A claim limits only their size as text. */
 const PARSED_OPTIONS = new Semaphore(32 * 1024 * 1024, 64 * 1024);
 
 /** The same entry would be refused again. */
@@ -75,7 +75,7 @@ const PERMANENT_CODES: ReadonlySet<string> = new Set([
   ...["idempotency_conflict", "unique_conflict", "plugin_refused"],
   ...["run_not_found", "run_finished", "change_refused"],
 ]);
-/** A typing mistake, or a worker that is not deployed yet; a slow schema, or a busy server. */
+/** Errors that may be permanent (a misspelt name, a slow schema) or temporary (a worker that is not deployed yet, a busy server). */
 const UNKNOWN_CODES: ReadonlySet<string> = new Set([
   "task_not_found",
   "workflow_not_found",
@@ -96,7 +96,7 @@ export async function deliverDue<Entry extends ClaimedEntry>(
     ordered = await route.line.order(entries);
   } catch (error) {
     if (!(error instanceof BatonError)) throw error;
-    // Baton has not seen the entries, so it has refused none.
+    // Reading the order keys has failed. Baton has not seen the entries, so the error must not be stored as a refusal of them.
     const { code, message } = reasonOf(error);
     const reason = { code: REFUSALS.includes(code) ? "unavailable" : code, message };
     return settle(route, new Map(entries.map((entry) => [entry, retryOf(entry, reason)])));
@@ -107,7 +107,11 @@ export async function deliverDue<Entry extends ClaimedEntry>(
 /** Undefined: Baton has the entry. */
 type Outcomes = Map<ClaimedEntry, Failure | undefined>;
 
-/** Sends rounds of entries that wait for none. @param held by entries outside of the claim, and then also by those that stay */
+/**
+ * Sends the entries in rounds. Each round has the entries that wait for no earlier entry.
+ *
+ * @param held the keys of entries outside this claim; those of entries that are not accepted are added
+ */
 async function deliverInOrder(
   route: Route,
   entries: readonly KeyedEntry<ClaimedEntry>[],
@@ -127,7 +131,7 @@ async function deliverInOrder(
     const emitted = mayShare ? await emitTogether(route, freeEvents(rest, held), claimedAtMs) : [];
     for (const entry of emitted) note(entry, undefined);
     if (emitted.length > 0) continue;
-    // Another try in each round would read the same events again and again.
+    // Events are not grouped again: another try in each round would read the same events repeatedly.
     mayShare = false;
     const ahead = new HeldKeys();
     const round = [];
@@ -163,7 +167,7 @@ function freeEvents(entries: readonly KeyedEntry<ClaimedEntry>[], held: HeldKeys
   });
 }
 
-/** @returns those that are known to be accepted */
+/** @returns the events that are known to be accepted */
 async function emitTogether<Entry extends ClaimedEntry>(
   route: Route,
   events: readonly Entry[],
@@ -180,7 +184,7 @@ async function emitTogether<Entry extends ClaimedEntry>(
     );
     return events.slice(0, count ?? 0);
   } catch {
-    // Sent alone, each gets its own error, or finds its receipt.
+    // The events are then sent one by one, so that each gets its own error, or finds its receipt.
     return [];
   }
 }
@@ -219,7 +223,7 @@ async function settle(route: Route, outcomes: Outcomes): Promise<string[]> {
     await route.finish(accepted.map(({ id }) => id));
   }
   if (failures.length > 0) await entryFail(pool, failures);
-  // Without the message, which can quote the input.
+  // The log omits the error message, which can quote the input.
   for (const { id, name, code, retryInMs, errorCode } of failures) {
     if (retryInMs === undefined) logger.error("outbox entry set aside", { id, name, code });
     else if (errorCode === null && !isWait({ code }))
@@ -287,7 +291,9 @@ async function send(route: Route, entry: ClaimedEntry, claimedAtMs: number): Pro
   });
 }
 
-/** Another relay may have finished the entry meanwhile, and a released receipt expires. */
+/**
+ * Refuses to send after an old claim. Another relay may have delivered the entry, and once its receipt expires, it would be accepted twice.
+ */
 function requireRecent(claimedAtMs: number): void {
   if (Math.abs(Date.now() - claimedAtMs) > RECOVERY_MS_MAX)
     throw new BatonError("deadline_exceeded", "the relay was suspended after it claimed the entry");

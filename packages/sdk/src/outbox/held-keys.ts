@@ -1,4 +1,7 @@
-/** Which entry waits for which. The server says what the keys of an entry are, and nothing here knows their meaning. */
+/**
+ * Decides which outbox entry must wait for which. An entry waits while an earlier one holds a key that it awaits. The server assigns the
+ * keys.
+ */
 
 /** See the message `OrderKeys`. */
 export interface OrderKeys {
@@ -27,22 +30,25 @@ export interface Stuck extends First {
 
 /** The error code of a parked entry: one that waits for an earlier entry. */
 export const PARKED = "waiting";
-/** Parks a job that is ordered, but not by the keys of its entry. */
+/** The error code of a job that the server has found to be ordered, although the keys of its entry do not say so. It parks the entry. */
 export const ORDER_REQUIRED = "order_required";
 /** Another job does the work of an entry that is quarantined with this code, so the entry blocks nothing. */
 const DUPLICATE = "unique_conflict";
-/** A job with such a refusal has no place in an order that it would share with other tasks. */
+/** Errors that refuse a whole task. A job with such an error does not hold the keys of orders across tasks, so other tasks continue. */
 const TASK_REFUSALS: readonly string[] = ["task_not_found", "permission_denied"];
-/** Of entries that are retried. Other errors say nothing against the entry itself, so later ones must not use them to get ahead. */
+/** The retried errors that refuse the entry itself. Other errors, such as an outage, are no reason to let later entries overtake it. */
 export const REFUSALS: readonly string[] = [
   ...TASK_REFUSALS,
   ...["job_limit_reached", "run_limit_reached", "resource_exhausted", "input_check_timed_out"],
   ...["workflow_not_found", "run_not_found", "run_finished"],
   ...["secret_not_found", "secret_key_missing", "value_not_found"],
 ];
-/** Begins the keys of orders across tasks. */
+/** Prefix of the keys that order jobs across tasks. */
 export const ACROSS_TASKS = "j*";
-/** Held by a job that a plugin has given ordered keys. They can be any, so on a server with middleware every ordered job awaits this. */
+/**
+ * Held by a job whose ordered keys a plugin has set. Those keys are unknown, so on a server with middleware every ordered job awaits this
+ * key.
+ */
 export const CHANGED_ORDER = "j*changed";
 
 /** About 30 MiB. */
@@ -53,7 +59,7 @@ type First = Pick<Holder, "id" | "position">;
 /** The keys of entries that are still pending, and the ordered keys of quarantined ones. */
 export class HeldKeys {
   readonly #first = new Map<string, First>();
-  /** The first of each key. */
+  /** For each key, the earliest stuck entry that holds it. */
   readonly #stuck = new Map<string, Stuck>();
   readonly #refusedTasks = new Set<string>();
   #unknownFrom: First | undefined;
@@ -81,7 +87,7 @@ export class HeldKeys {
         ? { id, code, isQuarantined }
         : this.stuckBefore(entry)?.refused;
     if (kind === "job" && TASK_REFUSALS.includes(code)) this.#refusedTasks.add(name);
-    // Also the jobs that are parked behind the refused one, and so never get its error.
+    // This goes by task, to include the jobs that are parked behind the refused job, and so never get its error.
     const isApart = kind === "job" && this.#refusedTasks.has(name);
     for (const key of holds) {
       if (refused && (key.startsWith("~") || (isApart && key.startsWith(ACROSS_TASKS)))) continue;
@@ -91,7 +97,7 @@ export class HeldKeys {
     }
   }
 
-  /** Among the earlier entries that it has to wait for. */
+  /** A stuck entry among the earlier entries that this waiter has to wait for. */
   stuckBefore({ position, awaits }: Waiter): Stuck | undefined {
     for (const key of awaits) {
       const stuck = this.#stuck.get(key);

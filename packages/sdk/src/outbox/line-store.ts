@@ -22,13 +22,13 @@ export interface Head extends Pick<
 }
 
 export interface HeadFilter {
-  /** A position. */
+  /** Only entries before this position are listed. */
   readonly before: number;
   readonly exceptIds: readonly string[];
   readonly jobs: "all" | "unrefused" | "none";
 }
 
-/** See the message of this name. */
+/** See the proto message of this name. */
 export interface EntryOutline {
   readonly id: string;
   readonly kind: string;
@@ -76,7 +76,7 @@ export function headList(
   );
 }
 
-/** Of the first of these entries that still exist. */
+/** The outlines of those entries that still exist, up to the count and size of one claim. */
 export async function outlineList(
   pool: OutboxPool,
   ids: readonly string[],
@@ -126,7 +126,7 @@ export async function parkedLast(pool: OutboxPool, namespace: string): Promise<n
   return row?.last ?? undefined;
 }
 
-/** Makes them due in the given order: a claim that ends early must have the first. */
+/** Makes parked entries due, in the given order, so that a claim that takes only some of them gets the earliest. */
 export async function parkedWake(pool: OutboxPool, ids: readonly string[]): Promise<void> {
   await pool.query(
     `update baton_outbox.entry

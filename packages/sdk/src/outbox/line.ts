@@ -38,15 +38,15 @@ export interface LineOptions {
   readonly pool: OutboxPool;
   readonly namespace: string;
   readonly keysOf: (entries: readonly EntryOutline[]) => Promise<VersionedKeys>;
-  /** Whether it is known to await nothing. A claim of only such entries needs no keys. */
+  /** Whether an entry is known to await no key. A claim of only such entries skips `keysOf`. */
   readonly isIndependent?: (entry: EntryOutline) => boolean;
 }
 
 export type KeyedEntry<Entry> = Entry & Holder;
 
-/** Between two looks for parked entries whose turn has come through another relay. */
+/** Interval between scans for parked entries that another relay has unblocked. */
 const WAKE_MS = { min: 10, max: 1_000 };
-/** Looks at a long line take at most a fifth of the time. */
+/** After a scan, the pause is this many times its duration, so that scans of a long backlog take at most a fifth of the time. */
 const REST_TIMES = 4;
 const CACHE_BYTES_MAX = HEAP_BYTES / 16;
 const CACHED_ENTRY_BYTES = 200;
@@ -91,13 +91,14 @@ export class Line {
     const entries = claimed
       .flatMap((entry, index) => (keys[index] ? keyed(entry, keys[index]) : []))
       .sort((one, other) => one.position - other.position);
-    // Their keys depend on which runs exist. With outdated ones, `wake` would leave an entry parked, or wake it in a loop.
+    // The keys of entries other than jobs depend on which runs exist. With stale keys, `wake` would leave an entry parked, or wake it in a
+    // loop.
     for (const { id, kind } of claimed) if (kind !== "job") cache.texts.delete(version + id);
     const ids = claimed.map(({ id }) => id);
     return { entries, held: await this.heldBefore(entries, version, ids) };
   }
 
-  /** What earlier entries hold, as far as it matters to these. Sends no statement if they await nothing. */
+  /** The keys that earlier entries hold, as far as these waiters need them. Runs no query if they await nothing. */
   async heldBefore(
     all: readonly Waiter[],
     version: string,
@@ -115,22 +116,22 @@ export class Line {
       }
       return { held, hasParked };
     };
-    // A backlog of jobs must not slow down what cannot wait for them.
+    // Job entries are read only if a waiter can wait for them, so that a backlog of jobs does not slow down other entries.
     const isAwaited = (prefix: string): boolean =>
       waiters.some(({ awaits }) => awaits.some((key) => key.startsWith(prefix)));
     if (isAwaited("j")) return (await read("all")).held;
     const { held, hasParked } = await read(isAwaited("~j") ? "unrefused" : "none");
-    // A parked entry holds less if it waits for a refused job.
+    // A parked entry holds fewer keys if it waits for a refused job. So before it blocks a waiter, the jobs are read too.
     const isInDoubt = hasParked && waiters.some((one) => held.blockerOf(one) !== undefined);
     return isInDoubt ? (await read("all")).held : held;
   }
 
-  /** Makes a claim's worth of parked entries due that wait for no others than each other. */
+  /** Makes parked entries due once nothing blocks them but each other, at most as many as one claim takes. */
   async wake(): Promise<void> {
     const { pool, namespace, keysOf } = this.#options;
     const startMs = performance.now();
     if (startMs < this.#wakeAtMs) return;
-    // If this fails, the claims go on meanwhile.
+    // Set first, so that after a failed scan, claims continue until the next scan.
     this.#wakeAtMs = startMs + WAKE_MS.max;
     const last = await parkedLast(pool, namespace);
     if (last === undefined) {
@@ -152,7 +153,7 @@ export class Line {
     this.#wakeMs = ids.length > 0 ? WAKE_MS.min : Math.min(WAKE_MS.max, 2 * this.#wakeMs);
   }
 
-  /** Ends when `held` is closed, and closes it when the version changes. */
+  /** Yields the matching entries in order, with their keys. Ends when `held` is closed, and closes it if the keys' version changes. */
   async *#walk(
     filter: HeadFilter,
     version: string,
@@ -173,7 +174,7 @@ export class Line {
     }
   }
 
-  /** Without the entries that are gone by now. @returns undefined if the version has changed */
+  /** The keys of those entries that still exist. @returns undefined if the version has changed */
   async #keysOf(
     heads: readonly Head[],
     version: string,

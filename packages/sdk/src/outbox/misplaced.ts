@@ -3,9 +3,9 @@ import { BatonError } from "../base/errors.ts";
 import { isReference } from "../workflows/reference.ts";
 import { hasTransaction, SQL_METHODS } from "./transaction.ts";
 
-/** Under these names, one method for SQL is proof enough. Plain data, such as a blockchain's `tx`, has none. */
+/** A property with one of these names is a transaction if it has any SQL method. Plain data, such as a blockchain's `tx`, has none. */
 const NAMES: ReadonlySet<string> = new Set(["tx", "trx", "txn", "transaction"]);
-/** Under any other name, it takes all methods of one row. */
+/** Under any other name, an object is a transaction if it has all methods of one row. */
 const SHAPES = [
   ["query", "escapeLiteral"], // pg
   ["executeQuery", "selectFrom"], // Kysely
@@ -21,7 +21,7 @@ const DEPTH_MAX = 3;
 /** The names of methods that change something and take no transaction. */
 const CHANGES =
   /^(apply|approve|backfill|cancel|change|create|delete|dismiss|pause|put|redrive|rerun|restart|resume|retry|revoke|set|skip|(un)?subscribe|trigger|undo|update)([A-Z]|$)/;
-/** Those that check their first three arguments themselves. */
+/** The methods that check their first three arguments for a transaction themselves. */
 const SUBMITS = /^((enqueue|start)(Many)?|signal|send|emit)$/;
 
 function holdsTransaction(value: unknown): boolean {

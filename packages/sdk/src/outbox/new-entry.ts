@@ -32,7 +32,7 @@ export function entryOfRun(request: StartRunRequest, namespace: string): NewEntr
       "option tx needs a workflow or its name, got a definition; put the workflow first";
     throw new BatonError("invalid_argument", message, { option: "tx" });
   }
-  // A name from a user would otherwise emit any event.
+  // Events are stored as runs of this name. A workflow name from untrusted input could otherwise emit any event.
   if (name === EVENT_ENTRY)
     throw new BatonError("invalid_argument", `"${name}" is not the name of a workflow; use emit`, {
       field: "workflow",
@@ -56,7 +56,7 @@ export function entryOfMessage(
 ): NewEntry {
   const { runId, workflow, key, start } = to ?? {};
   const run = start && entryOfRun(start, namespace);
-  // The input is text, because the options lose their nulls.
+  // `startInput` is JSON text, because the SQL function strips nulls from the options.
   const options = {
     name,
     id,

@@ -98,7 +98,7 @@ const INSTALL_LOCK = "select pg_advisory_xact_lock(hashtext('baton_outbox'));";
 /** The SQLSTATEs of a missing privilege and of a lock timeout. */
 const POSTPONING_CODES: readonly unknown[] = ["42501", "55P03"];
 
-/** Applications install at each start. An upgrade that they can do without must neither fail that, nor stall their producers for long. */
+/** Applications call this at each start. If the outbox is usable, its upgrade must neither fail the start nor block producers for long. */
 async function install(pool: OutboxPool): Promise<void> {
   const state = await installedState(pool, OUTBOX_SQL);
   if (state === "current") return;
@@ -118,15 +118,18 @@ async function install(pool: OutboxPool): Promise<void> {
   }
 }
 
-/** Outlasts two looks of an idle server. */
+/** The wait outlasts two polls of an idle server. */
 const DISCARD_MS = { wait: 15_000, poll: 250 };
 
-/** An attempt may be under way, or have lost its answer. Only the relay or server that delivers an entry can rule that out, so a pending one is never deleted. */
+/**
+ * Asks relays to set pending entries aside, and deletes them only then. An attempt may be under way or have lost its response, and only the
+ * relay or server that delivers the entry can rule that out.
+ */
 async function discard(pool: OutboxPool, ids: readonly string[]): Promise<number> {
   const untilMs = performance.now() + DISCARD_MS.wait;
   let count = 0;
   for (;;) {
-    // Each time, because an attempt that was under way postpones the entry.
+    // Repeated in each round, because an attempt that was under way overwrites the request when it fails.
     const hasPending = await entryGiveUp(pool, ids);
     count += await entryDiscard(pool, ids);
     if (!hasPending || performance.now() >= untilMs) return count;

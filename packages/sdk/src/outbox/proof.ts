@@ -2,13 +2,13 @@
 import { BatonError } from "../base/errors.ts";
 import { warnOnce } from "../base/warn-once.ts";
 
-/** Privileges can change while the application runs. */
+/** How long a passed check is cached. Privileges can change while the application runs. */
 const VALID_MS = 5_000;
 
 const proofs = new Map<string, OutboxProof>();
 let relayCount = 0;
 
-/** For all clients of this address. @param statement undefined ends the checks */
+/** Sets the check for all clients of this address. @param statement undefined ends the checks */
 export function setOutboxProof(address: string, statement: string | undefined): void {
   if (statement === undefined) proofs.delete(address);
   else proofs.set(address, new OutboxProof(statement));
@@ -18,7 +18,7 @@ export function outboxProofOf(address: string): OutboxProof | undefined {
   return relayCount === 0 ? proofs.get(address) : undefined;
 }
 
-/** A relay of this process takes the entries that its server cannot. */
+/** Suspends the checks while a relay runs in this process, because the relay delivers the entries that the server cannot read. */
 export function whileRelaying(relay: Promise<void>): Promise<void> {
   relayCount += 1;
   return relay.finally(() => (relayCount -= 1));
@@ -32,13 +32,13 @@ export class OutboxProof {
     this.#statement = statement;
   }
 
-  /** Whether this very client has passed lately. */
+  /** Whether this database client object has passed the check recently. */
   covers(client: unknown): boolean {
     const { untilMs, clients } = this.#passed;
     return performance.now() < untilMs && client instanceof Object && clients.has(client);
   }
 
-  /** @param database tells it from others @throws BatonError invalid_config, with the remedy */
+  /** @param database identifies the client's database @throws BatonError invalid_config, with the remedy */
   async require(
     client: unknown,
     database: string,

@@ -49,7 +49,7 @@ export async function pruneStepResults(
   }
 }
 
-/** A row does not name its namespace, so a caller that sees only some would take the runs of others for gone. */
+/** Lists all namespaces. A row does not name its namespace, so with a restricted key, the runs of other namespaces would look deleted. */
 async function namespacesOf(services: Services): Promise<readonly string[]> {
   const { namespaces, tasks } = await callUnary(services, services.access.whoAmI, {}, CALL);
   if (namespaces.length + tasks.length > 0)
@@ -58,7 +58,7 @@ async function namespacesOf(services: Services): Promise<readonly string[]> {
   return all.namespaces.map(({ name }) => name);
 }
 
-/** Few of the old runs and jobs exist, so halving takes few calls. */
+/** Finds the ids that exist, by bisection with counts. Few old runs and jobs still exist, so this takes few calls. */
 async function existing(
   ids: string[],
   countOf: (ids: string[]) => Promise<number>,

@@ -28,7 +28,7 @@ const OUTAGE_PAUSE_MS = 1_000;
 export async function runRelay(relay: Relay): Promise<void> {
   const { services, logger, signal } = relay;
   services.values.keepsEncoded = true;
-  // An empty release shows whether Baton can take entries: none are claimed, and so none are delayed, while it cannot.
+  // The first release is empty, and tests the connection. No entries are claimed, and so none are delayed, until Baton accepts it.
   let unreleased: string[] | undefined = [];
   const release = async (): Promise<void> => {
     if (unreleased === undefined) return;
@@ -56,7 +56,7 @@ export async function runRelay(relay: Relay): Promise<void> {
       await pause(OUTAGE_PAUSE_MS, signal);
     }
   }
-  // A receipt that stays costs only its space.
+  // A failure is ignored, because an unreleased receipt costs only storage.
   if (unreleased?.length) await release().catch(() => undefined);
 }
 
@@ -80,7 +80,7 @@ function routeOf({ pool, services, logger }: Relay): Route {
     claim: () => entryClaim(pool, services.connection.namespace, LEASE_MS),
     send: async (request, entry) => {
       const options = { ...CALL, requestId: entry.requestId };
-      // What cannot be encoded would look like a broken connection, and be retried for ever.
+      // Encode once beforehand. Inside the call, an encoding error would look like a broken connection, and be retried for ever.
       if ("task" in request) JobSpec.encode(request);
       const start = "to" in request ? request.to?.start : request;
       if (start !== undefined && "workflow" in start) StartRunRequest.encode(start);
@@ -93,7 +93,7 @@ function routeOf({ pool, services, logger }: Relay): Route {
         await callUnary(services, services.runs.send, request, options);
       else await callUnary(services, services.runs.start, request, options);
     },
-    // Both calls read the same receipts. An entry may be given up because this relay has no permission for runs.
+    // Both calls read the same receipts. Given-up entries use the call for jobs, as this relay may have no permission for runs.
     recover: async ({ kind, requestId, ...entry }) =>
       kind === "job" || isGivenUp(entry)
         ? (await callUnary(services, services.jobs.recover, { requestId }, CALL)).jobs

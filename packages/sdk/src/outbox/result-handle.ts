@@ -25,7 +25,7 @@ export function withResult(
       "the entry was written, but result() needs a newer outbox; run baton outbox install again";
     throw new BatonError("invalid_argument", message);
   };
-  // Programs compare, clone and store `{ outboxId }`.
+  // `id` and `result` are not enumerable, because programs compare, clone and store the handle as `{ outboxId }`.
   const hidden = { enumerable: false };
   return Object.defineProperties(
     { outboxId, id: outboxId, result },

@@ -51,7 +51,7 @@ export interface ClaimedEntry extends StoredEntry {
   readonly startInput: string | null;
   readonly otherOptions: string | null;
   readonly requestId: string;
-  /** This one included. */
+  /** Includes the current attempt. */
   readonly attempts: number;
 }
 
@@ -65,11 +65,11 @@ export interface Failure {
   readonly isRequestVoid: boolean;
 }
 
-/** Of an entry's input and options as text, and of its options when parsed. Delivering it takes several copies. */
+/** Size limit of an entry's input and options as text, and of its parsed options. Delivering an entry makes several copies of it. */
 export const ENTRY_BYTES_MAX: number = Math.max(64 * 1024 * 1024, Math.floor(HEAP_BYTES / 16));
-/** Of an input, or of options, from which the server reads order keys. */
+/** Size limit of the input, and of the options, that are sent to the server to get order keys. */
 export const OUTLINE_BYTES_MAX: number = 1024 * 1024;
-/** Of new entries, and as many of those that were tried before: neither kind starves the other. */
+/** A claim takes up to this many new entries, and as many retries, so that neither kind starves the other. */
 export const CLAIM_ENTRIES_MAX = 100;
 /** The error code of an entry that relays are to set aside. */
 export const GIVEN_UP = "given_up";
@@ -77,9 +77,11 @@ export const GIVEN_UP = "given_up";
 export const REORDERED = "The job got its ordered key at the server. ";
 /** A claim ends with the entry that exceeds this. */
 const CLAIM_BYTES_MAX = 8 * 1024 * 1024;
-/** The table bounds only `input`, and the options of a message have the input of the run that it starts. */
+/**
+ * An entry's size. The options count too: the table limits only `input`, and a message's options hold the input of the run that it starts.
+ */
 const BYTES = "(octet_length(input) + octet_length(options::text))";
-/** No valid name is that long. */
+/** Truncates the name, which the table does not limit. No valid name is that long. */
 const NAME = "left(name, 2000) as name";
 const IS_EVENT = `(kind = 'run' and name = '${EVENT_ENTRY}')`;
 export const HEAD: string = `id::text, case when ${IS_EVENT} then 'event' else kind end as kind, ${NAME},
@@ -157,7 +159,10 @@ export async function entryDelete(pool: OutboxPool, ids: readonly string[]): Pro
   );
 }
 
-/** Changes nothing of an entry that has a new request id since it was claimed. Durable, as a new id must be before it is sent. */
+/**
+ * Records failed deliveries, and skips entries that have got a new request id since they were claimed. The commit is synchronous, because a
+ * new request id must be durable before it is sent.
+ */
 export async function entryFail(
   pool: OutboxPool,
   failures: readonly (Failure & Pick<ClaimedEntry, "id" | "requestId">)[],
@@ -208,7 +213,7 @@ export async function entryList(
   }));
 }
 
-/** The retry of a quarantined entry keeps its code, and starts its attempts anew. */
+/** Whether an operator has given the entry up. `retry` keeps the error code but resets the attempts, so a first attempt does not count. */
 export function isGivenUp({
   attempts,
   errorCode,

@@ -67,7 +67,7 @@ export async function runOfEntry(entry: StoredEntry): Promise<StartRunRequest> {
   };
 }
 
-/** Without an id of its own it has the entry's. @throws as {@link jobOfEntry} */
+/** A signal without its own id gets the entry's id. @throws as {@link jobOfEntry} */
 export async function signalOfEntry(
   entry: StoredEntry,
 ): Promise<SignalRunRequest | SendMessageRequest> {
@@ -141,7 +141,7 @@ interface Traced {
   readonly startedBy?: string;
 }
 
-/** The server ignores what is no trace, and a `startedBy` that is no id. */
+/** Checks only the type, because the server ignores a malformed `traceParent` or `startedBy`. */
 function traceOf(traceParent: unknown): string {
   return typeof traceParent === "string" ? traceParent : "";
 }

@@ -43,7 +43,7 @@ export interface NewEntry {
   readonly options: object;
 }
 
-/** Of the client that writes. */
+/** The server of the client that writes the entry. */
 interface Server {
   readonly address: string;
 }
@@ -94,7 +94,7 @@ async function insert(
 ): Promise<string | undefined> {
   const [first] = entries;
   const isProven = proof?.covers(tx) ?? true;
-  // As a parameter of its own, a lone surrogate would silently become another character.
+  // The fast path needs a well-formed name: in a text parameter, a lone surrogate would silently become another character.
   if (isProven && entries.length === 1 && first?.name.isWellFormed() && isIdleInTransaction(tx)) {
     const { kind, name, input, options, namespace } = first;
     const text = "select baton_outbox.enqueue($1, $2, $3::text, $4, $5)::text as id";
