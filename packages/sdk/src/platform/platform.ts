@@ -6,20 +6,20 @@ import { homedir, tmpdir } from "node:os";
 import path from "node:path";
 
 export interface Platform {
-  /** Without them, a private socket is a port on loopback with a secret. */
+  /** Without Unix sockets, a private socket is a port on loopback with a secret. */
   readonly hasUnixSockets: boolean;
   readonly socketPathBytesMax: number;
   /** Unix sockets that have no file. */
   readonly hasAbstractSockets: boolean;
-  /** And process groups. Without them, `kill` ends a process at once, whatever the signal. */
+  /** POSIX signals and process groups. Without them, `kill` ends a process at once, whatever the signal. */
   readonly hasSignals: boolean;
   /** Linux's /proc. */
   readonly hasProcessFiles: boolean;
-  /** Without them, `chmod` protects nothing, and access lists do. */
+  /** POSIX file modes. Without them, `chmod` protects nothing, and only access control lists do. */
   readonly hasFileModes: boolean;
-  /** For every user. Windows asks for a privilege. */
+  /** Whether every user can create symbolic links. On Windows, that needs a privilege. */
   readonly hasSymbolicLinks: boolean;
-  /** Without them, C programs get paths in a code page that can lack their letters. */
+  /** Without UTF-8 paths, C programs get paths in a code page, which may lack some of their characters. */
   readonly hasUtf8Paths: boolean;
   /** Whether a detached process can write to its parent's terminal. */
   readonly sharesTerminal: boolean;
@@ -65,7 +65,7 @@ export function platformOf(system: string, processor: string): Platform {
 
 export const PLATFORM: Platform = platformOf(process.platform, process.arch);
 
-/** By its whole path: Windows would prefer a program in the working directory, and Git Bash has others of the same names. */
+/** The absolute path of a system program. Windows would prefer one in the working directory, and Git Bash has others of the same names. */
 export function windowsProgram(name: string): string {
   return path.join(process.env["SystemRoot"] ?? "C:\\Windows", "System32", `${name}.exe`);
 }

@@ -1,7 +1,7 @@
 /**
- * Sockets that only those can use who can open their folder. Each is a file: a Unix socket, or a port file, which names a port on loopback
- * and a secret. Both ends prove the secret by TLS 1.3 with a pre-shared key. A token would not do: after a crash any user can listen on
- * that port, and would get payloads and database passwords.
+ * Sockets that a process can use only if it can open their folder. Each is a file: a Unix socket, or a port file, which names a port on
+ * loopback and a secret. Both ends prove the secret by TLS 1.3 with a pre-shared key. A token would not do: after a crash any user can
+ * listen on that port, and would get payloads and database passwords.
  */
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
@@ -14,9 +14,9 @@ import { PLATFORM, type Platform } from "./platform.ts";
 
 const SUFFIX = ".port";
 const HOST = "127.0.0.1";
-/** Clients give up after half of it, so that they can tell a busy server from one that refuses them. */
+/** The server's handshake timeout. Clients give up after half of it, so that they can tell a busy server from one that refuses them. */
 const HANDSHAKE_MS_MAX = 10_000;
-/** Node's HTTP/2 refuses TLS without that name. Other protocols ignore it. */
+/** Node's HTTP/2 refuses a TLS connection without the ALPN name `h2`. Other protocols ignore it. */
 const TLS: tls.SecureContextOptions & tls.CommonConnectionOptions = {
   minVersion: "TLSv1.3",
   ciphers: "TLS_AES_128_GCM_SHA256",
@@ -61,7 +61,7 @@ export async function listenPrivately(
   writeFileSync(file, text, { mode: 0o600 });
   server.once("close", () => {
     try {
-      // This comes after the last connection, when a successor can have written its own.
+      // `close` fires after the last connection has ended. By then, a successor may have written its own file, which must stay.
       if (readFileSync(file, "utf8") === text) rmSync(file);
     } catch {
       // A file that stays leads to a closed port, as after a crash.
@@ -80,7 +80,7 @@ function guard(server: Server): Buffer {
   });
   gate.on("tlsClientError", (_error, socket) => socket.destroy());
   gate.on("secureConnection", (socket) => {
-    // HTTP would take its requests for https, and make such links and cookies.
+    // Clears `encrypted`, or the HTTP server would treat the requests as https, and make https links and secure cookies.
     Object.assign(
       socket.on("error", () => undefined),
       { encrypted: false },

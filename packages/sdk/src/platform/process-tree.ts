@@ -1,4 +1,4 @@
-/** A child process and all that it starts, as one. */
+/** Stops a child process together with all its descendants. */
 import { execFile, type ChildProcess } from "node:child_process";
 
 import { PLATFORM, windowsProgram } from "./platform.ts";
@@ -8,7 +8,7 @@ const TASKKILL_MS_MAX = 10_000;
 /** Options of `spawn` that {@link signalTree} needs. On Windows, each program that a detached child starts would open a window. */
 export const AS_TREE = { detached: PLATFORM.hasSignals, windowsHide: true };
 
-/** Without signals it kills at once, and finds descendants only while the child lives. */
+/** Signals the child and its descendants. On Windows it kills them at once, and finds descendants only while the child is alive. */
 export function signalTree(child: ChildProcess, signal: "SIGTERM" | "SIGKILL"): void {
   if (child.pid === undefined) return;
   if (PLATFORM.hasSignals) {
