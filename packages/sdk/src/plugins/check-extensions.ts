@@ -101,7 +101,7 @@ export function checkExtensions(extensions: Extensions): void {
   object(EXTENSIONS)(extensions, "setup()");
   checkMiddleware(extensions.middleware ?? []);
   for (const [name, { fields, secretFields = [] }] of Object.entries(extensions.channels ?? {})) {
-    // A misspelt name would leave the real field visible.
+    // A misspelt name in `secretFields` would leave the real secret visible.
     const known = declaredKeys(fields) ?? secretFields;
     const check = must(`one of its fields (${known.join(", ")})`, (one) =>
       known.some((key) => key === one),

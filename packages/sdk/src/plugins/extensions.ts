@@ -16,7 +16,7 @@ export interface Extensions {
   readonly channels?: ByName<ChannelKind>;
   readonly sources?: ByName<EventSource>;
   readonly listeners?: ByName<EventListener>;
-  /** By what the names of Conductor's events and sinks begin with, such as `sqs` for `sqs:orders`. */
+  /** By the prefix of the names of Conductor's events and sinks, such as `sqs` for `sqs:orders`. */
   readonly eventQueues?: ByName<EventQueue>;
   /** By the `kind` of a schedule's `custom` rule. */
   readonly rules?: ByName<RuleKind>;
@@ -24,7 +24,7 @@ export interface Extensions {
   readonly beforeTick?:
     | ((tick: DueTick, context: CallContext) => Maybe<TickVerdict | null | undefined | void>)
     | undefined;
-  /** Hears of the end of each tick, at least once. */
+  /** Called at the end of each tick, at least once. */
   readonly afterTick?: ((tick: EndedTick, context: CallContext) => unknown) | undefined;
   /** Called at shutdown, after all other parts. */
   readonly close?: (() => unknown) | undefined;
@@ -97,7 +97,7 @@ export interface SourceContext extends CallContext {
   ) => Promise<void>;
   /** Whether an error of these calls concerns the message, so that a retry would fail again. */
   readonly isRefusal: (error: unknown) => boolean;
-  /** Has `poll` called now. It can be kept and called later. */
+  /** Triggers a `poll` at once. The function can be kept and called later. */
   readonly wake: () => void;
   /** Reports the age of the oldest waiting message, for the metrics. */
   readonly reportLag: (lagMs: number) => void;
@@ -150,7 +150,7 @@ export interface EventListener {
     | undefined;
   /** Calls for one event before it is set aside. With `Infinity`, only `Fatal` sets it aside. @default 3 */
   readonly maxAttempts?: number | undefined;
-  /** Name of its stored position. A new one starts at the present. @default the listener's name */
+  /** Name of the listener's stored position. A new name starts with the events from now on. @default the listener's name */
   readonly cursor?: string | undefined;
 }
 
@@ -203,7 +203,7 @@ export interface TickChange {
   readonly tags?: readonly string[] | undefined;
 }
 
-/** A change, or the reason for the schedule's history. */
+/** A change of the tick, or `skip` with a reason for the schedule's history. */
 export type TickVerdict = TickChange | { readonly skip: string };
 
 export interface EndedTick extends TickOfSchedule {

@@ -6,8 +6,8 @@ import { jsonSchemaOf, toIssue, type InputIssue } from "../base/schema.ts";
 type Path = readonly string[];
 
 /**
- * Validators drop unknown keys by default, so a misspelt optional one would be ignored. It is a problem here, unless the
- * validator's output has it, or its JSON Schema.
+ * Validators drop unknown keys by default, so a misspelt optional key would be ignored silently. This reports each dropped key as a
+ * problem, unless the validator's JSON Schema declares it.
  *
  * @param schema absent: no key is known
  */
