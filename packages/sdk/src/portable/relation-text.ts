@@ -19,7 +19,7 @@ interface Delivered {
   readonly signal?: string | null | undefined;
 }
 
-/** The name of the event follows. */
+/** The start of a sentence, to which the caller appends the event's name. */
 export function deliveryText({ action, state, signal }: Delivered): string {
   if (state === "delivered" && action === "start") return "Started by the app event";
   const what = action === "signal" ? `Signal ${signal}` : action === "start" ? "Start" : "Cancel";

@@ -8,7 +8,7 @@ interface RunStatus {
   readonly activity?: string | null | undefined;
 }
 
-/** What an unfinished run does matters more than that it is not over. */
+/** The status to show for a run. An unfinished run shows its activity, which says more than its state, unless it is simply active. */
 export function activityText({ state, activity }: RunStatus): string {
   return activity === "active" ? state : (activity ?? state);
 }

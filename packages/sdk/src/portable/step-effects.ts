@@ -21,7 +21,7 @@ export interface Unresolved<Step> {
   readonly reason: "in_doubt" | "compensation_failed" | "not_compensated";
   /** The record of the step's compensation. Undefined if the compensation has not begun. */
   readonly undo: Step | undefined;
-  /** The attempt that was to get its result for the compensation. */
+  /** The record of `<step>.recover`, which repeats the step to get the result that its compensation needs. */
   readonly recovery: Step | undefined;
 }
 
@@ -58,8 +58,8 @@ export function isUnsettled(undo: StepFacts | undefined): boolean {
 }
 
 /**
- * By name, the resets of compensations that a repair was to finish, and that have not begun again. They may have had their effect, so
- * the keys of their steps may be spent.
+ * The compensations that a repair has reset and that have not begun again, by name. They may already have taken effect, so the idempotency
+ * keys of their steps may be used up.
  */
 export function owedCompensations<Reset extends StepFacts>(
   steps: ReadonlyMap<string, unknown>,
