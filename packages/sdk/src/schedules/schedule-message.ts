@@ -46,7 +46,7 @@ export async function toWireSchedule(request: ScheduleRequest): Promise<WireSpec
   const schedule = readScheduleOptions(given);
   const options = pickOptions(JOB_ROWS, schedule);
   const { input } = schedule;
-  // What references become is known at each tick only, so that a validator would judge their text.
+  // References are resolved only at each tick. An input with references skips the task's validator, which would see only their text.
   const hasReferences = (stringifyValue(input ?? null) ?? "").includes("${");
   const spec = await toJobSpec({ task: hasReferences ? nameOf(task) : task, input, options });
   // The server reads the input of every schedule in the stored form, so the option is not sent.
@@ -101,7 +101,7 @@ export function toWireRule(given: ScheduleRule): WireRule {
 function intervalOf(every: ScheduleRule["every"]): Exclude<ScheduleRule["every"], string> {
   if (typeof every !== "string") {
     const interval = every && readDurations(every, ["intervalMs"]);
-    // The encoder would fail on it, and a worker would take that for an outage and reconnect for ever.
+    // The encoder would fail without `intervalMs`, and a worker would take that for an outage and reconnect for ever.
     if (interval && interval.intervalMs === undefined)
       throw new BatonError(
         "invalid_argument",

@@ -48,20 +48,22 @@ export interface ScheduleRule extends Durations<"spread"> {
   readonly endAt?: Instant | undefined;
   /** Ticks until the rule ends, counted from `startAt`. */
   readonly tickCount?: number | undefined;
-  /** The schedule runs later by a constant of its own, from 0 to this, so that not all start at once. @default 0 */
+  /** Delays all ticks by a fixed offset from 0 to this, chosen per schedule, so that schedules do not all start at once. @default 0 */
   readonly spreadMs?: number | undefined;
 }
 
 export interface SchedulePolicy extends Durations<"catchUpWindow"> {
   /** What a tick does while the job of an earlier one has not ended, retries included. @default "skip", or "buffer_all" if the input refers to the tick's period */
   readonly overlap?: "skip" | "allow" | "buffer_one" | "buffer_all" | "cancel_running" | undefined;
-  /** Which ticks still run that an outage delayed. @default "last", or "all" for 31 days if the input refers to the tick's period */
+  /**
+   * Which of the ticks that an outage has delayed still run. @default "last", or "all" for 31 days if the input refers to the tick's period
+   */
   readonly catchUp?: "last" | "none" | "all" | undefined;
-  /** How late a tick may be that `all` still runs. @default a day */
+  /** With `catchUp: "all"`, how late a tick may be and still run. @default a day */
   readonly catchUpWindowMs?: number | undefined;
   /** Pause the schedule after this number of failed ticks in a row. @default never */
   readonly pauseAfterFailures?: number | undefined;
-  /** Channels that are told when its jobs are dead or its runs fail; or rules of notifications, which then hold for it, too. @default none */
+  /** Channels to notify when its jobs are dead or its runs fail, or notification rules that also apply to this schedule. @default none */
   readonly notify?: readonly string[] | undefined;
 }
 

@@ -53,7 +53,7 @@ export interface Schedule extends Omit<
   /** The job of each tick. */
   readonly job: ScheduledJob;
   readonly pause: SchedulePause | undefined;
-  /** The program that keeps it; absent for one that a person made. */
+  /** The program that declares the schedule; absent if it was created by hand. */
   readonly source: { readonly name: string; readonly version: string } | undefined;
   readonly createdAt: Date;
   readonly updatedAt: Date;

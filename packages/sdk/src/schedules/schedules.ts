@@ -26,12 +26,12 @@ import { refuseUnset } from "../jobs/filter.ts";
 
 export interface ScheduleFilter {
   readonly namePrefix?: string | undefined;
-  /** The program that keeps them. */
+  /** The program that declares the schedules. */
   readonly source?: string | undefined;
   readonly isPaused?: boolean | undefined;
 }
 
-/** The program that keeps some schedules. */
+/** A program that declares schedules. */
 export interface ScheduleSource {
   readonly source: string;
   /** An older version never overwrites what a newer one said. @default "" (older than all others) */
@@ -41,7 +41,7 @@ export interface ScheduleSource {
 }
 
 export interface Schedules {
-  /** Creates a schedule, or replaces what it says. A pause stays. */
+  /** Creates a schedule, or replaces its definition. A paused schedule stays paused. */
   put(schedule: ScheduleRequest): Promise<Schedule>;
   /** Brings the schedules of a program up to date. Edits by hand stay until the program says something new. */
   apply(
@@ -52,14 +52,14 @@ export interface Schedules {
   get(name: string): Promise<Schedule>;
   /** All that match, by name. */
   list(filter?: ScheduleFilter): AsyncIterable<Schedule>;
-  /** Jobs of its ticks go on. @throws BatonError schedule_not_found */
+  /** Deletes a schedule. The jobs that it has started continue. @throws BatonError schedule_not_found */
   delete(name: string): Promise<void>;
-  /** Nothing starts any more; running jobs go on. @throws BatonError schedule_not_found */
+  /** Stops a schedule from starting jobs. Running jobs continue. @throws BatonError schedule_not_found */
   pause(
     name: string,
     options?: { readonly reason?: string | undefined; readonly until?: Date | undefined },
   ): Promise<Schedule>;
-  /** What was due meanwhile is skipped. @throws BatonError schedule_not_found */
+  /** Ends a pause. Ticks that were due during the pause are skipped. @throws BatonError schedule_not_found */
   resume(name: string): Promise<Schedule>;
   /** Starts its job now, whatever its rule and policy say. @throws BatonError schedule_not_found */
   run(name: string): Promise<JobHandle>;
