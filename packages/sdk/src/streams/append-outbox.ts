@@ -10,7 +10,10 @@ import { ChunkSource, type ChunkBatch } from "./chunk-source.ts";
 /** Small, because heartbeats wait behind a message. */
 const MESSAGE_BYTES = 1024 * 1024;
 
-/** Should its result count all the same, that must not be a success without its chunks. */
+/**
+ * The error of a stale append. It fails the attempt, so that if the server still accepts the result, that is no success with missing
+ * chunks.
+ */
 const STALE = { code: "stale_lease", message: "this attempt can no longer write to streams" };
 
 interface Pending extends Deferred<void> {
@@ -32,7 +35,7 @@ export class AppendOutbox {
     this.#onWaiting = onWaiting;
   }
 
-  /** For the handler of an attempt, or for one attempt of a step in it. */
+  /** Opens a chunk source for the handler of an attempt, or for one attempt of a step in it. */
   open(attempt: Attempt, step = ""): ChunkSource {
     const { jobId, attempt: number, secrets } = attempt.job;
     const writer = (this.#writerCount += 1);
@@ -81,7 +84,7 @@ export class AppendOutbox {
     }
   }
 
-  /** A new connection, or none any more. Appends of attempts that are over are given up. */
+  /** Called when the connection is replaced or lost. Queues the appends of running attempts again, and drops the others. */
   restart(): void {
     for (const pending of this.#pending.values()) {
       if (pending.attempt.phase === "running") this.#waiting.add(pending);

@@ -7,10 +7,12 @@
 import { redactJson, type Redactor } from "../base/redactor.ts";
 import { readValue, stringifyValue } from "../values/large-integers.ts";
 
-/** Texts end with so short a start by chance, so it is held only for `HOLD_MS`. The rest of its secret is still masked. */
+/**
+ * A text often ends with so short a prefix of a secret by chance, so it is held only for `HOLD_MS`. The rest of the secret is still masked.
+ */
 const SHORT_START_CHARACTERS = 3;
 const HOLD_MS = 1_000;
-/** Beyond these, a longer start is released in the same way. */
+/** Beyond these limits, held chunks are released even if they end with a longer prefix of a secret. */
 const HELD_CHUNKS_MAX = 10_000;
 const HELD_CHARACTERS_MAX = 4 * 1024 * 1024;
 const TEXTS_MAX = 1_000;
@@ -35,7 +37,7 @@ export class ChunkMask {
   readonly #redactor: Redactor;
   readonly #emit: (json: string) => void;
   readonly #held: Chunk[] = [];
-  /** The ends of texts that may go on as a secret. */
+  /** For each text that ends with a prefix of a secret: the pieces that contain the prefix, and its length. */
   readonly #starts = new Map<string, { readonly pieces: Piece[]; readonly length: number }>();
   #heldCharacters = 0;
   #releasedCount = 0;
@@ -93,7 +95,7 @@ export class ChunkMask {
     if (this.#starts.size > TEXTS_MAX) this.#starts.delete(oldest);
   }
 
-  /** The first piece of a secret that is still held gets its reference. */
+  /** Masks a secret that spans pieces. The first piece that is still held gets the secret's reference, and later pieces lose their part. */
   #maskAcross(pieces: readonly Piece[], last: Piece): void {
     const whole = textOf(pieces);
     const match = this.#redactor.findAcross(whole, whole.length - last.text.length);
@@ -111,7 +113,7 @@ export class ChunkMask {
     }
   }
 
-  /** Emits the chunks before the first start that is longer than this. */
+  /** Emits the held chunks, up to the first one that is part of a secret's prefix longer than `harmlessLength`. */
   #release(harmlessLength: number): void {
     let until = this.#releasedCount + this.#held.length;
     for (const { pieces, length } of this.#starts.values()) {

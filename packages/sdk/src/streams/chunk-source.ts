@@ -29,7 +29,7 @@ const CHUNK_BYTES_MAX = 1024 * 1024;
 const BATCH_BYTES = 128 * 1024;
 /** Beyond this, `write` waits. */
 const ROOM_BYTES = 512 * 1024;
-/** For writes that are not awaited. */
+/** Hard limit of the buffer. Only writes that are not awaited can reach it. */
 const BUFFER_BYTES_MAX = 64 * 1024 * 1024;
 /** About the memory of a chunk beside its JSON. */
 const CHUNK_BYTES = 64;
@@ -95,7 +95,7 @@ export class ChunkSource {
     const pipe: typeof copy = (values) => {
       const piped: Promise<void> = copy(values)
         .catch((error: unknown) => {
-          // The attempt fails with it, or is over: the process must not end for it.
+          // The attempt already fails with this error, or is over. An unhandled rejection must not end the process as well.
           if (this.#isClosed || this.#failure !== undefined) piped.catch(ignore);
           throw error;
         })
@@ -140,7 +140,7 @@ export class ChunkSource {
   }
 
   #write(add: () => void): Promise<void> {
-    // Not at once: a loop that only writes would block the worker.
+    // Resolves in the next turn of the event loop, or a loop that only writes would block the worker.
     if (this.#isClosed) return nextTurn();
     try {
       if (this.#bytes > BUFFER_BYTES_MAX) {
@@ -205,7 +205,7 @@ export class ChunkSource {
     }
   }
 
-  /** Streams take turns. */
+  /** Takes the next batch from the streams in round-robin order. */
   #takeBatch(): ChunkBatch {
     const [stream = ""] = this.#queues.keys();
     const queue = this.#queues.get(stream) ?? [];
