@@ -63,7 +63,7 @@ export function durationHint(text: string): string {
 
 export interface DurationProblem {
   readonly field: string;
-  /** Continues the name of the field. */
+  /** The rest of an error message that begins with the field's name. */
   readonly problem: string;
 }
 
