@@ -2,7 +2,7 @@
  * The submits, starts or emits of one turn of the event loop form a group: one call, with one request id, deadline and retry loop. A group
  * that the server declines has had no effect. Its calls are then sent alone, so that each gets its own error. See ADR 21.
  */
-// Not the globals, which users' tests replace by fake timers.
+// The timers are imported, because users' tests replace the global ones with fake timers.
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 
 import { BatonError } from "../base/errors.ts";
@@ -12,21 +12,24 @@ import { isServiceError } from "./rpc-error.ts";
 import type { Services } from "./services.ts";
 import { UNCERTAIN_CODES, type CallLimits } from "./unary.ts";
 
-/** No groups for this time after one was declined: its cause, such as a bad input, tends to last. */
+/** After the server declines a group, calls go alone for this long. The cause, such as a bad input, tends to last. */
 const COOLDOWN_MS = 1_000;
-/** Calls wait for the response to an earlier group, which they would overtake if it is declined. A slower one may wait for a lock. */
+/**
+ * How long calls wait for the response to an earlier group. If that group is declined and resent, they would otherwise overtake its calls.
+ * The wait is limited, because the earlier group may be blocked on a lock.
+ */
 const WAIT_MS_MAX = 250;
 /** As many runs as the server starts in one transaction. */
 const MEMBERS_MAX = 200;
-/** Larger calls are not grouped: only one group is in flight, and it would hold too few of them. */
+/** Limit of the mean size of a group's calls. Only one group is in flight, and with larger calls it would hold too few of them. */
 const MEAN_BYTES_MAX = MESSAGE_BYTES / 64;
 
 export interface GroupedMethod<Request, Response> {
-  /** Fewer calls go alone. */
+  /** The calls of a smaller group are sent one by one. */
   readonly sizeMin: number;
-  /** Roughly; infinite for a request that must go alone. */
+  /** The approximate size of a request; infinite if it must not be grouped. */
   readonly bytesOf: (request: Request) => number;
-  /** Requests that have one of these in common go in different groups. */
+  /** Requests that share a key go in different groups. */
   readonly keysOf?: (request: Request) => readonly string[];
   readonly alone: (services: Services, request: Request, limits: CallLimits) => Promise<Response>;
   /** @returns no responses if the server declines */
@@ -142,7 +145,7 @@ export class CallGroups<Request, Response> {
       if (!isDeclined) for (const { reject } of members) reject(copyOf(error));
     }
     this.#unansweredCount -= 1;
-    // The next calls of these callers can still join those that wait.
+    // The flush is deferred, so that the callers that were just answered can add their next calls to the waiting group.
     if (this.#waiting.length > 0) setImmediate(this.#flush);
     if (!isDeclined) return;
     this.#coolsUntilMs = performance.now() + COOLDOWN_MS;
@@ -169,7 +172,7 @@ export class CallGroups<Request, Response> {
   }
 }
 
-/** Callers and their middleware add context to the error that they catch. */
+/** Each caller in a group needs its own error object, because callers and their middleware add context to the error that they catch. */
 function copyOf(error: unknown): unknown {
   if (!(error instanceof BatonError)) return error;
   const { code, message, details, cause } = error;

@@ -19,15 +19,15 @@ import { TableRenewal } from "../base/table-renewal.ts";
 export interface StreamedCall {
   readonly message: MultiplexedCall;
   readonly bytes: number;
-  /** Makes the stream forget it. */
+  /** Completes the call, and removes it from its stream. */
   settle(error: ServiceError | null, response?: Buffer): void;
-  /** Makes it a unary call: no server has executed it. */
+  /** Sends the call as a unary call instead. Allowed only if no server has executed it. */
   sendAlone(): void;
 }
 
 export interface CallStreamEvents {
   readonly onReady: () => void;
-  /** It takes no more calls. Comes before the calls that it has are settled. */
+  /** The stream accepts no more calls. Fires before its open calls are settled. */
   readonly onEnd: (status: Rpc) => void;
 }
 
@@ -88,7 +88,7 @@ export class CallStream {
     );
   }
 
-  /** Whether the server is still reading it, so that the calls of a new stream would overtake its own. */
+  /** Whether the server is still reading this stream, so that calls on a new stream would overtake the calls on this one. */
   get isBehind(): boolean {
     const isUnanswered = this.#lastCalls?.every(({ message }) => this.#open.has(message.id));
     return isUnanswered === true && performance.now() - this.#movedAtMs < STALL_MS;
@@ -105,7 +105,7 @@ export class CallStream {
     this.#stream.write({ calls: calls.map(({ message }) => message) });
   }
 
-  /** Nothing waits for the result of this call any more. */
+  /** Drops a call whose result is no longer awaited. */
   forget({ message }: StreamedCall): void {
     this.#open.delete(message.id);
     if (this.#isClosed) this.close();
@@ -121,7 +121,7 @@ export class CallStream {
   }
 }
 
-/** As grpc-js reports the failure of a unary call. */
+/** Builds an error in the form that grpc-js gives to a failed unary call. */
 export function rpcError(code: number, details: string, trailer = ""): ServiceError {
   const metadata = new Metadata();
   if (trailer !== "") metadata.set("baton-error", trailer);

@@ -17,7 +17,7 @@ type Details = Readonly<Record<string, unknown>>;
  */
 export function checkMessage(message: object, place = "", details: Details = {}): void {
   for (const [name, value] of Object.entries(message)) {
-    // The names of labels are the caller's.
+    // The keys of `wants` are labels that the caller chooses, so they must not be checked as field names.
     if (value === undefined || name === "wants") continue;
     const kind = isRunLimit(value) ? undefined : KIND_BY_NAME.get(name);
     if (kind !== undefined) checkKind(place, name, value, kind, details);
@@ -78,7 +78,7 @@ export const OPTION_KINDS: Readonly<Record<Option["kind"], Kind>> = {
 
 const named = (kind: Kind, names: readonly string[]) => names.map((name) => [name, kind] as const);
 
-/** The fields of all requests. */
+/** The expected type of each request field, by the field's name. */
 const KIND_BY_NAME: ReadonlyMap<string, Kind> = new Map([
   ...Object.entries<Option>({ ...JOB_OPTIONS, ...JOB_OPTIONS.retry.fields })
     .filter(([, { kind }]) => kind !== "group")
@@ -129,7 +129,7 @@ function loneSurrogate(field: string, text: string, details: Details): BatonErro
   );
 }
 
-/** Other messages have a number called `limit`. */
+/** Recognises the `limit` of a run, which is an object. In other messages, `limit` is a number. */
 function isRunLimit(value: unknown): boolean {
   return isMessage(value) && "key" in value && "count" in value;
 }

@@ -22,7 +22,7 @@ export interface TlsOptions {
 }
 
 /**
- * The options with what the environment says. Undefined: the connection is not encrypted.
+ * Fills in the TLS options from the environment. Returns undefined if the connection is not encrypted.
  *
  * @param given `true` is TLS with defaults, `false` is none
  */
@@ -40,11 +40,11 @@ export function resolveTls(given: TlsOptions | boolean | undefined): TlsOptions 
     : undefined;
 }
 
-/** What a connection to an IP address says as the server's name: TLS has names only (RFC 6066, section 3). */
+/** The SNI name of a connection to an IP address, because SNI allows only host names (RFC 6066, section 3). */
 const NO_NAME = "address.invalid";
 
 /**
- * @param host that of the address
+ * @param host the host name or IP address of the server
  * @returns credentials, and the name by which to ask for the server, unless that is `host`
  * @throws BatonError invalid_argument: a file that cannot be read or is no PEM, a certificate without its key
  */
@@ -65,7 +65,7 @@ export function tlsCredentials(
   return { credentials, askedName: isAddress ? NO_NAME : options.serverName };
 }
 
-/** The same for HTTP/1.1, which gRPC's credentials would not offer. @throws as {@link tlsCredentials} */
+/** Wraps sockets in TLS for HTTP/1.1, which gRPC's credentials would not offer. @throws as {@link tlsCredentials} */
 export function encrypterOf(options: TlsOptions, host: string): (socket: Socket) => Socket {
   const { serverName = host } = options;
   let content = readContent(options);
@@ -73,7 +73,7 @@ export function encrypterOf(options: TlsOptions, host: string): (socket: Socket)
     try {
       content = readContent(options);
     } catch {
-      // Half-written files: the old ones count.
+      // The files may be half written during a renewal. The last readable content stays in use.
     }
     return tls.connect({
       ...content,
@@ -93,7 +93,7 @@ interface Content {
 type CaListener = experimental.CaCertificateUpdateListener;
 type IdentityListener = experimental.IdentityCertificateUpdateListener;
 
-/** Tells connections the current content. Its timer keeps no process alive. */
+/** Reloads the certificate files periodically, and passes them to gRPC. Its timer keeps no process alive. */
 class CertificateFiles implements experimental.CertificateProvider {
   readonly #options: TlsOptions;
   readonly #caListeners = new Set<CaListener>();
@@ -140,7 +140,7 @@ class CertificateFiles implements experimental.CertificateProvider {
     try {
       this.#content = readContent(this.#options);
     } catch {
-      // Half-written files: the next look finds them whole, and until then the old ones count.
+      // The files may be half written during a renewal. The old content stays in use until the next reload.
       return;
     }
     for (const listener of this.#caListeners) listener({ caCertificate: this.#content.ca });

@@ -25,9 +25,9 @@ export interface ConnectionOptions {
    * @default the environment's BATON_ADDRESS, or "localhost:9000"
    */
   readonly address?: string | undefined;
-  /** Whose queues, tasks, jobs and workers are meant. @default the environment's BATON_NAMESPACE, or "default" */
+  /** The namespace of queues, tasks, jobs and workers. @default the environment's BATON_NAMESPACE, or "default" */
   readonly namespace?: string | undefined;
-  /** Who calls. @default the environment's BATON_API_KEY */
+  /** The API key that authenticates the calls. @default the environment's BATON_API_KEY */
   readonly apiKey?: string | undefined;
   /** A token of your identity provider, instead of an API key. A function is asked before every call and connection. */
   readonly token?: string | (() => string) | undefined;
@@ -59,15 +59,15 @@ export interface ConnectionOptions {
 /** Options with their defaults. */
 export interface Connection {
   readonly address: string;
-  /** The address in the words of gRPC. */
+  /** The address as a gRPC target. */
   readonly target: string;
   readonly namespace: string;
   readonly credentials: ChannelCredentials;
   readonly channelOptions: Partial<ClientOptions>;
   readonly codec?: Codec | undefined;
-  /** Each call can have another caller. */
+  /** Whether `token` is a function, so that each call can have a different identity. */
   readonly hasTokenFunction?: boolean;
-  /** A fresh one for each call. */
+  /** Creates the metadata of one call, with the current credentials. */
   readonly metadata: () => Metadata;
 }
 
@@ -162,7 +162,7 @@ function firstHost(address: string): string {
   return (address.split(",", 1)[0] ?? "").replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1");
 }
 
-/** The server's rule for names, so that no header is made of what cannot be one. */
+/** Applies the server's rule for names early, because the namespace is sent as a header, which cannot carry every string. */
 function checkNamespace(namespace: string): void {
   if (NAMESPACE.test(namespace)) return;
   throw new BatonError(
@@ -172,7 +172,7 @@ function checkNamespace(namespace: string): void {
   );
 }
 
-/** One from a file often ends in a line feed. The message must not show the token; that of gRPC would. */
+/** A token that was read from a file often ends in a line feed. gRPC would refuse it with an error that shows the token. */
 function checkToken(option: "apiKey" | "token", token: string | undefined): void {
   const at = token?.search(/[^ -~]/) ?? -1;
   if (token === undefined || at === -1) return;
@@ -195,7 +195,7 @@ const CHANNEL_OPTIONS: Partial<ClientOptions> = {
   // A restart of the server takes a second; the defaults (1 s growing to 2 min) would be felt long after it.
   "grpc.initial_reconnect_backoff_ms": 100,
   "grpc.max_reconnect_backoff_ms": 1_000,
-  // A watch says nothing for hours; only this notices that the server's machine is gone.
+  // A watch can be silent for hours. Only keepalive pings detect that the server's machine is gone.
   "grpc.keepalive_time_ms": KEEPALIVE_MS,
   "grpc.keepalive_timeout_ms": KEEPALIVE_TIMEOUT_MS,
   "grpc.max_receive_message_length": MESSAGE_BYTES_MAX + 1024 * 1024,
@@ -203,6 +203,6 @@ const CHANNEL_OPTIONS: Partial<ClientOptions> = {
   "grpc.primary_user_agent": SDK,
   // proxy-rules.ts reads the variables, because grpc-js would also send loopback through a proxy.
   "grpc.enable_http_proxy": 0,
-  // It dates every message.
+  // Channelz would take a timestamp for every message.
   "grpc.enable_channelz": 0,
 };

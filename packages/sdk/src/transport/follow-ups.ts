@@ -1,13 +1,13 @@
-/** The keys that one attempt gives to its calls. They are the same for the same calls in each attempt. See docs/job-reference.md#follow-up-jobs. */
+/** Idempotency keys for a handler's calls. The same call gets the same key in each attempt. See docs/job-reference.md#follow-up-jobs. */
 import { createHash } from "node:crypto";
 
-/** The numbers of equal calls. `free` has those of failed calls, in ascending order. */
+/** Numbers the calls that have the same content. `free` has the numbers of failed calls for reuse, in ascending order. */
 interface CallNumbers {
   highest: number;
   readonly free: number[];
 }
 
-/** How long calls get keys after the end of the code that has begun them. The other SDKs have the same time. */
+/** How long calls still get keys after the handler or step that started them has ended. The other SDKs use the same time. */
 const AFTER_END_MS = 60_000;
 
 /** The attempt of a handler. */
@@ -45,8 +45,8 @@ export class FollowUps {
   }
 
   /**
-   * When one branch of a `Promise.all` fails the code, the others run on. Without keys, the retry would repeat their calls. But a timer
-   * that the code has left behind may work for others, so the keys do not last.
+   * Whether calls still get keys. When one branch of a `Promise.all` fails the handler, the others run on, and without keys the retry would
+   * repeat their calls. The grace period is limited, because a timer that the handler has left behind may later do unrelated work.
    */
   get givesKeys(): boolean {
     return this.#endedAtMs === undefined || performance.now() - this.#endedAtMs < AFTER_END_MS;

@@ -19,7 +19,7 @@ export function readGatewayHeaders(option: GatewayHeaders | undefined): () => He
     try {
       latest = headersOfText(given);
     } catch {
-      // While a file is replaced, it can be missing or empty. Its last token is then still valid.
+      // While a file is being replaced, it can be missing or empty. The headers that were last read are then still valid.
     }
     return latest;
   };

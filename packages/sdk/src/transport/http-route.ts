@@ -1,4 +1,4 @@
-/** The network rules for a plain HTTP request to a server. Node 20 has no support for proxies. */
+/** Sends a plain HTTP request to a server through a forward proxy, if one applies. Node 20 has no support for proxies. */
 import { once } from "node:events";
 import type { IncomingMessage, RequestOptions } from "node:http";
 import { isIP, type Socket } from "node:net";
@@ -67,7 +67,7 @@ export async function askProxy(proxy: URL, server: string, connected?: Socket): 
     headers,
     ...(connected ? { createConnection: () => connected } : { agent: false }),
   };
-  // The origin has no login, which Node would send as `Authorization`.
+  // Only the origin is passed, because Node would send the login in the proxy's URL as `Authorization`.
   const asking = request(proxy.origin, options).end();
   const timeout = new Error(`the proxy ${proxy.hostname} has not answered`);
   const timer = setTimeout(() => asking.destroy(timeout), TUNNEL_MS_MAX);

@@ -1,9 +1,9 @@
-/** How large messages of jobs become, and their bound. */
+/** Checks that a job or a bulk fits into one gRPC message. */
 import { BatonError } from "../base/errors.ts";
 import { MESSAGE_BYTES_MAX } from "../base/limits.ts";
 import { SubmitManyRequest, type JobSpec } from "../gen/baton/v1/job.ts";
 
-/** A bound of the bytes of one job in a message: cheap, because it need not count characters. */
+/** An upper bound of a job's size in a message. It is cheap, because it uses string lengths and encodes nothing. */
 export function jobBytesMost(spec: JobSpec): number {
   const { task, inputContentType, queue, tags, idempotencyKey, uniqueKey, onConflict, retry } =
     spec;
@@ -45,7 +45,7 @@ export function checkJobBytes(spec: JobSpec): void {
  */
 export function checkBulkBytes(jobs: readonly JobSpec[]): void {
   if (jobs.reduce((sum, spec) => sum + jobBytesMost(spec), 0) <= MESSAGE_BYTES_MAX) return;
-  // One by one: the message itself might not fit into the memory.
+  // The jobs are encoded one by one, because the whole message might not fit into memory.
   const bytes = jobs.reduce((sum, spec) => sum + exactBytes(spec), 0);
   if (bytes <= MESSAGE_BYTES_MAX) return;
   throw new BatonError(
@@ -56,11 +56,11 @@ export function checkBulkBytes(jobs: readonly JobSpec[]): void {
   );
 }
 
-/** UTF-8 of one character of UTF-16. */
+/** The most UTF-8 bytes that one UTF-16 code unit takes. */
 const CHARACTER_BYTES_MAX = 3;
-/** `unique_scope`. */
+/** The field `unique_scope`. */
 const SCOPE_BYTES = 48;
-/** Both retentions. */
+/** The fields `retention_ms` and `dead_retention_ms`. */
 const RETENTION_BYTES = 48;
 /** Tag and length of a field. */
 const FIELD_BYTES = 6;

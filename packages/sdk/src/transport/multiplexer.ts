@@ -3,7 +3,7 @@
  * Calls of one turn of the event loop share a message. Each keeps its own request id, deadline, result and error, so retries and the
  * recovery of lost responses work as for unary calls, which are also the fallback for servers and proxies without the stream.
  */
-// Not the globals, which users' tests replace by fake timers.
+// The timers are imported, because users' tests replace the global ones with fake timers.
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 
 import { status as Rpc, type Client, type Metadata } from "@grpc/grpc-js";
@@ -32,20 +32,20 @@ import { isServerUnavailable } from "./rpc-error.ts";
 import { REQUEST_ID, type UnaryMethod } from "./unary.ts";
 import { TableRenewal } from "../base/table-renewal.ts";
 
-/** An unused stream is closed after this time. It keeps the process alive. */
+/** An idle stream is closed after this time, because an open stream keeps the process alive. */
 const IDLE_MS = 300;
 /** A proxy that buffers requests never lets a stream open. */
 const OPEN_MS_MAX = 2_000;
 /** How long calls stay unary after a failure, and where the stream is not supported. */
 const FAILED_REST_MS = 1_000;
 const UNSUPPORTED_REST_MS = 60_000;
-/** Of a message. A larger request goes alone. */
+/** Size limit of a stream message. A larger request is sent as a unary call. */
 export const MESSAGE_BYTES = 256 * 1024;
-/** The server refuses more. */
+/** The server's limit of calls in one message. */
 const MESSAGE_CALLS_MAX = 1_000;
-/** Around a request in its message. */
+/** The overhead of each request in a message. */
 const CALL_BYTES = 72;
-/** Further calls wait here, where the server would refuse them. */
+/** Limit of unanswered calls. Further calls wait in the client, because the server would refuse them. */
 const SENT_CALLS_MAX = 5_000;
 
 interface Call extends StreamedCall {
@@ -58,7 +58,7 @@ export class Multiplexer {
   #waiting = new Set<Call>();
   readonly #renewal = new TableRenewal();
   #stream: CallStream | undefined;
-  /** The header of that stream. */
+  /** The `authorization` header with which the current stream was opened. */
   #authorization: unknown;
   #timer: NodeJS.Timeout | undefined;
   #lastId = 0;
@@ -134,7 +134,7 @@ export class Multiplexer {
         metadata,
         stream: undefined,
         settle: (error, response = NO_BYTES) => {
-          // The next call may go to another server.
+          // An unavailable server loses its stream, so that the next call can go to another server.
           const isFailing = isServerUnavailable(error) && call.stream === this.#stream;
           leave();
           if (isFailing) this.#rest(FAILED_REST_MS);
@@ -207,14 +207,14 @@ export class Multiplexer {
     for (const first of this.#waiting) {
       if (this.#sentCount >= SENT_CALLS_MAX) return;
       if (this.#stream?.isUsedUp === true) {
-        // An ask without a result may only wait for its reply.
+        // Wait until the server has read the old stream. Asks do not wait: an unanswered ask may have been read, and await its reply.
         if (this.#stream.isBehind && first.message.request?.$case !== "ask") return;
         this.close();
       }
       const stream = (this.#stream ??= this.#open(first.metadata));
       if (!stream.isReady) return this.#isSlowToOpen ? this.#sendAllAlone() : undefined;
       const calls = this.#take(stream);
-      // The token has changed, and may do so for every call.
+      // The next call has another token than the stream. Tokens may differ for every call, so fall back to unary calls.
       if (calls.length === 0) return this.#rest(FAILED_REST_MS);
       stream.send(calls);
       this.#timer?.refresh();

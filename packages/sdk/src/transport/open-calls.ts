@@ -1,7 +1,7 @@
 import { BatonError } from "../base/errors.ts";
 import { TableRenewal } from "../base/table-renewal.ts";
 
-/** What closing a client must end: grpc-js would let open calls go on, and the process with them. */
+/** Tracks open calls, so that closing a client can cancel them. grpc-js would let them continue, and keep the process alive. */
 export class OpenCalls {
   #calls = new Set<{ cancel(): void }>();
   readonly #renewal = new TableRenewal();

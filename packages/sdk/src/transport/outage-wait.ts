@@ -30,7 +30,7 @@ interface Calling {
   readonly isJobNamed?: boolean;
 }
 
-/** Registered, because a task's bundle can have its own copy of this package beside the worker's. */
+/** A global symbol, because a task's bundle can have its own copy of this package beside the worker's, and both must share the context. */
 const KEY = Symbol.for("@baton/sdk calling handler");
 const registry: typeof globalThis & { [KEY]?: AsyncLocalStorage<Calling> } = globalThis;
 const callingAttempt = (registry[KEY] ??= new AsyncLocalStorage());
@@ -41,7 +41,8 @@ export function withOutageWaits<Result>(
   handler: () => Result,
   startedBy: string,
 ): Result {
-  // A timer that a handler has started can later work for other customers, and an erasure must not take that work.
+  // Calls are linked to the job only while it runs. A timer that the handler has started can later work for other customers, and an erasure
+  // of this job must not delete that work.
   const { followUps } = attempt;
   const whileRunning = (): string | undefined =>
     attempt.isRunning || followUps?.isOpen === true ? startedBy : undefined;
@@ -55,7 +56,7 @@ export function asCallingJob<Result>(
   calls: () => Result,
 ): Result {
   const calling = callingAttempt.getStore();
-  // In its own context, the attempt may be inside a `ctx.transaction`.
+  // Inside the attempt's own async context, that context has the right keys, because the call may be within a `ctx.transaction`.
   const { followUps } = calling?.attempt === attempt ? calling : attempt;
   const named: Calling = { ...calling, startedBy: () => jobId, followUps, isJobNamed: true };
   return callingAttempt.run(named, calls);
@@ -66,7 +67,7 @@ export function withFollowUps<Result>(followUps: FollowUps, calls: () => Result)
   return callingAttempt.run({ ...callingAttempt.getStore(), followUps }, calls);
 }
 
-/** What gives keys to the requests that begin now. */
+/** The source of idempotency keys for a request that begins now, if it gets one. */
 export function callingFollowUps(): FollowUps | undefined {
   const calling = callingAttempt.getStore();
   const followUps = calling?.followUps;
@@ -82,7 +83,7 @@ export function callingJob(): string | undefined {
 export function beginOutageWait(warnings: Warnings): OutageWait | undefined {
   const attempt = callingAttempt.getStore()?.attempt;
   if (attempt?.isRunning !== true || !attempt.outlastsLease) return undefined;
-  // A lost response can be recovered only for this long.
+  // The wait is limited to the time for which a lost response can be recovered.
   const endsAtMs = performance.now() + RECOVERY_MS_MAX;
   return ({ code, message }) => {
     if (!attempt.isRunning || performance.now() >= endsAtMs) return false;

@@ -31,7 +31,8 @@ export function proxyFor(
     named === "auto" ? proxyUrl(variableFor(scheme, env)) : (proxyUrl(named) ?? refuseProxy());
   const name = server.toLowerCase();
   const host = name.replace(/:\d+$/, "").replaceAll(/^\[|[\].]$/g, "");
-  // The variables also reach Baton's own workers and test servers, which a remote proxy cannot connect to.
+  // Baton's own workers and test servers inherit the proxy variables, and a remote proxy cannot connect to this host's loopback. So only a
+  // proxy in the option applies to loopback.
   if (own === undefined && isListed(host, LOOPBACK)) return undefined;
   const exceptions = env["no_proxy"] || env["NO_PROXY"] || "";
   return isListed(host, exceptions) || isListed(name, exceptions) ? undefined : proxy;
@@ -54,7 +55,7 @@ function proxyUrl(given: unknown): string | undefined {
 }
 
 function refuseProxy(): never {
-  // It is not quoted, because it may have a password.
+  // The message does not quote the value, which may contain a password.
   const message =
     'proxy must be false, "auto" or a URL such as http://proxy.example.com:3128, with a percent-encoded password; ' +
     "https and socks proxies are not supported";

@@ -102,12 +102,12 @@ function readTrailer(error: ServiceError): ToldError | undefined {
           : {},
     };
   } catch {
-    // A trailer that is not ours; the status alone must do.
+    // The trailer is not Baton's JSON, so the error is derived from the status alone.
     return undefined;
   }
 }
 
-/** A bound on messages is not one of the kind that is gone in a moment, though the transport has one status for both. */
+/** gRPC reports an oversized message as RESOURCE_EXHAUSTED, like a transient overload. It gets its own code, because no retry helps. */
 function messageTooLarge(error: ServiceError, address: string): BatonError | undefined {
   const sizes = /message larger than max \((\d+) vs\.? (\d+)\)/.exec(error.details);
   if (error.code !== Rpc.RESOURCE_EXHAUSTED || sizes === null) return undefined;
@@ -120,7 +120,7 @@ function messageTooLarge(error: ServiceError, address: string): BatonError | und
   );
 }
 
-/** What the transport says, in our words; everything else is internal. */
+/** Baton's error codes for gRPC statuses without a trailer. Any other status becomes `internal`. */
 const CODE_OF_STATUS: ReadonlyMap<number, BatonErrorCode> = new Map<number, BatonErrorCode>([
   [Rpc.UNAVAILABLE, "connection_failed"],
   [Rpc.DEADLINE_EXCEEDED, "deadline_exceeded"],
@@ -135,10 +135,10 @@ const CODE_OF_STATUS: ReadonlyMap<number, BatonErrorCode> = new Map<number, Bato
 const CONNECTION_ATTEMPTS =
   /^No connection established\. Last error: (?:Error: )?(.*?)\.? Resolution note:/s;
 
-/** Begins the reason that a server has given. */
+/** Prefix of the error text when a server refuses a WebSocket. The server's reason follows it. */
 export const REFUSED_TUNNEL = "the server refused the WebSocket";
 
-/** What faults of the transport mean; OpenSSL's own words name its source files. */
+/** Readable explanations of transport errors. OpenSSL's own messages mostly name its source files. */
 const TRANSPORT_REASONS: readonly (readonly [RegExp, string])[] = [
   [
     /^Failed to connect \(/,

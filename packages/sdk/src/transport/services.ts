@@ -88,7 +88,7 @@ export function openServices(
   });
   const calls = new OpenCalls();
   const multiplexer = new Multiplexer(raw);
-  // Apart, because asks can wait long, and must not take the room of submits.
+  // Asks have their own multiplexer. They can wait long, and would use up the limit of unanswered calls that submits need.
   const asks = new Multiplexer(raw);
   const stubs = stubsOf(raw);
   const parts = valueCalls({ connection, calls, serverSwitch }, stubs.valueParts, limits);
@@ -110,7 +110,7 @@ export function openServices(
   return { ...stubs, jobs, runs, connection, ...reader, calls, serverSwitch, values, flush, close };
 }
 
-/** A client is only a channel: it can call the methods of any service. */
+/** Makes the stubs of all services from one client. A grpc-js client only wraps a channel, so it can call any method. */
 function stubsOf(client: Client): Stubs {
   const stub = (method: AnyMethod): unknown => {
     const { path, requestSerialize } = method;

@@ -58,8 +58,8 @@ function register(): void {
 }
 
 /**
- * Time between two lists of addresses. gRPC asks for another one as soon as it could connect to none of the last one: without a pause
- * that never ends while all servers are gone, and takes a whole processor.
+ * Minimum interval between two name resolutions. gRPC asks for a new one as soon as it has failed to connect to every address. While all
+ * servers are down, that would be a busy loop.
  */
 const RESOLUTION_INTERVAL_MS = 1_000;
 
@@ -68,11 +68,11 @@ class SeveralServers implements experimental.Resolver {
   readonly #listener: experimental.ResolverListener;
   readonly #avoided: unknown;
   readonly #proxies: Proxies | undefined;
-  /** Left out of the next list. The channel stays connected to it until another server answers. */
+  /** A server to omit from the next address list. The channel stays connected to it until another server answers. */
   #left: string | undefined;
   #current: object | undefined;
   #rest: NodeJS.Timeout | undefined;
-  /** Asked for a list while it rested. */
+  /** Whether gRPC has asked for a resolution during the current interval. */
   #isWanted = false;
 
   constructor(
@@ -114,14 +114,15 @@ class SeveralServers implements experimental.Resolver {
       endpointOf(server, this.#proxies?.(server) !== undefined),
     );
     void Promise.allSettled(found).then((results) => {
-      // Destroyed meanwhile, or asked anew since.
+      // The resolver was destroyed meanwhile, or a newer resolution has begun.
       if (this.#current !== current) return;
       this.#current = undefined;
       const endpoints = results.flatMap((result) =>
         result.status === "fulfilled" ? [result.value] : [],
       );
       let others = endpoints.filter((endpoint) => !hasAddress(endpoint, this.#left));
-      // Through a proxy, the peer is the proxy and names no server. Each failed call leaves out a random one, until that is the right one.
+      // Behind a proxy, `getPeer()` names the proxy, so the failing server is unknown. Each failure omits a random server until it hits
+      // that one.
       if (this.#proxies && this.#left !== undefined && others.length === endpoints.length)
         others = inRandomOrder(endpoints, undefined).slice(1);
       this.#left = undefined;

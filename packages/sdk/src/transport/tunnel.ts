@@ -14,7 +14,7 @@ import { carry, socketPair, TUNNEL_OPTIONS, TUNNEL_PATH } from "./web-socket.ts"
 const HANDSHAKE_MS_MAX = 10_000;
 
 export interface TunnelOptions {
-  /** For a proxy before several installations, which cannot see the calls inside. */
+  /** Sent in the handshake, so that a proxy in front of several installations can route the connection. It cannot see the calls inside. */
   readonly namespace: string;
   readonly tls?: TlsOptions | boolean | undefined;
   readonly credentials?: unknown;
@@ -27,7 +27,7 @@ export function tunnelTo(
   address: string,
   options: TunnelOptions,
 ): { readonly server: string; readonly target: string; readonly credentials: ChannelCredentials } {
-  // It is not quoted, because it may have a password.
+  // The message does not quote the address, which may contain a password.
   if (/[,@?#\s]/.test(address) || !URL.canParse(address))
     throw invalid("must be one URL such as https://baton.example.com, without user or query");
   if (options.credentials !== undefined)
@@ -127,7 +127,7 @@ function refusalOf({ statusCode: status = 0, headers }: IncomingMessage): Error 
   if (typeof told === "string") return new Error(`${REFUSED_TUNNEL}: ${told}`);
   if (status >= 500 || status === 429 || status === 408)
     return new Error(`HTTP ${status}: no server is ready behind this URL`);
-  // Not lasting: proxies also answer 404 while a deployment replaces their servers.
+  // This error is retried, because proxies also answer 404 while a deployment replaces their servers.
   const cause = gatewayCause(status, headers.location) ?? "check its scheme and path";
   return new Error(`HTTP ${status} in place of a WebSocket; ${cause}`);
 }

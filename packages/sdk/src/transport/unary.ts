@@ -27,7 +27,7 @@ import type { ServerSwitch } from "./several-servers.ts";
 
 export const REQUEST_ID = "baton-request-id";
 
-/** Whom to call. */
+/** The connection on which a call is made. */
 export interface CallTarget {
   readonly connection: Connection;
   readonly calls: OpenCalls;
@@ -53,14 +53,16 @@ export interface CallLimits {
   readonly signal?: AbortSignal | undefined;
   /** Whether a call that the server's API rate limit refuses is retried until `timeoutMs`. */
   readonly waitsForRateLimit?: boolean;
-  /** Called when the call begins. With its result, the call can outlast both timeouts. */
+  /** Called when the call begins. If it returns an `OutageWait`, the call can wait through an outage beyond both timeouts. */
   readonly beginOutageWait?: (() => OutageWait | undefined) | undefined;
 }
 
 export interface UnaryOptions extends CallLimits {
   /**
-   * safe: doing it twice is doing it once, so a lost answer is asked for again. idempotent: the same for a call that
-   * creates something, whose error says when it may have. once: repeated only when the call surely did not leave this process.
+   * When the call may be retried.
+   * - safe: a repeat has no further effect, so the call is also retried after a lost response.
+   * - idempotent: as safe, but the call creates something, so its error says when it may have been executed.
+   * - once: retried only if the call surely did not leave this process.
    */
   readonly repeat: "safe" | "idempotent" | "once";
   /** Sent as the header `baton-request-id`. */
@@ -108,7 +110,7 @@ export async function callUnary<Request, Response>(
       const closed = target.calls.closedError();
       const isHopeless = closed !== undefined || isLastingFault(error);
       if (isHopeless || !mayRepeat || nowMs + delayMs >= deadlineMs) {
-        // The server's reason says more than the deadline of the repeat.
+        // If the last retry has timed out, the server's earlier refusal is the more useful error.
         const last = closed ?? (isLate(error) ? (refusal ?? told) : told);
         if (isHopeless || !isRepeatableOutage(error, told, options) || waitsOut?.(last) !== true)
           throw isUncertain ? withDoubt(last) : last;
@@ -182,7 +184,7 @@ function withDoubt(told: BatonError): BatonError {
   );
 }
 
-/** After these nobody but the server knows whether the call was carried out. */
+/** After an error with one of these codes, the client cannot know whether the server has executed the call. */
 export const UNCERTAIN_CODES: ReadonlySet<string> = new Set([
   "connection_failed",
   "deadline_exceeded",

@@ -10,7 +10,7 @@ interface ValueStubs {
   readonly getChildInput: UnaryMethod<wire.GetChildInputRequest, wire.ChildInput>;
 }
 
-/** @param limits of each part */
+/** @param limits apply to each call, not to the transfer of a whole value */
 export function valueCalls(
   target: CallTarget,
   valueParts: ValueStubs,

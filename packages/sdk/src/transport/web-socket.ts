@@ -6,15 +6,15 @@ import { connect, createServer, type Socket } from "node:net";
 import { trusted } from "../base/trusted.ts";
 import { PLATFORM } from "../platform/platform.ts";
 
-/** Below the server's URL. */
+/** The path of the WebSocket, relative to the server's URL. */
 export const TUNNEL_PATH = "/api/v1/grpc";
-/** Senders pass on one read of a socket, which has at most 256 KiB. */
+/** Each message carries one read of a socket, which has at most 256 KiB, so `maxPayload` is never reached. */
 export const TUNNEL_OPTIONS = { maxPayload: 1_048_576, perMessageDeflate: false } as const;
 const PAIR_MS_MAX = 10_000;
-/** For the last bytes to leave. The library would keep a process for 30 s if its peer is gone. */
+/** How long a closing WebSocket may flush. If the peer is gone, `ws` would keep the process alive for 30 s. */
 const CLOSE_MS_MAX = 2_000;
 
-/** Of the package `ws`, whose types users need not install. */
+/** The used part of the WebSocket of the package `ws`. It is declared here, so that users need not install that package's types. */
 interface WebSocket {
   on(event: "message" | "close" | "error", listener: (data: Uint8Array) => void): unknown;
   send(data: Uint8Array, onSent: () => void): void;
@@ -30,14 +30,14 @@ interface WebSocket {
  */
 export async function socketPair(): Promise<readonly [Socket, Socket]> {
   const signal = AbortSignal.timeout(PAIR_MS_MAX);
-  // Without it, another process of this host could get this connection's identity.
+  // Without a secret, another process on this host could connect to the listener first, and get this connection's identity.
   const secret = randomUUID();
   const unauthenticated = new Set<Socket>();
   const listener = createServer({ noDelay: true }, (socket) => {
     unauthenticated.add(socket.on("error", () => undefined));
     socket.once("data", (data) => String(data) === secret && listener.emit("paired", socket));
   });
-  // Over TCP, a job costs a tenth more CPU time.
+  // Prefer an abstract Unix socket: over TCP, a job costs a tenth more CPU time.
   const named = PLATFORM.hasAbstractSockets && { path: `\0baton-${randomUUID()}` };
   try {
     const own = named || { host: "127.0.0.1", port: 0 };
