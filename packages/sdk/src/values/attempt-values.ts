@@ -1,6 +1,6 @@
 /**
- * The opaque values of one attempt. What cannot be read costs no attempt: the job is snoozed, or its function's run is paused. What
- * cannot be written yet is kept and tried again, because its work is done.
+ * Opens and seals the opaque values of attempts. A value that cannot be read costs no attempt: the job is snoozed, or its function's run is
+ * paused. A result that cannot be stored yet is kept and its upload is retried, because the work is already done.
  */
 import { BatonError } from "../base/errors.ts";
 import { HEAP_BYTES, RETAINED_BYTES_MAX } from "../base/memory/heap.ts";
@@ -44,9 +44,9 @@ export class Unreadable extends Error {
 }
 
 export class AttemptValues {
-  /** Of the latest server. */
+  /** The limits from the latest server's welcome. */
   limits: ValueLimits = { payloadBytesMax: RESULT_BYTES_MAX_DEFAULT, valueBytesMax: 0 };
-  /** Replaced by the holder of the attempts, which keeps their time. */
+  /** Runs a transfer of values. The owner of the attempts replaces this, to exclude transfers from their timeouts (transfers.ts). */
   transfer = <Result>(_attempt: Attempt, work: () => Promise<Result>): Promise<Result> => work();
   readonly #options: AttemptValuesOptions;
   readonly #encodes: boolean;
@@ -83,7 +83,8 @@ export class AttemptValues {
   ): Promise<Settlement> {
     const job = { ...attempt.job };
     try {
-      // A job that has not started frees its slot during an outage. A function may have running steps.
+      // Reads are not retried here, so that a job that has not started frees its slot during an outage. The reads of checkpoints are
+      // retried, because a function may have running steps.
       const options = { isImpatient: true, signal: attempt.signal };
       await this.transfer(attempt, () => this.#open(attempt, job, options));
       attempt.signal.throwIfAborted();
@@ -94,7 +95,7 @@ export class AttemptValues {
     return run(job);
   }
 
-  /** Changes a job or an acknowledgement. @throws Unreadable */
+  /** Opens the payloads of a job or an acknowledgement in place. @throws Unreadable */
   async #open(attempt: Attempt, message: object, options: OpenOptions): Promise<void> {
     const client = this.#options.client();
     try {
@@ -113,13 +114,13 @@ export class AttemptValues {
     if (isOfInterpreter(attempt.job))
       return { kind: "succeeded", result: Buffer.from(escapeOpaque(String(result))) };
     try {
-      // The server cannot do it.
+      // The worker redacts secrets, because the server cannot read a sealed result.
       const json = secrets
         ? Buffer.from(redactJson(String(result), new Redactor(secrets.secrets).data))
         : result;
       const work = async (sealing: Sealing): Promise<string> => {
         if (!task.startsWith(FUNCTION_TASK_PREFIX)) return seal("result", json, sealing);
-        // Its value is a reason, which the server shows.
+        // A mismatch is not sealed, because its value is a reason that the server shows.
         const isMismatch = json.subarray(0, 20).includes('"kind":"mismatch"');
         return isMismatch ? String(json) : sealMembers(json, sealing);
       };
@@ -154,12 +155,12 @@ export class AttemptValues {
         }
       }
       if (unreadable === undefined) return records;
-      // What is done must not repeat when the run goes on.
+      // Finished steps are recorded first, or they would run again when the run continues.
       await send(records.filter(({ record }) => isFinal(record)));
       throw unreadable;
     };
     const ack = await send(known ? await this.transfer(attempt, sealAll) : given);
-    // The results of other steps may wait behind it.
+    // The download counts as a transfer, because the results of other steps may be waiting behind it.
     if (ack.records.some(({ output }) => hasMarker(output)))
       await this.transfer(attempt, () => this.#open(attempt, ack, { known }));
     return ack;
@@ -192,7 +193,7 @@ export class AttemptValues {
     }
   }
 
-  /** The request of a call whose earlier child has its input. @throws Unreadable */
+  /** The request to send if an earlier child run of this call has the same input; otherwise undefined. @throws Unreadable */
   async #repeatedCall(
     attempt: Attempt,
     record: StepRecord,
@@ -222,7 +223,7 @@ export class AttemptValues {
       given.returned.map(async (one) => ({ ...one, payload: await sealed(one.payload) })),
     );
     try {
-      // The server reads markers, such as the failure.
+      // Markers, such as the failure, are not sealed, because the server reads them. The input marker is an exception.
       const isPayload = !isMarker(record.name) || record.name === INPUT;
       const output = record.output && isPayload ? await sealed(record.output) : record.output;
       const own =
@@ -248,7 +249,10 @@ export class AttemptValues {
   }
 }
 
-/** `continueAsNew` can carry messages into an input, which is parsed twice. @throws Unreadable */
+/**
+ * Refuses a function's input that would exhaust the heap. `continueAsNew` can carry messages into an input, and it is parsed twice. @throws
+ * Unreadable
+ */
 function requireParsable(job: LeasedJob, input: Buffer): void {
   if (parsedBytesOf(input) <= (HEAP_BYTES * 3) / 4) return;
   const bytes = 2 * retainedBytesOf(input);
@@ -257,7 +261,7 @@ function requireParsable(job: LeasedJob, input: Buffer): void {
   throw new Unreadable(endingOf(job, new BatonError("value_unreadable", message)));
 }
 
-/** Conductor's interpreter reads results, and gives its jobs a limit of their own. */
+/** Whether the job belongs to Conductor's interpreter, which must read its result. Such a job has its own size limit. */
 function isOfInterpreter({ task, resultBytesMax }: LeasedJob): boolean {
   return resultBytesMax !== undefined && !task.startsWith(FUNCTION_TASK_PREFIX);
 }
@@ -267,7 +271,7 @@ function resultError(cause: unknown): ReturnType<typeof wireError> {
   return wireError(isTooLarge ? cause.code : "invalid_result", messageOf(cause));
 }
 
-/** A stopped run cannot be paused: it would end without its compensations. */
+/** Whether the function's run is being stopped. Such a run must not be paused, because it would end without its compensations. */
 function isEnding(input: Buffer): boolean {
   return Reflect.get(Object(JSON.parse(String(input))), "isEnding") === true;
 }
@@ -284,7 +288,7 @@ function endingOf({ task, attempt, input }: LeasedJob, cause: unknown): Ending {
   return { kind: "snoozed", delayMs: unreadableDelayMs(attempt), error };
 }
 
-/** The server compares the payloads of messages with one id. */
+/** Whether the request sends a message with an id. The server compares the payloads of such messages, so they need a fingerprint. */
 async function hasMessageId({ kind }: StepRecord, request: Buffer): Promise<boolean> {
   if (kind !== "send" && kind !== "ask") return false;
   return (await membersOf(request, 0)).some(({ name }) => name === "id");

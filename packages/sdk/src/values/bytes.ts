@@ -31,7 +31,7 @@ export async function sha256(bytes: Uint8Array): Promise<string> {
   return toHex(new Uint8Array(await crypto.subtle.digest("SHA-256", unshared(bytes))));
 }
 
-/** As Web Crypto takes them. */
+/** Copies the bytes if they are in a SharedArrayBuffer, which Web Crypto refuses. */
 export function unshared(bytes: Uint8Array): Bytes {
   const { buffer, byteOffset, length } = bytes;
   return buffer instanceof ArrayBuffer

@@ -26,7 +26,7 @@ import { mayHaveName } from "./type-notes.ts";
 
 export interface PartOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Of a worker: the job that makes the value. */
+  /** Set by workers: the job that produces the value. */
   readonly jobId?: string;
   /** A read is not retried. */
   readonly isImpatient?: boolean;
@@ -43,19 +43,21 @@ export interface ValueCalls {
 /** A request, or an item of one. */
 interface Sent {
   readonly input?: string | Buffer | undefined;
-  /** Then the input counts as base64. */
+  /** If set, the input counts with its size in base64. */
   readonly inputContentType?: string | undefined;
   readonly payload?: string | Buffer | undefined;
 }
 
-/** How long the server's limits are believed. */
+/** How long the server's limits are cached. */
 const LIMITS_MS = 10_000;
-/** Larger payloads are downloaded in turn. */
+/** Larger payloads are downloaded one at a time. */
 const CONCURRENT_BYTES_MAX = 8 * 1024 * 1024;
 
 export class ClientValues {
   readonly calls: ValueCalls;
-  /** For the relay of an outbox, whose writers have encoded their entries, and respelled their data. */
+  /**
+   * Set by an outbox relay. Writers have already encoded the entries and respelled their data (type-notes.ts), so both stay as they are.
+   */
   keepsEncoded = false;
   /** The inputs of jobs are shown as they were submitted, without the escapes of their stored form. */
   unescapesInputs = false;
@@ -115,7 +117,7 @@ export class ClientValues {
     return this.send([item], ([sealed = item]) => send(sealed));
   }
 
-  /** Changes a response. @throws BatonError those of reading values */
+  /** Opens the payloads of a response in place. @throws BatonError those of reading values */
   open(response: unknown, { known, ...options }: OpenOptions): Promise<void> {
     const opening = { store: this.calls.store(options), codec: this.#codec, known };
     const open = openerFor(response);
@@ -139,11 +141,11 @@ export class ClientValues {
     return job;
   }
 
-  /** Concurrent downloads end together, and parsing them all without a break can outlast a worker's lease. */
+  /** Opens one large payload at a time. Concurrent downloads end together, and parsing them all at once can outlast a worker's lease. */
   #openInTurn(open: () => Promise<string>, signal?: AbortSignal): Promise<string> {
     const before = this.#downloading;
     const opened = new Promise<unknown>((resolve) => {
-      // After an abort, the store throws at once.
+      // An abort ends the wait, and `open` then throws at once.
       const listener = signal && addAbortListener(signal, resolve);
       void before.then(() => resolve(listener?.[Symbol.dispose]()));
     }).then(open);
@@ -212,7 +214,7 @@ export async function encoded<Item extends Sent>(
 
 async function sealField(field: PayloadField, sealing: Sealing): Promise<void> {
   const { holder, name, content, isBytes } = field;
-  // The server reads decisions.
+  // The decision of an approval is not sealed, because the server reads it.
   if (content === "" || String(Reflect.get(holder, "name")).startsWith("approval:")) return;
   const bytes = typeof content === "string" ? Buffer.from(content) : content;
   const json = isBytes ? Buffer.from(`"${bytes.toString("base64")}"`) : bytes;
@@ -240,7 +242,7 @@ export function isOfPayload(error: unknown): error is BatonError {
   return error instanceof BatonError && codes.includes(error.code);
 }
 
-/** As the server refuses one item of a bulk. */
+/** Turns an item's error into the `bulk_rejected` that the server would send. */
 function asItemError(error: unknown, index: number): unknown {
   if (!isOfPayload(error)) return error;
   const { code, message } = error;

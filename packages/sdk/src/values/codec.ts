@@ -90,7 +90,7 @@ async function deriveKey(
 
 /** The option `codec`. @throws BatonError invalid_argument */
 export function readCodec(given: Codec | string | undefined): Codec | undefined {
-  // Keys that are set but unreadable must not lead to payloads in clear.
+  // If the variable cannot be read, it may still have keys. Going on without them would send payloads unencrypted.
   const denied = (): never =>
     refuse("cannot read BATON_CODEC_KEYS; on Deno, add --allow-env=BATON_CODEC_KEYS");
   const codec = given ?? (environmentVariable("BATON_CODEC_KEYS", denied) || undefined);

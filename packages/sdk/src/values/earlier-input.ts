@@ -1,6 +1,6 @@
 /**
- * After a retry, a child run keeps its finished steps only if it is called with the same input. The server cannot see that through
- * encryption, least of all with other keys. So the worker compares, and repeats the payload that the child has.
+ * After a retry, a child run keeps its finished steps only if it is called with the same input. The server cannot compare encrypted inputs,
+ * least of all after a key rotation. So the worker compares them, and if they are equal, sends the payload that the child already has.
  */
 import { isDeepStrictEqual } from "node:util";
 
@@ -13,7 +13,7 @@ import { escapeOpaque, hasOpaque } from "./opaque.ts";
 /** Whether a record calls a workflow, and may find the child run of an earlier call. */
 export function mayContinueChild({ input }: LeasedJob, record: StepRecord | undefined): boolean {
   if (record?.kind !== "workflow" || record.state !== "waiting") return false;
-  // They follow the run's input, which is not worth parsing. The epoch grows with each generation and each repair.
+  // The two counters follow the run's input in the JSON, which is not worth parsing. The epoch grows with each generation and each repair.
   const tail = String(input.subarray(input.lastIndexOf('"generation":')));
   const [, generation, epoch] = /^"generation":(\d+),"epoch":(\d+)/.exec(tail) ?? [];
   return record.compensates !== "" || !(Number(epoch) < Number(generation));
@@ -33,7 +33,8 @@ export async function withEarlierInput(
   const repeated = () => replaceMembers(request, members, async () => payload, escapeOpaque);
   if (given === json) return repeated();
   const [next, earlier] = [given, json].map((text): unknown => JSON.parse(text));
-  // The server has added the defaults of the child's schema, and will again. It learns nothing new.
+  // The child's input is not opaque, so this one is sent unsealed if it is a part of it, which reveals nothing new. The rest are defaults
+  // of the child's schema, which the server will add again.
   if (!hasOpaque(payload))
     return isPartOf(next, earlier) ? escapeOpaque(String(request)) : undefined;
   // Only the order of members may differ, not a digit that parsing has lost.

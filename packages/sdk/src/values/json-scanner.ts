@@ -14,7 +14,7 @@ export interface Member {
   readonly end: number;
 }
 
-/** Gets each number and literal, and the byte after it. */
+/** Called for each number and literal, with the offset of the byte after it. */
 type OnWord = (word: string, end: number) => void;
 
 type Expected = "value" | "first value" | "name" | "first name" | "colon" | "comma";
@@ -24,7 +24,7 @@ const DEPTH_MAX = 200 + 3;
 const WORD = /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
 const WORD_CHARACTERS_MAX = 65_536;
 const ESCAPE = /^\\(?:["\\/bfnrt]|u[\da-fA-F]{4})$/;
-/** Longer names are not kept. Those that matter are shorter, even with an escape for each letter. */
+/** Longer member names are not recorded. The names that callers look for are shorter, even with an escape for each letter. */
 const NAME_BYTES_MAX = 72;
 
 export class JsonScanner {
@@ -43,7 +43,7 @@ export class JsonScanner {
   #memberStart = 0;
   #escapeStart = 0;
 
-  /** @param onWord makes this the scanner of a reader, which takes any valid JSON: the server's further rules do not apply */
+  /** @param onWord if given, any valid JSON is accepted: the server's rules on depth and prototype keys do not apply */
   constructor(memberBytesMin: number = Infinity, onWord?: OnWord) {
     this.#memberBytesMin = memberBytesMin;
     this.#onWord = onWord;
@@ -177,7 +177,7 @@ function endOfPlainText(part: Uint8Array, start: number): number {
   return index;
 }
 
-/** Lets other work run after each part. @throws BatonError malformed_json */
+/** The top-level members of at least `bytesMin` bytes. Yields to the event loop after each part. @throws BatonError malformed_json */
 export async function membersOf(json: Uint8Array, bytesMin: number): Promise<readonly Member[]> {
   const scanner = new JsonScanner(bytesMin);
   for (let at = 0; at < json.length; at += PART_BYTES) {
@@ -188,7 +188,7 @@ export async function membersOf(json: Uint8Array, bytesMin: number): Promise<rea
   return scanner.members;
 }
 
-/** The text with other texts in place of these members. @param around changes what lies between them */
+/** Returns the JSON with these members replaced. @param around transforms the text between them */
 export async function replaceMembers(
   json: Uint8Array,
   members: readonly Member[],

@@ -15,13 +15,15 @@ import { JsonScanner } from "./json-scanner.ts";
 /** The option `largeIntegers`. */
 export type LargeIntegers = "bigint" | "round" | undefined;
 
-/** Integers with fewer digits are safe. Most texts end at this test. */
+/** Integers of fewer than 16 digits are safe. Most texts have no longer run of digits, and need no further check. */
 const MANY_DIGITS = /\d{16}/;
 /** Finds all long integers, and some look-alikes inside of strings. */
 const LONG_INTEGER = /(?:^|[:,[])\s*(-?\d{16,})(?![\d.eE])/g;
 const INTEGER = /^-?\d{16,}$/;
 
-/** The search for a `bigint` in a large result takes longer than its parsing, and most processes never read one. */
+/**
+ * Lets `exact` skip its search for a `bigint` until this process has read one. In a large result, the search is slower than the parsing.
+ */
 let hasReadBigInt = false;
 
 /** @throws BatonError invalid_argument */
@@ -64,7 +66,7 @@ export function stringifyValue(value: unknown): string {
 }
 
 /**
- * Why code that has made no choice cannot get this JSON. Undefined if it can.
+ * The error message if this JSON has an integer that a number would round, and `largeIntegers` is not set. Otherwise undefined.
  *
  * @param name of the value, for instance `input`
  * @param owner what takes the option, for instance `the task`

@@ -15,7 +15,7 @@ const NAMES: ReadonlySet<string> = new Set(
     " ",
   ),
 );
-/** One search finds opaque values and the name of type notes. */
+/** The common prefix of opaque values and type notes, so that one search finds both. */
 const MARKER = "$baton";
 const MARKER_BYTES = Buffer.from(MARKER);
 
@@ -26,7 +26,9 @@ export function hasMarker(content: string | Buffer | undefined): boolean {
 
 const marked = new WeakSet<object>();
 
-/** Every decoder of responses calls it: a search in their bytes is cheaper than a walk through their fields. */
+/**
+ * Remembers a response whose bytes contain the marker. Every decoder calls this: searching bytes is cheaper than walking through fields.
+ */
 export function noteMarker<Response>(bytes: Buffer, response: Response): Response {
   if (hasMarker(bytes) && response instanceof Object) marked.add(response);
   return response;
@@ -52,7 +54,7 @@ export function payloadFields(
   return found;
 }
 
-/** Those with opaque values or their escapes. */
+/** The payload fields that may contain opaque values, type notes or their escapes. */
 export function markedFields(message: unknown): readonly PayloadField[] {
   return payloadFields(message).filter(isMarkedField);
 }
@@ -65,13 +67,13 @@ export function setField({ holder, name, content }: PayloadField, text: string):
   Reflect.set(holder, name, typeof content === "string" ? text : Buffer.from(text));
 }
 
-/** Changes a message whose payloads are only users' data. */
+/** Escapes the payloads of a message in place. They must be plain user data, without opaque values. */
 export function escapeFields(message: unknown): void {
   for (const field of payloadFields(message)) {
     if (!isMarkedField(field) && (field.isBytes || !mayHaveName(field.content))) continue;
     const text = String(field.content);
     const escaped = escapeOpaque(text);
-    // Otherwise bytes that are not UTF-8 would be repaired, where they must be refused.
+    // An unchanged field keeps its bytes. Writing the text back would repair invalid UTF-8, which must be refused.
     if (escaped !== text) setField(field, escaped);
   }
 }
@@ -83,7 +85,7 @@ export function unescapeFields(
   for (const field of markedFields(message)) setField(field, unescape(String(field.content)));
 }
 
-/** Gives fields their users' data. */
+/** Replaces the payload of each field with the user's data, opened and unescaped. */
 export async function openFields(
   fields: readonly PayloadField[],
   open: (payload: string) => Promise<string>,

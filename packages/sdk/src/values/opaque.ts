@@ -4,7 +4,7 @@
  */
 import { escapeNames, unescapeNames } from "./type-notes.ts";
 
-/** Only a text with this can have an opaque value. */
+/** Every text with an opaque value contains this, so it serves as a cheap first test. */
 export const OPAQUE_MARKER = '$baton"';
 /** Peers that understand opaque values send this header with the value `references`. */
 export const VALUES_HEADER = "baton-values";
@@ -24,7 +24,7 @@ export interface OpaqueValue {
   readonly keyId: string;
   /** The same for equal content. "" where that is not needed. */
   readonly fingerprint: string;
-  /** Of one that is not stored. */
+  /** The encoded content, unless the value is stored by reference. */
   readonly base64: string;
 }
 
@@ -41,7 +41,7 @@ export function opaqueText({
   return `{"$baton":"${kind}:${keyId}:${fingerprint}:${base64}"}`;
 }
 
-/** User data as part of a payload: nothing in it is an opaque value or a type note. @param keepsNotes as for {@link escapeNames} */
+/** Escapes user data, so that nothing in it is read as an opaque value or a type note. @param keepsNotes as for {@link escapeNames} */
 export function escapeOpaque(json: string, keepsNotes: boolean = false): string {
   return escapeOpaqueForms(escapeNames(json, keepsNotes));
 }

@@ -9,11 +9,11 @@ import { withoutClosedNotes } from "./type-notes.ts";
 export interface Opening {
   readonly store: Pick<PartStore, "get">;
   readonly codec?: Codec | undefined;
-  /** The JSON of opaque values by their text. It gets those that are downloaded. */
+  /** A cache of the JSON of opaque values, by their text. Downloaded values are added to it. */
   readonly known?: Map<string, Uint8Array> | undefined;
 }
 
-/** A template can gather many values into one payload, and V8 has no string of 512 MiB. */
+/** Limit of the stored values in one payload. A template can gather many of them, and V8 cannot hold a string of 512 MiB. */
 export const OPENED_BYTES_MAX = 400 * 1024 * 1024;
 
 /** @throws BatonError value_unreadable, value_not_found, payload_too_large; those of the store */

@@ -16,17 +16,17 @@ export interface ValueLimits {
 export interface Sealing extends ValueLimits {
   readonly store: PartStore;
   readonly codec?: Codec | undefined;
-  /** The server compares it with an earlier request. A fingerprint shows which values are equal, so others get none. */
+  /** Whether the server compares the value with an earlier request. Only then does it get a fingerprint, which reveals equal values. */
   readonly isCompared?: boolean | undefined;
-  /** The server would fill secrets into it. */
+  /** Whether the value is a job's input, in which the server would resolve references to secrets. */
   readonly namesSecrets?: boolean | undefined;
-  /** Its writer has respelled data that has the name of type notes, so the rest are notes. */
+  /** Whether the writer has already respelled the user data that looks like a type note. Any remaining note is then real, and is kept. */
   readonly keepsNotes?: boolean | undefined;
-  /** Gets the JSON of each opaque value that is made, by its text. */
+  /** A cache to which the JSON of each new opaque value is added, by its text. */
   readonly known?: Map<string, Uint8Array> | undefined;
 }
 
-/** An opaque value without its content is shorter. */
+/** Upper bound of the size of an opaque value, without its content. */
 const REFERENCE_BYTES_MAX = 330;
 const MEMBERS_STORED_MAX = 16;
 
@@ -124,7 +124,7 @@ function includes(json: Uint8Array, text: string): boolean {
   return false;
 }
 
-/** Does what the server would: `$${secret.name}` loses a dollar. @throws BatonError opaque_value for a reference */
+/** Unescapes `$${secret.name}`, as the server would if it could read the value. @throws BatonError opaque_value for a real reference */
 function withoutSecretEscapes(json: Uint8Array): Uint8Array {
   const text = textOf(json).replace(/\$?\$\{secret\.[^{}"\\\s]+\}/g, (reference) => {
     if (reference.startsWith("$$")) return reference.slice(1);

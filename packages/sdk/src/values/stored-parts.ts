@@ -12,7 +12,7 @@ export interface PartStore {
   get(part: { readonly id: string; readonly index: number }): Promise<Uint8Array>;
 }
 
-/** Of one value at a time. */
+/** Concurrent transfers for each value. */
 const PARTS_IN_FLIGHT = 2;
 
 export async function upload(store: PartStore, bytes: Uint8Array): Promise<StoredValue> {
@@ -51,7 +51,7 @@ async function* eachPart<Result>(
   const started: Promise<Result>[] = [];
   for (let index = 0; index * PART_BYTES < bytes; index += 1) {
     const result = work(index);
-    // Its failure counts when it is its turn.
+    // Avoids an unhandled rejection. The error is thrown when this part is yielded.
     result.catch(() => undefined);
     if (started.push(result) === PARTS_IN_FLIGHT) yield* started.splice(0, 1);
   }

@@ -1,15 +1,18 @@
-/** The time in which an attempt moves values or its last chunks counts for no timeout or grace period, so their size changes no outcome. */
+/**
+ * Tracks when an attempt transfers values or its last chunks. That time counts for no timeout or grace period, so that the size of a value
+ * cannot change an outcome.
+ */
 import { STOP_GRACE_MS, TRANSFER_MS_MAX } from "../base/limits.ts";
 import type { Clock } from "../worker/clock.ts";
 
-/** A shorter one, such as the encryption of a small value, is not worth a message. */
+/** A shorter transfer, such as the encryption of a small value, is not reported to the server. */
 const UNREPORTED_MS = 10;
 
-/** Of one attempt. Those that overlap count as one. */
+/** The transfers of one attempt. Overlapping transfers count as one. */
 export class Transfers {
-  /** For its progress reports: whether one is under way. Absent: the server has nothing to learn. */
+  /** For the attempt's progress reports: whether a transfer is under way. Undefined if there is nothing to report. */
   reported: boolean | undefined;
-  /** Infinity while one is under way. */
+  /** When the last transfer ended; Infinity while a transfer is under way. */
   endsAt = -Infinity;
   readonly #clock: Clock;
   readonly #report: () => void;
@@ -39,7 +42,7 @@ export class Transfers {
     }
   }
 
-  /** For a new connection. */
+  /** After a reconnect, reports a running transfer again. */
   restart(): void {
     if (this.reported === true) this.#report();
     else this.reported = undefined;

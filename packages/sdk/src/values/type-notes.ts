@@ -30,7 +30,11 @@ export function mayHaveName(json: { includes(text: string): boolean }): boolean 
   return json.includes(NOTE_NAME) || json.includes(String.raw`\u00`);
 }
 
-/** Data as part of a payload. @param keepsNotes its writer has respelled its data, so what is spelled like a note is one */
+/**
+ * Adds a tilde to the members of user data that are named like a type note.
+ *
+ * @param keepsNotes the writer has respelled its data, so a member with the plain spelling is a real note, and is kept
+ */
 export function escapeNames(json: string, keepsNotes: boolean = false): string {
   if (!mayHaveName(json)) return json;
   return json.replace(NAME, (whole, before: string, tildes: string, at: number) => {
@@ -45,14 +49,14 @@ export function hasEscapedName(payload: { includes(text: string): boolean }): bo
   return payload.includes('"$batonq~');
 }
 
-/** Gives data its names back, respelled. A second call changes nothing, so a server does it for workers of any release. */
+/** Restores escaped member names, respelled. A second call changes nothing, so a server does this for workers of any release. */
 export function unescapeNames(payload: string): string {
   return hasEscapedName(payload)
     ? payload.replace(ESCAPED_NAME, String.raw`$1"\u0024batonq$2"`)
     : payload;
 }
 
-/** Data as an outbox entry, or as the content of an opaque value. */
+/** Respells the members of user data that are named like a type note, for an outbox entry or the content of an opaque value. */
 export function respellNames(json: string): string {
   return json.includes(NOTE_NAME) ? json.replace(NOTE_START, String.raw`$1"\u0024batonq":`) : json;
 }
@@ -61,7 +65,10 @@ export function respellNames(json: string): string {
 export const MESSAGE_NOTE =
   /,"\$batonq":\{(?:"unset":\[[\p{ID_Continue}",]*\],)?"like":"([\w.:<>]*)"\}/gu;
 
-/** A strict schema would refuse them. The name of a class stays: if the value is passed on, Python can then refuse to guess it. */
+/**
+ * Removes the notes of models that forbid unknown members, because a strict schema would refuse them. A note that names a class stays: if
+ * the value is passed on, Python can then refuse to guess the class.
+ */
 export function withoutClosedNotes(json: string): string {
   if (!json.includes(NOTE_NAME)) return json;
   return json.replaceAll(MESSAGE_NOTE, (note, like: string) => (like === "" ? "" : note));
