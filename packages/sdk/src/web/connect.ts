@@ -11,7 +11,7 @@ export interface TokenOptions extends HttpOptions {
 
 export function connect(options: TokenOptions): Http {
   const { token } = options;
-  // Not the promise: one call of the function that hangs would block all later requests.
+  // Caches the token and not its promise, because one hanging call of the token function would block all later requests.
   let current: string | undefined;
   return new Http(options, {
     headers: async () => {

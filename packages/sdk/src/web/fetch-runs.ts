@@ -106,7 +106,7 @@ export function makeFetchRuns(http: Http): FetchRuns {
     },
     wait: <Output>(runId: string, options: WaitOptions = {}) =>
       waitWithin(options, { missing: `run ${runId} has not ended`, runId }, async (signal) => {
-        // A repair can come between the end and the read.
+        // Loops, because a repair can resume the run between its final event and the read.
         for (;;) {
           for await (const { state } of runs.watch(runId, { signal, stepLimit: 0 }))
             if (state !== "running") break;

@@ -20,7 +20,7 @@ export function httpCodec(http: Http, codec: Codec): HttpCodec {
   return {
     open: (text) => open(text, { store, codec }),
     seal: async (path, body, isCompared = body.includes('"idempotencyKey":')) => {
-      // The server reads decisions.
+      // The decision of an approval is not sealed, because the server reads it.
       if (path.includes("/signals/approval%3A")) return body;
       limits ??= await http.call<ValueLimits>("GET", "/values/limits");
       return sealMembers(bytesOf(body), {

@@ -11,17 +11,17 @@ import { eventParser } from "./event-parser.ts";
 import { Watchdog } from "./watchdog.ts";
 
 export interface HttpOptions extends Durations<"timeout"> {
-  /** Of the server's HTTP port, without `/api/v1`. */
+  /** The URL of the server's HTTP port, without `/api/v1`. */
   readonly url: string;
   /** @default the global one */
   readonly fetch?: ((url: string, init: RequestInit) => Promise<Response>) | undefined;
-  /** Of one call, repetitions included. @default 30,000 */
+  /** Time limit of one call, including its retries. @default 30,000 */
   readonly timeoutMs?: number | undefined;
 }
 
 interface Credentials {
   headers(): Promise<Readonly<Record<string, string>>>;
-  /** Drops a credential that the server has refused. Absent: there is no other. */
+  /** Drops a credential that the server has refused, so that the next request gets a new one. Absent if the credential is fixed. */
   readonly renew?: (() => void) | undefined;
 }
 
@@ -57,15 +57,15 @@ export interface Watch {
   readonly onDisconnect?: (error: BatonError) => void;
 }
 
-/** Of the first try, and doubled after each timeout: a response can be lost without the connection closing. */
+/** Response timeout of the first try, doubled after each timeout. A response can be lost without the connection closing. */
 const RESPONSE_MS_MAX = 10_000;
-/** An upload at 1 MB/s is not taken for a lost one. */
+/** Extends the timeout of a try by the size of its body, so that an upload at 1 MB/s does not count as lost. */
 const UPLOAD_CHARACTERS_PER_MS = 1_000;
 /** Servers send a keep-alive every 15 s. */
 const SILENCE_MS_MAX = 35_000;
 const REPEAT_DELAY_MS = 100;
 const REPEAT_DELAY_MS_MAX = 5_000;
-/** After these, the request may have been committed. */
+/** After an error with one of these codes, the request may have been committed. */
 const LOST = ["connection_failed", "deadline_exceeded", "unavailable", "request_timeout"];
 const TRANSIENT = [...LOST, "resource_exhausted", "query_timed_out", "internal"];
 
@@ -119,7 +119,7 @@ export class Http {
     return codec === undefined ? answer : this.#parse(await codec.open(text));
   }
 
-  /** The same for any kind of body. */
+  /** Sends a request with retries, like `call`, but without the codec. `read` consumes the response. */
   async exchange<Answer>(
     method: Method,
     path: string,
@@ -155,7 +155,7 @@ export class Http {
           isInDoubt && call.isRepeatable !== false && TRANSIENT.includes(error.code);
         if ((isRenewed || mayRepeat) && delayMs < leftMs()) {
           await pause(delayMs, signal);
-          // Later, the receipt of the first try may have expired.
+          // No retry after `RECOVERY_MS_MAX`: the receipt of the first try may have expired, and the request would take effect twice.
           if (leftMs() > 0 && Math.abs(Date.now() - startMs) < RECOVERY_MS_MAX) continue;
         }
         if (!isInDoubt || method === "GET" || error.code === "no_reply") throw error;
@@ -270,7 +270,7 @@ export class Http {
   }
 }
 
-/** For the responses of proxies. */
+/** Error codes for responses that come from a proxy, and so have no problem document. */
 const CODE_BY_STATUS: Readonly<Record<number, string>> = {
   401: "unauthenticated",
   403: "permission_denied",

@@ -13,7 +13,7 @@ export interface LiveRead extends Watch {
   readonly runId?: string | undefined;
   /** Ends at this position. @default at the end of the run */
   readonly last?: number | undefined;
-  /** It leaves connections to the browser's other requests. */
+  /** Whether the read counts against `CONNECTIONS_MAX`, which leaves connections free for the browser's other requests. */
   readonly isRationed?: boolean | undefined;
 }
 
@@ -54,7 +54,8 @@ export async function* readLive<Chunk>(
     if (signal?.aborted === true) return;
     const release = read.isRationed === true ? await takeConnection() : ignore;
     try {
-      // A stream has the better errors, and ends at once if its run has.
+      // Without a free connection, read only up to the current head. If that request fails or the run has ended, open the stream anyway: it
+      // gives better errors, and ends at once for a finished run.
       const head = release ? undefined : await headOf(http, name, { runId, signal }).catch(ignore);
       const last = head?.state === "running" ? Math.min(end, head.position) : end;
       const follow = last === Infinity ? undefined : false;
@@ -81,7 +82,7 @@ export async function* readLive<Chunk>(
   }
 }
 
-/** @returns what gives it back; undefined if all are taken */
+/** Reserves a connection, with a Web Lock that all tabs share. @returns a function that releases it; undefined if none is free */
 async function takeConnection(): Promise<(() => void) | undefined> {
   const locks = locksOfPage();
   if (locks === undefined) return ignore;

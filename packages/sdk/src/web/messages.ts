@@ -7,14 +7,14 @@ import type { Http } from "./http.ts";
 import { bodyOf, newId, queryOf } from "./request-text.ts";
 import { waitWithin } from "./watchdog.ts";
 
-/** Below the idle timeouts of proxies. */
+/** How long the server holds a long poll for a reply. It is below the idle timeouts of proxies. */
 const POLL_MS = 20_000;
 
 interface EncodedMessage {
   readonly name: string;
   /** Makes repeats safe. */
   readonly id: string;
-  /** The caller has chosen the id. */
+  /** Whether the caller has chosen the id, so that the server may compare the payload with that of an earlier message. */
   readonly isCompared: boolean;
   /** JSON text, as is `to`. */
   readonly payload: string;

@@ -13,7 +13,7 @@ export interface StreamSnapshot<Chunk = unknown> {
   readonly state?: string | undefined;
 }
 
-/** One frame. A copy for each chunk would take quadratic time after a reload. */
+/** Listeners are notified at most once per frame. Copying the list for each chunk would take quadratic time after a reload. */
 const NOTIFY_MS = 16;
 
 /** @returns unsubscribes; the listener is not called afterwards */
