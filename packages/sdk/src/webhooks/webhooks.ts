@@ -69,7 +69,7 @@ export interface Webhooks {
   ): AsyncIterable<WebhookDelivery>;
 }
 
-/** Also those of a view, so that one can be saved again. */
+/** Includes the read-only fields, so that a webhook from `get` can be passed to `put`. */
 const FIELDS = Object.keys(wire.Webhook.fromPartial({}));
 
 export function makeWebhooks({ services: { webhooks, parseJson }, ask }: Calls): Webhooks {
@@ -104,7 +104,7 @@ export function makeWebhooks({ services: { webhooks, parseJson }, ask }: Calls):
   };
 }
 
-/** From plain JavaScript, a text would be sent as a list of its characters, or as `true`. */
+/** Checks the types for plain JavaScript, where a string would be sent as a list of its characters, or as `true`. */
 function checkKinds({ secrets, trustsDeliveryHeader = false }: Webhook): void {
   const refusal = (field: string, expected: string, value: unknown): BatonError =>
     new BatonError("invalid_argument", `${field} must be ${expected}, got ${typeof value}`, {
