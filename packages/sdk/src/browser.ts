@@ -41,7 +41,7 @@ export interface RunConnection {
 export function connectRun(given: ConnectRunOptions): RunConnection {
   const options = readOptions(given, ["url", "token", "fetch", "timeoutMs", "largeIntegers"]);
   const http = connect(options);
-  // Browsers use HTTP/2 only with TLS.
+  // Without TLS, browsers use HTTP/1.1, and allow only a few connections to each server.
   const isRationed = /^http:/i.test(options.url);
   return {
     async *read(stream, own = {}) {

@@ -30,7 +30,7 @@ export interface ChatTokenOptions extends Pick<
 > {
   /** Any JSON for the chat's `prepare`, fixed when the conversation begins. The page can read it, but not change it. */
   readonly context?: unknown;
-  /** Of one message with its files in base64. @default 10 MiB */
+  /** Size limit of one message, including its files in base64. @default 10 MiB */
   readonly messageBytesMax?: number | undefined;
 }
 

@@ -57,13 +57,15 @@ import type { Streams } from "./streams/streams.ts";
 import type { Homes } from "./access/homes.ts";
 
 export interface ClientOptions extends ConnectionOptions, Durations<"timeout" | "connectTimeout"> {
-  /** Of one call, repetitions included. @default 30,000 */
+  /** Time limit of one call, including its retries. @default 30,000 */
   readonly timeoutMs?: number | undefined;
   /** How long to retry while no server can be reached. The default covers a restart. @default 10,000 */
   readonly connectTimeoutMs?: number | undefined;
   /**
-   * Told when a job is submitted that no connected worker will run, and when `result()` waits for one that does not start:
-   * each warning once a minute. @default warnings and errors to stderr
+   * Gets a warning when a job is submitted that no connected worker will run, and when `result()` waits for a job that does not start. Each
+   * warning is logged at most once a minute.
+   *
+   * @default warnings and errors to stderr
    */
   readonly logger?: WorkerLogger | undefined;
   /**
@@ -85,9 +87,8 @@ export interface ClientOptions extends ConnectionOptions, Durations<"timeout" | 
 }
 
 /**
- * A connection to Baton. Every method throws BatonError. Calls that only look, and calls that do the same when done
- * twice, are repeated while the server is unreachable, until `timeoutMs`; a submission is repeated only with an
- * `idempotencyKey`, or when it surely never left this process.
+ * A connection to Baton. Every method throws BatonError. Reads and idempotent calls are retried while the server is unreachable, until
+ * `timeoutMs`. A submit is retried only where that cannot create a second job.
  */
 export interface Client {
   /**
@@ -159,7 +160,7 @@ export interface Client {
     requests: AsyncIterable<JobRequest> | Iterable<JobRequest>,
     options?: SubmitStreamOptions,
   ): Promise<SubmitStreamResult>;
-  /** A handle for a job whose id is known. Asks nothing. */
+  /** A handle for a job whose id is known. Makes no request. */
   job<Output = unknown>(id: string): JobHandle<Output>;
   /**
    * The job of a task that holds a key, or undefined. A unique key or a debounce key finds only an unfinished job. An idempotency key also
@@ -181,7 +182,7 @@ export interface Client {
   ): AsyncIterable<Job>;
   /** How many jobs match, by state. */
   countJobs(filter?: JobFilter): Promise<JobCounts>;
-  /** What jobs died of: dead jobs that match, in groups. */
+  /** The dead jobs that match, grouped by their error. */
   errors(filter?: JobFilter, options?: LimitOfGroups): Promise<ErrorGroups>;
   /** One page of the jobs and runs that match a query such as `4711` or `input.orderId=4711`, newest first. */
   search(query: string, options?: SearchOptions): Promise<SearchPage>;
@@ -202,7 +203,7 @@ export interface Client {
   readonly bulkChanges: BulkChanges;
   readonly queues: {
     list(): Promise<readonly QueueView[]>;
-    /** Nothing of the queue starts any more; running jobs go on. Creates the queue when it is new. */
+    /** Stops the queue's jobs from starting. Running jobs continue. Creates the queue if it is new. */
     pause(name: string, reason?: string): Promise<QueueView>;
     /** @throws BatonError queue_not_found */
     resume(name: string): Promise<QueueView>;
@@ -246,7 +247,11 @@ export interface Client {
   readonly appEvents: AppEvents;
   /** Incoming webhooks. */
   readonly webhooks: Webhooks;
-  /** Why a job, run or queue is blocked, how to unblock it, and its estimated start; also its app events and batches. @param name of a job or a run its id */
+  /**
+   * Why a job, run or queue is blocked, how to unblock it, and its estimated start; also its app events and batches.
+   *
+   * @param name for a job or run, its id
+   */
   explain(kind: ExplainedKind, name: string): Promise<Explanation>;
   readonly holds: Holds;
   readonly secrets: Secrets;
@@ -273,7 +278,7 @@ export interface Client {
   /** The work of this namespace that needs a person, the most harmful first. */
   risks(): Promise<readonly Risk[]>;
   /**
-   * Removes past trouble from that list, such as a failed run that you will not retry. It changes no job or run.
+   * Removes a past problem from the list of `risks()`, such as a failed run that you will not retry. It changes no job or run.
    *
    * @param options `name` is the last operand of the subject's `dismissal`, or the task or workflow of dead jobs or failed runs;
    *   without it, all subjects of the kind are dismissed
@@ -283,10 +288,11 @@ export interface Client {
     kind: string,
     options?: { readonly name?: string | undefined; readonly before?: Date | undefined },
   ): Promise<void>;
-  /** Lets another server lead. @returns the new leader @throws BatonError no_other_server */
+  /** Hands the leadership to another server. @returns the new leader @throws BatonError no_other_server */
   stepDown(): Promise<ServerView>;
   /**
-   * Takes a server out, for maintenance: its workers connect to others, and it is not ready. It is safe to stop once `servers()` shows `isDrained`.
+   * Drains a server for maintenance: its workers move to other servers, and it reports that it is not ready. It is safe to stop once
+   * `servers()` shows `isDrained`.
    *
    * @param server name or id
    * @throws BatonError server_not_found, no_other_server

@@ -142,7 +142,7 @@ const OPTION_NAMES = optionNames<ClientOptions>({
   showsStoredInputs: true,
 });
 
-/** A misspelt quota would remove the real one. */
+/** `setQuota` removes the quotas that are omitted, so a misspelt name must be refused. */
 const QUOTA_NAMES = optionNames<Quota>({
   queuedMax: true,
   runningMax: true,
@@ -596,7 +596,7 @@ export class BatonClient implements Client {
     this.#services.close();
   }
 
-  /** Submits, and when the server does not know one of our tasks, tells it of them and submits once more. */
+  /** Submits. If the server does not know one of the tasks, registers their definitions and submits once more. */
   async #withDefinitions<Response>(
     tasks: readonly (Task | string)[],
     submit: () => Promise<Response>,

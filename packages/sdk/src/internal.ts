@@ -136,7 +136,7 @@ export {
   type OutboxPool,
 } from "./outbox/store.ts";
 
-/** On demand, because it needs generated code. */
+/** Loads the outbox delivery on demand, because it imports generated code. */
 export async function loadOutboxDelivery() {
   const { deliverDue } = await import("./outbox/delivery.ts");
   return deliverDue;

@@ -12,7 +12,7 @@ import type { StreamDefinition } from "./streams/stream.ts";
 const CONNECTING: StreamSnapshot<never> = { chunks: [], status: "connecting", error: undefined };
 const LOADING: ChatHistoryState = { isLoaded: false, error: undefined };
 const ACTIVE = ["running", "retrying"];
-/** Each pause is longer by this much. They add up to a minute, and a stop takes at most 30 seconds. */
+/** Each pause between polls is this much longer than the last. They add up to a minute, and stopping a turn takes at most 30 seconds. */
 const POLL_MS = 200;
 const POLLS_MAX = 25;
 
@@ -46,7 +46,7 @@ interface Identified {
   readonly metadata?: unknown;
 }
 
-/** What it needs of the result of `useChat`. */
+/** The part of the result of `useChat` that `useChatHistory` needs. */
 interface Chat<Message> {
   readonly status: string;
   readonly messages: readonly Message[];
@@ -103,13 +103,13 @@ export function useChatHistory<Message extends Identified>(
     page.addEventListener?.("focus", load, { signal: unmount.signal });
     return () => unmount.abort();
   }, [transport]);
-  // Answers to queued messages come out of place, or to another page.
+  // The answer to a queued message can arrive out of order, or in another tab. So a question without an answer reloads the history.
   const questionIds = chat.messages.flatMap(({ id, role }, index) =>
     role === "user" && chat.messages[index + 1]?.role === "user" ? id : [],
   );
   const unansweredId = chat.status === "ready" ? questionIds.at(-1) : undefined;
   useEffect(() => (unansweredId === undefined ? undefined : reload.current()), [unansweredId]);
-  // The model also sees what other tabs have added before this question.
+  // Other tabs may have added messages before this question. The model sees them, so this page fetches them too.
   const answerId = chat.status === "streaming" ? chat.messages.at(-1)?.id : undefined;
   useEffect(() => {
     if (answerId === undefined) return;
@@ -152,7 +152,7 @@ export function useChatHistory<Message extends Identified>(
   return state.transport === transport ? state : LOADING;
 }
 
-/** The page's messages, with the stored ones that it lacks in their places. What it has sent since stays last. */
+/** Inserts the stored messages that the page lacks into the page's messages. Messages that the page has sent since then stay last. */
 function merged(history: readonly Identified[], own: readonly Identified[]): Identified[] {
   const all = [...own];
   let place = 0;
@@ -164,7 +164,10 @@ function merged(history: readonly Identified[], own: readonly Identified[]): Ide
   return all;
 }
 
-/** An answer whose end `useChat` does not read: it has stopped reading, a later message has withdrawn its wait, or another tab runs its tool. */
+/**
+ * The id of an answer whose end `useChat` will not see, and which must be polled. That happens when `useChat` has stopped reading, when a
+ * later message has withdrawn the answer's wait, or when another tab runs its tool.
+ */
 function staleIdOf({
   messages,
   status,

@@ -198,7 +198,7 @@ const NO_SERVER: JobCalls = {
   onHold: noServer,
 };
 
-/** The context of a worker, so that a handler meets the same checks; only its reports go nowhere. */
+/** Extends the worker's real context, so that a handler meets the same checks. Its reports are recorded instead of sent. */
 class RecordingContext extends AttemptContext implements TestContext {
   readonly logs: TestLogLine[] = [];
   readonly progressValues: unknown[] = [];
