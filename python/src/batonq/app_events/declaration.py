@@ -16,7 +16,7 @@ from ..options import read_options
 
 # The `on_conflict` of runs has more choices than that of jobs, and replaces it.
 class StartOptions(JobOptions, RunOptions, total=False):  # type: ignore[misc]
-    """Of a task's jobs, or a workflow's runs. Keys, tags and `run_at` can be templates."""
+    """Options of the job or run that an event starts. Keys, tags and `run_at` can be templates."""
 
     apply_when_full: bool
     """Only for a task. If true, a full limit treats the event's job as its `when_full` says, and so
@@ -46,7 +46,7 @@ class CancelOn(TypedDict, total=False):
 
 
 class SignalOn(CancelOn, total=False):
-    """An app event whose payload those runs get as a signal."""
+    """An app event whose payload is sent as a signal to the runs whose `run_key` equals `key`."""
 
     signal: Required[str]
 
@@ -62,7 +62,7 @@ _EXAMPLES = {
 
 
 def without_events(options: Mapping[str, Any]) -> dict[str, Any]:
-    """The options that `Declaration` does not read."""
+    """Returns the options without `on`, `cancel_on` and `signal_on`."""
     return {name: value for name, value in options.items() if name not in _EXAMPLES}
 
 
@@ -89,13 +89,13 @@ class Declaration:
         self.of_runs = {field: entries for field, entries in of_runs.items() if entries}
 
     def input_schema(self, schema: dict[str, Any]) -> dict[str, Any]:
-        """An emitted model names its class in a member, which is no extra argument."""
+        """Allows the member in which an emitted model names its class, even in a strict schema."""
         if not self.starts or schema.get("additionalProperties") is not False:
             return schema
         return {**schema, "properties": {**schema.get("properties", {}), MARK: {}}}
 
     def refusal(self, code: str, problem: str, option: str | None = None) -> BatonError:
-        """Says where it is defined, and gives an example of the option."""
+        """Builds an error that shows where the function is defined, and an example of `option`."""
         body = getattr(inspect.unwrap(self._function), "__code__", None)
         place = f"{body.co_filename}:{body.co_firstlineno}" if body else source_of(self._function)
         message = f'cannot subscribe the {self.kind} "{self.name}" ({place}): {problem.rstrip(".")}'
@@ -126,7 +126,7 @@ def _entry(table: Any, given: object, path: str) -> dict[str, Any]:
 
 
 def read_entry(table: Any, fields: Mapping[str, Any], path: str = "") -> dict[str, Any]:
-    """`read_options`, for which `run_at` may be a template."""
+    """Like `read_options`, but also accepts a template string for `run_at`."""
     if not isinstance(run_at := fields.get("run_at"), str):
         return read_options(table, fields, path)
     return {**read_options(table, {**fields, "run_at": None}, path), "runAt": run_at}

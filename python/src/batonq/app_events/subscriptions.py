@@ -19,7 +19,7 @@ class Subscriber(Protocol):
 
 
 class Subscriptions:
-    """Raises `invalid_argument` for an `input` that can never fit its function."""
+    """The subscriptions of a worker. Raises `invalid_argument` for an `input` that cannot fit."""
 
     def __init__(self, found: Collection[Subscriber]) -> None:
         declarations = [one._events for one in found]
@@ -36,7 +36,7 @@ class Subscriptions:
         return self._owners[0].refusal(error.code, problem)
 
     def refusal_of_workflow(self, name: str, error: BatonError) -> BatonError | None:
-        """None if it declares nothing."""
+        """Restates the server's error for the workflow. None if it has no subscriptions."""
         problem = error.message.replace("runKey", "run_key")
         problem = problem.replace("cancelOn", "cancel_on").replace("signalOn", "signal_on")
         first, *_ = error.details.get("problems") or [{}]
@@ -65,7 +65,7 @@ def _spec(subscriber: Subscriber, start: Mapping[str, Any]) -> wire.AppSubscript
 
 
 def _check_arguments(subscriber: Subscriber, event: str, names: Collection[str]) -> None:
-    """The server would quarantine every delivery."""
+    """Refuses an input that does not fit the function: every delivery would be quarantined."""
     schema = subscriber.definition().get("inputSchema", {})
     faults = [f'lacks "{name}"' for name in schema.get("required", ()) if name not in names]
     if schema.get("additionalProperties") is False:
