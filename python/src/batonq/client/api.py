@@ -36,7 +36,7 @@ Parse = Callable[[bytes], Awaitable[Any]]
 
 
 class Payload(NamedTuple):
-    """The user's JSON in a request. The flags are those of `Sealer`."""
+    """The user's JSON in a request. The two flags are passed to `Sealer`."""
 
     field: str
     json: bytes
@@ -78,7 +78,7 @@ class Api:
     async def poll(
         self, request: Callable[[int], Request], wait: Wait, parse: Parse | None = None
     ) -> Any:
-        """One long poll, through outages. `request` gets how many ms the server may wait."""
+        """Makes one long poll, and retries it in an outage. `request` gets the wait in ms."""
         refuse_blocking_wait(self.transport.driver)
         while True:
             seconds = wait.poll_seconds()
@@ -92,7 +92,7 @@ class Api:
                 return answer
 
     async def open(self, text: bytes) -> bytes:
-        """Reads the stored and encrypted values in it."""
+        """Replaces the stored and encrypted values in the JSON by their content."""
         if not has_marker(text):
             return text
         return await self.transport.driver.offload(
@@ -107,14 +107,14 @@ class Api:
             raise BatonError("malformed_json", f"cannot read the response: {error}") from None
 
     async def seal(self, *payloads: Payload) -> list[bytes]:
-        # A server with a lower limit stores a plain payload by itself.
+        # The default limit is enough here: a server with a lower one stores the payload itself.
         codec = self.settings.codec
         if all(is_plain(one.json, PAYLOAD_BYTES_MAX_DEFAULT, codec) for one in payloads):
             return [one.json for one in payloads]
         return await self.transport.driver.offload(lambda: self._seal(payloads))
 
     async def require_payloads(self) -> None:
-        """Without the permission, the server omits results. That must not pass for None."""
+        """Raises without `payloads:read`: the server would omit results, which reads as None."""
         if time.monotonic() < self._reads_payloads_until:
             return
         if "payloads:read" not in (await self.get("/whoami"))["permissions"]:
@@ -135,7 +135,7 @@ class Api:
 
 
 class _HttpStore:
-    """Blocks, as codecs do. `AsyncClient` uses both in a thread."""
+    """Reads and writes stored values. It blocks, as codecs do, so `AsyncClient` uses a thread."""
 
     def __init__(self, transport: Transport) -> None:
         self.transport = transport
@@ -169,7 +169,7 @@ def body_of(fields: Mapping[str, Any], **texts: bytes) -> bytes:
 
 
 def segment(field: str, text: object) -> str:
-    """A part of a path. What would lead to another route is refused."""
+    """Quotes a path segment. Refuses "", "." and "..", which would address another route."""
     if not isinstance(text, str) or text in ("", ".", ".."):
         refuse(f"{field} must be a name or an id, got {shown(text)}")
     return quote(text, safe="", errors="surrogatepass")
@@ -182,7 +182,7 @@ def new_id() -> str:
 
 
 def wait_of(timeout: Duration | None, missing: str, details: Mapping[str, Any]) -> Wait:
-    """`missing` is what has not happened at the timeout, such as `job 7 has not ended`."""
+    """Builds the `Wait` for a timeout. `missing` begins its error: `job 7 has not ended`."""
     if timeout is None:
         return Wait()
     ms = milliseconds("timeout", timeout)
@@ -191,7 +191,10 @@ def wait_of(timeout: Duration | None, missing: str, details: Mapping[str, Any]) 
 
 
 async def defining(send: Callable[[], Awaitable[T]], define: Callable[[], Awaitable[bool]]) -> T:
-    """Sends again if the server lacks a task or workflow, and `define` had one to give."""
+    """Calls `send`. If the server lacks the task or workflow, calls `define` and sends again.
+
+    `define` returns False if it has no definition to register, and the error is then raised.
+    """
     try:
         return await send()
     except BatonError as error:

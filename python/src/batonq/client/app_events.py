@@ -67,7 +67,7 @@ class BlockedKey(NamedTuple):
 
 
 class AppEvent(NamedTuple):
-    """Only `get` fills `payload`, and `list` leaves `deliveries` empty."""
+    """A stored app event. Only `get` fills `payload`, and `list` leaves `deliveries` empty."""
 
     name: str
     id: str
@@ -99,7 +99,7 @@ class AppSubscription(NamedTuple):
 
 
 class SubscribeOptions(StartOptions, total=False):
-    """Exactly one of `task` and `workflow`. The others are as in `on`."""
+    """Options of `subscribe`. Give either `task` or `workflow`. The rest work as in `on`."""
 
     task: TaskDefinition[Any] | str
     workflow: WorkflowDefinition[Any] | str
@@ -119,12 +119,12 @@ def event_of(
     tags: Sequence[str] | None,
     retention: Duration | None = None,
 ) -> Submission:
-    """In the form of the outbox."""
+    """Validates an app event, and returns it as a submission that the outbox can store."""
     refuse_in_function()
     if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z0-9][\w.:/-]*", name, re.A):
         refuse(f"name must begin with a letter or digit, and may have _-.:/, got {shown(name)}")
     read_options(_Identity, {"name": name, "id": id})
-    # Defaults are sent: filters, keys and subscribers do not know the model.
+    # Include the model's default values: filters, keys and subscribers do not know the model.
     text = to_json("payload", with_classes(payload, "mark"))
     options: dict[str, Any] = {
         "correlationId": name,
@@ -161,7 +161,7 @@ async def emit(
         # With an id, the call is safe to repeat.
         body = body_of({"name": name, "id": id or new_id(), **own}, payload=sealed)
         emitted = view_of(EmittedAppEvent, await api.call(Request("POST", "/app-events", body)))
-    # A new id can only meet an earlier try of this call.
+    # The id was generated here, so a duplicate can only be an earlier try of this same call.
     return emitted._replace(is_duplicate=False) if id is None else emitted
 
 
@@ -229,7 +229,7 @@ async def unsubscribe(api: Api, id: str) -> None:
     try:
         await api.call(Request("DELETE", f"/app-subscriptions/{segment('id', id)}"))
     except BatonError as error:
-        # A repeat does not find what the first try has deleted.
+        # An earlier try whose response was lost may already have deleted the subscription.
         if error.code != "subscription_not_found" or not error.details.get("mayHaveHappened"):
             raise
 

@@ -40,7 +40,8 @@ class AsyncClient:
     """
 
     def __init__(self, **options: Unpack[ClientOptions]) -> None:
-        from .http.asyncio_driver import AsyncioDriver  # Blocking programs do without asyncio.
+        # Imported here, so that programs with only a blocking client do not load asyncio.
+        from .http.asyncio_driver import AsyncioDriver
 
         self._api = Api(options, AsyncioDriver())
         self.namespace: str = self._api.settings.namespace
@@ -82,7 +83,7 @@ class AsyncClient:
         retention: Duration | None = None,
         tx: Any = ...,
     ) -> EmittedAppEvent:
-        """Emits an app event, and returns when it is stored. A name takes one event of each `id`.
+        """Emits an app event, and returns when it is stored. A repeated name and `id` is ignored.
 
         With `tx`, it writes to the outbox in that transaction.
         """
@@ -93,7 +94,7 @@ class AsyncClient:
         return await jobs.risks(self._api)
 
     async def dismiss_risk(self, kind: str, **filter: Unpack[management.RiskFilter]) -> None:
-        """Removes past trouble from that list. The retention of its jobs and runs then counts."""
+        """Removes a past problem from `risks()`. Its jobs and runs can then expire."""
         await management.dismiss_risk(self._api, kind, filter)
 
     def job(self, id: str, task: TaskDefinition[R] | None = None) -> AsyncJobHandle[R]:
@@ -122,7 +123,7 @@ class AsyncClient:
 
 
 class AsyncJobHandle(Handle, Generic[R]):
-    """A job. Its waits outlast outages of up to 5 minutes."""
+    """The handle of a job. Its waiting methods survive server outages of up to 5 minutes."""
 
     def __init__(self, remote: jobs.RemoteJob) -> None:
         super().__init__(remote)
@@ -160,11 +161,11 @@ class AsyncJobHandle(Handle, Generic[R]):
         await repairs.redrive(self._job, repair_count)
 
     async def plan_redrive(self) -> RetryPlan:
-        """What `redrive` would run in the job's run, and its warnings. Raises as it would."""
+        """Returns what `redrive` would run in the job's run, with warnings. Raises as it would."""
         return await repairs.plan_redrive(self._job)
 
     async def skip(self) -> bool:
-        """Lets the ordered keys of a dead job go on. Returns whether it was still blocking one."""
+        """Unblocks the ordered keys that this dead job holds. Returns whether it still held any."""
         return await self._job.skip()
 
     def watch(self) -> AsyncGenerator[Job, None]:
@@ -183,7 +184,7 @@ class AsyncJobHandle(Handle, Generic[R]):
 
 
 class AsyncBulkChanges:
-    """`client.bulk_changes`. Servers carry out each in the background, for any number of jobs."""
+    """`client.bulk_changes`. The server changes any number of jobs in the background."""
 
     def __init__(self, api: Api) -> None:
         self._api = api
@@ -218,15 +219,15 @@ class AsyncBulkChanges:
         return await management.erase(self._api, tag, dry_run, cancel_unfinished, reason)
 
     async def get(self, id: str) -> BulkChange:
-        """Returns its progress and its jobs. Raises `bulk_change_not_found`."""
+        """Returns the progress and the jobs of a bulk change. Raises `bulk_change_not_found`."""
         return await management.get(self._api, id)
 
     async def wait(self, id: str, timeout: Duration | None = None) -> BulkChange:
-        """Waits until it is done or stopped. Raises `change_refused` if it has failed."""
+        """Waits until a bulk change is done or stopped. Raises `change_refused` if it fails."""
         return await management.wait(self._api, id, timeout)
 
     async def stop(self, id: str) -> BulkChange:
-        """Stops it. Jobs that it has changed stay changed."""
+        """Stops a bulk change. Jobs that it has already changed stay changed."""
         return await management.stop(self._api, id)
 
 
@@ -259,7 +260,7 @@ class AsyncRuns:
     async def send(
         self, to: Key | str, name: str, payload: Any = None, *, id: str | None = None
     ) -> SentMessage:
-        """Sends a message. One `id` has one effect."""
+        """Sends a message to a run. A repeat with the same `id` has no further effect."""
         return await runs.send(self._api, to, runs.Message(name, payload, id))
 
     async def ask(
@@ -288,7 +289,7 @@ class AsyncRuns:
 
 
 class AsyncRunHandle(Handle, Generic[R]):
-    """A run. Its waits outlast outages of up to 5 minutes."""
+    """The handle of a run. Its waiting methods survive server outages of up to 5 minutes."""
 
     def __init__(self, remote: runs.RemoteRun) -> None:
         super().__init__(remote)
@@ -330,7 +331,7 @@ class AsyncRunHandle(Handle, Generic[R]):
         await self._run.signal(runs.Message(name, payload, id))
 
     async def approve(self, step: str, *, comment: str = "", execution: int | None = None) -> None:
-        """Approves a step that waits for a decision: if given, only this `execution` of it."""
+        """Approves a step that waits for a decision. With `execution`, only that execution."""
         await self._run.decide(step, True, comment, execution)
 
     async def reject(self, step: str, *, comment: str = "", execution: int | None = None) -> None:
@@ -372,7 +373,7 @@ class AsyncRunHandle(Handle, Generic[R]):
 
 
 class AsyncSchedules:
-    """`client.schedules`, for those that come and go with data, such as one for each customer."""
+    """`client.schedules`: schedules that are created at run time, such as one for each customer."""
 
     def __init__(self, api: Api) -> None:
         self._api = api
@@ -384,7 +385,7 @@ class AsyncSchedules:
         return await schedules.put(self._api, name, target, options)
 
     async def get(self, name: str) -> Schedule:
-        """Raises `schedule_not_found` if there is none."""
+        """Returns a schedule. Raises `schedule_not_found`."""
         return await schedules.get(self._api, name)
 
     async def delete(self, name: str) -> None:
@@ -409,7 +410,10 @@ class AsyncAppEvents:
         return await app_events.get(self._api, name, id)
 
     async def retry(self, name: str, id: str, *, untaken: bool = False) -> AppEvent:
-        """Retries its quarantined deliveries. With `untaken`, replays it if nothing took it."""
+        """Retries an event's quarantined deliveries.
+
+        With `untaken`, replays the event if no subscription has received it.
+        """
         return await app_events.repair(self._api, name, id, "retry", untaken=untaken)
 
     async def dismiss(self, name: str, id: str) -> AppEvent:
@@ -417,7 +421,7 @@ class AsyncAppEvents:
         return await app_events.repair(self._api, name, id, "dismiss")
 
     async def delete(self, name: str, id: str) -> None:
-        """Deletes an event with its deliveries. Its id stays taken."""
+        """Deletes an event with its deliveries. Emitting its id again is still a duplicate."""
         await app_events.delete(self._api, name, id)
 
     async def delete_many(self, filter: DeletedEvents, *, dry_run: bool = False) -> Deletions:
@@ -425,7 +429,7 @@ class AsyncAppEvents:
         return await app_events.delete_many(self._api, filter, dry_run)
 
     async def subscriptions(self) -> Sequence[AppSubscription]:
-        """Returns those of the namespace, by event."""
+        """Returns the subscriptions of the namespace, sorted by event name."""
         return await app_events.subscriptions(self._api)
 
     async def subscribe(self, event: str, **options: Unpack[SubscribeOptions]) -> AppSubscription:

@@ -80,7 +80,7 @@ class Client:
         retention: Duration | None = None,
         tx: Any = ...,
     ) -> EmittedAppEvent:
-        """Emits an app event, and returns when it is stored. A name takes one event of each `id`.
+        """Emits an app event, and returns when it is stored. A repeated name and `id` is ignored.
 
         With `tx`, it writes to the outbox in that transaction.
         """
@@ -91,7 +91,7 @@ class Client:
         return block(jobs.risks(self._api))
 
     def dismiss_risk(self, kind: str, **filter: Unpack[management.RiskFilter]) -> None:
-        """Removes past trouble from that list. The retention of its jobs and runs then counts."""
+        """Removes a past problem from `risks()`. Its jobs and runs can then expire."""
         block(management.dismiss_risk(self._api, kind, filter))
 
     def job(self, id: str, task: TaskDefinition[R] | None = None) -> JobHandle[R]:
@@ -118,7 +118,7 @@ class Client:
 
 
 class JobHandle(Handle, Generic[R]):
-    """A job. Its waits outlast outages of up to 5 minutes."""
+    """The handle of a job. Its waiting methods survive server outages of up to 5 minutes."""
 
     def __init__(self, remote: jobs.RemoteJob) -> None:
         super().__init__(remote)
@@ -156,11 +156,11 @@ class JobHandle(Handle, Generic[R]):
         block(repairs.redrive(self._job, repair_count))
 
     def plan_redrive(self) -> RetryPlan:
-        """What `redrive` would run in the job's run, and its warnings. Raises as it would."""
+        """Returns what `redrive` would run in the job's run, with warnings. Raises as it would."""
         return block(repairs.plan_redrive(self._job))
 
     def skip(self) -> bool:
-        """Lets the ordered keys of a dead job go on. Returns whether it was still blocking one."""
+        """Unblocks the ordered keys that this dead job holds. Returns whether it still held any."""
         return block(self._job.skip())
 
     def watch(self) -> Generator[Job, None, None]:
@@ -179,7 +179,7 @@ class JobHandle(Handle, Generic[R]):
 
 
 class BulkChanges:
-    """`client.bulk_changes`. Servers carry out each in the background, for any number of jobs."""
+    """`client.bulk_changes`. The server changes any number of jobs in the background."""
 
     def __init__(self, api: Api) -> None:
         self._api = api
@@ -214,15 +214,15 @@ class BulkChanges:
         return block(management.erase(self._api, tag, dry_run, cancel_unfinished, reason))
 
     def get(self, id: str) -> BulkChange:
-        """Returns its progress and its jobs. Raises `bulk_change_not_found`."""
+        """Returns the progress and the jobs of a bulk change. Raises `bulk_change_not_found`."""
         return block(management.get(self._api, id))
 
     def wait(self, id: str, timeout: Duration | None = None) -> BulkChange:
-        """Waits until it is done or stopped. Raises `change_refused` if it has failed."""
+        """Waits until a bulk change is done or stopped. Raises `change_refused` if it fails."""
         return block(management.wait(self._api, id, timeout))
 
     def stop(self, id: str) -> BulkChange:
-        """Stops it. Jobs that it has changed stay changed."""
+        """Stops a bulk change. Jobs that it has already changed stay changed."""
         return block(management.stop(self._api, id))
 
 
@@ -253,7 +253,7 @@ class Runs:
     def send(
         self, to: Key | str, name: str, payload: Any = None, *, id: str | None = None
     ) -> SentMessage:
-        """Sends a message. One `id` has one effect."""
+        """Sends a message to a run. A repeat with the same `id` has no further effect."""
         return block(runs.send(self._api, to, runs.Message(name, payload, id)))
 
     def ask(
@@ -282,7 +282,7 @@ class Runs:
 
 
 class RunHandle(Handle, Generic[R]):
-    """A run. Its waits outlast outages of up to 5 minutes."""
+    """The handle of a run. Its waiting methods survive server outages of up to 5 minutes."""
 
     def __init__(self, remote: runs.RemoteRun) -> None:
         super().__init__(remote)
@@ -324,7 +324,7 @@ class RunHandle(Handle, Generic[R]):
         block(self._run.signal(runs.Message(name, payload, id)))
 
     def approve(self, step: str, *, comment: str = "", execution: int | None = None) -> None:
-        """Approves a step that waits for a decision: if given, only this `execution` of it."""
+        """Approves a step that waits for a decision. With `execution`, only that execution."""
         block(self._run.decide(step, True, comment, execution))
 
     def reject(self, step: str, *, comment: str = "", execution: int | None = None) -> None:
@@ -366,7 +366,7 @@ class RunHandle(Handle, Generic[R]):
 
 
 class Schedules:
-    """`client.schedules`, for those that come and go with data, such as one for each customer."""
+    """`client.schedules`: schedules that are created at run time, such as one for each customer."""
 
     def __init__(self, api: Api) -> None:
         self._api = api
@@ -378,7 +378,7 @@ class Schedules:
         return block(schedules.put(self._api, name, target, options))
 
     def get(self, name: str) -> Schedule:
-        """Raises `schedule_not_found` if there is none."""
+        """Returns a schedule. Raises `schedule_not_found`."""
         return block(schedules.get(self._api, name))
 
     def delete(self, name: str) -> None:
@@ -403,7 +403,10 @@ class AppEvents:
         return block(app_events.get(self._api, name, id))
 
     def retry(self, name: str, id: str, *, untaken: bool = False) -> AppEvent:
-        """Retries its quarantined deliveries. With `untaken`, replays it if nothing took it."""
+        """Retries an event's quarantined deliveries.
+
+        With `untaken`, replays the event if no subscription has received it.
+        """
         return block(app_events.repair(self._api, name, id, "retry", untaken=untaken))
 
     def dismiss(self, name: str, id: str) -> AppEvent:
@@ -411,7 +414,7 @@ class AppEvents:
         return block(app_events.repair(self._api, name, id, "dismiss"))
 
     def delete(self, name: str, id: str) -> None:
-        """Deletes an event with its deliveries. Its id stays taken."""
+        """Deletes an event with its deliveries. Emitting its id again is still a duplicate."""
         block(app_events.delete(self._api, name, id))
 
     def delete_many(self, filter: DeletedEvents, *, dry_run: bool = False) -> Deletions:
@@ -419,7 +422,7 @@ class AppEvents:
         return block(app_events.delete_many(self._api, filter, dry_run))
 
     def subscriptions(self) -> Sequence[AppSubscription]:
-        """Returns those of the namespace, by event."""
+        """Returns the subscriptions of the namespace, sorted by event name."""
         return block(app_events.subscriptions(self._api))
 
     def subscribe(self, event: str, **options: Unpack[SubscribeOptions]) -> AppSubscription:

@@ -16,7 +16,7 @@ from .settings import ClientOptions, default_url
 
 
 class _Defaults:
-    """Without a lock: threads that race make a client too many, which is harmless."""
+    """The default clients. Needs no lock: racing threads only create a harmless extra client."""
 
     def __init__(self, options: ClientOptions) -> None:
         self.options = options
@@ -44,7 +44,7 @@ def configure(**options: Unpack[ClientOptions]) -> None:
 
 
 def configure_on_first_use(prepare: Callable[[], object]) -> None:
-    """`prepare` must call `configure`."""
+    """Calls `prepare` when a default client is first needed. `prepare` must call `configure`."""
     _defaults.prepare = prepare
 
 
@@ -61,7 +61,7 @@ def configured(**options: Unpack[ClientOptions]) -> Iterator[None]:
 
 
 def worker_options(own: Mapping[str, Any]) -> Any:
-    """The options of `configure`, with those of a worker on top."""
+    """Returns the options of `configure`, overridden by a worker's `own` options."""
     has_credential = own.keys() & {"api_key", "token"}
     embedded = socket_beside(own.get("url") or _defaults.options.get("url"), "grpc")
     return {
@@ -73,9 +73,10 @@ def worker_options(own: Mapping[str, Any]) -> Any:
 
 
 def follow_worker(own: Mapping[str, Any] | None) -> None:
-    """In this context, jobs go to the server and namespace of a worker with these own options.
+    """In this context, points the default clients at the server and namespace of a worker.
 
-    None: an isolated process, to which they cannot be copied.
+    `own` has the worker's client options. It is None in an isolated process that could not get a
+    copy of them, and using a default client then raises.
     """
 
     @cache

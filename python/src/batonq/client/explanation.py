@@ -7,7 +7,7 @@ from .views import JobState
 
 
 class Blocker(NamedTuple):
-    """What comes first in an ordered key: a job, or a quarantined app event."""
+    """The job or quarantined app event at the head of an ordered key, which blocks the rest."""
 
     job_id: str | None
     event: str | None
@@ -15,7 +15,7 @@ class Blocker(NamedTuple):
 
 
 class BusySlots(NamedTuple):
-    """`free_max` is of the worker that has the most free slots."""
+    """A job needs more free slots than any worker has. `free_max` is the most on one worker."""
 
     needed: int
     free_max: int
@@ -23,7 +23,7 @@ class BusySlots(NamedTuple):
 
 
 class WaitReason(NamedTuple):
-    """A `Hold` with its facts. That one stays a pair, which programs unpack."""
+    """A `Hold` with more details. `Hold` itself stays a pair, because programs unpack it."""
 
     kind: str
     message: str
@@ -33,7 +33,7 @@ class WaitReason(NamedTuple):
 
 
 class Repair(NamedTuple):
-    """A command for a shell, and when it is safe."""
+    """A shell command that repairs a risk. `summary` says when it is safe to run."""
 
     summary: str
     command: str
@@ -73,7 +73,7 @@ class RiskSubject(NamedTuple):
 
 
 class Risk(NamedTuple):
-    """Work of one kind that needs a person. Its own `repairs` are for many subjects at once."""
+    """Work of one kind that needs an operator. `repairs` cover many subjects at once."""
 
     kind: str
     cause: str
@@ -91,7 +91,7 @@ class Risk(NamedTuple):
 
 
 class RelatedEvent(NamedTuple):
-    """An app event that starts, cancels or signals. `state` is that of its delivery."""
+    """An app event that starts, cancels or signals a job or run. `state` is the delivery's."""
 
     name: str
     id: str

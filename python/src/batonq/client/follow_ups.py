@@ -17,17 +17,18 @@ from ..started_by import started_by
 from .settings import Settings
 from .submissions import Submission
 
-# These can differ between attempts.
+# These options can differ between attempts, so the idempotency key does not depend on them.
 _CHANGING = frozenset({"delayMs", "runAt", "deadlineMs", "priority"})
-# How long calls get keys after the end of their handler or step. The other SDKs have the same time.
+# Calls still get automatic keys for this long after their handler or step has ended. The other SDKs
+# use the same value.
 _AFTER_END_S = 60
 
 
 class FollowUps:
-    """The calls of one attempt. Equal ones are numbered, so each takes effect."""
+    """Makes idempotency keys for one attempt's calls. Equal calls are numbered, so each counts."""
 
     key_suffix = ""
-    """From the server, once the handler has loaded the checkpoint of an earlier attempt."""
+    """The server sends this suffix when the handler loads an earlier attempt's checkpoint."""
 
     def __init__(self, own_key: str) -> None:
         self._own_key = own_key
@@ -37,19 +38,22 @@ class FollowUps:
         self._ended_at = math.inf
 
     def end(self) -> None:
-        """Notes that the code has returned or raised."""
+        """Records that the handler or step has returned or raised."""
         self._ended_at = monotonic()
 
     def gives_keys(self) -> bool:
-        """When one branch of a `gather` fails the code, the others run on.
+        """Whether calls still get automatic keys, which they do for a while after `end`.
 
-        Without keys, the retry would repeat their calls. But a thread or task that the code has
-        left behind may work for others, so the keys do not last.
+        When one branch of a `gather` fails the handler, the other branches keep running. Without
+        keys, the retry would repeat their calls. But a thread or task that the handler has left
+        behind may later serve other jobs, so it must not get keys forever.
         """
         return started_by() is not None or monotonic() - self._ended_at < _AFTER_END_S
 
     def take(self, head: object, body: bytes, in_outbox: bool, on_failure: ExitStack) -> str:
-        """The server knows the prefix, and does not compare the options of such requests.
+        """Returns the next key for a call with this `head` and `body`.
+
+        The server recognises the key's prefix, and does not compare the options of such requests.
 
         The server compares the suffix with the time at which the first call arrived. An outbox
         entry can arrive after a checkpoint that was saved after its commit, and a new entry would
@@ -105,7 +109,7 @@ def follow_up_keys(
         try:
             yield [keyed(one) for one in given]
         except BatonError as error:
-            # Such an ask has been delivered, so the next one is a new message.
+            # An ask that ends with `no_reply` was delivered, so a repeat must get a new key.
             if error.code == "no_reply":
                 on_failure.pop_all()
             raise

@@ -1,4 +1,4 @@
-"""Refuses calls from where they would double work or never return."""
+"""Refuses client calls in places where they would duplicate work or deadlock."""
 
 import sys
 from collections.abc import Iterator
@@ -13,21 +13,21 @@ from .http.driver import BlockingDriver, Driver
 
 
 class Waiter(Protocol):
-    """A job that can wait for another, and meanwhile keeps its slot."""
+    """A running job that waits for another job, and keeps its worker slot meanwhile."""
 
     poll_interval_s: float
 
     def note(self, subject: str, change: int) -> None:
-        """A wait begins or ends."""
+        """Records that a wait for `subject` begins (`change` is 1) or ends (-1)."""
 
     def check(self, awaited: AwaitedJob) -> None:
-        """Raises if that job can never start."""
+        """Raises if the awaited job can never start."""
 
 
 WORKER_LOOPS: WeakSet[object] = WeakSet()
 WAITER: ContextVar[Waiter | None] = ContextVar("baton_waiter", default=None)
 OPEN_WAITS: set[object] = set()
-"""Has a member for each wait of this process for a job, a run or a reply."""
+"""Holds one token for each current wait of this process for a job, a run or a reply."""
 
 
 @contextmanager
@@ -44,13 +44,13 @@ def waiting_for(subject: str) -> Iterator[None]:
 
 
 def refuse_in_function() -> None:
-    """The body of a durable function runs on a `ReplayLoop`."""
+    """Raises in the body of a durable function, which is recognised by its `ReplayLoop`."""
     if refuse_client := getattr(_running_loop(), "refuse_client", None):
         refuse_client()
 
 
 def refuse_blocking_wait(driver: Driver) -> None:
-    """The awaited job may need the very loop that the wait would block."""
+    """Refuses a blocking wait on a worker's event loop: the awaited job may need that loop."""
     refuse_in_function()
     if isinstance(driver, BlockingDriver) and _running_loop() in WORKER_LOOPS:
         refuse("this wait would block the worker; in async def, use aenqueue() and await result()")

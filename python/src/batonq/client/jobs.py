@@ -26,14 +26,14 @@ from .transaction import submit_in
 from .views import Job, JobFailedError, view_of
 
 _SHARED_BYTES_MAX = 8 * 1024
-# Jobs with these can wait for others, or conflict with them.
+# A job with one of these options can wait for another or conflict with it, so it is sent alone.
 _KEYS = frozenset({"idempotencyKey", "uniqueKey", "debounce"})
 _BULK_JOBS_MAX = 10_000
 _BULK_BYTES_MAX = 64 * 1024 * 1024
 
 
 SUBMITTED: ContextVar[Mapping[str, TaskDefinition[Any]]] = ContextVar("baton_submitted")
-"""The tasks of the latest request, for a substitute of the server."""
+"""The tasks of the latest request, by name. A fake server (`SUBSTITUTES`) runs them."""
 
 
 class RemoteJob(Remote):
@@ -43,7 +43,7 @@ class RemoteJob(Remote):
         return view_of(Job, await self.api.call(Request("GET", self.path), parse=self._parse))
 
     async def _parse(self, text: bytes) -> Any:
-        """The job's input gets the text that was submitted, without the escapes of secrets."""
+        """Parses a job, and removes the escapes of secrets so that its input reads as submitted."""
         job = await self.api.parse(text)
         if b"$${secret." in text and "input" in job:
             # Large and encrypted values are stored without escapes, so they are opened afterwards.
@@ -68,7 +68,7 @@ class RemoteJob(Remote):
                 lambda ms: Request("GET", f"{self.path}/result?waitMs={ms}"), wait
             )
             if job["state"] in ("dead", "cancelled"):
-                # A redrive can come between the two reads.
+                # Fetch the whole job for the error. It may have been redriven since the first read.
                 job = await self.api.poll(lambda _: Request("GET", self.path), wait, self._parse)
             if job["state"] == "succeeded":
                 return await self._rebuilt(job.get("result"))
@@ -96,7 +96,8 @@ async def _submit(api: Api, task: TaskDefinition[Any] | str, job: Submission) ->
     _note_submitted([task])
     [sealed] = await api.seal(job.input)
     item, request_id = body_of({"task": job.name, **job.options}, input=sealed), new_id()
-    # A token function may answer each caller differently, and a request has one trace and origin.
+    # A shared request has one credential, trace and origin, so a call with its own is sent alone.
+    # That includes a token function, which may give each caller a different token.
     has_function = callable(api.settings.credential) or callable(api.settings.gateway)
     is_personal = has_function or trace_parent() or started_by() or SUBSTITUTES
     may_share = not is_personal and _KEYS.isdisjoint(job.options)
@@ -152,7 +153,7 @@ def _note_submitted(tasks: Iterable[TaskDefinition[Any] | str]) -> None:
 
 
 async def define_tasks(api: Api, tasks: Sequence[TaskDefinition[Any] | str]) -> bool:
-    """Defines those that the server lacks. Returns whether any was more than a name."""
+    """Registers the tasks that the server lacks. Returns False if all were given only by name."""
     by_name = {task.name: task for task in tasks if isinstance(task, TaskDefinition)}
     for name, task in by_name.items():
         path = f"/tasks/{segment('task', name)}"

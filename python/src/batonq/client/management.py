@@ -16,7 +16,7 @@ from .http.transport import Request
 from .jobs import RemoteJob
 from .views import JobState, view_of
 
-# Between two reads of a running bulk change. It doubles, because most are over at once.
+# The interval between polls of a bulk change. It starts short, because most finish at once.
 _POLL_SECONDS_MIN = 0.02
 _POLL_SECONDS_MAX = 1
 
@@ -30,7 +30,7 @@ class JobKey(TypedDict, total=False):
 
 
 class JobChange(TypedDict, total=False):
-    """What a waiting job shall get, as in a submit. Absent options stay as they are."""
+    """New options for a waiting job, as in a submit. Omitted options stay as they are."""
 
     delay: Duration
     """From now to the earliest start. 0 runs the job now."""
@@ -40,7 +40,7 @@ class JobChange(TypedDict, total=False):
 
 
 class JobFilter(TypedDict, total=False):
-    """All given conditions must hold. A filter without any needs `all`."""
+    """Selects the jobs that meet all conditions. To select every job, set `all`."""
 
     states: Sequence[JobState]
     queue: str
@@ -60,7 +60,7 @@ class RiskFilter(TypedDict, total=False):
     """Which subjects of a kind of risk to dismiss. Without conditions, all."""
 
     name: str
-    """The last operand of a subject's dismissal, or the task or workflow of failed work."""
+    """The last argument of a subject's `dismissal` command, or the failed task or workflow."""
     before: datetime
 
 
@@ -68,11 +68,11 @@ class SkippedJob(NamedTuple):
     """A job that matched a bulk change, and why it was left as it is."""
 
     job_id: str
-    """With `kind`, the id of that run or app event."""
+    """If `kind` is set, the id of that run or app event instead."""
     reason: str
     kind: Literal["run", "event", "schedule", "undelivered"] | None = None
     name: str | None = None
-    """Of an app event."""
+    """The name of the app event, if an event was skipped."""
 
 
 class BulkChange(NamedTuple):
@@ -88,11 +88,11 @@ class BulkChange(NamedTuple):
     changed_ids: list[str]
     skipped: list[SkippedJob]
     out_of_reach: list[str] = []  # noqa: RUF012
-    """Of an erasure: where copies can remain."""
+    """For an erasure: the places where copies of the data can remain."""
 
 
 class DeletedRuns(TypedDict, total=False):
-    """All given conditions must hold. It needs at least one."""
+    """Selects the runs to delete, which must meet all conditions. Give at least one."""
 
     workflow: str
     states: Sequence[Literal["succeeded", "failed", "cancelled"]]
@@ -102,7 +102,7 @@ class DeletedRuns(TypedDict, total=False):
 
 
 class DeletedEvents(TypedDict, total=False):
-    """All given conditions must hold. It needs at least one."""
+    """Selects the app events to delete, which must meet all conditions. Give at least one."""
 
     name: str
     tag: str
@@ -111,7 +111,7 @@ class DeletedEvents(TypedDict, total=False):
 
 
 class Deletions(NamedTuple):
-    """Of the runs or app events that matched. The kept ones are still needed."""
+    """How many matching runs or app events were deleted, and how many are still needed."""
 
     deleted_count: int
     kept_count: int
@@ -140,7 +140,7 @@ async def delete(job: RemoteJob) -> None:
 
 async def dismiss_risk(api: Api, kind: str, filter: RiskFilter) -> None:
     for name, value in filter.items():
-        # An unset variable would dismiss everything.
+        # A None from an unset variable would drop the condition, and dismiss everything.
         if value is None:
             refuse(f"{name} must not be None; give it a value, or omit it")
     body = body_of({"kind": kind, **read_options(RiskFilter, filter)})
@@ -183,7 +183,7 @@ async def delete_runs(api: Api, filter: DeletedRuns, dry_run: bool) -> Deletions
 
 
 def read_conditions(kind: Any, filter: object) -> dict[str, Any]:
-    """A condition whose variable is unset would widen the filter, so it is refused."""
+    """Reads a filter. Refuses empty conditions, since an unset variable would widen the filter."""
     if not isinstance(filter, Mapping):
         refuse(f"a filter must be a dictionary, got {shown(filter)}")
     conditions = read_options(kind, filter, "filter.")

@@ -29,8 +29,11 @@ class NewEntry(NamedTuple):
 Detour = Callable[[Settings, Literal["job", "run"], list[Submission]], list[NewEntry] | None]
 
 DETOURS: list[Detour] = []
-"""Of frameworks. Each sees what is sent without an outbox, and may store it. It then returns the
-entries, with the ids for their handles."""
+"""Hooks of frameworks such as Django.
+
+Each sees the submissions that have no `tx`, and may write them to an outbox. It then returns the
+entries, whose ids go into the handles, or else None.
+"""
 
 
 def take_detour(

@@ -1,4 +1,4 @@
-"""Checks that an embedded server can take what a transaction writes. See docs/protocol.md."""
+"""Checks that an embedded server can read a transaction's outbox. See docs/protocol.md."""
 
 import time
 
@@ -6,7 +6,7 @@ from ..errors import BatonError
 from ..warn_once import warn_once
 from .settings import Settings
 
-# Privileges can change while the application runs.
+# A passed check expires, because privileges can change while the application runs.
 _VALID_SECONDS = 5
 
 
@@ -17,13 +17,13 @@ class OutboxProof:
         self._until = 0.0
 
     def covers(self, database: str) -> bool:
-        """Whether it has passed lately."""
+        """Whether this database has passed the check within the last few seconds."""
         if time.monotonic() >= self._until:
             self._passed, self._until = set(), time.monotonic() + _VALID_SECONDS
         return database in self._passed
 
     def judge(self, database: str, verdict: str | None) -> None:
-        """Takes the statement's result. Raises `invalid_config`, with the remedy."""
+        """Records the result of `statement`. Raises `invalid_config` if it reports an error."""
         severity, _, message = (verdict or "").partition(" ")
         if severity == "error":
             raise BatonError("invalid_config", message)
@@ -33,9 +33,9 @@ class OutboxProof:
 
 
 PROOFS: dict[str, OutboxProof] = {}
-"""By the URLs of their servers."""
+"""The check of each embedded server, by the server's URL."""
 RELAYS: set[object] = set()
-"""Those of this process. They take the entries that its server cannot."""
+"""The relays of this process. They deliver what its server cannot read, so no check is needed."""
 
 
 def proof_of(settings: Settings) -> OutboxProof | None:

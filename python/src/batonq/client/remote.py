@@ -27,7 +27,7 @@ _ID = re.compile(r"[0-9a-fA-F-]{36}")
 _DELIVERY_S_MAX = 60
 
 LOCATORS: list[Callable[[str, str, float], str]] = []
-"""Of frameworks. From a collection, an outbox entry and seconds to wait, to its job or run."""
+"""Hooks of frameworks that map (collection, entry id, seconds to wait) to a job or run id."""
 
 
 def _is_of_outbox(id: object) -> bool:
@@ -35,7 +35,7 @@ def _is_of_outbox(id: object) -> bool:
 
 
 def own_id_of(collection: str, id: str, timeout: Duration | None = None) -> str:
-    """The server's id. For an entry of the outbox, it blocks until that is delivered."""
+    """Returns the server's id for `id`. For an outbox entry, blocks until it is delivered."""
     if not _is_of_outbox(id):
         return id
     seconds = _DELIVERY_S_MAX if timeout is None else milliseconds("timeout", timeout) / 1_000
@@ -54,12 +54,12 @@ class Remote:
 
     collection: ClassVar[str]
     is_of_old_outbox = False
-    """Written to an outbox that 0.2 or earlier has installed. Its ids do not become job ids."""
+    """True for an entry in an outbox of release 0.2 or earlier, whose ids are not job ids."""
 
     def __init__(
         self, api: Api, id: str, signature: Signature | None = None, is_duplicate: bool = False
     ) -> None:
-        # Another word could name another route, such as /jobs/count.
+        # Any other string could address another route, such as /jobs/count.
         if not isinstance(id, str) or not _ID.fullmatch(
             id.removeprefix(OUTBOX_PREFIX) if LOCATORS else id
         ):
@@ -109,7 +109,8 @@ class Remote:
         await self.locate()
         last = math.inf
         if not follow:
-            # A stopping server also ends the response, so that does not say that all was read.
+            # Ask for the last position first. A server that shuts down also ends the response, so
+            # the end of the response does not prove that all chunks were read.
             streams = (await self.api.get(f"{self.path}/streams"))["items"]
             last = next((one["position"] for one in streams if one["name"] == name), 0)
         texts = events(self.api.transport, path, Wait(), lambda: after >= last)
@@ -130,7 +131,7 @@ class Remote:
         try:
             await self.api.transport.send(Request("POST", f"{self.path}/cancel", body_of(fields)))
         except BatonError as error:
-            # The refusal of a repeat may only say that the first try has succeeded.
+            # If a lost first try has already cancelled it, the retry is refused as finished.
             is_repeat = error.details.get("mayHaveHappened") and error.code.endswith("_finished")
             if not is_repeat or (await self.api.get(self.path))["state"] != "cancelled":
                 raise
@@ -164,7 +165,10 @@ class Remote:
             raise BatonError(error.code, message, {**error.details, "result": result}) from None
 
     async def _has_ended_before_upgrade(self) -> bool:
-        """The server's upgrade from 0.5. Both times are ISO 8601 in UTC, so they sort as text."""
+        """Whether the job or run ended before the server was upgraded from 0.5.
+
+        Both times are ISO 8601 in UTC, so they can be compared as text.
+        """
         ended = json.loads((await self.api.transport.send(Request("GET", self.path))).body)
         upgraded_at = (await self.api.get("/settings")).get("upgradedAt", "")
         return bool((ended.get("finishedAt") or upgraded_at) < upgraded_at)
@@ -176,7 +180,7 @@ class Handle:
     def __init__(self, remote: Remote) -> None:
         self.id: str = remote.id
         self.is_duplicate: bool = remote.is_duplicate
-        """A key has matched an earlier job or run, and this is its handle."""
+        """True if a key matched an earlier job or run, to which this handle then refers."""
 
     if not TYPE_CHECKING:
         __getattr__ = missing_attribute

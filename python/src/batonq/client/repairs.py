@@ -17,7 +17,7 @@ class Decision(NamedTuple):
     """What an operator has found out about a step that a retry asks about."""
 
     step: str
-    """As the plan names it, or a prefix and `*`."""
+    """The step's name as the plan shows it, or a prefix followed by `*`."""
     answer: Answer
     result: Any = ...
     """The JSON value that a step in doubt returns, if it has happened."""
@@ -35,7 +35,10 @@ class PlannedStep(NamedTuple):
 
 
 class RepairQuestion(NamedTuple):
-    """An effect of a run's tree. If it is required and has no `answer`, it needs a `Decision`."""
+    """A step of the run or of a child run that may have had an effect.
+
+    If `is_required` and there is no `answer`, the retry needs a `Decision` for it.
+    """
 
     step: str
     danger: str
@@ -44,7 +47,7 @@ class RepairQuestion(NamedTuple):
     is_required: bool
     idempotency_key: str | None
     answers: list[str]
-    """Those that the repair can carry out."""
+    """The answers that the repair accepts for this step."""
     answer: str | None
     result: Literal["optional", "required"] | None
     """Whether the answer `happened` comes with a result."""
@@ -58,11 +61,11 @@ class RetryPlan(NamedTuple):
     is_known: bool
     warnings: list[str]
     repair_count: int
-    """Pass it to the repair, which is then refused if the run has accepted another one since."""
+    """Pass it to `retry` or `redrive`, which then fail if the run was repaired since this plan."""
     questions: list[RepairQuestion]
     question_count: int
     questions_id: str
-    """Pass it to the retry, which is then refused if the run has other questions."""
+    """Pass it to `retry`, which then fails if the questions have changed since this plan."""
     summary: str
     """One sentence on what runs with the given decisions."""
 
@@ -101,7 +104,8 @@ async def plan_redrive(job: Remote) -> RetryPlan:
 
 
 def _check_fields(repair_count: object) -> dict[str, Any]:
-    # Without this, a server that is not upgraded yet could ship a refunded order.
+    # Without this flag, an older server would retry without asking for decisions, and could, for
+    # example, ship an order that was refunded.
     asking = {"requireDecisions": True}
     if repair_count is None:
         return asking

@@ -45,7 +45,7 @@ class Message(NamedTuple):
         *,
         in_outbox: bool = False,
     ) -> Iterator["Message"]:
-        """Inside a handler or step, gives it an id if it has none."""
+        """Yields the message. In a handler or step, one without an id gets an automatic id."""
         options = {
             "to": to if isinstance(to, str) else key_fields(to),
             "start": start and [start.input.json, lasting(start.options)],
@@ -71,7 +71,7 @@ class RemoteRun(Remote):
             with waiting_for(f"run {self.id}"):
                 run = await self._ended(wait)
             if run["state"] != "succeeded":
-                # For its steps. A repair can come between the two reads.
+                # Fetch the run with its steps. It may have been repaired since the first read.
                 run = await self.api.poll(lambda _: Request("GET", self.path), wait)
             if run["state"] == "succeeded":
                 return await self._rebuilt(run.get("output"))
@@ -87,7 +87,7 @@ class RemoteRun(Remote):
     async def decide(
         self, step: str, is_approved: bool, comment: str, execution: int | None
     ) -> None:
-        # As a signal it has a receipt, so a repeat cannot decide the step's next execution.
+        # Sent as a signal with a request id, so a retry cannot decide the step's next execution.
         decision = to_json("comment", {"isApproved": is_approved, "comment": comment})
         await self._signal(f"approval:{step}", decision, {"execution": execution})
 
@@ -162,7 +162,7 @@ async def state(api: Api, to: Key | str, name: str) -> Any:
 
 
 async def define_workflow(api: Api, workflow: WorkflowDefinition[Any] | str) -> bool:
-    """Stores it unless the server has one of that name. Returns whether it was more than a name."""
+    """Registers the workflow unless the server has it. Returns False if given only a name."""
     if isinstance(workflow, str):
         return False
     path = f"/workflows/{segment('workflow', workflow.name)}"
@@ -189,7 +189,7 @@ async def _define_started(api: Api, to: Key | str) -> bool:
 async def _addressed(
     api: Api, to: Key | str, message: Message
 ) -> AsyncIterator[tuple[dict[str, Any], dict[str, bytes]]]:
-    """The members of a message's body: its values, and its JSON texts. Send it within the block."""
+    """Yields a message's request body as (plain fields, JSON texts). Send it inside the block."""
     address: str | dict[str, Any]
     if isinstance(to, str):
         to = await located(api, "runs", to)

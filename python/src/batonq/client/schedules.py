@@ -44,7 +44,7 @@ async def delete(api: Api, name: str) -> None:
     try:
         await api.call(Request("DELETE", _path(name)))
     except BatonError as error:
-        # A repeat does not find what the first try has deleted.
+        # An earlier try whose response was lost may already have deleted the schedule.
         if error.code != "schedule_not_found" or not error.details.get("mayHaveHappened"):
             raise
 

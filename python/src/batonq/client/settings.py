@@ -33,11 +33,11 @@ class ClientOptions(CallerOptions, total=False):
     """Options of `Client`, `AsyncClient` and `configure`. None means absent."""
 
     url: str | None
-    """Of a server's HTTP port, or several with commas. Default: `BATON_URL`, or localhost:8080."""
+    """The server's HTTP URL, or several with commas. Default: `BATON_URL`, or localhost:8080."""
     codec: Codec | str | None
     """Encrypts payloads. Default: `BATON_CODEC_KEYS`."""
     timeout: Duration | None
-    """Of one call, retries included. Default: 30 s."""
+    """The time limit of one call, retries included. Default: 30 s."""
     connect_timeout: Duration | None
     """How long to retry while no server can be reached. Default: 10 s, enough for a restart."""
     before_enqueue: Callable[[PendingJob], object] | str | None
@@ -89,7 +89,7 @@ class Settings:
 
 
 def default_url(address: str | None = None) -> str:
-    """`address` is that of the same servers' gRPC."""
+    """Returns `BATON_URL`, or derives the HTTP URL from the servers' gRPC `address`."""
     address = address or os.environ.get("BATON_ADDRESS") or "localhost:9000"
     if url := os.environ.get("BATON_URL") or socket_beside(address, "http"):
         return url
@@ -111,7 +111,7 @@ def server_of(url: str, tls: Tls | None) -> Server:
         return Server(url, "localhost", "localhost", 0, "", None, url.partition(":")[2])
     parts = re.fullmatch(_URL, url, re.ASCII)
     if parts is None or int(parts["port"] or 0) > 65_535:
-        # It is not quoted, because it may have a password.
+        # The message does not quote the URL, which may contain a password.
         refuse("url must be an address such as https://baton.example.com, without user or query")
     if parts["scheme"] == "http" and tls is not None:
         refuse(f"TLS is configured, but the url is {url}; use https, or pass tls=False")

@@ -35,15 +35,15 @@ class Key(NamedTuple):
     workflow: str | WorkflowDefinition[Any]
     key: str
     start: bool | RunOptions = False
-    """True or options: a message starts the run if there is none."""
+    """If True or options, a message starts the run when no run holds the key."""
     input: Any = None
     """The JSON input of that run."""
 
 
 def ask_for_exact_result(task: str, options: dict[str, Any], *, is_read: bool = True) -> None:
-    """Adds the SDK's own tag. Without room for it, the result may arrive changed.
+    """Adds `EXACT_TAG`, which asks the worker to preserve the types in the job's result.
 
-    That raises `invalid_argument`, unless the result is never read.
+    If the job has too many tags to add it, raises `invalid_argument`, unless `is_read` is false.
     """
     given = options.get("tags", ())
     wanted = [*given] if EXACT_TAG in given else [*given, EXACT_TAG]
@@ -59,7 +59,7 @@ def ask_for_exact_result(task: str, options: dict[str, Any], *, is_read: bool = 
 def job_of(
     settings: Settings, task: TaskDefinition[Any] | str, input: Any, given: Mapping[str, Any]
 ) -> Submission:
-    """Raises `invalid_argument` or `invalid_input`."""
+    """Validates and encodes a job. Raises `invalid_argument` or `invalid_input`."""
     if isinstance(task, TaskDefinition):
         _warn_of_namesakes(task)
         given = {"queue": task._settings.get("queue"), **task.options, **given}
@@ -86,7 +86,7 @@ def job_of(
         text = without_given_secrets(text, settings.namespace)
         text = with_references(text) if options.get("fillSecrets") else with_escapes(text)
         if b"${secret." in text:
-            # The input has the stored form. Without this, an outbox would escape it again.
+            # The input is already escaped. Without this option, an outbox would escape it again.
             options["fillSecrets"] = True
     payload = Payload("input", text, "idempotencyKey" in options, names_secrets=True)
     return Submission(name, payload, options)
@@ -104,9 +104,9 @@ def run_of(
     input: Any,
     given: Mapping[str, Any],
 ) -> Submission:
-    """Raises `invalid_argument` or `invalid_input`."""
+    """Validates and encodes a run. Raises `invalid_argument` or `invalid_input`."""
     name = workflow_name(workflow)
-    # In an outbox, a name from a user would otherwise emit any event.
+    # The outbox stores app events under this name, so untrusted input could emit any event.
     if name == ENTRY_NAME:
         refuse(f'"{name}" is not the name of a workflow; use emit')
     if isinstance(workflow, str):

@@ -11,7 +11,7 @@ _RELOAD_SECONDS = 30
 
 
 class Tls:
-    """Raises `invalid_argument` if the files cannot be used."""
+    """The TLS settings of a client. Raises `invalid_argument` if the files cannot be used."""
 
     def __init__(self, options: dict[str, str]) -> None:
         self._options = options
@@ -26,7 +26,8 @@ class Tls:
         """Returns the context for a new connection."""
         if time.monotonic() - self._loaded_at > _RELOAD_SECONDS:
             self._loaded_at = time.monotonic()
-            with suppress(OSError):  # Half-written files: the old ones count until the next look.
+            # The files may be half-written. Keep the old context until the next reload.
+            with suppress(OSError):
                 self._context = self._load()
         return self._context
 

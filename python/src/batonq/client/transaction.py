@@ -18,7 +18,8 @@ from .submissions import Submission
 
 R = TypeVar("R", bound=Remote)
 
-# Both statements see one id only inside a transaction, whatever the driver and its settings.
+# Detects autocommit with any driver: the insert checks that it has the same transaction id as this
+# earlier statement, which is true only inside a transaction.
 _TRANSACTION_ID = "select cast(pg_current_xact_id() as text)"
 _DATABASE = " || concat(' ', current_database(), inet_server_addr(), inet_server_port())"
 _INSERT = """
@@ -30,13 +31,13 @@ _INSERT = """
 
 
 class Transaction:
-    """For a blocking connection, `insert` never suspends."""
+    """The caller's database transaction. With a blocking connection, `insert` never suspends."""
 
     def __init__(self, tx: Any, *, is_async: bool) -> None:
         packages = {kind.__module__.partition(".")[0] for kind in type(tx).__mro__}
         self._is_sqlalchemy = "sqlalchemy" in packages
         if not hasattr(tx, "commit") or not (self._is_sqlalchemy or hasattr(tx, "cursor")):
-            # Only the type: the text of a pool or a connection string can have a password.
+            # Show only the type: the text of a pool or a connection string can contain a password.
             refuse(
                 "the outbox needs a connection of psycopg, or a Session or Connection of "
                 f"SQLAlchemy, got {type(tx).__name__}"
@@ -48,7 +49,7 @@ class Transaction:
         self._is_async = is_async
 
     async def insert(self, settings: Settings, entries: Sequence[NewEntry]) -> list[str]:
-        """Returns their ids, which the database makes."""
+        """Inserts the entries, and returns the ids that the database has generated."""
         if not entries:
             return []
         text = json.dumps([entry._asdict() for entry in entries])

@@ -1,4 +1,4 @@
-"""What the server tells about jobs, runs, streams and schedules. docs/rest.md has the fields."""
+"""The server's views of jobs, runs, streams and schedules. docs/rest.md has the fields."""
 
 import re
 from collections.abc import Callable
@@ -97,7 +97,7 @@ class Unresolved(NamedTuple):
     idempotency_key: str | None
     message: str | None
     advice: str | None = None
-    """Which declaration of a `@durable` function would have settled it."""
+    """Says which declaration in the `@durable` function would have resolved the step."""
 
 
 class Run(NamedTuple):
@@ -124,7 +124,7 @@ class Run(NamedTuple):
     oldest_generation: int | None = None
     """The oldest of a function's earlier generations that can be read."""
     current_generation: int | None = None
-    """Set only if this is an earlier generation: the one that the run is in."""
+    """The run's current generation. Set only if this view shows an earlier generation."""
 
 
 class LogLine(NamedTuple):

@@ -51,7 +51,7 @@ class AsyncioDriver:
 
 
 class _Event(asyncio.Future[None]):
-    """Unlike `asyncio.Event`, it takes a timeout without a task."""
+    """An event that is a future, so that a wait with a timeout needs no extra task."""
 
     def set(self) -> None:
         self.set_result(None)

@@ -17,7 +17,7 @@ T = TypeVar("T")
 
 # Servers keep an idle connection for 72 s, and many proxies for 60 s.
 _IDLE_SECONDS_MAX = 50
-# Of a response or an event. Large values travel in parts.
+# The size limit of a response or a server-sent event. Larger values are fetched in parts.
 BODY_BYTES_MAX = 256 * 1024 * 1024
 
 
@@ -58,7 +58,7 @@ class Response:
 
 
 class Connection:
-    """Has one user at a time. Deadlines are values of `time.monotonic`."""
+    """A connection that one caller uses at a time. Deadlines are values of `time.monotonic`."""
 
     def __init__(self, sock: socket, driver: Driver) -> None:
         self._socket = sock
@@ -106,7 +106,9 @@ class Connection:
         if len(response.body) > BODY_BYTES_MAX:
             raise ConnectionError(f"the response has more than {BODY_BYTES_MAX} bytes")
         if response.is_complete:
-            del response.parser  # Their cycle would keep the body until the next collection.
+            # The parser and the response refer to each other, which would keep the body in memory
+            # until the next garbage collection.
+            del response.parser
 
     async def read_all(self, response: Response, deadline: float) -> None:
         """Waits for the rest of a response."""
@@ -114,12 +116,12 @@ class Connection:
             await self.read_more(response, deadline)
 
     def interrupt(self) -> None:
-        """Makes its user's wait fail. Any thread may call it."""
+        """Makes a pending read or write on the connection fail. Any thread may call it."""
         with suppress(OSError):
             self._socket.shutdown(SHUT_RDWR)
 
     def close(self) -> None:
-        """Closes the socket. A forked child only forgets it: it may have reused the descriptor."""
+        """Closes the socket. A forked child only detaches it: the descriptor may be reused."""
         if self._pid == os.getpid():
             self._socket.close()
         else:
@@ -135,7 +137,7 @@ class Connection:
 
 
 class TlsConnection(Connection):
-    """Encrypts in memory, because event loops take only plain sockets."""
+    """TLS over memory buffers, because the socket methods of asyncio refuse an `SSLSocket`."""
 
     def __init__(self, sock: socket, driver: Driver, context: ssl.SSLContext, name: str) -> None:
         super().__init__(sock, driver)
@@ -169,7 +171,7 @@ class TlsConnection(Connection):
 
 
 def seconds_until(deadline: float) -> float:
-    """Raises `TimeoutError` if none are left."""
+    """Returns the seconds until the deadline. Raises `TimeoutError` if it has passed."""
     seconds = deadline - time.monotonic()
     if seconds <= 0:
         raise TimeoutError("timed out")
@@ -177,7 +179,7 @@ def seconds_until(deadline: float) -> float:
 
 
 def _is_cut(response: Response) -> bool:
-    """Without a length, only its content tells the end of a body from a broken connection."""
+    """Whether a body without a length is truncated. Only invalid JSON can reveal that."""
     try:
         if response.content_type == b"application/json":
             json.loads(response.body)

@@ -1,4 +1,4 @@
-"""The calls that wait. Everything above them is written once, as coroutines.
+"""Drivers do all the waiting, so the rest of the client is written once, as coroutines.
 
 With the blocking driver these coroutines never suspend, so they run without an event loop.
 """
@@ -30,12 +30,12 @@ class Driver(Protocol):
         """Limits the number of concurrent calls."""
 
     def scope(self) -> object:
-        """The same for all callers that can share an `event`."""
+        """Returns a value that is equal for all callers that can share an `event`."""
 
     def event(self) -> Any: ...
 
     async def wait(self, event: Any, seconds: float) -> None:
-        """Returns when it is set, or after this time."""
+        """Returns when the event is set, or after `seconds`."""
 
 
 class BlockingDriver:
@@ -78,7 +78,7 @@ def block(operation: Coroutine[Any, Any, T]) -> T:
 
 
 def block_each(items: AsyncGenerator[T, None]) -> Generator[T, None, None]:
-    """Iterates over an operation over the blocking driver."""
+    """Iterates synchronously over an async generator that uses the blocking driver."""
     try:
         while True:
             yield block(items.asend(None))

@@ -11,7 +11,7 @@ from ...errors import BatonError
 from ...warn_once import warn_once
 
 IS_CALLER_RUNNING: ContextVar[Callable[[], bool] | None] = ContextVar("baton_caller", default=None)
-"""Set for a handler or step that is not aborted when the lease expires.
+"""Tells if the calling attempt still runs. Set only for code that outlives an expired lease.
 
 A call that outlives its attempt stops waiting, because the next attempt makes the same call.
 """

@@ -1,4 +1,4 @@
-"""The connections to one server. It has no lock, which a forked child could inherit held."""
+"""The connection pool of one server. It has no lock, because a fork could copy a held lock."""
 
 import socket
 import time
@@ -11,12 +11,12 @@ from .connection import Connection, TlsConnection, seconds_until
 from .driver import Driver
 
 IDLE_CONNECTIONS_MAX = 64
-# Leaves a call the time to try another server.
+# Connecting gives up early enough for the call to try another server.
 _CONNECT_SECONDS_MAX = 4
 
 
 class Pool:
-    """Threads and event loops share it: `append` and `pop` of a deque are atomic."""
+    """Idle connections. Threads can share the pool: a deque's `append` and `pop` are atomic."""
 
     def __init__(self, server: Server, driver: Driver, proxy: str | None) -> None:
         self.server = server
@@ -60,7 +60,7 @@ class Pool:
 
 
 def open_socket(server: Server, proxy: str | None, deadline: float) -> socket.socket:
-    """Blocks, and raises `OSError`."""
+    """Connects to the server, directly or through the proxy. Blocks, and raises `OSError`."""
     seconds = seconds_until(min(deadline, time.monotonic() + _CONNECT_SECONDS_MAX))
     address = server.host, server.port
     if server.socket_path:
@@ -80,7 +80,7 @@ def _connect_unix(path: str, seconds: float) -> socket.socket:
 
 
 def _tunnel(proxy: str, address: tuple[str, int], seconds: float) -> socket.socket:
-    """By CONNECT, as gRPC does."""
+    """Opens a tunnel through the proxy with HTTP CONNECT, as gRPC does."""
     from base64 import b64encode
     from http.client import HTTPConnection, HTTPException
     from urllib.parse import unquote, urlsplit

@@ -1,7 +1,7 @@
 """Natural batching: submits that arrive while one is under way share the next request.
 
-The first caller of a batch sends it. A refused bulk has created nothing, so each of its callers
-then sends alone, and gets only its own error.
+The first caller of a batch sends it. If the server refuses the bulk request, it has created
+nothing. Each caller then sends its job alone, and so gets only its own error.
 """
 
 import os
@@ -17,9 +17,9 @@ from .transport import TRANSIENT, in_doubt
 
 _ITEMS_MAX = 64
 _WAIT_SECONDS_MAX = 0.01
-"""For the batch before, so that a slow request holds up no other."""
+"""How long a batch waits for the previous one, so that a slow request does not block others."""
 _TAKE_OVER_SECONDS_MAX = 300
-"""Well within the life of a receipt."""
+"""How long another caller may resend a batch. The server remembers request ids for 15 minutes."""
 _LINES_MAX = 100
 
 Send = Callable[[list[bytes], str], Awaitable[list[Any]]]
@@ -77,7 +77,7 @@ class SharedRequests:
         if len(batch.items) == 1:
             raise result
         if result.details.get("mayHaveHappened"):
-            # A refusal of the repeat may be about another caller's item.
+            # The error of a retried bulk may be about another caller's item, so do not pass it on.
             code = result.code if result.code in TRANSIENT else "connection_failed"
             raise in_doubt(BatonError(code, "the response of Baton was lost"))
         if result.code in TRANSIENT and result.code != "resource_exhausted":
@@ -95,16 +95,16 @@ class SharedRequests:
             return error
 
     async def _take_over(self, line: _Line, batch: _Batch) -> list[Any] | BatonError:
-        """Its first caller was cancelled, perhaps after sending. The same request is safe."""
+        """Resends a batch whose first caller was cancelled. Its request id prevents duplicates."""
         if not batch.done.is_set() or abs(time.time() - batch.began_at) > _TAKE_OVER_SECONDS_MAX:
             return in_doubt(BatonError("deadline_exceeded", "the request got no response in time"))
         result = await self._close_and_send(line, batch)
         return in_doubt(result) if isinstance(result, BatonError) else result
 
     def _line(self) -> _Line:
-        """A fork or another event loop must not wait for the callers of this one.
+        """Returns the caller's queue of batches. Each process and event loop has its own.
 
-        Handlers have a line of their own, because only their requests wait through an outage.
+        Handlers also have a separate queue, because only their requests wait through an outage.
         """
         key = os.getpid(), self._driver.scope(), IS_CALLER_RUNNING.get() is None
         if len(self._lines) > _LINES_MAX:

@@ -20,7 +20,7 @@ from .driver import Driver
 from .outage_wait import waits_out
 from .pool import Pool
 
-# After these, the request may have been committed.
+# After an error with one of these codes, the request may still have been committed.
 _LOST = {"connection_failed", "deadline_exceeded", "unavailable", "request_timeout"}
 TRANSIENT = _LOST | {"resource_exhausted", "query_timed_out", "internal"}
 _CODE_BY_PROXY_STATUS = {
@@ -30,10 +30,12 @@ _CODE_BY_PROXY_STATUS = {
     413: "payload_too_large",
     429: "resource_exhausted",
 }
-# Of the first try, and doubled after each timeout: a response can be lost on an open connection.
+# The timeout of the first try, which doubles after each timeout. A response can be lost while the
+# connection stays open, so one try must not use up the whole call's time.
 _RESPONSE_SECONDS = 10
 _UPLOAD_BYTES_PER_SECOND_MIN = 1_000_000
-# Later, the receipt of the first try may have expired. Servers keep it for 15 minutes.
+# Retries stop after this time. The server remembers a request id for 15 minutes, and a retry after
+# that would take effect a second time.
 _REPEAT_SECONDS_MAX = 300
 
 
@@ -45,15 +47,15 @@ class Request(NamedTuple):
     body: bytes = b""
     content_type: str = "application/json"
     headers: str = ""
-    """Whole lines."""
+    """Extra header lines, each ending in CRLF."""
     wait_seconds: float = 0
-    """How long the server may hold it."""
+    """For a long poll: how long the server may wait before it responds."""
     is_repeatable: bool = True
     """False: once a server may have received it, it is not sent again."""
 
 
 SUBSTITUTES: list[Callable[["Transport", Request], Awaitable[Response]]] = []
-"""The last one answers in the place of all servers, as in eager mode."""
+"""Fake servers, as in eager mode. If there is any, the last one answers all requests."""
 
 
 class Transport:
@@ -71,7 +73,10 @@ class Transport:
         return self._pools.current
 
     async def send(self, request: Request, deadline: float = math.inf) -> Response:
-        """Returns a successful response. Errors of a change in doubt have `mayHaveHappened`."""
+        """Returns a successful response, or raises.
+
+        If a write may have been committed, the error's details have `mayHaveHappened`.
+        """
         refuse_in_function()
         if SUBSTITUTES:
             return await SUBSTITUTES[-1](self, request)
@@ -80,7 +85,7 @@ class Transport:
         may_wait &= deadline == math.inf
         seconds = self.settings.timeout_seconds + request.wait_seconds
         deadline = min(deadline, time.monotonic() + seconds)
-        # A long poll must not hold up the call that it waits for.
+        # A long poll skips the concurrency limit, or it could block the call that it waits for.
         async with nullcontext() if request.wait_seconds else self.driver.turn():
             return await self._repeat(request, deadline, may_wait)
 
@@ -147,20 +152,21 @@ class Transport:
         return await self.driver.offload(lambda: current_headers(gateway))
 
     async def identity(self) -> dict[str, str]:
-        """The headers that say who calls, to the gateway and to Baton."""
+        """Returns the headers that authenticate the caller to the gateway and to Baton."""
         given = self.settings.credential
         credential = await self.driver.offload(given) if callable(given) else given
         return with_credential(await self.gateway_headers(), credential)
 
     def note_failure(self, pool: Pool, cause: OSError | BatonError) -> BatonError:
-        """Returns the error to report, and leaves a server that cannot serve."""
+        """Returns the error to report. If the server seems down, fails over to the next one."""
         if isinstance(cause, BatonError):
             error = cause
         else:
             code = "deadline_exceeded" if isinstance(cause, TimeoutError) else "connection_failed"
             error = BatonError(code, f"the request to Baton at {pool.server.url} failed: {cause}")
         if error.code in _LOST:
-            pool.close()  # Its other connections may be as dead, and each would cost a timeout.
+            # The pool's other connections may be dead too, and each would cost a timeout.
+            pool.close()
             self._pools.leave(pool)
         return error
 
@@ -177,7 +183,10 @@ def _is_outage(error: BatonError) -> bool:
 
 
 def checked(pool: Pool, response: Response) -> Response:
-    """Raises the error of a complete response. Redirects are errors: they can drop a POST."""
+    """Returns a successful response, or raises its error.
+
+    A redirect is an error, because following it could drop a POST.
+    """
     status, content_type = response.status, response.content_type
     is_data = content_type in (b"application/json", b"application/octet-stream")
     if status == 204 or (status < 300 and is_data):

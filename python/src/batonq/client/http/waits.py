@@ -20,16 +20,17 @@ from .transport import (
 _OUTAGE_SECONDS_MAX = 300
 # Servers send a keep-alive every 15 s.
 _SILENCE_SECONDS_MAX = 35
-# A silent stream that stayed open for this long was working: a server refuses within 20 s.
+# A stream that stays open this long is healthy even without events, because a server that refuses a
+# stream does so within 20 s.
 _HEALTHY_SECONDS = 25
 # Below the idle timeouts of proxies.
 _POLL_SECONDS = 20
-# For the response to the last poll, so that even a timeout of 0 finds what has finished.
+# Extra time for the last poll's response, so that even a timeout of 0 finds a finished job.
 _LAST_RESPONSE_SECONDS = 5
 
 
 class Wait:
-    """The time limits of one wait: the caller's, and that of an outage."""
+    """Tracks the two time limits of a wait: the caller's timeout, and the longest outage."""
 
     def __init__(self, seconds: float = math.inf, late: BatonError | None = None) -> None:
         self.deadline = time.monotonic() + seconds
@@ -44,7 +45,7 @@ class Wait:
         return max(0, min(self.poll_seconds_max, self.deadline - time.monotonic()))
 
     def note_contact(self) -> None:
-        """Ends an outage."""
+        """Records that the server has responded, which resets the outage timer."""
         self._failures = 0
 
     def check(self, cause: BatonError | None = None) -> None:
@@ -53,7 +54,7 @@ class Wait:
             raise self._late from cause
 
     async def recover(self, transport: Transport, error: BatonError) -> None:
-        """Pauses before the next try, or raises if there is none."""
+        """Sleeps before the next try. Raises if the error is permanent or the time is up."""
         if error.code == "outbox_pending" and error.details.get("isExpected"):
             self.note_contact()
             self.check(error)
