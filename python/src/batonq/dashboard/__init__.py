@@ -1,1 +1,1 @@
-"""The dashboard and the public routes below paths of the application."""
+"""Mounts the dashboard and the public routes under paths of the user's web application."""

@@ -18,9 +18,10 @@ class _Disconnected(Exception):
 def asgi_dashboard(
     *, authorize: Callable[[Any], bool | Awaitable[bool]]
 ) -> Callable[[Any, Any, Any], Awaitable[None]]:
-    """Shows the default client's server below `root_path`.
+    """Returns an ASGI app that serves the dashboard of the default client's server at `root_path`.
 
-    `authorize` gets the scope of each request. Only True admits it, with the client's rights.
+    `authorize` gets the scope of each request. Only True admits the request, which then has the
+    client's permissions.
     """
 
     async def application(scope: Any, receive: Any, send: Any) -> None:
@@ -95,7 +96,7 @@ async def _send(answer: Answer, send: Any) -> None:
 
 
 async def _until_disconnect(sending: Awaitable[None], receive: Any) -> None:
-    """Web servers discard what is sent after a disconnect, so a stream would never end."""
+    """Stops at a disconnect. Web servers ignore later sends, so a stream would never end."""
 
     async def disconnect() -> None:
         while (await receive())["type"] != "http.disconnect":

@@ -1,4 +1,4 @@
-"""What the two mounts admit, and with whose rights."""
+"""Decides which requests the dashboard and the public mount admit, and with which credentials."""
 
 import re
 from collections.abc import Callable
@@ -11,7 +11,10 @@ Decision = Answer | Destination
 
 
 def to_dashboard(asked: Asked, verdict: object) -> Decision:
-    """The whole HTTP API, with the application's rights. `authorize` has returned `verdict`."""
+    """Routes a request to any part of the HTTP API, with the application's permissions.
+
+    `verdict` is what `authorize` has returned.
+    """
     if (path := encoded_path(asked.prefix, asked.path, asked.raw_path)) is None:
         return _ambiguous(asked)
     # Exactly True: a redirect to the login page and a coroutine are truthy too.
@@ -22,12 +25,12 @@ def to_dashboard(asked: Asked, verdict: object) -> Decision:
     if path in ("", "/"):
         return redirect(f"{asked.encoded_prefix}/ui/{asked.search}")
     route = public_route_of(asked.method, path)
-    # Behind its login, the application can be a step's approver.
+    # Approvals keep the application's credentials here, so that it can be a step's approver.
     return Destination(path, None if route == "approval" else route)
 
 
 def public_mount(dashboard_path: str | None) -> Callable[[Asked], Decision]:
-    """The routes that authenticate each request themselves, without the application's rights."""
+    """Returns the router of the public routes, which never get the application's permissions."""
     if dashboard_path is not None and not re.fullmatch(r"(?a)(/[\w.~%-]+)+/?", dashboard_path):
         refuse('dashboard_path must be a path such as "/admin/baton"')
 
@@ -45,7 +48,7 @@ def public_mount(dashboard_path: str | None) -> Callable[[Asked], Decision]:
 
 
 def _is_forged(asked: Asked) -> bool:
-    """A login is usually a cookie, which browsers also send for pages of other origins."""
+    """Detects CSRF: browsers send the login cookie also with requests from other origins."""
     site, origin, host = map(asked.headers.get, ("sec-fetch-site", "origin", "host"))
     if asked.method in ("GET", "HEAD", "OPTIONS"):
         return False

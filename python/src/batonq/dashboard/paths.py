@@ -8,9 +8,9 @@ import re
 from urllib.parse import quote, unquote_to_bytes
 
 IN_PATHS = "/:@!$&'()*+,;="
-# The server reads /%61pi as /api, and a guard may not.
+# Escaped letters, digits and so on. The server reads /%61pi as /api, but a guard may not.
 _NEEDLESS_ESCAPE = re.compile(rb"%(?:2[de]|3\d|[46][1-9a-f]|[57][\da]|5f)", re.IGNORECASE)
-# Routers differ in what they make of these.
+# Routers interpret these forms differently, so a guard and the server could see different paths.
 _AMBIGUOUS = re.compile(
     rb"[^!-~]|[\\#]|//"
     rb"|%(?![\da-f]{2})"
@@ -31,7 +31,7 @@ def encoded_path(prefix: bytes, path: bytes, raw_path: bytes) -> str | None:
     raw = raw_path.partition(b"?")[0].removeprefix(quote(prefix.rstrip(b"/")).encode())
     if path[:1] not in (b"", b"/") or _AMBIGUOUS.search(raw):
         return None
-    # Only the raw path tells a slash in a name from one between names.
+    # Only the raw path distinguishes an escaped slash inside a name from a separator.
     if b"%2f" not in raw.lower():
         encoded = quote(path, IN_PATHS)
         return None if _AMBIGUOUS.search(encoded.encode()) else encoded
@@ -40,7 +40,10 @@ def encoded_path(prefix: bytes, path: bytes, raw_path: bytes) -> str | None:
 
 
 def respelled(path: bytes, raw_path: bytes) -> str | None:
-    """The plain spelling of an ambiguous path, if it has one. A redirect shows it to the guards."""
+    """Returns the canonical form of an ambiguous path, or None.
+
+    Callers redirect to it, so that the application's guards check the new path too.
+    """
     sent = _as_sent(path, raw_path.partition(b"?")[0] or quote(path, IN_PATHS).encode()) or b""
     decoded = _NEEDLESS_ESCAPE.sub(lambda escape: unquote_to_bytes(escape[0]), sent)
     # Within the API, // is an empty name: without it, /queues//pause would name the queue "pause".

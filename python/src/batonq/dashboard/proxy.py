@@ -1,4 +1,4 @@
-"""A streaming reverse proxy to the server of a client. Each kind of mount adapts it."""
+"""A streaming reverse proxy to a client's server, shared by the ASGI, WSGI and Django mounts."""
 
 import json
 import re
@@ -18,11 +18,12 @@ from .paths import IN_PATHS
 _BODY_BYTES_MAX = 32 * 1024 * 1024
 # Larger bodies are streamed, so that visitors cannot fill the application's memory.
 CHUNK_BYTES = 256 * 1024
-# Above the longest poll, and the interval of an event stream's heartbeats.
+# Must exceed the longest long poll, and the heartbeat interval of event streams.
 _SILENCE_SECONDS_MAX = 120
-# Of a stream that is opened during a shutdown. Its client resumes it, here or at another replica.
+# How long a stream that opens during a shutdown lasts. Its client then reconnects to any replica.
 _LAST_STREAM_SECONDS = 1
-# The application's cookies and credentials stay with it. Webhooks have headers of any name.
+# Headers that are not forwarded, such as the application's cookies and credentials. This is a
+# denylist, because webhooks can have headers of any name.
 _WITHHELD = re.compile(
     "authorization|content-length|cookie|expect|forwarded|host|origin|proxy-.*|x-api-key"
     "|x-authorization|x-forwarded.*"
@@ -31,16 +32,16 @@ _WITHHELD = re.compile(
     "|x-envoy-.*|tailscale-.*"
 )
 _HOP_BY_HOP = {"connection", "keep-alive", "te", "trailer", "transfer-encoding", "upgrade"}
-# Not Basic, which a browser adds for the application's own login.
+# Matches a token, but not Basic credentials, which a browser adds for the application's login.
 _TOKEN = re.compile(r"(?:bearer +)?\S+", re.IGNORECASE)
-# Without the header, a visitor would be identified by the application's client certificate, or as
-# the local administrator.
+# The authorization header of a public request. Without one, the server would identify the visitor
+# by the application's client certificate, or as the local administrator.
 _ANONYMOUS = "Baton-Anonymous"
 _CREDENTIALS = {"authorization", "x-api-key", "x-authorization"}
 _SERVER_PATH = "/(?:api|docs|ui)(?:[/?]|$)"
 
 Read = Callable[[], Awaitable[bytes]]
-"""Gives the next bytes of a request's body, and none from its end on."""
+"""Returns the next bytes of a request's body, or b"" at its end."""
 
 
 class Asked(NamedTuple):
@@ -49,9 +50,9 @@ class Asked(NamedTuple):
     method: str
     prefix: bytes
     path: bytes
-    """Below the prefix."""
+    """The path below `prefix`."""
     raw_path: bytes
-    """Whole and as it was sent, if the web server tells."""
+    """The whole path as the client sent it, if the web server provides it."""
     query: bytes
     headers: Mapping[str, str]
 
@@ -66,7 +67,7 @@ class Asked(NamedTuple):
 
 class Destination(NamedTuple):
     path: str
-    """Encoded, and below the prefix."""
+    """The percent-encoded path below the prefix."""
     route: str | None
     """The public route. None: the request gets the application's rights."""
 
@@ -109,7 +110,7 @@ async def _send(client: Client | AsyncClient, asked: Asked, to: Destination, rea
         try:
             if not await _upload(connection, head.encode("latin-1", "replace"), bytes(start), read):
                 return problem(413, "payload_too_large", f"The limit is {_BODY_BYTES_MAX} bytes.")
-        except OSError as error:  # Possibly the visitor's, so it does not count against the server.
+        except OSError as error:  # The visitor may have caused this error, so do not fail over.
             return _unreachable(to, error)
         try:
             response = await connection.response(_deadline())
@@ -123,10 +124,10 @@ async def _send(client: Client | AsyncClient, asked: Asked, to: Destination, rea
 
 
 async def _upload(connection: Connection, head: bytes, chunk: bytes, read: Read) -> bool:
-    """False if the body is too large. The request then stays incomplete."""
+    """Sends the request. Returns False, leaving it incomplete, if the body is too large."""
 
     async def send(data: bytes) -> None:
-        # The server refuses some requests unread, and its response says why.
+        # The server may refuse a request without reading its body. Its response then says why.
         with suppress(ConnectionError):
             await connection.send(data, _deadline())
 
@@ -144,12 +145,13 @@ async def _upload(connection: Connection, head: bytes, chunk: bytes, read: Read)
 
 
 def _unreachable(to: Destination, error: OSError) -> Answer:
-    reason = "." if to.route else f": {error}"  # It can name sockets and hosts.
+    # Hide the error from public visitors, because it can name sockets and hosts.
+    reason = "." if to.route else f": {error}"
     return problem(503, "unavailable", f"Baton's server cannot be reached{reason}")
 
 
 def _visitor_headers(asked: Asked, route: str, gateway: dict[str, str]) -> dict[str, str]:
-    """A visitor of a public route must never be identified by the gateway's credentials."""
+    """Returns the gateway headers without credentials, which must never identify a visitor."""
     others = {name: value for name, value in gateway.items() if name not in _CREDENTIALS}
     if route != "live":
         return {**others, "authorization": _ANONYMOUS}
@@ -186,7 +188,7 @@ def _headers_of(response: Response, prefix: str) -> dict[str, str]:
 
 
 async def _body_of(connection: Connection, response: Response) -> AsyncGenerator[bytes, None]:
-    # A web server waits for open responses before it stops, and these have no end of their own.
+    # A web server waits for open responses before it stops, so end event streams at shutdown.
     is_endless = response.content_type == b"text/event-stream"
     last_deadline = time.monotonic() + _LAST_STREAM_SECONDS
 
@@ -213,7 +215,7 @@ def redirect(location: str, status: int = 302) -> Answer:
 
 
 def problem(status: int, code: str, detail: str) -> Answer:
-    """In the form of the server's own errors, which the dashboard shows."""
+    """Builds an error response in the server's own format, which the dashboard can show."""
     headers = {"content-type": "application/problem+json", "cache-control": "no-store"}
     body = json.dumps({"status": status, "code": code, "detail": detail}).encode()
     return Answer(status, headers, _once(body))

@@ -15,9 +15,10 @@ from .proxy import CHUNK_BYTES, Answer, Asked, Read, forward
 def wsgi_dashboard(
     *, authorize: Callable[[dict[str, Any]], bool]
 ) -> Callable[[dict[str, Any], Any], Iterable[bytes]]:
-    """Shows the default client's server below `SCRIPT_NAME`.
+    """Returns a WSGI app that serves the dashboard of the default client's server at `SCRIPT_NAME`.
 
-    `authorize` gets the environ of each request. Only True admits it, with the client's rights.
+    `authorize` gets the environ of each request. Only True admits the request, which then has the
+    client's permissions.
     """
     watch_signals()
 
