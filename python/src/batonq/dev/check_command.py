@@ -1,4 +1,4 @@
-"""`batonq workflows check`"""
+"""`batonq workflows check`: prints what a deployment would change, and the runs it would pause."""
 
 import sys
 from collections.abc import Iterator
@@ -21,10 +21,10 @@ def run_check(modules: list[ModuleType], options: dict[str, Any]) -> None:
     try:
         deployment = check_deployment(modules, **options)
     except BatonError as error:
-        # Without a source the modules may be those of several workers, which cannot make one.
+        # Without --source, the modules may belong to several workers, and be invalid as one worker.
         is_no_worker = error.code == "invalid_argument" and options.keys() <= _CONNECTION
         is_skipped = is_no_worker or error.code == "permission_denied"
-        # Without functions, nothing at all would have been checked.
+        # Skip the declarations only if runs were checked, or nothing at all would be checked.
         if not (functions and is_skipped):
             raise
         print(f"Only the runs are checked, not the declarations: {error}", file=sys.stderr)

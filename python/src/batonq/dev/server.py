@@ -12,7 +12,7 @@ from typing import Any
 from ..server_command import baton_command
 from .watch import Watcher, say
 
-# Node's channel to its parent. The server tells its ports there, and stops when it closes.
+# Node's IPC channel. The server reports its ports on it, and stops when the channel closes.
 _CHANNEL = "NODE_CHANNEL_FD"
 
 
@@ -43,7 +43,7 @@ def _server(flags: Mapping[str, object]) -> "Iterator[tuple[subprocess.Popen[byt
             [*baton_command(), "server", *words],
             env={"BATON_LOG_LEVEL": "warn", **os.environ, _CHANNEL: str(other.fileno())},
             pass_fds=[other.fileno()],
-            # It must still take the worker's outcomes after Ctrl-C.
+            # Ctrl-C must not reach the server, which still has to record the worker's outcomes.
             start_new_session=True,
         )
     try:

@@ -15,7 +15,7 @@ _FOREIGN = (os.path.realpath(sysconfig.get_path("stdlib")), "/site-packages/", "
 
 
 class Sources:
-    """Those below the working directory, and those that were added."""
+    """The watched files: the sources below the working directory, and those given to `add`."""
 
     def __init__(self) -> None:
         self._added: set[str] = set()
@@ -26,12 +26,15 @@ class Sources:
         self._stamps = {**_stamps_of(self._added), **self._stamps}
 
     def changed(self) -> list[str]:
-        """Since the last call."""
+        """Returns the files that were changed, added or removed since the last call."""
         before, self._stamps = self._stamps, self._scan()
         return sorted({file for file, _ in before.items() ^ self._stamps.items()})
 
     def remove_doubtful_bytecode(self) -> None:
-        """Python takes a file for unchanged if it has the same size, and time in whole seconds."""
+        """Removes bytecode that may be stale.
+
+        Python compares only a source's size and its mtime in whole seconds, so it can miss an edit.
+        """
         for file in self._stamps:
             with suppress(OSError):
                 bytecode = cache_from_source(file)
@@ -39,7 +42,7 @@ class Sources:
                     os.remove(bytecode)
 
     def _scan(self) -> dict[str, object]:
-        # Late: it creates the worker's logger, which a later `dictConfig` would disable.
+        # Imported late: this creates the worker's logger, which a later `dictConfig` would disable.
         from ..worker.code_version import sources_in
 
         files = set(self._added)
@@ -51,7 +54,7 @@ class Sources:
 
 
 def imported_files() -> list[str]:
-    """Of this process, without Python's own and installed ones."""
+    """Returns the imported source files, without the standard library and installed packages."""
     files = []
     for module in list(sys.modules.values()):
         with suppress(AttributeError):  # `getattr` would load a lazy module.
@@ -61,7 +64,7 @@ def imported_files() -> list[str]:
 
 @cache
 def _is_own(folder: str) -> bool:
-    """An editable install can be a link in `site-packages`."""
+    """Whether a folder has the user's code. Follows links, which editable installs can use."""
     real = f"{os.path.realpath(folder)}/"
     return not any(one in real for one in _FOREIGN)
 

@@ -29,7 +29,7 @@ def is_watched() -> bool:
 
 @contextmanager
 def reporting() -> Iterator[None]:
-    """Around the worker and its imports. Without a watcher, it does nothing."""
+    """Wraps the worker and its imports, and reports a failure's files to the watcher, if any."""
     global _watcher
     if is_watched():
         _watcher = socket.socket(fileno=int(os.environ.pop(VARIABLE)))
@@ -47,7 +47,8 @@ def reporting() -> Iterator[None]:
 
 def report_start(started: Future[None], drain: Callable[[], None]) -> None:
     def on_start(_: object) -> None:
-        if _retired.is_set():  # The application's own handler has caught the signal.
+        # The watcher's SIGTERM came during the start, and the application's handler caught it.
+        if _retired.is_set():
             return drain()
         count = len(sys.modules)
         _tell(True)
@@ -58,7 +59,7 @@ def report_start(started: Future[None], drain: Callable[[], None]) -> None:
 
 
 def _report_imports(count: int) -> None:
-    """Jobs can import further modules."""
+    """Reports the imported files again whenever a job imports another module."""
     while not _retired.wait(_IMPORTS_POLL_SECONDS):
         if count != len(sys.modules):
             count = len(sys.modules)
@@ -76,5 +77,5 @@ def _end_with(watcher: socket.socket) -> None:
     with suppress(OSError):
         is_signalled = bool(watcher.recv(1))
     _retired.set()
-    if not is_signalled:  # A second signal would stop its jobs.
+    if not is_signalled:  # The watcher has died without sending SIGTERM.
         os.kill(os.getpid(), signal.SIGTERM)
