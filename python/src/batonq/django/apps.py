@@ -44,7 +44,7 @@ def _embed() -> None:
 
 
 def _follow_eager(setting: str, **_: object) -> None:
-    """Also for `override_settings`."""
+    """Turns eager mode on or off to match the setting, also under `override_settings`."""
     if setting == "BATON":
         _eager.close()
         if is_set("eager"):

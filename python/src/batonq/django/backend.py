@@ -34,12 +34,12 @@ class BatonBackend(BaseTaskBackend):
     supports_priority = True
 
     def validate_task(self, task: Any) -> None:
-        """Django calls it for each task that is defined or changed."""
+        """Validates and registers a task. Django calls this whenever one is defined or changed."""
         super().validate_task(task)
         self.adopt(task)
 
     def adopt(self, task: Any) -> Task[..., Any]:
-        """Baton's task for one of Django's, whichever backend that names."""
+        """Returns the Baton task for a Django task, even if that task names another backend."""
         if task.module_path not in TASKS:
             options: Any = {
                 **self.options.get("*", {}),
@@ -53,7 +53,7 @@ class BatonBackend(BaseTaskBackend):
         return TASKS[task.module_path]
 
     def enqueue(self, task: Any, args: Any, kwargs: Any) -> Any:
-        """Raises `BatonError` outside of a transaction, if Baton does not take the job."""
+        """Enqueues a task. Outside a transaction, raises `BatonError` if the submit fails."""
         self.validate_task(task)
         call = input_of(task, args, kwargs)
         client, own = default_client(), TASKS[task.module_path]
@@ -65,7 +65,7 @@ class BatonBackend(BaseTaskBackend):
         else:
             result_id = client.enqueue(own, call, **options).id
         result = new_result(task, result_id, call, enqueued_at=timezone.now())
-        # Robust: an error here would make the caller enqueue the job again.
+        # `send_robust`, because a receiver's error would make the caller enqueue the job again.
         task_enqueued.send_robust(type(self), task_result=result)
         return result
 
@@ -74,14 +74,14 @@ class BatonBackend(BaseTaskBackend):
         return read_result(self.alias, result_id)
 
     def check(self, **kwargs: Any) -> list[checks.CheckMessage]:
-        """Without the app there is no outbox and no worker command."""
+        """Reports a missing `batonq.django` app, which has the outbox and the worker command."""
         if apps.is_installed("batonq.django"):
             return []
         return [checks.Error('Add "batonq.django" to INSTALLED_APPS.', id="baton.E001")]
 
 
 def input_of(task: Any, args: Any, kwargs: Any) -> Any:
-    """Raises the `TypeError` that every attempt would raise."""
+    """Returns the job's input. Raises `TypeError` at once if the arguments do not fit the task."""
     context = [None] if task.takes_context else []
     signature_of(task.func, follow_wrapped=False).bind(*context, *args, **kwargs)
     return normalize_json({"args": args, "kwargs": kwargs})

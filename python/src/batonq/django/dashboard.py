@@ -19,12 +19,12 @@ from ..dashboard.wsgi import raw_path_of
 def dashboard_urls(
     *, authorize: Callable[[Any], bool], login_url: str | None = None
 ) -> list[URLPattern]:
-    """For `include`. `authorize` gets each request, and only True admits it.
+    """Returns the dashboard's URLs for `include`. Only True from `authorize` admits a request.
 
     A browser that is refused and not logged in goes to `login_url`. Default: `LOGIN_URL`.
     """
 
-    @csrf_exempt  # The dashboard has no token of Django. The proxy checks the origin.
+    @csrf_exempt  # The dashboard has no CSRF token. The proxy checks the origin instead.
     def view(request: Any, path: str) -> HttpResponseBase:
         verdict = authorize(request)
         is_anonymous = hasattr(request, "user") and not request.user.is_authenticated
@@ -50,7 +50,7 @@ def public_urls(*, dashboard_path: str | None = None) -> list[URLPattern]:
         asked = _asked_of(request, path)
         return _respond(request, asked, decide(asked))
 
-    # For LoginRequiredMiddleware. Its decorator needs Django 5.1.
+    # Opts out of LoginRequiredMiddleware. The decorator for that needs Django 5.1.
     vars(view)["login_required"] = False
     return _urls_of(view)
 
@@ -65,7 +65,7 @@ def _respond(request: Any, asked: Asked, decision: Decision) -> HttpResponseBase
     async def read() -> bytes:
         return bytes(request.read(CHUNK_BYTES))
 
-    # Django buffers a stream that is not of its web server's kind.
+    # Django buffers a sync stream under ASGI and an async stream under WSGI, so match the server.
     is_async = hasattr(request, "scope")
     if isinstance(decision, Answer):
         answer = decision
@@ -79,7 +79,8 @@ def _respond(request: Any, asked: Asked, decision: Decision) -> HttpResponseBase
 
 def _asked_of(request: Any, path: str) -> Asked:
     prefix = request.path.removesuffix(path)
-    # Included at "baton", it also gets /batonapi, which a guard of /baton/ has not checked.
+    # If the URLs are included at "baton" without a slash, /batonapi matches too, and bypasses a
+    # guard on /baton/. Such a path gets no leading slash here, so it is refused.
     below = f"/{path}" if prefix.endswith("/") else path
     return Asked(
         request.method,

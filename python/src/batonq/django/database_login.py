@@ -1,4 +1,4 @@
-"""How Django connects, for its embedded server."""
+"""Derives the embedded server's database login from Django's connection."""
 
 from contextlib import closing
 from typing import Any
@@ -15,7 +15,8 @@ _TLS_PARAMETERS = (
     *("ssl_min_protocol_version", "ssl_max_protocol_version", "channel_binding", "gssencmode"),
 )
 _LOGIN_PARAMETERS = ("require_auth", "requirepeer")
-# Earlier releases assumed no role, so their schema belongs to the login, which must keep it.
+# Earlier releases did not set a role, so the login owns their schema. Return no role if the role
+# could not use that schema.
 _ROLE = """
     select role from coalesce(%s, nullif(current_user, session_user)) as role
      where not exists (select from pg_namespace
@@ -23,7 +24,7 @@ _ROLE = """
 
 
 def login_options() -> dict[str, Any]:
-    """By a connection, because libpq also reads service files, .pgpass and the environment."""
+    """Reads the login from a real connection, as libpq also uses service files, .pgpass and env."""
     database: Any = connections[settings.outbox_database()]
     with _connect(database) as connection, connection.cursor() as cursor:
         info = connection.info
@@ -51,7 +52,10 @@ def login_options() -> dict[str, Any]:
 
 
 def _password(database: Any) -> str:
-    """Backends for IAM make a token with each call. Only libpq knows what its files say."""
+    """Returns the current password. IAM backends make a new token on each call.
+
+    If Django has no password, libpq may have read one from a file, so ask a connection.
+    """
     if password := database.get_connection_params().get("password"):
         return str(password)
     with _connect(database) as connection:

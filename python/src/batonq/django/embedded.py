@@ -26,18 +26,18 @@ _starting = Lock()
 
 
 def embedding() -> Embedding:
-    """That of this process."""
+    """Returns the embedded server of this process, and starts it on the first call."""
     with _starting:
         return _start()
 
 
 def needs_relay() -> bool:
-    """Unless the server is known to share the outbox's database."""
+    """Whether the outbox needs a relay. A server in the same database reads the outbox itself."""
     return outbox.has_outbox() and not _shares_database()
 
 
 def worker_middleware(_get_response: object) -> NoReturn:
-    """Django loads middleware only where it serves requests: in no other command or script."""
+    """Starts the embedded worker. Django loads middleware only in processes that serve requests."""
     is_test = caller("django.test.client", "request") or caller("django.test.testcases", "run")
     if not is_test and not settings.is_set("eager"):
         _serve()
@@ -58,7 +58,10 @@ def _start() -> Embedding:
 
 
 def _stop_with_test_database(own: Embedding) -> None:
-    """PostgreSQL drops no database that is in use, and Django sends no signal before it tries."""
+    """Stops the server before Django drops the test database, which fails while it is in use.
+
+    Django sends no signal before that, so this patches `destroy_test_db`.
+    """
     creation: Any = type(connections[settings.outbox_database()].creation)
     destroy = creation.destroy_test_db
 
@@ -82,7 +85,7 @@ def _working(own: Embedding, tasks: list[Any], options: dict[str, Any]) -> Itera
     def add(found: list[Any]) -> None:
         worker._add(found, [] if "queues" in options else queues_of(found))
 
-    # Requests would see the worker's event loop, and Django would refuse all their queries.
+    # Under gevent, requests would see the worker's event loop, and Django would refuse queries.
     if (gevent := sys.modules.get("gevent.monkey")) and gevent.is_module_patched("threading"):
         raise ImproperlyConfigured(
             "A web process cannot run jobs under gevent. "

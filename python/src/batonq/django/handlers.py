@@ -58,7 +58,7 @@ def handler_of(task: Any) -> Callable[..., Any]:
 
 
 class _Attempt:
-    """Signals are robust: a receiver that fails must not repeat a task that has succeeded."""
+    """Sends an attempt's signals with `send_robust`: a receiver must not make the job repeat."""
 
     def __init__(self, task: Any, call: Arguments | None) -> None:
         self._job = current_job()
@@ -93,7 +93,7 @@ class _Attempt:
         return value
 
     def fail(self, error: BaseException) -> None:
-        # An interrupted handler gets an error that does not say why.
+        # An interrupted handler gets an error such as CancelledError, so report the stop reason.
         error = error if isinstance(error, Exception) else self._job.stop_reason or error
         is_counted = not isinstance(error, Snooze | RateLimited | LeaseLost | WorkerStopped)
         is_asked = isinstance(error, RetryAfter | Snooze | RateLimited)

@@ -29,7 +29,8 @@ from . import sqlite
 from .settings import is_set, outbox_database
 
 _CLOCK_SKEW_MAX = timedelta(days=1)
-# Begins the id in a tag that comes from an automatic key. It names no entry, and has no time.
+# The prefix of a tag's id if it is derived from an automatic idempotency key. Such an id is not an
+# entry's id, and contains no timestamp.
 _OF_KEY = "00000000-0000-"
 _TABLES = {"postgresql": "baton_outbox.entry", "sqlite": "baton_outbox_entry"}
 
@@ -44,7 +45,7 @@ class DjangoOutbox(Outbox):
         connection = connections[outbox_database()]
         if connection.vendor != "postgresql":
             return [insert(entry) for entry in entries]
-        # Only the function's ids become those of the jobs.
+        # Call the SQL function, because only the ids that it generates become the ids of the jobs.
         sql = "select baton_outbox.enqueue(%s, %s, %s::text, %s::jsonb, %s)::text"
         ids = []
         _prove(connection)
@@ -66,7 +67,7 @@ class Undelivered(NamedTuple):
 
 
 def is_in_transaction() -> bool:
-    """Opens no connection."""
+    """Whether the outbox's database is in a transaction. Opens no connection to find out."""
     connection = connections[outbox_database()]
     if connection.connection is None:
         return connection.in_atomic_block or not connection.settings_dict["AUTOCOMMIT"]
@@ -76,7 +77,7 @@ def is_in_transaction() -> bool:
 def through_outbox(
     settings: Settings, kind: Literal["job", "run"], submissions: list[Submission]
 ) -> list[NewEntry] | None:
-    """The `Detour` of what is submitted in a transaction."""
+    """The `Detour` that writes submissions to the outbox while a transaction is open."""
     if SUBSTITUTES or not is_in_transaction():
         return None
     blocks = getattr(connections[outbox_database()], "atomic_blocks", ())
@@ -99,13 +100,14 @@ def through_outbox(
 
 
 def _stored(given: Submission, entry: NewEntry) -> NewEntry:
-    # A tag of its own would make a repeat another job, which the caller's key refuses.
+    # With the caller's idempotency key, add no tag: a repeat would have a different tag, and the
+    # server would refuse it as a conflicting job.
     is_keyed = "idempotencyKey" in given.options or given.name == ENTRY_NAME
     return entry._replace(id=OUTBOX_PREFIX + insert(entry) if is_keyed else insert_tagged(entry))
 
 
 def _places_of(settings: Settings) -> set[tuple[object, ...]]:
-    """Two clients can spell one URL differently, or list the servers in another order."""
+    """Normalises a client's servers: two clients can spell or order the same URLs differently."""
     return {
         (settings.namespace, one.host.lower(), one.port, one.prefix, one.socket_path)
         for one in settings.servers
@@ -113,14 +115,14 @@ def _places_of(settings: Settings) -> set[tuple[object, ...]]:
 
 
 def insert_tagged(entry: NewEntry) -> str:
-    """There is no job or run yet, so the id that this returns becomes its tag."""
+    """Inserts an entry with a tag, and returns the tag, by which `locate` finds the job or run."""
     tag = OUTBOX_PREFIX + entry.id
     if key := entry.options.get("idempotencyKey"):
         # The entry of a retried handler is a duplicate, so it needs the first attempt's tag.
         digest = sha256(key.encode()).hexdigest()
         tag = f"{OUTBOX_PREFIX}{_OF_KEY}{digest[:4]}-{digest[4:8]}-{digest[8:20]}"
     options = {**entry.options, "tags": [*entry.options.get("tags", ()), tag]}
-    # The relay could only quarantine it.
+    # Validate the tags here, because the relay could only quarantine an invalid entry.
     read_options(RunOptions, {"tags": options["tags"]})
     insert(entry._replace(options=options))
     return tag
@@ -129,7 +131,7 @@ def insert_tagged(entry: NewEntry) -> str:
 def locate(collection: str, tag: str, seconds: float) -> str:
     """The id of the job or run of `insert_tagged`, once a relay has delivered it."""
     connection = connections[outbox_database()]
-    # No request ends in the thread that asyncio lends, so nothing else would close it.
+    # An async caller runs this in an executor thread, where Django never closes a connection.
     is_borrowed = connection.connection is None
     try:
         # In this order: an entry is deleted only after its job exists.
@@ -153,7 +155,7 @@ def _await_delivery(tag: str, deadline: float) -> None:
 
 
 def tagged(collection: str, tag: str) -> str:
-    """Raises `job_not_found` or `run_not_found`."""
+    """Returns the id of the job or run with a tag. Raises `job_not_found` or `run_not_found`."""
     query = {"tag": tag}
     if collection == "jobs" and not tag.startswith(OUTBOX_PREFIX + _OF_KEY):
         query["createdAfter"] = (written_at(tag) - _CLOCK_SKEW_MAX).isoformat()
@@ -170,13 +172,13 @@ def tagged(collection: str, tag: str) -> str:
 
 
 def written_at(tag: str) -> datetime:
-    """A UUIDv7 begins with its time."""
+    """Returns when an entry was written, from the timestamp at the start of its UUIDv7."""
     ms = int(tag.removeprefix(OUTBOX_PREFIX).replace("-", "")[:12], 16)
     return datetime.fromtimestamp(ms / 1_000, timezone.utc)
 
 
 def unknown_tasks() -> list[str]:
-    """Of the entries that wait because no worker has defined their task."""
+    """Returns the task names of the entries that wait because no worker has defined the task."""
     with connections[outbox_database()].cursor() as cursor:
         where = "error_code in ('task_not_found', 'namespace_not_found') and due_at is not null"
         cursor.execute(f"select distinct name from {_table()} where {where} limit 1000")
@@ -229,7 +231,7 @@ def find(tag_id: str) -> Undelivered | None:
 
 
 def relay_store() -> Store:
-    """Each thread has its own connection, so the relay asks for it in its thread."""
+    """Returns the relay's store, which looks up Django's connection in the thread that uses it."""
     alias = outbox_database()
     kind = sqlite.SqliteStore if connections[alias].vendor == "sqlite" else PostgresStore
     return kind(lambda: connections[alias])

@@ -23,14 +23,14 @@ _logger = logging.getLogger("batonq.worker")
 
 
 class PathLookup:
-    """The name of such a task is its dotted path. The server or the outbox has it."""
+    """Polls the server and the outbox for unknown task names, and imports them as dotted paths."""
 
     def __init__(self, known: Iterable[str]) -> None:
         self.stopping = Event()
         self._seen = set(known)
 
     def wait_for_tasks(self) -> list[Task[..., Any]]:
-        """Empty after `stopping` is set."""
+        """Blocks until it finds new tasks. Returns an empty list once `stopping` is set."""
         while not (found := self._poll()) and not self.stopping.wait(_INTERVAL_S):
             pass
         return found

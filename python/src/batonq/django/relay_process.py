@@ -1,4 +1,4 @@
-"""The relay of `baton_worker`, in a process of its own: handlers may fork, which gRPC forbids."""
+"""Runs the relay of `baton_worker` in its own process: handlers may fork, which gRPC forbids."""
 
 import logging
 import os
@@ -22,7 +22,7 @@ _STOP_SECONDS_MAX = 30
 
 @contextmanager
 def relay_process(address: str | None = None) -> Iterator[None]:
-    """Keeps one running until the end of the block."""
+    """Keeps a relay process running until the end of the block, and restarts it if it ends."""
     stopping = Event()
     supervisor = Thread(
         target=_supervise, args=(stopping, address), name="baton-relay", daemon=True

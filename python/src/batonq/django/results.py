@@ -33,7 +33,7 @@ _STATUSES = {
 
 
 def new_result(task: Any, id: str, call: Any, **facts: Any) -> Any:
-    """`call` is the job's input. Schedules and other languages may omit its members."""
+    """Builds a `TaskResult` from a job's input, in which `args` and `kwargs` may be missing."""
     result: Any = TaskResult(
         task=task,
         id=id,
@@ -53,7 +53,7 @@ def new_result(task: Any, id: str, call: Any, **facts: Any) -> Any:
 
 
 def update(result: Any, **facts: Any) -> None:
-    """Results are frozen for users. Django's own backends change them in this way."""
+    """Sets fields of a frozen `TaskResult`, as Django's own backends do."""
     for name, value in facts.items():
         object.__setattr__(result, name, value)
 
@@ -77,7 +77,7 @@ def read_result(alias: str, result_id: str) -> Any:
 
 
 def _as_given(call: Any) -> Any:
-    """An entry has the escapes of text that looks like a secret, unless it is encrypted."""
+    """Removes the escapes of `${secret.…}` from an entry's input. Encrypted inputs have none."""
     codec = default_client()._api.settings.codec
     if codec is not None and codec.key_id is not None:
         return call
@@ -118,7 +118,10 @@ def _of_job(alias: str, result_id: str, job: Job) -> Any:
 
 
 def django_task(path: str) -> Any:
-    """None if there is none. After `made = task(function)`, its path is the function's."""
+    """Returns the Django task at a dotted path, or None.
+
+    A task made by `made = task(function)` is found by the path of the function.
+    """
     found = import_string(path)
     members = [found, *vars(import_module(path.rpartition(".")[0])).values()]
     # `isinstance` would evaluate lazy objects.
@@ -138,7 +141,7 @@ def _task(name: str, alias: str, priority: int | None, queue: str | None) -> Any
 
 
 def _error(failure: Failure) -> TaskError:
-    # The code is the name of the class, and the traceback has its module.
+    # The error code is the exception's class name. Its module is only in the traceback.
     paths = re.findall(rf"^([\w.]+\.{re.escape(failure.code)})(?::|$)", failure.stack or "", re.M)
     fallback = f"builtins.{failure.code}" if hasattr(builtins, failure.code) else _OWN_ERROR
     return TaskError(

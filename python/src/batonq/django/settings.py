@@ -38,7 +38,7 @@ def client_options() -> dict[str, Any]:
 
 
 def worker_options() -> dict[str, Any]:
-    """Of the worker and its relay."""
+    """Returns the connection options of the worker and its relay."""
     return {name: value for name, value in _read().items() if name in _OF_WORKERS}
 
 
@@ -64,7 +64,7 @@ def is_set(name: str, *, default: bool = False) -> bool:
 
 
 def has_backend() -> bool:
-    """Whether `TASKS` names Baton. It may use another backend, or a version that Baton cannot."""
+    """Whether `TASKS` has a Baton backend. If not, `django.tasks` may be missing or too old."""
     kinds = [import_string(one["BACKEND"]) for one in getattr(settings, "TASKS", {}).values()]
     return any(base.__module__.startswith("batonq.") for kind in kinds for base in kind.__mro__)
 

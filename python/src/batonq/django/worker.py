@@ -25,7 +25,7 @@ def discover(modules: Sequence[str]) -> list[Any]:
     of_apps = [f"{app.name}.{module}" for app in apps.get_app_configs() for module in _MODULES]
     prefixes = tuple(f"{module}." for module in [*modules, *of_apps])
     loaded = [one for name, one in sys.modules.copy().items() if f"{name}.".startswith(prefixes)]
-    # `using` makes copies.
+    # `using` makes copies of a task, so deduplicate by name and function.
     found = {(one.name, one.function): one for it in loaded[::-1] for one in members_of(it)}
     if not has_backend():
         return list(found.values())
@@ -35,7 +35,7 @@ def discover(modules: Sequence[str]) -> list[Any]:
 
 
 def queues_of(tasks: Sequence[Any]) -> list[str]:
-    """Those of the tasks and workflows, and the `QUEUES` of Baton's backends."""
+    """Returns the queues of the tasks and workflows, plus the `QUEUES` of Baton's backends."""
     definitions = [task.definition() for task in tasks]
     queues = {"default", *(one.get("function", one).get("queue", "default") for one in definitions)}
     queues.update(*(task._events.queues for task in tasks))

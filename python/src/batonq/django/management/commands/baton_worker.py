@@ -78,7 +78,8 @@ class Command(BaseCommand):
                 place = embedded.embedding().place
                 options.update(address=place.address, url=place.url)
                 needs_relay = embedded.needs_relay()
-            connections.close_all()  # Those of the checks would stay idle.
+            # The connections that Django's system checks opened would stay idle.
+            connections.close_all()
             log_by_default()
             with ExitStack() as stack:
                 if needs_relay and not flags["no_relay"]:
