@@ -18,9 +18,9 @@ class EmbeddedBaton(Client):
 
     _embedding: Embedding
     address: str
-    """Of the server's gRPC, for `Worker` and the `baton` command."""
+    """The server's gRPC address, for `Worker` and the `baton` command."""
     database_url: str
-    """Also of the embedded PostgreSQL. With a separate server, it exists only if it was given."""
+    """The URL of the database, embedded or not. With a separate server, set only if given."""
 
     def stop(self) -> None:
         """Waits for the running jobs. The server ends too, unless another process uses it."""
@@ -41,8 +41,8 @@ class AsyncEmbeddedBaton(AsyncClient):
 def embed_baton(**options: Unpack[EmbedOptions]) -> EmbeddedBaton:
     """Starts a server as a child process and a worker in a thread, and sets the default clients.
 
-    Draining begins at a signal that the application handles.
-    Raises `BatonError` if the server cannot start.
+    The worker begins to drain on a SIGTERM or SIGINT that the application handles. Raises
+    `BatonError` if the server cannot start.
     """
     tasks = _tasks_of(options)
     embedding = Embedding(options)
@@ -81,6 +81,6 @@ def _tasks_of(options: EmbedOptions) -> list[Any]:
 
 def _describe(client: EmbeddedBaton | AsyncEmbeddedBaton, embedding: Embedding) -> None:
     client.address = embedding.place.address
-    # Given None, a driver would connect to its default database.
+    # Leave the attribute unset instead of None, with which a driver would use its default database.
     if embedding.place.database_url:
         client.database_url = embedding.place.database_url

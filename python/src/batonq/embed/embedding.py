@@ -24,7 +24,7 @@ Work = Callable[[], AbstractContextManager[object]]
 
 _open: "list[Embedding]" = []
 _of_parent: list[object] = []
-"""Kept in a fork, where garbage collection would run their cleanup."""
+"""The parent's exit stacks. A forked child keeps them, or garbage collection would close them."""
 
 
 class Place(NamedTuple):
@@ -75,7 +75,10 @@ class Embedding:
         return not process.has_own_worker and process.inherited is None
 
     def worker(self, tasks: list[Any], **options: Any) -> Worker:
-        """It replaces an earlier one with the same tasks, as when a notebook's cell runs again."""
+        """Creates a worker.
+
+        Drains an earlier one with the same tasks, as when a notebook cell reruns.
+        """
         worker = Worker(tasks, **only(WorkerOptions, {**self._options, **options}))
         settings = worker._settings
         settings.isolation["place"] = self.place._asdict()
@@ -90,7 +93,7 @@ class Embedding:
         return worker
 
     def run(self, work: Work) -> None:
-        """Enters it until `stop`: here, or in each worker process of a preloading Gunicorn."""
+        """Enters `work` until `stop`. Gunicorn's preloading master defers that to its workers."""
         if process.is_gunicorn_master():
             self._deferred = work
         elif self.may_work:
@@ -123,7 +126,7 @@ class Embedding:
             self._working.close()
 
     def _enter_fork(self) -> None:
-        """The server and the worker stay the parent's."""
+        """Resets a forked child, so that the server and the worker still belong to the parent."""
         if self._hold:
             self._hold.forget()
         _of_parent.append(self._working)
@@ -138,7 +141,7 @@ def _after_fork() -> None:
 
 
 def _before_exit() -> None:
-    """The server outlasts this process for a moment, in which a reloaded one finds it."""
+    """Drains the workers. The server lingers briefly, so that a reloaded process can reuse it."""
     for one in list(_open):
         one._drain()
 
@@ -149,7 +152,7 @@ if IS_POSIX:
 
 
 def _schema_of(database_url: str) -> str:
-    """Of the application's own tables, as far as the URL says."""
+    """Returns the schema of the application's own tables, as far as the URL reveals it."""
     query = dict(parse_qsl(database_url.partition("?")[2]))
     option = re.search(r"search_path=(\S+)", query.get("options", ""))
     path = query.get("search_path") or (option[1] if option else "public")

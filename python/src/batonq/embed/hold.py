@@ -19,22 +19,22 @@ from ..errors import BatonError
 from ..server_command import baton_command
 from .password import answering
 
-# A server that is just stopping closes the connection without an answer.
+# Starting is retried, because a server that is just stopping closes the connection unanswered.
 _START_TRIES = 5
 # A server that ran for this long is restarted without backoff.
 _STABLE_SECONDS = 10
 # Above the server's own limit for its shutdown.
 _RELEASE_SECONDS_MAX = 75
-# Until the new process says where the server is.
+# How long a new server process may take to report where the server is.
 _LAUNCH_SECONDS_MAX = 60
-# Above the server's own wait for the migration of another.
+# Longer than the server itself waits for another server's migration.
 _START_MINUTES_MAX = 15
 
 _logger = logging.getLogger("batonq.embed")
 
 
 class Hold:
-    """The server runs while any process has one. Raises the `BatonError` of a failed start."""
+    """A connection that keeps the embedded server up. Raises `BatonError` if the start fails."""
 
     def __init__(self, request: dict[str, Any], password: Callable[[], str] | None = None) -> None:
         self._password = password
@@ -49,7 +49,7 @@ class Hold:
             cwd=os.getcwd(),
             # NODE_OPTIONS are meant for other programs. More arenas of glibc only cost memory.
             env={"MALLOC_ARENA_MAX": "1", **os.environ, "NODE_OPTIONS": ""},
-            # It must still take the worker's outcomes after Ctrl-C.
+            # Ctrl-C must not reach the server, which still has to record the worker's outcomes.
             start_new_session=True,
         )
         self._released = Event()
@@ -63,7 +63,7 @@ class Hold:
         self._supervisor.start()
 
     def share(self) -> None:
-        """Child processes with the same settings then find the server without starting Node."""
+        """Exports the server's location, so that child processes find it without starting Node."""
         os.environ[self._variable] = json.dumps(self._located)
 
     def release(self) -> None:
@@ -137,14 +137,14 @@ class Hold:
 
 
 def _variable_of(request: dict[str, Any]) -> str:
-    """Its name depends on all that selects a server."""
+    """Names the variable for `share`. The name has a hash of all settings that select a server."""
     settings = sorted(one for one in os.environ.items() if one[0].startswith(("BATON_", "PG")))
     identity = json.dumps([request, settings, os.getcwd()], default=os.fspath)
     return f"BATONQ_SERVER_{hashlib.sha256(identity.encode()).hexdigest()[:12]}"
 
 
 def _read_answer(read: Callable[[int], bytes]) -> Any:
-    """None if the stream ends first."""
+    """Reads a JSON line from the server, and raises its error. None if the stream ends first."""
     line = b""
     try:
         while not line.endswith(b"\n") and (data := read(65_536)):

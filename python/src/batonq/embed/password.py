@@ -12,12 +12,13 @@ _QUESTION = b"\x05"
 
 
 def answering(hold: socket.socket, password: Callable[[], str] | None) -> Callable[[int], bytes]:
-    """`hold.recv` without the server's questions."""
+    """Returns a `hold.recv` that answers the server's password requests, and filters them out."""
 
     def receive(size: int) -> bytes:
         while _QUESTION in (data := hold.recv(size)) and password:
             try:
-                # A function that hangs must not keep a crashed server from being restarted.
+                # In a thread: a password function that hangs must not block the restart of a
+                # crashed server.
                 Thread(target=_answer, args=[hold, password], daemon=True).start()
             except RuntimeError:  # Python is exiting, while the worker drains.
                 _answer(hold, password)

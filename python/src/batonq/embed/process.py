@@ -10,7 +10,7 @@ from types import FrameType
 from typing import Any
 
 has_own_worker = False
-"""A command such as `batonq worker` has imported the application, and decides what runs."""
+"""True if a command such as `batonq worker` runs the worker, so `embed_baton` starts none."""
 inherited: dict[str, Any] | None = None
 """In the process of an isolated task: the `Place` of its worker's server."""
 
@@ -24,12 +24,12 @@ def caller(module: str, function: str) -> FrameType | None:
 
 
 def is_gunicorn_master() -> bool:
-    """It must run no jobs: it forks at any time, and takes the exit codes of all its children."""
+    """Detects Gunicorn's master, which must run no jobs: it forks, and reaps all its children."""
     return caller("gunicorn.arbiter", "setup") is not None
 
 
 def after_gunicorn_boot(callback: Callable[[], object]) -> None:
-    """If this new fork is a worker of Gunicorn: when it has its user and its signal handlers."""
+    """In a newly forked Gunicorn worker, calls `callback` once its user and signals are set up."""
     if frame := caller("gunicorn.arbiter", "spawn_worker"):
         config = frame.f_locals["self"].cfg
         earlier = config.post_worker_init
@@ -37,7 +37,7 @@ def after_gunicorn_boot(callback: Callable[[], object]) -> None:
 
 
 def at_exit(callback: Callable[[], None]) -> None:
-    """It may be called twice. `atexit` alone is late: executors are shut down before it."""
+    """Calls `callback` at exit, possibly twice. `atexit` alone runs after executors shut down."""
 
     def unless_threads_go_on() -> None:
         ending = {threading.main_thread(), *executors._threads_queues}

@@ -19,7 +19,7 @@ _ASK_SECONDS_MAX = 10
 
 
 def url_of(options: Any) -> str:
-    """Raises `connection_failed`."""
+    """Returns the HTTP URL of the separate server. Raises `connection_failed`."""
     endpoint = read_endpoint(options)
     with suppress(BatonError):
         return options.get("url") or default_url(options["address"])
@@ -51,7 +51,7 @@ def _server_ids(url: str, options: Any) -> list[str]:
 
 
 def _ask_in_child(endpoint: Endpoint) -> Any:
-    """The application may fork, which gRPC forbids."""
+    """Lists the servers in a child process: the application may fork, which gRPC forbids."""
     output = subprocess.check_output(
         [sys.executable, "-m", __name__],
         input=json.dumps(

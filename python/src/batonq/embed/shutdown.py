@@ -31,9 +31,10 @@ def has_begun() -> bool:
 
 
 def watch_signals() -> None:
-    """Wraps the present handlers. Python allows that only in the main thread."""
+    """Wraps the current SIGTERM and SIGINT handlers. Python allows that only in the main thread."""
     is_main = threading.current_thread() is threading.main_thread()
-    # Without this handler there is no graceful shutdown, and Ctrl-C may only interrupt a cell.
+    # Without a SIGTERM handler, the application has no graceful shutdown, and Ctrl-C may only
+    # interrupt a notebook cell.
     if not is_main or not IS_POSIX or not callable(signal.getsignal(signal.SIGTERM)):
         return
     for number in (signal.SIGTERM, signal.SIGINT):
@@ -42,7 +43,7 @@ def watch_signals() -> None:
             continue
         if callable(earlier):
             signal.signal(number, _Handler(earlier))
-            # These keep SIGTERM from interrupting system calls, which `signal` has just undone.
+            # These libraries keep SIGTERM from interrupting system calls. `signal` has reset that.
             owner = str(getattr(earlier, "__module__", "")).partition(".")[0]
             if number == signal.SIGTERM and owner in ("asyncio", "gunicorn", "uvloop"):
                 signal.siginterrupt(number, False)
@@ -50,7 +51,7 @@ def watch_signals() -> None:
 
 @contextmanager
 def observing(observer: Callable[[], None]) -> Iterator[None]:
-    """It is called in a signal handler, so it must not block or log."""
+    """Calls `observer` on shutdown signals. It runs in the handler, so must not block or log."""
     pid = os.getpid()
 
     def unless_forked() -> None:

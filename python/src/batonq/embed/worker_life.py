@@ -1,4 +1,4 @@
-"""The bounds on a worker's start and stop within an application. TypeScript has the same ones."""
+"""Time limits for starting and stopping an embedded worker. TypeScript has the same limits."""
 
 import logging
 import os
@@ -11,10 +11,10 @@ from .shutdown import observing
 
 # An outage of a separate server must not keep the application from starting.
 _CONNECT_SECONDS_MAX = 15
-# A drain that a signal has begun is then taken back. The application may outlive the signal, or
-# wait for a request that waits for a job, and would never end.
+# After a signal, the worker takes no jobs for up to this long, and then resumes. Otherwise an
+# application that survives the signal, or waits for a request that waits for a job, would hang.
 _PAUSE_SECONDS = 5
-# How long the last outcomes wait for a server, or for its database.
+# How long a stopping worker tries to report outcomes while the server or its database is down.
 _OUTCOMES_SECONDS_MAX = 10
 _LATE = "the worker has not connected yet, and keeps trying"
 
