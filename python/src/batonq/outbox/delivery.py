@@ -61,7 +61,7 @@ class Sender:
         self._call("JobService/ReleaseReceipts", request)
 
     def keys_of(self, outlines: Sequence[Outline]) -> tuple[list[Keys], str]:
-        """With their version."""
+        """Asks the server for the entries' order keys. Returns them with their version."""
         if self._codec is not None and self._codec.key_id is not None:
             # The server must not see what this relay is going to encrypt.
             outlines = [one._replace(content="") for one in outlines]
@@ -83,7 +83,7 @@ class Sender:
         except BatonError as error:
             self._limits = None  # They may have changed.
             return self._settle(entry, error)
-        except Exception as error:  # Of a codec or a token. It must not hold up the other entries.
+        except Exception as error:  # From a codec or token function. Other entries must go on.
             return retry_of(entry, BatonError("internal", repr(error)))
         return None
 
@@ -102,7 +102,8 @@ class Sender:
         is_permanent = entry.is_given_up or _is_permanent(entry, error.code)
         if not is_permanent and error.code != "request_id_used":
             return retry_of(entry, error)
-        # Both read the same receipts. An entry may be given up for lack of a permission for runs.
+        # Both services read the same receipts. A given-up entry uses JobService, because it may
+        # have been given up for lack of the permission for runs.
         is_as_job = entry.kind == "job" or entry.is_given_up
         service = "JobService" if is_as_job else "RunService"
         try:
@@ -161,7 +162,8 @@ def _is_permanent(entry: Entry, code: str) -> bool:
 def retry_of(entry: Entry, error: BatonError) -> Refusal:
     seconds = backoff(entry.attempts - 1, 0.25, _RETRY_SECONDS_MAX)
     message = shortened(error.message, 2_000).replace("\0", "")
-    # Only the code is stored, and a rate limit or a busy server must not look like a refusal.
+    # Only the error code is stored. A rate limit or a busy server gets `unavailable`, so that it
+    # does not look like a refusal of this entry.
     is_rate = "isRate" in error.details
     is_full = not is_rate and any(name in error.details for name in ("quota", "queue", "runId"))
     code = "unavailable" if error.code == "resource_exhausted" and not is_full else error.code

@@ -35,7 +35,7 @@ def call_entries(settings: Settings, calls: Iterable[Call[Any]]) -> list[NewEntr
 def run_entry(
     settings: Settings, workflow: Any, input: Any, options: Mapping[str, Any]
 ) -> NewEntry:
-    # A `RunCall`. Producers that only name workflows do not import its module.
+    # A `RunCall`, found by attribute so that producers need not import the workflow module.
     if hasattr(workflow, "workflow"):
         if input is not None:
             refuse("a prepared call has its input already")
@@ -51,7 +51,7 @@ def event_entry(
 
 
 def message_entry(settings: Settings, to: Key | str, message: Message) -> NewEntry:
-    """A signal with the option `to`."""
+    """Builds the entry of a message, which is stored as a signal with the option `to`."""
     if isinstance(to, str):
         to = own_id_of("runs", to)
         with message.keyed(settings, "message", to, in_outbox=True) as message:

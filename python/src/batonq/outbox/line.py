@@ -1,8 +1,9 @@
 """The pending entries of one namespace, in the order in which they were written.
 
-An entry is sent only when no earlier one that it could affect is left in the table. The server says
-which those are, as keys. An entry that has to wait is parked, so that claims pass over it, and the
-relay that parked it makes it due again. If that relay dies, the parking ends by itself.
+An entry is sent only when no earlier entry that it could affect is left in the table. The server
+describes these dependencies as keys that each entry holds or awaits. An entry that has to wait is
+parked: claims skip it until the relay that parked it makes it due again. If that relay dies, the
+parking expires.
 """
 
 import math
@@ -26,12 +27,12 @@ from .store import (
 _KEYS_MAX = 250_000
 _CACHED_KEYS_MAX = memory_bytes() // 16 // 100
 _WAKE_SECONDS_MIN, _WAKE_SECONDS_MAX = 0.01, 1
-# Looks at a long line take at most a fifth of the time.
+# After a scan, the relay rests this many times as long, so scans take at most a fifth of the time.
 _REST_TIMES = 4
-# Begins the keys of orders across tasks.
+# The prefix of the keys that order jobs across tasks.
 _ACROSS_TASKS = "j*"
-# Held by a job that a plugin has given ordered keys. They can be any, so on a server with
-# middleware every ordered job awaits this.
+# Held by a job whose ordered keys a plugin has changed. The new keys could be any, so on a server
+# with middleware every ordered job awaits this key.
 _CHANGED_ORDER = "j*changed"
 
 
@@ -48,7 +49,7 @@ class HeldKeys:
 
     def __init__(self) -> None:
         self._first: dict[str, tuple[float, str]] = {}
-        # The first position among entries that were refused, or wait for such an entry.
+        # For each key, the first position of an entry that was refused or waits for a refused one.
         self._stuck: dict[str, float] = {}
         self._refused_tasks: set[str] = set()
         self._unknown_from: tuple[float, str] = (math.inf, "")
@@ -58,17 +59,17 @@ class HeldKeys:
         return self._unknown_from[0] < math.inf
 
     def close(self, entry: Entry | Head) -> None:
-        """From this entry on the keys are unknown, so any of them may be held."""
+        """Marks the keys from this entry on as unknown, so later entries treat all as held."""
         self._unknown_from = min(self._unknown_from, (entry.position, entry.id))
 
     def add(
         self, entry: Entry | Head, keys: Keys, error_code: str | None, is_quarantined: bool = False
     ) -> None:
         if is_quarantined:
-            # Another job does the work of a duplicate.
+            # A duplicate blocks nothing, because another job does its work.
             if error_code == "unique_conflict":
                 return
-            # It blocks its ordered key as a dead job would. Its other keys are free.
+            # A quarantined entry blocks only its ordered keys, as a dead job does.
             keys = keys._replace(holds=_ordered_keys(keys))
         if len(self._first) >= _KEYS_MAX:
             self.close(entry)
@@ -80,7 +81,7 @@ class HeldKeys:
         )
         if entry.kind == "job" and error_code in TASK_REFUSALS:
             self._refused_tasks.add(entry.name)
-        # Also the jobs that are parked behind the refused one, and so never get its error.
+        # By task, to include jobs that are parked behind the refused job and never get its error.
         is_apart = entry.kind == "job" and entry.name in self._refused_tasks
         for key in keys.holds:
             if is_stuck and key.startswith(("~", _ACROSS_TASKS) if is_apart else "~"):
@@ -90,7 +91,7 @@ class HeldKeys:
             self._first[key] = min(self._first.get(key, own), own)
 
     def blocker_of(self, entry: Entry | Head, keys: Keys) -> str | None:
-        """The id of an earlier entry that it has to wait for."""
+        """Returns the id of an earlier entry for which this entry must wait, or None."""
         for key in keys.awaits:
             position, id = min(self._first.get(key, self._unknown_from), self._unknown_from)
             if position < entry.position:
@@ -99,7 +100,7 @@ class HeldKeys:
 
 
 class Line:
-    """`keys_of` returns the keys of entries, and their version."""
+    """Orders the entries of a namespace. `keys_of` returns their keys and the keys' version."""
 
     def __init__(
         self,
@@ -110,19 +111,19 @@ class Line:
         self._store = store
         self._namespace = namespace
         self._keys_of = keys_of
-        # Without it, each claim would read the inputs of all that wait.
+        # Keys by version and entry id. Without them, each claim would read all waiting inputs.
         self._cache: dict[str, Keys] = {}
         self._cached_count = 0
         self._wake_at = self._rest_until = 0.0
         self._wake_seconds = _WAKE_SECONDS_MIN
 
     def note(self, change: Literal["parked", "gone"]) -> None:
-        """Says that an entry was parked, or that one is gone which others may wait for."""
+        """Schedules the next `wake`, after an entry was parked or a possible blocker is gone."""
         self._wake_at = min(self._wake_at, 0 if change == "gone" else self._rest_until)
         self._wake_seconds = _WAKE_SECONDS_MIN
 
     def order(self, claimed: Sequence[Entry]) -> tuple[list[tuple[Entry, Keys]], HeldKeys]:
-        """The entries that still exist, in their order, and what the others before them hold."""
+        """Returns the claimed entries that still exist, sorted, and the keys of earlier entries."""
         by_id = {one.id: one for one in claimed}
         outlines = self._store.outlines(list(by_id), is_claim=True)
         found, version = self._keys_of(outlines)
@@ -132,7 +133,7 @@ class Line:
         ]
         entries.sort(key=lambda pair: pair[0].position)
         for entry in claimed:
-            # Its keys depend on which runs exist, and outdated ones would mislead `wake`.
+            # Other entries' keys depend on which runs exist, and stale ones would mislead `wake`.
             if entry.kind != "job":
                 self._cache.pop(version + entry.id, None)
         awaited = {key for _, keys in entries for key in keys.awaits}
@@ -147,17 +148,17 @@ class Line:
                 has_parked |= bool(head.is_parked)
             return held, has_parked
 
-        # A backlog of jobs must not slow down what cannot wait for them.
+        # Skip reading a backlog of jobs if no claimed entry can wait for them.
         if not any(key.startswith("j") for key in awaited):
             has_jobs = any(key.startswith("~j") for key in awaited)
             held, has_parked = read("unrefused" if has_jobs else "none")
-            # A parked entry holds less if it waits for a refused job.
+            # A parked entry that waits for a refused job holds fewer keys, so read the jobs too.
             if not (has_parked and any(held.blocker_of(*pair) for pair in entries)):
                 return entries, held
         return entries, read("all")[0]
 
     def wake(self) -> None:
-        """Makes a claim's worth of parked entries due that wait for no others than each other."""
+        """Makes up to one claim of parked entries due, if they wait at most for each other."""
         started_at = time.monotonic()
         if started_at < self._wake_at:
             return
@@ -183,7 +184,7 @@ class Line:
     def _walk(
         self, before: int, except_ids: Sequence[str], jobs: Jobs, version: str, held: HeldKeys
     ) -> Iterator[tuple[Head, Keys]]:
-        """Ends when `held` is closed, and closes it when the version changes."""
+        """Yields entries and keys in order until `held` is closed. A new key version closes it."""
         after = 0
         while heads := self._store.heads(self._namespace, (after, before), except_ids, jobs):
             if not self._fill_cache(heads, version):
@@ -198,7 +199,7 @@ class Line:
             after = heads[-1].position
 
     def _fill_cache(self, heads: Sequence[Head], version: str) -> bool:
-        """Leaves out the entries that are gone by now. False: the version has changed."""
+        """Caches the keys of the entries that still exist. Returns False if the version changed."""
         if self._cached_count > _CACHED_KEYS_MAX:
             self._cache, self._cached_count = {}, 0
         while missing := [one.id for one in heads if version + one.id not in self._cache]:

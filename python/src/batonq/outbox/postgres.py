@@ -120,5 +120,5 @@ def connector_of(url: str) -> Callable[[], Any]:
     except psycopg.ProgrammingError:
         message = "database must be a string such as postgresql://app@host/app"
         raise BatonError("invalid_argument", message) from None
-    # Prepared statements do not pass older versions of PgBouncer.
+    # Older versions of PgBouncer do not support prepared statements.
     return lambda: psycopg.connect(autocommit=True, prepare_threshold=None, **options)

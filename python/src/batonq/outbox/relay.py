@@ -102,7 +102,7 @@ class Relay:
         self._thread.join()
 
     def _serve(self, sender: Sender, threads: Executor) -> None:
-        # Even an empty release shows that Baton is there: until then, no claim delays an entry.
+        # This call also checks that Baton is up. A claim during an outage would delay its entries.
         sender.release(self._unreleased)
         if not self._is_checked and self._store.is_outdated():
             _log.warning(_OUTDATED)
@@ -170,7 +170,10 @@ def _in_order(
     threads: Executor,
     deliver: Callable[[Entry], Refusal | None],
 ) -> list[tuple[Entry, Refusal | None]]:
-    """Sends rounds of entries that wait for none. Those that stay are added to `held`."""
+    """Delivers the entries in rounds, each with those that wait for no other entry.
+
+    Entries that stay in the table are added to `held`.
+    """
     outcomes: list[tuple[Entry, Refusal | None]] = []
     while entries:
         ahead, now, later = HeldKeys(), list[tuple[Entry, Keys]](), list[tuple[Entry, Keys]]()

@@ -127,7 +127,7 @@ def _signal(entry: Entry, options: Mapping[str, Any], seal: Seal) -> Rpc:
     started_by = options.get("startedBy")
     name, id, to = options.get("name", ""), options.get("id", entry.id), options.get("to")
     payload = entry.input.encode()
-    if not name.startswith("approval:"):  # The server reads decisions.
+    if not name.startswith("approval:"):  # The server must be able to read an approval.
         payload = seal(Payload("payload", payload, is_compared=True))
     if to is None:
         signal = wire.SignalRunRequest(

@@ -1,4 +1,4 @@
-"""What a relay needs of the table."""
+"""The relay's access to the outbox table, and the SQL that PostgreSQL and SQLite share."""
 
 import json
 from abc import ABC, abstractmethod
@@ -11,29 +11,29 @@ from ..client.submissions import ENTRY_NAME
 from ..memory import memory_bytes
 
 LEASE_SECONDS = 30
-# Of new entries, and as many that were tried before: neither kind starves the other.
+# A claim takes this many new entries and this many retries, so neither kind starves the other.
 CLAIM_ENTRIES_MAX = 100
 # A claim ends with the entry that exceeds this.
 CLAIM_BYTES_MAX = 8 * 1024 * 1024
-# Of an entry's input and options as text. Delivering it takes several copies.
+# The size limit of an entry's input plus options. Delivery keeps several copies in memory.
 ENTRY_BYTES_MAX = memory_bytes() // 8
 HEADS_MAX = 1_000
-# Of an input, or of options, from which the server reads order keys.
+# The size limit of an input or of options that the server gets for computing order keys.
 _OUTLINE_BYTES_MAX = 1024 * 1024
 
 # The error code of a parked entry: one that waits for an earlier entry.
 PARKED = "waiting"
-# Parks a job that is ordered, but not by the keys of its entry.
+# The error code that parks a job whose ordered key comes from the server, not from its entry.
 ORDER_REQUIRED = "order_required"
 WAITS = (PARKED, ORDER_REQUIRED)
-# Begins each later error of an entry that has had `order_required`. Otherwise a refusal would
-# erase that fact, and jobs could overtake the entry.
+# The prefix of every later error message of an entry that has had `order_required`. Without it, the
+# next error would erase that fact, and other jobs could overtake the entry.
 REORDERED = "The job got its ordered key at the server. "
 IS_REORDERED = f"""(error_code = '{ORDER_REQUIRED}'
     or substr(error, 1, {len(REORDERED)}) = '{REORDERED}') is true"""
-# A job with such a refusal has no place in an order that it would share with other tasks.
+# A job that is refused with one of these codes does not block the jobs of other tasks.
 TASK_REFUSALS = ("task_not_found", "permission_denied")
-# Other errors say nothing against the entry itself, so later ones must not use them to get ahead.
+# Errors that are about the entry itself. After any other error, later entries must not overtake it.
 REFUSALS = (
     *TASK_REFUSALS,
     *("job_limit_reached", "run_limit_reached", "resource_exhausted", "input_check_timed_out"),
@@ -44,17 +44,17 @@ REFUSALS = (
 _GIVEN_UP = "given_up"
 
 IS_EVENT = f"(kind = 'run' and name = '{ENTRY_NAME}')"
-# No valid name is cut.
+# The length limit truncates no valid name.
 _NAMES = f"""cast(id as text), case when {IS_EVENT} then 'event' else kind end as kind,
     substr(name, 1, 2000) as name"""
-# The options of a message have the input of the run that it starts.
+# The size limit also covers options, because a message's options have the input of a new run.
 CONTENT = f"""{_NAMES},
     case when {{size}} <= {ENTRY_BYTES_MAX} then input else '' end as input,
     case when {{size}} <= {ENTRY_BYTES_MAX} then cast(options as text) else '' end as options,
     cast(request_id as text), attempts"""
 CLAIMED = f"attempts = attempts + 1, error_code = nullif(error_code, '{PARKED}')"
 
-# An operator has asked to go on without an entry that was given up.
+# The quarantined entries that can block a key. Not given-up ones: an operator has discarded them.
 _MAY_BLOCK = f"due_at is null and kind <> 'signal' and coalesce(error_code, '') <> '{_GIVEN_UP}'"
 
 Jobs = Literal["all", "unrefused", "none"]
@@ -70,16 +70,16 @@ class Dialect(NamedTuple):
 
     table: str
     among: str
-    """Follows `id`. Its parameter is a JSON list."""
+    """The condition after `id` that matches a list of ids. Its parameter is a JSON list."""
     now: str
     second: str
     is_pending: str
     bytes_of: str
     start_input: str
     other_options: str
-    """As text, without `startInput`."""
+    """The options as text, without `startInput`."""
     taken: str
-    """Follows `id`, and selects from `line` as many bytes as a claim."""
+    """The condition after `id` that takes rows from `line` until they reach `CLAIM_BYTES_MAX`."""
     skip_locked: str
 
 
@@ -107,7 +107,7 @@ class Outline(NamedTuple):
 class Entry(NamedTuple):
     """A claimed entry. Its options are unchecked JSON text: the SQL function takes any.
 
-    They are empty if the entry is too large to be read.
+    `options` is empty if the entry is too large to be read.
     """
 
     id: str
@@ -126,7 +126,10 @@ class Entry(NamedTuple):
 
     @property
     def is_given_up(self) -> bool:
-        """The retry of a quarantined entry keeps its code, and starts its attempts anew."""
+        """Whether an operator has discarded the entry.
+
+        A retry from quarantine keeps the error code but resets `attempts`, so it does not count.
+        """
         return self.error_code == _GIVEN_UP and self.attempts > 1
 
     @property
@@ -198,7 +201,7 @@ class Store(ABC):
         return [Head(*row) for row in self._run(text, *values, *values)]
 
     def outlines(self, ids: Sequence[str], *, is_claim: bool) -> list[Outline]:
-        """Of those that still exist: all of a claim, or as many as a claim would take."""
+        """Returns outlines of the existing entries. Unless `is_claim`, up to a claim's bytes."""
         sql = self._sql
         start = f"coalesce({sql.start_input}, 'null')"
         start, input, options = (
@@ -217,14 +220,14 @@ class Store(ABC):
         return [Outline(*row) for row in self._run(text, json.dumps(ids))]
 
     def last_parked(self, namespace: str) -> int | None:
-        """Its position."""
+        """Returns the position of the last parked entry, or None."""
         text = f"""select max(position) from {self._sql.table}
                     where namespace = %s and (attempts > 0) = true and {self._is_parked}"""
         last: int | None = self._run(text, namespace)[0][0]
         return last
 
     def park(self, ids: Sequence[str], code: str, message: str) -> None:
-        """Waiting for a turn must not use up the attempts before a quarantine."""
+        """Parks entries, and gives the attempt back, so that waiting leads to no quarantine."""
         sql = self._sql
         text = f"""
             update {sql.table}
@@ -235,7 +238,7 @@ class Store(ABC):
         self._run(text, code, message, json.dumps(ids))
 
     def wake(self, ids: Sequence[str]) -> None:
-        """Makes parked entries due in their order: a claim that ends early must have the first."""
+        """Makes parked entries due in their order, so that a partial claim gets the earliest."""
         sql = self._sql
         text = f"""
             with own as materialized (
@@ -255,11 +258,11 @@ class Store(ABC):
 
     @abstractmethod
     def delete(self, ids: Sequence[str]) -> None:
-        """An entry must not come back after its receipt was released."""
+        """Deletes entries durably. One that came back after its receipt's release would repeat."""
 
     @abstractmethod
     def fail(self, entry: Entry, refusal: Refusal) -> None:
-        """Changes nothing if the entry has got a new request id since it was claimed."""
+        """Records a refusal, unless the entry has got a new request id since it was claimed."""
 
     def close(self) -> None:
         """Drops the connection. The next call opens a new one."""
@@ -279,5 +282,5 @@ class Store(ABC):
 
 
 def new_request_id() -> str:
-    """The prefix makes Baton keep its receipt until a relay releases it."""
+    """Returns a request id whose prefix makes Baton keep the receipt until a relay releases it."""
     return "ffffffff" + str(uuid4())[8:]

@@ -54,11 +54,11 @@ class Outbox:
         return self._insert([run_entry(self._settings, workflow, input, options)])[0]
 
     def signal(self, run_id: str, name: str, payload: Any = None, *, id: str | None = None) -> str:
-        """Sends a signal. Those of one run keep their order."""
+        """Sends a signal. Signals to the same run keep their order."""
         return self._insert([signal_entry(self._settings, run_id, Message(name, payload, id))])[0]
 
     def send(self, to: Key | str, name: str, payload: Any = None, *, id: str | None = None) -> str:
-        """Sends a message. Those to one address keep their order."""
+        """Sends a message. Messages to the same address keep their order."""
         return self._insert([message_entry(self._settings, to, Message(name, payload, id))])[0]
 
     def emit(
@@ -69,7 +69,7 @@ class Outbox:
         id: str | None = None,
         tags: Sequence[str] | None = None,
     ) -> str:
-        """Emits an app event. Those of one namespace keep their order."""
+        """Emits an app event. Events in the same namespace keep their order."""
         return self._insert([event_entry(self._settings, name, payload, id, tags)])[0]
 
     def _insert(self, entries: Sequence[NewEntry]) -> list[str]:
@@ -111,14 +111,14 @@ class AsyncOutbox:
     async def signal(
         self, run_id: str, name: str, payload: Any = None, *, id: str | None = None
     ) -> str:
-        """Sends a signal. Those of one run keep their order."""
+        """Sends a signal. Signals to the same run keep their order."""
         entry = signal_entry(self._settings, run_id, Message(name, payload, id))
         return (await self._transaction.insert(self._settings, [entry]))[0]
 
     async def send(
         self, to: Key | str, name: str, payload: Any = None, *, id: str | None = None
     ) -> str:
-        """Sends a message. Those to one address keep their order."""
+        """Sends a message. Messages to the same address keep their order."""
         entry = message_entry(self._settings, to, Message(name, payload, id))
         return (await self._transaction.insert(self._settings, [entry]))[0]
 
@@ -130,6 +130,6 @@ class AsyncOutbox:
         id: str | None = None,
         tags: Sequence[str] | None = None,
     ) -> str:
-        """Emits an app event. Those of one namespace keep their order."""
+        """Emits an app event. Events in the same namespace keep their order."""
         entry = event_entry(self._settings, name, payload, id, tags)
         return (await self._transaction.insert(self._settings, [entry]))[0]
