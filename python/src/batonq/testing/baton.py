@@ -54,7 +54,7 @@ class Baton:
         return worker
 
     def skip_time(self, duration: Duration) -> None:
-        """Moves the server's clock forward, and lets runs work at each wait that it passes.
+        """Moves the server's clock forward, and lets runs react to each timer on the way.
 
         Call it while no job runs: leases follow real time.
         """
@@ -65,7 +65,7 @@ class Baton:
         self._stack.close()
 
     def _cancel_leftovers(self) -> None:
-        """A later `skip_time` would wait for them."""
+        """Cancels the test's schedules, runs and jobs, for which a later `skip_time` would wait."""
         api = self.client._api
         try:
             for schedule in block(api.get("/schedules"))["items"]:

@@ -175,7 +175,7 @@ def _task_named(name: str) -> Task[..., Any]:
 def _leased(task: Task[..., Any], spec: dict[str, Any]) -> wire.LeasedJob:
     content_type = spec.get("inputContentType", "")
     if content_type in JSON_TYPES:
-        # A server takes away the escapes of text that looks like a secret.
+        # Remove the escapes of text that looks like a secret, as a server does.
         text = replace_references(
             to_json("input", spec["input"]), lambda one: one[0][len(one[1]) :]
         )
@@ -226,7 +226,7 @@ def _wait_for(awaitable: Any) -> Any:
     if asyncio._get_running_loop() is not None:
         with ThreadPoolExecutor(1) as thread:
             return thread.submit(copy_context().run, asyncio.run, wait()).result()
-    # With it, Django's ORM comes back to this thread.
+    # With asgiref, Django's ORM calls run on this thread, and so in the test's transaction.
     if asgiref := sys.modules.get("asgiref.sync"):
         return asgiref.async_to_sync(wait)()
     return asyncio.run(wait())

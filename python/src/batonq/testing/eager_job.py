@@ -14,7 +14,7 @@ from ..worker.job_state import JobState
 
 
 class EagerJob(JobState):
-    """Nothing stops it, and it does not sleep. What it writes to streams is only checked."""
+    """A job that is never stopped and never sleeps. Stream chunks are validated and dropped."""
 
     log = logging.getLogger("batonq.testing")
     last_progress: object = None

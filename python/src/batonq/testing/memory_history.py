@@ -13,19 +13,19 @@ from ..job_error import job_error
 from ..marks import read_marked
 from .step_effects import plan_compensations
 
-#: Runs a task or workflow, or stands for another run. Returns fields of the final record.
+#: Runs a called task or workflow, or simulates another run. Returns the final record's fields.
 Callee = Callable[[wire.StepRecord, Any], Awaitable[dict[str, Any]]]
 
 
 class MemoryHistory:
-    """Rates and the backoff after a failed attempt take no time."""
+    """The history of one run. Rate limits and the backoff after a failed attempt take no time."""
 
     def __init__(self, now_ms: int, call: Callee) -> None:
         self.now_ms = now_ms
         self.history = History()
         self.records: list[wire.StepRecord] = []
         self.published: dict[str, bytes] = {}
-        #: By the arrivals of their messages.
+        #: The replies, by the arrival number of their message.
         self.replies: dict[int, bytes] = {}
         self._call = call
         self._signals: list[wire.ReturnedSignal] = []
@@ -71,7 +71,7 @@ class MemoryHistory:
         self.append(name=wait.name, kind=wait.kind, attempts=wait.attempts, state=state, **fields)
 
     def signal(self, name: str, payload: bytes) -> int:
-        """Returns its arrival."""
+        """Delivers or buffers a signal, and returns its arrival number."""
         self._signal_count += 1
         self._signals.append(
             wire.ReturnedSignal(name=name, payload=payload, arrival=self._signal_count)
@@ -84,7 +84,7 @@ class MemoryHistory:
         self.append(name=name, kind="stop", state="succeeded", error=job_error(code, message))
 
     def begin_again(self, unread: Iterable[str]) -> None:
-        """The signals of the `unread` waits stay."""
+        """Starts a new generation. Signals that the `unread` waits received are buffered again."""
         for wait in map(self.history.of, unread):
             if payload := wait.last.output:
                 name, arrival = wait.first.target, wait.arrival
@@ -137,7 +137,7 @@ class MemoryHistory:
         return None if for_ms is None else self.now_ms + (0 if record.error.code else for_ms)
 
     def _has_permits(self, name: str) -> bool:
-        """Whether the step has asked, and those before it leave enough."""
+        """Whether the step has asked for permits, and the earlier steps leave enough of them."""
         taken: dict[object, int] = {}
         for other, limits in self._claims.items():
             is_free = True

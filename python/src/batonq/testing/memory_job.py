@@ -11,7 +11,7 @@ from ..gen import wire
 from ..worker.chunks import Chunks
 from .memory_history import MemoryHistory
 
-#: As on a server.
+#: The same limit as on a server.
 _RECORDS_MAX = 50_000
 
 
@@ -21,7 +21,7 @@ class MemoryJob:
     result_bytes_max = 100 * 1024 * 1024
     log = logging.getLogger("batonq.testing")
     code_version = stop_reason = around_step = None
-    #: Of the current replay.
+    #: The event loop of the current replay.
     loop: asyncio.AbstractEventLoop
     has_lease, is_expired, is_draining = True, False, False
     waits_out_outages = False

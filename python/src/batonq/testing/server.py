@@ -58,7 +58,7 @@ class TemporaryServer:
 
     def _tell(self, line: str) -> None:
         assert self._process.stdin is not None
-        with suppress(BrokenPipeError):  # The missing answer reports it.
+        with suppress(BrokenPipeError):  # If the server has ended, `_answer` raises.
             self._process.stdin.write(f"{line}\n".encode())
 
     def _answer(self) -> Any:

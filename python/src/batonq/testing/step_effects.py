@@ -11,7 +11,7 @@ _DONE = ("succeeded", "skipped")
 
 
 def plan_compensations(history: History, *, is_kept: bool) -> list[PlannedUndo]:
-    """In the reverse order of their effects. `is_kept`: the function has succeeded."""
+    """Returns the undos, latest effect first. `is_kept` means that the function has succeeded."""
     plan = []
     losers = {name for step in history.steps.values() for name in step.last.losers}
     for step in sorted(history.steps.values(), key=lambda step: -step.number):
