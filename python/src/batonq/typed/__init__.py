@@ -1,1 +1,1 @@
-"""Annotated values as JSON. Each arrives as it was sent, or is refused by name. See ADR 20."""
+"""Annotated values as JSON. A value arrives unchanged, or an error names the field. See ADR 20."""

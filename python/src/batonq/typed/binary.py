@@ -16,7 +16,7 @@ class NeedsMark(str):
 
 
 def with_base64(value: object, plain: Any, *, can_mark: bool) -> Any:
-    """Changes `plain`, which Pydantic has made of the value. A form that the user chose stays.
+    """Rewrites the bytes in `plain`, Pydantic's JSON of `value`. Keeps a format the user chose.
 
     Unless `can_mark`, it raises `ValueError` for bytes that their own class would misread.
     """
@@ -41,6 +41,6 @@ def with_base64(value: object, plain: Any, *, can_mark: bool) -> Any:
 
 
 def _has_own_form(leaf: Leaf) -> bool:
-    """A class that asks for text or hex would misread Base64 whose mark a template has lost."""
+    """Whether the class asks for text or hex, and would misread Base64 that loses its mark."""
     forms = {leaf.config.get("ser_json_bytes"), leaf.config.get("val_json_bytes")}
     return not forms.isdisjoint(("utf8", "hex"))

@@ -1,7 +1,8 @@
-"""A result that is a subclass of its annotation, and has more fields.
+"""Detects a result that is a subclass of its annotation, and has more fields.
 
-If it is kept, a password's hash may be stored. If it is narrowed to its annotation, a declined
-payment arrives as a payment. So it is never narrowed: it is kept with a warning, or refused.
+Keeping the extra fields could store a password hash. Narrowing to the annotated class could turn a
+declined payment into a payment. So the result is kept with a warning, or refused, but never
+narrowed.
 """
 
 from collections.abc import Callable
@@ -28,7 +29,7 @@ def check_subclasses(
 def _wider_classes(
     layout_of: Callable[[type], Layout], codec: Codec, value: object
 ) -> set[tuple[type, type]]:
-    """Also looks at what Pydantic makes of it, such as a model of a dictionary: that is sent."""
+    """Returns (subclass, base) pairs. Also checks the value after Pydantic has converted it."""
     for is_converted in (False, True):
         marking = Marking(layout_of, "types", finds_wider=True)
         # Validators can raise anything, and `best_draft` names what cannot be written.

@@ -23,24 +23,24 @@ class Changed(BatonError):
 
 
 class Leeway(NamedTuple):
-    """What the annotations allow, by the `id` of values. Without it, all types must be equal."""
+    """The differences that the annotations allow. Values are identified by their `id`."""
 
     untyped: Container[int]
-    """These arrive as plain JSON."""
+    """Values that arrive as plain JSON."""
     ambiguous: Container[int]
-    """These must keep their types. Pydantic converts any other to the one that is declared."""
+    """Values that must keep their types. Pydantic converts all others to the declared type."""
     all_set: Container[int]
     """The unset fields of these models may arrive as set."""
     lost_zones: list[str]
-    """Collects the places of times that keep only their offset."""
+    """Collects the paths of datetimes that lose their zone and keep only their offset."""
     keeps_values: bool = True
-    """Without it, only classes, keys and lost fields count."""
+    """If false, only classes, keys and lost fields are compared."""
     keeps_scalar_types: bool = True
     keeps_excluded: bool = True
 
 
 def difference(sent: Any, read: Any, path: str, leeway: Leeway | None = None) -> str | None:
-    """The first one. It names places and classes, but no value."""
+    """Describes the first difference, or returns None. Names paths and classes, but no values."""
     if sent is read or (leeway and id(sent) in leeway.untyped):
         return None
     if _is_same_json(sent, read):
@@ -150,7 +150,7 @@ def _are_equal(sent: Any, read: Any) -> bool:
     if isinstance(sent, Decimal):
         return bool(str(sent) == str(read) or (not sent.is_snan() and sent == read))
     if isinstance(sent, datetime) and isinstance(read, datetime):
-        # In the hour that a clock change repeats, a time equals none of another zone.
+        # Compare by parts: in the hour that DST repeats, `==` is always false across zones.
         clocks = [(one.utcoffset(), one.replace(tzinfo=None)) for one in (sent, read)]
         return clocks[0] == clocks[1]
     # Some classes cannot be compared, such as arrays.

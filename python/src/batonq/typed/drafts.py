@@ -1,4 +1,4 @@
-"""Finds the plainest JSON from which a reader gets a value as it is."""
+"""Finds the JSON with the fewest marks from which a reader gets the value unchanged."""
 
 from collections.abc import Callable, Iterator
 from contextlib import suppress
@@ -54,7 +54,7 @@ class _Draft(NamedTuple):
 def best_draft(
     layout_of: Callable[[type], Layout], codec: Codec, name: str, value: object, level: Level
 ) -> tuple[bytes | None, str | None]:
-    """The JSON, or else what would change. Raises `Lossy`."""
+    """Returns (JSON, None), or (None, what would change) if no form works. Raises `Lossy`."""
     drafts, change = [], None
     for draft in _drafts(layout_of, codec, name, value, level):
         if (change := draft.change()) is None:
@@ -86,9 +86,9 @@ def write_json(name: str, value: object) -> bytes:
 def _drafts(
     layout_of: Callable[[type], Layout], codec: Codec, name: str, value: object, first: Level
 ) -> Iterator[_Draft]:
-    """The forms of a value that can be read, from the plainest."""
+    """Yields the JSON forms of a value that can be read back, with the fewest marks first."""
     is_public, is_omitting = first == "public", first.startswith("omit")
-    # Anyone can read the result of a job, and `exclude` is meant to hide a field from them.
+    # Hide `exclude` fields in a result, because anyone can read the result of a job.
     keeps_excluded = name != "result" or is_omitting
     levels: list[Level] = [first, "set", "types"] if is_omitting else [first, "types"]
     for source, wanted in _sources(codec, value):
@@ -107,12 +107,12 @@ def _drafts(
 
 
 def _sources(codec: Codec, value: object) -> Iterator[tuple[object, object]]:
-    """What to write, and what must arrive. They differ where a validator must run only once."""
+    """Yields (what to write, what must arrive). They differ if a validator must run only once."""
     try:
         wanted, again = (without_iterators(codec.convert(value)) for _ in range(2))
     except Exception:
         wanted = again = value
-    # A default factory that draws an id would make each repeat of a call another input.
+    # If a default factory generates an id, converting would give each repeat a different input.
     if difference(wanted, again, ""):
         yield value, value
     yield wanted, wanted
@@ -121,7 +121,7 @@ def _sources(codec: Codec, value: object) -> Iterator[tuple[object, object]]:
 
 
 def _keeps_changing(codec: Codec, name: str, read: object) -> bool:
-    """As a validator that doubles does. One that rounds, or reads the clock, does not."""
+    """Whether each validation changes the value again, as doubling does and rounding does not."""
     with suppress(Exception):
         text = codec.dump(name, read)
         one, other = (codec.dump(name, codec.read_back(name, text)) for _ in range(2))

@@ -1,6 +1,6 @@
-"""Data that looks like a mark. A user has written it, or other code has passed on a marked value.
+"""Handles data that looks like a mark: written by a user, or a mark that other code forwarded.
 
-The two cannot be told apart, so it is never obeyed. But to ignore it in silence could turn a
+The two cannot be told apart, so such a mark is never applied. But silently ignoring it could turn a
 forwarded decline into an approval.
 """
 
@@ -14,7 +14,7 @@ from ..warn_once import warn_once
 from .difference import Leeway, difference
 from .restoring import without_marks
 
-# Pydantic's words, for models and for dataclasses.
+# The beginnings of Pydantic's errors for an unknown field, in models and in dataclasses.
 _UNKNOWN_MEMBER = ("Extra inputs", "Unexpected keyword")
 
 

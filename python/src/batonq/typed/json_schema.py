@@ -1,4 +1,4 @@
-"""Pydantic's JSON Schema without what a server would check differently. The worker checks that."""
+"""Pydantic's JSON Schema, minus the rules that a server would check differently than a worker."""
 
 import enum
 import re
@@ -6,7 +6,7 @@ from typing import Any
 
 from pydantic.json_schema import GenerateJsonSchema
 
-# What Rust, Python and JavaScript read alike: no escape, dot, flag or operation on classes.
+# Patterns that Rust, Python and JavaScript read alike: no escapes, dots, flags or set operations.
 _PORTABLE = re.compile(
     r"(?!.*(?:\(\?|\[\[|--|\[\]|\[\^\]|[+*?}]\+))[\w^$\[\]{},+*?|() @:/#=-]*", re.A
 )
@@ -40,7 +40,7 @@ class ServerSchema(GenerateJsonSchema):
 
     def tagged_union_schema(self, schema: Any) -> dict[str, Any]:
         made = super().tagged_union_schema(schema)
-        # A function may be what tells its members apart.
+        # The discriminator may be a function, so several members can match the JSON.
         return {"anyOf" if name == "oneOf" else name: one for name, one in made.items()}
 
     def model_schema(self, schema: Any) -> dict[str, Any]:

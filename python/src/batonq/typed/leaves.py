@@ -18,7 +18,7 @@ class Leaf(NamedTuple):
     config: Mapping[str, Any]
     """Pydantic's configuration of the class around the value."""
     among: Container[Any]
-    """The set that the value is in, whose order differs from its JSON's. Otherwise only itself."""
+    """The set that contains the value, whose order differs from its JSON's. Else `(value,)`."""
 
     @property
     def json(self) -> Any:
@@ -69,7 +69,7 @@ def _nested_aliases(value: Any, plain: dict[str, Any]) -> Iterator[tuple[str, An
 
 
 def _members(value: Any, plain: dict[str, Any]) -> list[tuple[str, Any]]:
-    """By their keys in the JSON."""
+    """Returns the members of a record or mapping, each with its key in the JSON."""
     if is_record(value):
         fields = [(_key_in(plain, value, name), one) for name, one in fields_of(value).items()]
         return [*fields, *(getattr(value, "__pydantic_extra__", None) or {}).items()]

@@ -1,4 +1,4 @@
-"""Adds to the JSON of a value what its annotation cannot tell a reader."""
+"""Adds marks to JSON, for the classes and unset fields that an annotation cannot tell a reader."""
 
 from base64 import b64encode
 from collections import deque
@@ -17,12 +17,13 @@ from .restoring import SCALAR_NAMES
 Node = Mapping[str, Any]
 Path = tuple[str | int, ...]
 Level = Literal["public", "omit", "omit none", "set", "patch", "mark", "types"]
-"""How much JSON says. `public` nothing of unset fields, `mark` all, and `types` also the classes.
-`patch` is `mark` for a message: it also names the fields that a reader without the class must not
-merge.
+"""How much the marks say. `public` says nothing about unset fields, `mark` lists them, and `types`
+also names the classes. `patch` is `mark` for a message: it also names the fields that a reader
+without the class must not merge.
 
-The others put no mark into a closed model, which would notice it: they omit its unset fields, only
-those that are None, or none of them. Bytes that their class would misread get a mark at all levels.
+`omit`, `omit none` and `set` put no mark into a closed model (see `reads_unknown_members`). They
+omit all its unset fields, only those that are None, or none of them, respectively. Bytes that their
+class would misread get a mark at all levels.
 """
 
 _NATIVE = (type(None), bool, int, float, str)
@@ -47,7 +48,7 @@ class Marking:
         finds_wider: bool = False,
     ) -> None:
         self.untyped: dict[int, str] = {}
-        """What loses its type because none is declared, by `id`."""
+        """By `id`, the paths of values that lose their type because none is declared."""
         self.now_set: list[str] = []
         """The unset fields that arrive as set."""
         self._wider: dict[int, tuple[type, type]] = {}
@@ -69,7 +70,10 @@ class Marking:
         return {at: kinds for at, kinds in self._wider.items() if at not in self._whole}
 
     def mark(self, name: str, value: object, plain: Any, layout: Layout) -> Any:
-        """It changes `plain`. Without an annotation, the level `types` keeps dates and the like."""
+        """Adds the marks, and mutates `plain`.
+
+        Without an annotation, the level `types` also marks dates and similar scalars.
+        """
         types: list[Any] = []
         self._keeps_scalars = self._level == "types" and not layout.nodes()
         plain = self._visit(value, plain, self._root(layout), types, (), name)
@@ -89,7 +93,7 @@ class Marking:
     def _visit(
         self, value: Any, plain: Any, options: list[Node], types: list[Any], path: Path, place: str
     ) -> Any:
-        """`types` and `path` are those of the record around it."""
+        """Marks one value. `types` and `path` are relative to the enclosing record."""
         is_untyped = bool(options) and all(one["type"] == "any" for one in options)
         is_ambiguous = len(options) > 1 and not is_untyped and value is not None
         is_kept = self._keeps_scalars and type(value) not in _COLLECTIONS
@@ -214,7 +218,7 @@ class Marking:
         return [one for node in parts for one in choices(node, self._named)]
 
     def _note_untyped(self, value: object, plain: object, place: str) -> None:
-        # Such as a member of a string enum, which can stand for its JSON.
+        # A value that equals its JSON, such as a member of a string enum, loses nothing.
         is_equal = (value == plain) is True
         self.untyped[id(value)] = "" if is_equal else f"{place} ({type(value).__name__})"
 
@@ -234,7 +238,7 @@ def choices(node: Node, named: Mapping[str, Node]) -> list[Node]:
     elif kind == "definition-ref":
         parts = [named[node["schema_ref"]]]
     elif inner := node.get("lax_schema") or node.get("json_schema") or node.get("schema"):
-        # The lax union of a path has two forms of one class.
+        # Pydantic describes a `Path` as a union of two forms of one class, so do not split it.
         if kind in ("model", "dataclass", "json") or (
             kind == "lax-or-strict" and inner["type"] == "union"
         ):
@@ -261,7 +265,7 @@ def is_binary(value: object) -> bool:
 
 
 def _hides_fields(base: type, shown: object, own: Callable[[], object]) -> bool:
-    """An abstract or empty class can only stand for its subclasses, so it hides nothing."""
+    """Whether a subclass adds fields to `base`. An abstract or empty base does not count."""
     try:
         return bool(shown) and not isabstract(base) and _adds_members(shown, own())
     except (TypeError, ValueError):  # It adds a field without JSON, such as a `SecretStr`.
@@ -291,7 +295,7 @@ def _member(node: Node, key: str) -> Node | None:
 
 
 def _hide(model: Any, plain: dict[str, Any], unset: list[str]) -> list[str]:
-    """The end of the mark's `unset` list for a `Patch`: the keys that the level `omit` removes."""
+    """Returns the tail of a `Patch` mark's `unset` list: the keys that `omit` would remove."""
     keys = []
     for name in unset:
         key = key_of(model, name)

@@ -19,7 +19,7 @@ _TEXT = {"type": "str"}
 
 
 def with_classes(payload: Any, level: Level = "patch") -> Any:
-    """Each model and dataclass in it as JSON that names its class."""
+    """Replaces each model and dataclass in the payload by JSON that names its class."""
     if is_record(payload):
         try:
             marked = read_marked(shape_of(type(payload)).encode("payload", payload, level))
@@ -37,7 +37,7 @@ def with_classes(payload: Any, level: Level = "patch") -> Any:
 
 @lru_cache(maxsize=1_000)
 def nested(typed_dict: Any) -> Any:
-    """On its own, Pydantic would read the bytes of a TypedDict as UTF-8. Senders write base64."""
+    """Wraps a TypedDict, whose bytes Pydantic would otherwise read as UTF-8 instead of Base64."""
     make: Any = TypeAliasType
     return make("Payload", typed_dict)
 
@@ -78,7 +78,11 @@ def _inner_places(options: list[Any]) -> list[list[Any]]:
 
 
 def _may_be_mistaken(record: Any, marked: dict[str, Any]) -> bool:
-    """A reader that knows no marks would notice one in a closed model, so only a twin needs it."""
+    """Whether a record needs a `like` mark that names its class.
+
+    A reader without marks would trip over one in a closed model. So such a model gets the mark only
+    if another model could accept the same fields.
+    """
     if not reads_unknown_members(record):
         return True
     kind = type(record)
@@ -90,7 +94,7 @@ def _may_be_mistaken(record: Any, marked: dict[str, Any]) -> bool:
     models = BaseModel.__subclasses__()
     for one in models:
         models += one.__subclasses__()
-        # Libraries have thousands of models, and are no receiver's choice.
+        # Skip libraries: they have thousands of models, which a receiver is unlikely to declare.
         file = getattr(sys.modules.get(one.__module__), "__file__", None) or ""
         is_near = "-packages" not in file or _package_of(one) == _package_of(kind)
         if is_near and one is not kind and _is_twin(sent, one.model_fields):
@@ -103,7 +107,7 @@ def _package_of(kind: type) -> str:
 
 
 def _is_twin(own: dict[str, Any], other: dict[str, Any]) -> bool:
-    """Whether the other fields take all of these, and need no more."""
+    """Whether a model with the fields `other` accepts all of `own`, and requires no more."""
     return own.keys() <= other.keys() and all(
         not _are_other_tags(own[name].annotation, field.annotation)
         if name in own

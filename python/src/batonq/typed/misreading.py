@@ -91,7 +91,7 @@ def _is_base64_read_as_text(leaf: Leaf) -> bool:
 
 
 def _is_read_as_seconds(leaf: Leaf) -> bool:
-    """Not if its class writes seconds, or a user's validator has given the number a unit."""
+    """False if the class writes seconds, or if a user's validator has given the number a unit."""
     from pydantic import TypeAdapter
 
     form = leaf.config.get("ser_json_temporal") or leaf.config.get("ser_json_timedelta")

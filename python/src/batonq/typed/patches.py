@@ -1,7 +1,7 @@
-"""A closed model in a message, for a reader that takes it as a dictionary.
+"""`Patch`: how a closed model in a message arrives at a reader that expects a dictionary.
 
-A program may merge such a dictionary into a record, so an unset `email` must not be a member: it
-would erase the address. Another may read `payload["email"]`, so that must not raise.
+A program may merge the dictionary into a record, so an unset `email` must not be among its keys, or
+it would erase the address. Another program may read `payload["email"]`, which must not raise.
 """
 
 from typing import Any
@@ -9,14 +9,14 @@ from typing import Any
 from ..marks import MARK
 
 SEPARATOR = ""
-"""In the `unset` list of a mark, the keys after it are no members for such a reader.
+"""In a mark's `unset` list, the keys after this separator are hidden from a dictionary reader.
 
 Messages that SDKs before 0.5 have stored lack it. A replay gets all their fields as members.
 """
 
 
 class Patch(dict[str, Any]):
-    """Has the fields that its sender has set. An index gives the default of any other field."""
+    """Has only the fields that the sender has set. `patch[key]` gives any other's default."""
 
     defaults: dict[str, Any]
 

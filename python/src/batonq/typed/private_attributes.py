@@ -12,7 +12,7 @@ _ABSENT = object()
 
 
 def warn_of_private_attributes(value: object, read_back: Callable[[], object]) -> None:
-    """Names each that its reader does not get from a default, a validator or `model_post_init`."""
+    """Warns of each private attribute that no default, validator or `model_post_init` restores."""
     sent = list(_holders(value, ()))
     read = dict(_holders(read_back(), ())) if sent else {}
     for path, model in sent:

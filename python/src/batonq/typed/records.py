@@ -45,7 +45,7 @@ def name_of(kind: type) -> str:
 
 
 def without_iterators(value: Any) -> Any:
-    """With lists in their place, because a value is written more than once."""
+    """Replaces iterators by lists, because a value is serialised more than once."""
 
     def listed(one: Any) -> Any:
         return [without_iterators(member) for member in one] if isinstance(one, Iterator) else one
@@ -62,7 +62,7 @@ def _has_iterator(value: Any) -> bool:
 
 
 def replaced(value: Any, replace: Callable[[Any], Any]) -> Any:
-    """A copy in which `replace` has got each member that is neither a record nor a collection."""
+    """Returns a copy with `replace` applied to each member that is not a record or collection."""
     if is_record(value):
         other = copy.copy(value)
         for name, member in fields_of(value).items():

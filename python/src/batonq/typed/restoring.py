@@ -27,7 +27,7 @@ class Reader(Protocol):
 
 
 class Restoring:
-    """Its methods raise `LookupError`, `TypeError` or `ValueError` for marks that do not fit."""
+    """Applies marks. Raises `LookupError`, `TypeError` or `ValueError` if they do not fit."""
 
     def __init__(self, reader_of: Callable[[type], Reader], reader: Reader, *, hints: bool) -> None:
         self.has_types = False
@@ -46,7 +46,7 @@ class Restoring:
         if "lost" in mark:
             raise ValueError(mark["lost"])
         if self._follows_hints and (like := self._class_of(mark.get("like", ""))):
-            # Exactly as its sender has checked it.
+            # Load it by the sender's class, exactly as the sender has checked it.
             rest = {name: one for name, one in mark.items() if name != "like"}
             own = {key: one for key, one in {**marked, MARK: rest}.items() if key != MARK or rest}
             self.has_types = True
@@ -71,9 +71,9 @@ class Restoring:
         return kind
 
     def _class_of(self, name: str) -> type | None:
-        """A class that has moved to another module is found by its own name.
+        """Finds an allowed class by its name, even if the class has moved to another module.
 
-        Of a class that is defined again, the last definition counts.
+        If a class was defined more than once, the last definition wins.
         """
         module, _, own = name.rpartition(":")
         if name in SCALAR_NAMES:
@@ -88,7 +88,7 @@ class Restoring:
 
 
 def allowed_classes(reader_of: Callable[[type], Reader], nodes: list[dict[str, Any]]) -> list[type]:
-    """Those of an annotation, their subclasses, and the classes of those ones' fields."""
+    """Returns an annotation's classes, their subclasses, and the classes in their fields."""
     classes = list(_classes_in(nodes))
     for kind in classes:
         subclasses: list[type] = kind.__subclasses__() if _is_record_class(kind) else []
@@ -99,7 +99,7 @@ def allowed_classes(reader_of: Callable[[type], Reader], nodes: list[dict[str, A
 
 
 def without_marks(marked: Any) -> Any:
-    """For a reader that has no annotation."""
+    """Returns plain JSON, for a reader that has no annotation."""
     if isinstance(marked, list):
         return [without_marks(one) for one in marked]
     if not isinstance(marked, dict):

@@ -30,9 +30,9 @@ CONFIG: "ConfigDict" = {
     "ser_json_inf_nan": "constants",
 }
 EXACT_TAG = "batonq:exact"
-"""Of a job whose result Python reads by its annotation. Other readers may not expect marks."""
+"""Tags a job whose result Python reads by its annotation. Other readers may not expect marks."""
 DECLARED_TAG = "batonq:declared"
-"""Stored on a job that the older function form has called. It may get only the annotated fields."""
+"""Tags a job that the older function form has called. The caller may get only annotated fields."""
 OWN_TAGS = (EXACT_TAG, DECLARED_TAG)
 _ISSUES_SHOWN_MAX = 5
 _SCALARS = (type(None), bool, int, float, str)
@@ -40,7 +40,7 @@ _COMPOSED = ("model", "dataclass", "union", "tagged-union")
 
 
 class Shape:
-    """In its methods, `name` is a place, such as `input`. It begins the messages of errors."""
+    """The converter of one annotation. `name`, such as `input`, names the value in errors."""
 
     def __init__(self, annotation: Any = Any) -> None:
         self._adapter: TypeAdapter[Any] | None = None
@@ -90,7 +90,11 @@ class Shape:
     def encode_result(
         self, value: object, *, is_exact: bool, keeps_subclasses: bool = True
     ) -> bytes:
-        """The work is done, so for an exact reader a `Changed` fails that reader, not the job."""
+        """Encodes a job's result.
+
+        The work is already done, so with `is_exact`, a value that would change fails its reader
+        instead of the job.
+        """
         value = without_iterators(value)
         try:
             if is_exact and self._adapter is None:
@@ -122,7 +126,7 @@ class Shape:
             raise not_json(name, error) from None
 
     def plain(self, value: object) -> Any:
-        """For `Marking`, which writes the bytes that a model cannot."""
+        """Returns the JSON value. Blanks bytes that a model cannot write; `Marking` adds them."""
         if self._adapter is None:
             return json.loads(tagged_json("value", value))
         try:
@@ -295,12 +299,12 @@ def _top_mark(marked: Any) -> Any:
 
 
 def _names_only_scalars(mark: Any) -> bool:
-    """A reader without an annotation knows no other class, and gets plain JSON."""
+    """Whether a mark names only standard types, which a reader needs no annotation for."""
     return "types" in mark and all(one[1] in SCALAR_NAMES for one in mark["types"])
 
 
 def _check_aliases(read: Any) -> None:
-    """Refuses a field that has its default because it is written under a name that it ignores."""
+    """Refuses a field that got its default because it is written under an alias it cannot read."""
     if hasattr(read, "model_fields_set"):
         for name, field in type(read).model_fields.items():
             is_one_way = field.serialization_alias not in (None, field.validation_alias or name)

@@ -18,7 +18,7 @@ def has_zone(value: object) -> bool:
 
 
 def check_zones(path: str, value: Any) -> None:
-    """For a sender that cannot read the value back, because it lacks the reader's annotation."""
+    """Refuses datetimes with a zone, where the sender has no annotation to read the value back."""
     if has_zone(value):
         refuse(f"{path} {LOST_ZONE}")
     if is_record(value):
