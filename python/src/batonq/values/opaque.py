@@ -34,7 +34,7 @@ class Opaque(NamedTuple):
     base64: bytes = b""
 
     def text(self) -> bytes:
-        """Returns it as it stands in a payload."""
+        """Returns the value as it is written in a payload."""
         kind = "stored:{}:{}:{}".format(*self.stored) if self.stored else "encoded"
         head = f"{kind}:{self.key_id}:{self.fingerprint}:".encode()
         return b'{"$baton":"%b%b"}' % (head, self.base64)

@@ -13,7 +13,7 @@ from .opaque import Opaque, escape, has_marker
 from .parts import PartStore, upload
 
 PAYLOAD_BYTES_MAX_DEFAULT = 1024 * 1024
-"""Holds until a server has named its own limit."""
+"""The limit that applies until a server has reported its own."""
 
 _REFERENCE_BYTES_MAX = 330  # An opaque value without its content is shorter.
 _MEMBERS_STORED_MAX = 16
@@ -41,9 +41,9 @@ class Sealer(NamedTuple):
     limits: ValueLimits
     codec: Codec | None = None
     is_compared: bool = False
-    """The server compares it with an earlier request. Only then may it learn what is equal."""
+    """The server compares the value with earlier requests. Only then does it get a fingerprint."""
     names_secrets: bool = False
-    """It is the input of a job, into which the server would fill secrets."""
+    """The value is a job's input, in which the server would fill in secrets."""
 
     def seal(self, json: bytes, field: str = "input") -> bytes:
         """Returns the payload for one value. `field` names it in errors."""
@@ -95,7 +95,7 @@ class Sealer(NamedTuple):
 
 
 def without_secret_escapes(json: bytes) -> bytes:
-    """Does what the server cannot do in an opaque input: `$${secret.name}` loses a dollar."""
+    """Unescapes `$${secret.name}` in an input that the server cannot read. Refuses references."""
 
     def replace(match: re.Match[str]) -> str:
         if match[1]:
