@@ -20,7 +20,7 @@ _SERVER_FLAGS = {"http-port": 8080, "grpc-port": 9000, "data-directory": ".baton
 
 
 def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
-    """Each but `--watch` is the option of `Worker` or its `run` with the same name."""
+    """Adds the worker's flags. Each but `--watch` sets the same option of `Worker` or its `run`."""
     _add_server_arguments(parser)
     add = parser.add_argument
     add("--watch", action="store_true", help="reload changed code; for development")
@@ -44,7 +44,7 @@ def add_worker_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def take_lifetime(flags: dict[str, Any]) -> Lifetime:
-    """Call it before the imports of tasks, whose time counts too."""
+    """Pops `--until` and `--idle`. Call it before importing the tasks, so import time counts."""
     lifetime = read_lifetime(flags.pop("until", None), flags.pop("idle", None))
     if flags.get("watch") and lifetime != ENDLESS:
         refuse("--watch cannot be combined with --until or --idle")

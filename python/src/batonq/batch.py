@@ -36,7 +36,7 @@ class _Declared(TypedDict):
 
 
 def read_batch(task: str, given: object) -> dict[str, Any]:
-    """As a part of the task's definition. The server checks the template."""
+    """Converts `batch` to its field in the task definition. The server checks the key template."""
     try:
         return read_options(_Declared, {"batch": given})
     except BatonError as error:
@@ -59,7 +59,7 @@ class BatchItem(Generic[In, Out]):
 
     @property
     def job(self) -> JobContext:
-        """What `current_job()` is for a single job."""
+        """The context of this item's job, which a plain task gets from `current_job()`."""
         return self._job or current_job()
 
     @property
@@ -67,15 +67,18 @@ class BatchItem(Generic[In, Out]):
         return bool(self._outcomes)
 
     def succeed(self, result: Out | None = None) -> None:
-        """Call it once the effect is committed: it counts unless an `around` has `rolls_back`."""
+        """Records the item's result. Call it only after the item's effect is committed.
+
+        The success stands if the handler raises later, unless an `around` has `rolls_back`.
+        """
         try:
-            # Now, because the handler may reuse the object for its next item.
+            # Encode at once, because the handler may reuse the object for its next item.
             self._outcomes.append((self._encode(result), None))
         except Exception as error:
             self.fail(error)
 
     def fail(self, error: BaseException) -> None:
-        """Ends the attempt like that of a single job whose handler raises this."""
+        """Fails the item's attempt, as if the handler of a single job had raised `error`."""
         raised = error if isinstance(error, BaseException) else RuntimeError(error)
         self._outcomes.append((None, raised))
 
@@ -84,7 +87,7 @@ class BatchItem(Generic[In, Out]):
         return any(error is None for _, error in self._outcomes)
 
     def _result(self, raised: BaseException | None) -> Any:
-        """`raised` is the error of the handler."""
+        """Returns the item's result or raises its error. `raised` is what the handler raised."""
         if not self._outcomes:
             raise BatonError("outcome_missing", _MISSING) if raised is None else raised
         if len(self._outcomes) > 1:
@@ -97,7 +100,10 @@ class BatchItem(Generic[In, Out]):
 
 
 def call_handler(handler: Callable[..., Any], items: list[BatchItem]) -> Awaitable[None] | None:
-    """A handler that cannot give an outcome has done its work, and a retry would repeat that."""
+    """Calls a batch handler, and fails its items for good if its code cannot give outcomes.
+
+    Such a handler has already done its work, so each retry would repeat the effects.
+    """
 
     def refuse_results(returned: object) -> None:
         if any(item.has_outcome for item in items):
@@ -109,7 +115,7 @@ def call_handler(handler: Callable[..., Any], items: list[BatchItem]) -> Awaitab
         elif gives_no_outcome(handler):
             code, message = "outcome_missing", _MISSING
         else:
-            # A working handler can leave out all items, as in an outage.
+            # A correct handler may also give no outcome at all, for example in an outage.
             name = getattr(handler, "__qualname__", type(handler).__name__)
             warn_once(f"{name}: {_MISSING} for any item. A retry repeats its effects")
             return
@@ -141,7 +147,7 @@ class ItemSignature(Signature):
 
 
 def alone(handler: Callable[..., Any]) -> Callable[..., Any]:
-    """The function of a single job that runs as a batch of one."""
+    """Wraps a batch handler as the function of a single job, which runs as a batch of one."""
 
     def begin(input: object, /) -> Any:
         item: BatchItem = BatchItem(input)

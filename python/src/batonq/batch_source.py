@@ -1,4 +1,4 @@
-"""Reads from a batch handler's source that it cannot give an outcome."""
+"""Detects from its source code that a batch handler never calls `succeed` or `fail`."""
 
 import ast
 import inspect
@@ -10,8 +10,8 @@ _UNREADABLE = {"succeed", "fail", "locals", "vars", "eval", "exec", "f_locals"}
 
 
 def gives_no_outcome(handler: object) -> bool:
-    """Whether each use of its list and its items only reads them. False if in doubt."""
-    # The code, because `getsource` would skip a decorator, which may give the outcomes.
+    """Whether the handler provably only reads its list and the items in it. False if in doubt."""
+    # Pass the code object: `getsource(handler)` would skip a decorator that gives the outcomes.
     return inspect.isfunction(handler) and _only_reads(handler.__code__)
 
 

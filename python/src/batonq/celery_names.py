@@ -21,10 +21,10 @@ _INSTEAD = {
 
 
 def advice(name: str) -> str:
-    """Empty for any other name."""
+    """Returns a suffix such as `; use run_at` for a Celery name, and "" for any other name."""
     return next((f"; use {own}" for names, own in _INSTEAD.items() if name in names.split()), "")
 
 
 def missing_attribute(owner: object, name: str) -> None:
-    """A `__getattr__`. Hide it from type checkers, which would accept any attribute."""
+    """A `__getattr__` with that advice. Hide it from type checkers, or any name passes."""
     raise AttributeError(f"{type(owner).__name__!r} object has no attribute {name!r}{advice(name)}")

@@ -31,7 +31,7 @@ _CALL_TIMEOUT_S = 60
 
 
 class RunCheck(NamedTuple):
-    """`mismatch` says why the run would pause."""
+    """The result of replaying one run. `mismatch` says why the run would pause, or is None."""
 
     workflow: str
     run_id: str
@@ -40,7 +40,7 @@ class RunCheck(NamedTuple):
 
 
 class FieldChange(NamedTuple):
-    """The values are JSON previews. `None`: not set."""
+    """A changed field. `before` and `after` are JSON previews, or None if the field is not set."""
 
     path: str
     before: str | None
@@ -48,7 +48,7 @@ class FieldChange(NamedTuple):
 
 
 class Change(NamedTuple):
-    """`action` is `added`, `changed` or `removed`. It has the first 20 of its fields."""
+    """A declaration that is `added`, `changed` or `removed`. `fields` lists at most 20 fields."""
 
     action: str
     kind: str
@@ -64,7 +64,7 @@ class Danger(NamedTuple):
 
 
 class DeploymentCheck(NamedTuple):
-    """It has the first 1,000 of its changes."""
+    """What a deployment would change. `changes` lists at most 1,000 of `change_count` changes."""
 
     changes: tuple[Change, ...] = ()
     change_count: int = 0
@@ -73,7 +73,10 @@ class DeploymentCheck(NamedTuple):
 
 
 def check_deployment(tasks: Iterable[object], **options: Unpack[WorkerOptions]) -> DeploymentCheck:
-    """What a `Worker` with these arguments would change. Stores nothing. Raises `BatonError`."""
+    """Returns what a `Worker` with these arguments would change, and stores nothing.
+
+    Raises `BatonError`.
+    """
     settings = Settings(tasks, options)
     request = wire.CheckDeploymentRequest(
         definitions=settings.hello.tasks,
@@ -98,7 +101,10 @@ def _change(one: wire.DeclarationChange) -> Change:
 
 
 def check_runs(workflows: Iterable[Workflow[..., Any]], **connection: Any) -> list[RunCheck]:
-    """Runs no step. It takes the options of a worker's connection, and raises `BatonError`."""
+    """Replays the unfinished runs of these workflows against their code, without running a step.
+
+    Takes the connection options of a worker, and raises `BatonError`.
+    """
 
     async def check_all() -> list[RunCheck]:
         options = worker_options({k: v for k, v in connection.items() if v is not None})
@@ -152,7 +158,7 @@ async def _unfinished(
     while True:
         page = await api.get(f"/runs?{urlencode(query)}")
         for listed in page["items"]:
-            # A deployment does not reach it.
+            # A deployment does not affect a run that is pinned to a version.
             if listed.get("pinnedVersion") is not None:
                 continue
             history, part = History(), wire.ListStepRecordsResponse(has_more=True)
@@ -173,7 +179,8 @@ async def _unfinished(
                         record.output = await api.open(record.output)
                     history.add(record)
             run = await api.get(f"/runs/{listed['id']}")
-            # It may have ended or begun again meanwhile, and an earlier version may be a graph.
+            # Skip a run that has ended or begun a new generation since it was listed, and a run of
+            # an earlier version of the workflow that was a graph.
             is_same = run["state"] == "running" and run["generation"] == listed["generation"]
             if is_same and run["steps"] and run["steps"][0]["name"] == "(function)":
                 yield run | mapped, history

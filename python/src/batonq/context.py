@@ -1,4 +1,4 @@
-"""What a handler or step can learn about its attempt, and tell about itself."""
+"""The interfaces through which a handler or step reads its attempt and reports progress."""
 
 import logging
 from collections.abc import Awaitable, Callable
@@ -32,7 +32,7 @@ class JobInfo:
     """Failed attempts before this one."""
     run_id: str | None
     is_at_most_once: bool = False
-    """It was submitted with `idempotent=False`, of its own or of its task."""
+    """True if the job or its task has `idempotent=False`."""
 
 
 class JobContext(Protocol):
@@ -69,13 +69,13 @@ class JobContext(Protocol):
         """`time.sleep` for `def` handlers. A stop interrupts it with the `stop_reason`."""
 
     def progress(self, value: object) -> None:
-        """Shows any JSON of up to 16 KiB. The latest value wins. It counts as a heartbeat."""
+        """Reports progress as JSON, up to 16 KiB. The latest value wins. Counts as a heartbeat."""
 
     def heartbeat(self) -> None:
         """Says that the handler is alive, for tasks with a `heartbeat_timeout`."""
 
     def stream(self, name: str) -> "StreamWriter":
-        """Opens a stream of the job, or of its run. A new attempt voids these chunks."""
+        """Opens a stream of the job, or of its run. A new attempt discards this one's chunks."""
         ...
 
     def save_checkpoint(self, value: object) -> None:
@@ -122,7 +122,7 @@ class JobContext(Protocol):
 
 
 class StepContext(Protocol):
-    """What the code of a step can learn and tell. Any thread may use it."""
+    """One attempt of a step, as the step's code sees it. Any thread may use it."""
 
     @property
     def attempt(self) -> int:
@@ -148,11 +148,11 @@ class StepContext(Protocol):
         """Raises the `stop_reason`, if there is one."""
 
     def stream(self, name: str) -> "StreamWriter":
-        """Opens a stream of the run. A new attempt voids these chunks."""
+        """Opens a stream of the run. A new attempt discards this one's chunks."""
         ...
 
     def progress(self, value: object) -> None:
-        """Shows any JSON of up to 16 KiB. The latest value wins."""
+        """Reports progress as JSON of up to 16 KiB. The latest value wins."""
 
 
 class StepInfo(StepContext, Protocol):
@@ -179,7 +179,7 @@ CURRENT_JOB: ContextVar[JobContext] = ContextVar("baton_job")
 LOG_TARGET: ContextVar[Callable[[logging.LogRecord], object] | None] = ContextVar(
     "baton_log", default=None
 )
-"""Gets what any logger emits in this context, for the log of the job."""
+"""Receives the records of every logger in this context, and writes them to the job's log."""
 
 
 def current_job() -> JobContext:

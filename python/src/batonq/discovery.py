@@ -11,14 +11,14 @@ _DECORATORS = ("task", "durable")
 
 
 def members_of(module: ModuleType | None) -> Iterator[Any]:
-    """The tasks and workflows at its top level."""
+    """Yields the tasks and workflows at the top level of a module."""
     # By `type`: `isinstance` would evaluate lazy objects, such as a framework's request.
     members = list(getattr(module, "__dict__", {}).values())
     return (one for one in members if hasattr(type(one), "_is_work"))
 
 
 def source_of(function: Callable[..., Any]) -> str:
-    """Such as `shop.tasks:charge`. A script has the name under which it would be imported."""
+    """Returns a name such as `shop.tasks:charge`. A script gets its importable module name."""
     module = getattr(function, "__module__", None) or ""
     if module in ("__main__", "__mp_main__"):
         main = sys.modules.get(module)
@@ -28,10 +28,11 @@ def source_of(function: Callable[..., Any]) -> str:
 
 
 def file_that_defines(module: str, function: str, name: str | None = None) -> str | None:
-    """The file of a module whose `function` is decorated: with a `name`, as that task or workflow.
+    """Returns the module's file if it defines `function` with a decorator, or else None.
 
-    Without a name, `made = task(function)` counts too.
-    It imports nothing, so the names may come from anywhere.
+    With `name`, the decorator must make the task or workflow of that name. Without `name`, an
+    assignment such as `made = task(function)` counts too. The module is only parsed, never
+    imported, so the names may be untrusted.
     """
     import ast
 

@@ -13,7 +13,7 @@ from .network import Routes, proxy_for, read_proxy
 from .values import VALUES_HEADER
 
 UNIX = "unix:/"
-"""Begins the address of a socket. An embedded server has `grpc` and `http` in one folder."""
+"""The prefix of a Unix socket's address. An embedded server has `grpc` and `http` in one folder."""
 
 URL_SCHEMES = ("http://", "https://")
 
@@ -31,14 +31,14 @@ class TlsOptions(TypedDict, total=False):
 
 
 class CallerOptions(TypedDict, total=False):
-    """None means absent."""
+    """Options that clients, workers and relays share. None means that an option is not set."""
 
     namespace: str | None
     """Default: `BATON_NAMESPACE`, or `default`."""
     api_key: str | None
     """Default: `BATON_API_KEY`."""
     token: str | Callable[[], str] | None
-    """Of your identity provider, instead of a key. A function gives the current one."""
+    """A token of your identity provider instead of a key, or a function that returns one."""
     tls: bool | TlsOptions | None
     """Default: `BATON_TLS`, `BATON_CA_FILE`, `BATON_CERT_FILE` and `BATON_KEY_FILE`."""
     proxy: str | Literal[False] | None
@@ -61,7 +61,7 @@ class Endpoint(NamedTuple):
     gateway: Gateway | None = None
 
     def routes(self) -> Routes[tuple[str, str | None]]:
-        """Each is an address and a proxy."""
+        """Returns an (address, proxy) pair for each server."""
         return Routes((address, proxy_for(address, self.proxy)) for address in self.addresses)
 
     def metadata(self) -> tuple[tuple[str, str], ...]:
@@ -78,7 +78,7 @@ def read_endpoint(options: EndpointOptions) -> Endpoint:
     given = options.get("address") or os.environ.get("BATON_ADDRESS") or "localhost:9000"
     addresses = [address.strip() for address in str(given).split(",")]
     if not all(re.fullmatch(_ADDRESS, address, re.ASCII) for address in addresses):
-        # It is not quoted, because a URL may have a password.
+        # The message does not quote the address, because a URL may contain a password.
         refuse("address must be host:port of the server's gRPC, such as localhost:9000, or its URL")
     is_local = all(address.startswith(UNIX) for address in addresses)
     tls = None if is_local else read_tls_files(options.get("tls"))
@@ -89,7 +89,7 @@ def read_endpoint(options: EndpointOptions) -> Endpoint:
 
 
 def socket_beside(address: str | None, name: Literal["grpc", "http"]) -> str | None:
-    """None unless the address is of a Unix socket."""
+    """Returns the socket `name` in the same folder as a Unix socket's address, or else None."""
     text = str(address)
     return f"{text.rpartition('/')[0]}/{name}" if text.startswith(UNIX) else None
 

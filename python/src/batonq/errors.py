@@ -77,7 +77,7 @@ class TimedOut(_Error):
 
 
 class LeaseLost(_Error):
-    """Another worker may have the job. Nothing that the handler still does counts."""
+    """The lease has expired, so another worker may have the job. The outcome is ignored."""
 
 
 class WorkerStopped(_Error):

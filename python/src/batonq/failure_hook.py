@@ -1,4 +1,4 @@
-"""`on_failure` of a task: a task of its own, which gets a job for each dead job."""
+"""`on_failure` of a task. The hook is a separate task, and each dead job creates a job of it."""
 
 import inspect
 from collections.abc import Callable, Mapping
@@ -86,7 +86,7 @@ def read_hook(
         refuse(f"the name of a task with on_failure must be {limit}")
     read_options(_JobOptions, options, "on_failure.")
 
-    # Both return nothing: a result that is no JSON would kill a hook that has done its work.
+    # The wrappers drop the hook's result, because a non-JSON result would fail a finished hook.
     def blocking(text: bytes, /) -> Any:
         value = hook(_failure_of(signature, text))
         return finish(value) if inspect.isawaitable(value) else None
@@ -100,12 +100,12 @@ def read_hook(
     options["name"], options["description"] = PREFIX + name, f"The failure hook of {name}."
     options["max_attempts"] = options.get("max_attempts") or _MAX_ATTEMPTS_DEFAULT
     run = awaiting if inspect.iscoroutinefunction(hook) else blocking
-    # It has the source of its task, by which workers tell the tasks of different code apart.
+    # The hook gets its task's source, by which workers tell apart tasks from different code.
     return wraps(function, updated=())(run), options
 
 
 def _takes_one(hook: Callable[..., object]) -> bool:
-    """Otherwise the mistake would show only when a job dies."""
+    """Whether the hook accepts one argument. Otherwise it would fail only when a job dies."""
     try:
         signature_of(hook, follow_wrapped=False).bind(None)
     except TypeError:

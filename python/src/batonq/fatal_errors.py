@@ -1,4 +1,4 @@
-"""The option `fatal`: errors that count like `Fatal`, because nothing has happened."""
+"""The option `fatal`: errors that are treated like `Fatal`, since the call had no effect."""
 
 import inspect
 from collections.abc import Callable, Sequence
@@ -23,7 +23,7 @@ def read_fatal(given: Any) -> list[Any]:
 
 
 def is_fatal(error: BaseException, declared: Sequence[Any]) -> bool:
-    """A predicate that raises or returns anything but True names no error, so the doubt stays."""
+    """Whether `fatal` declares the error. A predicate matches only if it returns exactly True."""
     for one in declared:
         try:
             if isinstance(error, one) if isinstance(one, type) else one(error) is True:
@@ -36,7 +36,7 @@ def is_fatal(error: BaseException, declared: Sequence[Any]) -> bool:
 
 
 def members_of(error: BaseException) -> Sequence[BaseException]:
-    """Empty unless it is an `ExceptionGroup`, which Python 3.10 has only as a backport."""
+    """Returns an `ExceptionGroup`'s members. Goes by name, as Python 3.10 has only a backport."""
     return getattr(error, "exceptions", ()) if type(error).__name__ == "ExceptionGroup" else ()
 
 

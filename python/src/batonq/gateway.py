@@ -40,7 +40,7 @@ def read_gateway(given: object) -> Gateway:
 
 
 def current_headers(gateway: Gateway) -> dict[str, str]:
-    """With their names in lower case. It blocks while it reads a file or calls the user."""
+    """Returns the headers with lower-case names. May block on a file or on the user's function."""
     if isinstance(gateway, dict):
         return dict(gateway)
     if callable(gateway):

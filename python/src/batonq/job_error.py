@@ -11,7 +11,7 @@ _PACKAGE = os.path.dirname(__file__) + os.sep
 
 
 def error_of(raised: BaseException, code: str | None = None) -> JobError:
-    """The default code is the name of the class. The traceback begins at the user's code."""
+    """Converts an exception. `code` defaults to its class name. Omits the SDK's leading frames."""
     if code is None:
         own = getattr(raised, "code", None) if isinstance(raised, BatonError | Fatal) else None
         code = own or type(raised).__name__
@@ -38,7 +38,7 @@ def message_of(raised: BaseException) -> str:
 
 
 def shortened(text: str, characters_max: int) -> str:
-    """Valid Unicode, cut in the middle: a traceback ends with what matters most."""
+    """Returns valid Unicode, cut in the middle if too long: a traceback's end matters most."""
     text = without_tags(text)
     if len(text) > characters_max:
         half = (characters_max - 3) // 2

@@ -16,7 +16,7 @@ from .typed.zones import check_zones
 
 _MASK = "**********"
 _CHECKED = ("input", "result", "payload", "step", "state", "progress", "chunk")
-"""The first words of the names of users' values. Others, such as log fields, may be approximate."""
+"""Values whose name begins with one of these words are checked for losses. Log fields are not."""
 _CONVERTED_KEY = re.compile(r'[{,]"(?:-?\d[\d.e+-]*|true|false|null)":')
 
 
@@ -29,7 +29,7 @@ def to_json(name: str, value: object) -> bytes:
 
 
 def tagged_json(name: str, value: object) -> bytes:
-    """The same for an input, in which each `secret(name)` keeps its tag until its job is sent."""
+    """Like `to_json`, but each `secret(name)` keeps its tag until the job is sent."""
     try:
         text = write_marked(value, partial(_written, name))
     except (TypeError, ValueError, RecursionError) as error:
@@ -50,7 +50,7 @@ def _written(name: str, value: object) -> str:
     try:
         return _encode(value)
     except TypeError:
-        # `default` is not asked about keys.
+        # The encoder does not call `default` for dictionary keys, so convert the whole value first.
         return _encode(_convert(value))
 
 

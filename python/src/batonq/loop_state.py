@@ -5,17 +5,17 @@ import os
 import tempfile
 
 BEGIN_S_MAX = 1.5
-"""A job that its worker has not begun in this time goes back. Servers allow 2 s after a stop."""
+"""A job that has not started within this time is handed back. Servers allow 2 s after a stop."""
 NO_ATTEMPT = -1
 UNKNOWN = -2
-"""A blocker that names no attempt, such as a step or a task of the program."""
+"""The loop is blocked by code that is no job attempt, such as a step or an application's task."""
 
 
 class LoopState:
-    """Attempts are named by their serials."""
+    """Two shared integers, each of which is the serial number of an attempt."""
 
     def __init__(self, fd: int | None = None) -> None:
-        """The worker makes it, and the link gets its `fd`."""
+        """The worker creates the memory without `fd`. The link process opens it with that `fd`."""
         self.fd = _new_file() if fd is None else fd
         self._cells = memoryview(mmap.mmap(self.fd, 16)).cast("q")
         if fd is None:

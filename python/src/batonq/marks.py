@@ -1,6 +1,7 @@
 r"""Keeps marks, the type notes of docs/protocol.md, apart from users' data of the same name.
 
-A user who could write a mark would decide what a handler gets. So data is always written otherwise:
+A user who could write a mark would control which objects a handler gets. So a data key named
+`$batonq` is always spelled differently from a mark:
 
 |      | parsed      | in this SDK's JSON | in a payload, which servers parse |
 |------|-------------|--------------------|-----------------------------------|
@@ -36,8 +37,12 @@ class _MarkKey(str):
 
 
 MARK: str = _MarkKey(NAME)
-"""Its members: `unset` fields, `types` as lists of a path, a class and its declared base, the class
-that a message is `like`, why a result is `lost`, and the `value` if that is no object."""
+"""The key of a mark.
+
+Its members: `unset` (fields that were not set), `types` (lists of a path, a class and its declared
+base), `like` (the class of a message), `lost` (why a result is missing), and `value` (the marked
+value, if that is not an object).
+"""
 
 _MEMBERS = {"unset": list, "types": list, "like": str, "lost": str, "value": object}
 
@@ -66,14 +71,14 @@ def write_marked(value: object, encode: Callable[[object], str]) -> str:
     text = encode(value)
     if '"$batonq":' not in text:
         return text
-    # The value is not written again: an iterator in it would be empty by now.
+    # Reuse `text` instead of encoding the value again, whose iterators are already exhausted.
     stand_in = os.urandom(16).hex()
     text = encode(_renamed(value, json.loads(text, object_pairs_hook=_Pairs), stand_in))
     return _WRITTEN.sub(r'"\\u0024batonq":', text).replace(stand_in, NAME)
 
 
 def read_marked(text: bytes) -> Any:
-    """The reverse. After `json.loads`, marks would be written again as data."""
+    """Parses the JSON of `write_marked`. Plain `json.loads` would turn marks into data."""
     if MARK_START not in text:
         return json.loads(text)
     stand_in = os.urandom(16).hex()
@@ -88,7 +93,7 @@ def read_marked(text: bytes) -> Any:
 
 
 def has_data_name(text: bytes) -> bool:
-    """Whether `escape_names` changes it. Otherwise `unescape_names` does not either."""
+    """Whether the text has a data key named like a mark. If not, escaping changes nothing."""
     return (b"$batonq" in text or rb"\u00" in text) and _DATA.search(text) is not None
 
 
@@ -104,7 +109,7 @@ def unescape_names(payload: bytes) -> bytes:
 
 
 def _renamed(value: object, written: Any, stand_in: str) -> object:
-    """What was `written`, with `stand_in` where the `value` has `MARK`."""
+    """Rebuilds the parsed JSON `written`, with the key `stand_in` wherever `value` has `MARK`."""
     if type(written) is list:
         items = value if isinstance(value, list | tuple) else repeat(None)
         return [_renamed(*pair, stand_in) for pair in zip(items, written, strict=False)]
@@ -119,7 +124,7 @@ def _renamed(value: object, written: Any, stand_in: str) -> object:
 
 
 def _is_mark(mark: dict[str, Any], *, is_alone: bool) -> bool:
-    """SDKs before 0.4 have stored data under a mark's name. It must not replace other members."""
+    """Whether this has a mark's shape. SDKs before 0.4 stored user data under the same name."""
     if not mark or not all(isinstance(one, _MEMBERS.get(name, ())) for name, one in mark.items()):
         return False
     if "value" not in mark:

@@ -15,7 +15,7 @@ _CONTAINER_LIMITS = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.
 
 
 def parsed_bytes_of(text: bytes) -> int:
-    """About the memory of its objects, lists and members. The characters of strings come on top."""
+    """Estimates the memory of the parsed JSON, not counting the characters of its strings."""
     text = text.replace(b"\\\\", b"").replace(b'\\"', b"")
     total = quote_count = 0
     for at in range(0, len(text), _PIECE_BYTES):

@@ -1,4 +1,4 @@
-"""Code that users give to clients and workers."""
+"""Resolves the middleware that users give to clients and workers."""
 
 from collections.abc import Callable
 from typing import Any, Literal, NamedTuple
@@ -11,9 +11,9 @@ class PendingJob(NamedTuple):
 
     kind: Literal["job", "run"]
     name: str
-    """Of its task or workflow."""
+    """The name of the task or workflow."""
     input: Any
-    """To be read only."""
+    """Middleware must not change the input."""
     options: dict[str, Any]
 
 

@@ -66,7 +66,7 @@ def proxy_for(address: str, option: str | bool | None) -> str | None:
     # Like other gRPC clients, Baton takes `https_proxy` for a gRPC port.
     server = urlsplit(address if "://" in address else f"https://{address}")
     host = (server.hostname or "").rstrip(".")
-    # The variables also reach Baton's own workers, whose server a remote proxy cannot connect to.
+    # Proxy variables also reach local workers, but a remote proxy cannot connect to loopback.
     if option is None and re.fullmatch(_LOOPBACK, host):
         return None
     from urllib.request import getproxies_environment, proxy_bypass
@@ -88,7 +88,7 @@ def _named_proxy(given: object) -> str | bool | None:
     if given is False or given == "false":
         return False
     if not isinstance(given, str) or not (url := _proxy_url(given)):
-        # It is not quoted, because it may have a password.
+        # The message does not quote the URL, which may contain a password.
         refuse(
             'proxy must be False, "auto" or a URL such as http://proxy.example.com:3128, with a '
             "percent-encoded password; https and socks proxies are not supported"
@@ -133,12 +133,12 @@ def trusting_context(ca_file: str | None) -> "SSLContext":
 
 
 def system_authorities() -> bytes | None:
-    """The same as PEM, for gRPC. None if the system has none."""
+    """Returns the system's certificate authorities as PEM for gRPC, or None if there are none."""
     import ssl
     from pathlib import Path
 
     context = trusting_context(None)
-    # OpenSSL reads these only when it needs one.
+    # OpenSSL loads the certificates in this folder lazily, so `get_ca_certs` would miss them.
     for folder in filter(None, [ssl.get_default_verify_paths().capath]):
         for file in Path(folder).glob("????????.[0-9]"):
             with suppress(OSError):

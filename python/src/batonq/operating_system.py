@@ -19,7 +19,10 @@ def require_posix(what: str) -> None:
 
 
 def is_suspended(pid: int, is_silent: bool, system: str = sys.platform) -> bool:
-    """Without /proc the question costs a process, so only a silent one is looked at."""
+    """Whether a process is stopped, as by SIGSTOP.
+
+    Without /proc this needs to run `ps`, so it then checks only a process that `is_silent`.
+    """
     with suppress(OSError, subprocess.TimeoutExpired):
         if system == "linux":
             with open(f"/proc/{pid}/stat", "rb") as file:
@@ -32,7 +35,7 @@ def is_suspended(pid: int, is_silent: bool, system: str = sys.platform) -> bool:
 
 
 def memory_limits() -> list[int]:
-    """Of the machine and the process, in bytes. Negative: none."""
+    """Returns the memory limits of the machine and the process in bytes. Negative: unlimited."""
     if not IS_POSIX:
         return []
     import resource
@@ -42,7 +45,7 @@ def memory_limits() -> list[int]:
 
 
 def resident_bytes() -> int:
-    """Now; on macOS, at its peak."""
+    """Returns the resident memory of this process. On macOS, returns its peak instead."""
     import resource
 
     with suppress(OSError), open("/proc/self/statm", "rb") as file:

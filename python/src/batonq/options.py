@@ -40,7 +40,7 @@ def read_options(table: Any, given: Mapping[str, Any], path: str = "") -> dict[s
 
 
 def read_part(table: Any, given: Mapping[str, Any]) -> dict[str, Any]:
-    """`read_options` of those that this table has."""
+    """Like `read_options`, but ignores the options that `table` does not declare."""
     return read_options(table, {name: given.get(name) for name in table.__annotations__})
 
 
@@ -50,7 +50,7 @@ def with_unique_scope(options: dict[str, Any]) -> dict[str, Any]:
 
 
 def with_wants(options: Mapping[str, Any]) -> dict[str, Any]:
-    """From the options of REST to those of gRPC."""
+    """Converts REST options to gRPC, which nests `requires`, `prefers` and `slots` in `wants`."""
     fields = dict(options)
     wants = {name: fields.pop(name) for name in ("requires", "prefers", "slots") if name in fields}
     return {**fields, "wants": wants} if wants else fields

@@ -87,7 +87,7 @@ class Pipe(asyncio.Protocol):
         await asyncio.get_running_loop().create_connection(lambda: self, sock=end)
 
     def send(self, *message: object) -> None:
-        """Takes only built-in types. Any thread may call it."""
+        """Sends a message, which may contain only built-in types. Any thread may call it."""
         self._outgoing.add(message)
 
     def flush(self) -> None:
@@ -102,7 +102,7 @@ class Pipe(asyncio.Protocol):
         self._transport = transport
 
     def connection_lost(self, exc: Exception | None) -> None:
-        # A failed write closes the transport, though the peer's last words may be unread.
+        # A failed write closes the transport, so read the messages that the peer has already sent.
         with suppress(OSError), self._transport.get_extra_info("socket").dup() as end:
             while isinstance(exc, OSError) and (data := end.recv(1 << 20)):
                 self.data_received(data)

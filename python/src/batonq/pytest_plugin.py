@@ -42,7 +42,7 @@ def _baton_server() -> "Iterator[Callable[[], TemporaryServer]]":
 
     def with_true_clock() -> TemporaryServer:
         nonlocal server
-        # A clock cannot go back, and a later test may compare it with its own.
+        # The server's clock cannot go back, so replace the server, or later tests see the future.
         if server.has_skipped_time:
             server.stop()
             server = TemporaryServer()

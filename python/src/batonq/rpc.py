@@ -53,17 +53,17 @@ def _tunnel_to(url: str, endpoint: Endpoint, proxy: str | None) -> "Tunnel":
     from .tunnel import Tunnel
 
     gateway = endpoint.gateway or {}
-    # By identity, because a worker renews its headers in place.
+    # The key has the headers' identity, not their content, because a worker renews them in place.
     source = gateway if not gateway or isinstance(gateway, str) else id(gateway)
     key = repr([url, endpoint.namespace, endpoint.tls, proxy, source, os.getpid()])
-    # Systems delete old temporary files.
+    # The system may have deleted the socket as an old temporary file.
     if key not in _tunnels or not Path(_tunnels[key].path).exists():
         _tunnels[key] = Tunnel(url, endpoint.namespace, endpoint.tls, proxy, gateway)
     return _tunnels[key]
 
 
 def remove_tunnels() -> None:
-    """Before `os._exit`, which would leave their folders behind."""
+    """Removes the tunnels' folders. Call it before `os._exit`, which would leave them behind."""
     for tunnel in _tunnels.values():
         tunnel.remove()
 

@@ -16,18 +16,18 @@ _NAME = r'[^{}"\\\t-\r \xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000\ufe
 _REFERENCE = re.compile(rf"(\$?)\$\{{secret\.({_NAME}?)(?:#([0-9a-f]{{32}}))?\}}")
 
 _tags: dict[str, str] = {}
-"""By name, so that a tag which was logged gives no other secret away."""
+"""Each secret name has its own tag, so a tag that leaks into a log exposes no other secret."""
 
 GIVEN_SECRETS: ContextVar[tuple[str, Callable[[bytes], bytes]] | None] = ContextVar(
     "baton_secrets", default=None
 )
-"""In a handler whose job has secrets: its namespace, and what puts references in their place."""
+"""In a handler with secrets: its namespace, and a function that turns values into references."""
 
 
 def secret(name: str) -> str:
-    """Stands for the value of a secret, as a string of a job's input or a part of one.
+    """Returns a placeholder for a secret, to use as a string in a job's input or as part of one.
 
-    The job's worker gets the value. It holds only in this process, so do not store it.
+    The job's worker gets the value. The placeholder works only in this process, so do not store it.
     """
     if not (isinstance(name, str) and name.isprintable() and re.fullmatch(_NAME, name)):
         refuse(f"secret needs the name of a secret, got {shown(name)}")
@@ -43,7 +43,7 @@ def without_given_secrets(json: bytes, namespace: str) -> bytes:
         return json
     own_namespace, replace = given
     replaced = replace(json)
-    # There, the reference would name another secret, or none.
+    # In another namespace, the reference would name a different secret, or none.
     if replaced != json and namespace != own_namespace:
         refuse(
             f"cannot pass a secret of the namespace {shown(own_namespace)} to a job in "
@@ -83,10 +83,10 @@ def without_escapes(json: bytes) -> bytes:
 
 
 def without_tags(text: str) -> str:
-    """For errors and logs: a leaked tag in an input would be accepted as `secret(name)`."""
+    """Removes tags from an error or log text. A leaked tag would let an input name the secret."""
     return _REFERENCE.sub(r"\1${secret.\2}", text)
 
 
 def replace_references(json: bytes, replace: Callable[[re.Match[str]], str]) -> bytes:
-    """Group 1 of a match is the second dollar, which makes it text."""
+    """Replaces each `${secret.name}`. Group 1 of a match is the escaping `$`, if there is one."""
     return _REFERENCE.sub(replace, json.decode()).encode() if b"${secret." in json else json

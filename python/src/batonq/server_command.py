@@ -15,7 +15,7 @@ class _NotInstalled(BatonError, RuntimeError):
 
 
 def baton_command() -> list[str]:
-    """In `BATON_TEST_COMMAND`, in the wheel `batonq-server`, in node_modules, or on the PATH."""
+    """Finds `baton` in `BATON_TEST_COMMAND`, the wheel `batonq-server`, node_modules or PATH."""
     if command := os.environ.get("BATON_TEST_COMMAND"):
         return shlex.split(command)
     with suppress(ImportError, AttributeError):  # An uninstall can leave its folder.

@@ -26,7 +26,7 @@ from .typed.shape import CONFIG, Shape, shape_of
 
 
 class Signature:
-    """Annotations are read on first use, so they may name classes that are defined later."""
+    """A function's signature. Annotations are read on first use, so forward references work."""
 
     def __init__(self, function: Callable[..., Any], *, skip: int = 0) -> None:
         """`skip` counts leading parameters that are not input, such as a context."""
@@ -69,9 +69,9 @@ class Signature:
         return input
 
     def with_marked_input(self, schedule: Mapping[str, Any]) -> Mapping[str, Any]:
-        """The options of a schedule, whose input keeps its classes."""
-        # A copy: an annotation that names a later class would be cached as unreadable.
-        # A template such as `${tick.nominalTime}` need not fit its annotation.
+        """Returns a schedule's options, with marks in the input if its classes need them."""
+        # Work on a copy, or `self` would cache a forward reference as unreadable. Errors are
+        # ignored, because a template such as `${tick.nominalTime}` need not fit its annotation.
         try:
             marked = copy(self).json_of(schedule.get("input"))
         except Lossy:
@@ -81,7 +81,7 @@ class Signature:
         return {**schedule, "input": marked} if _names_types(marked) else schedule
 
     def _bind(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> dict[str, Any]:
-        """A decorator may supply the parameters whose types have no JSON form, or are unknown."""
+        """Binds the arguments. A decorator may supply parameters with unknown or non-JSON types."""
         for signature in self._callable_as:
             try:
                 return signature.bind(*args, **kwargs).arguments
@@ -90,7 +90,7 @@ class Signature:
         raise BatonError("invalid_input", message)
 
     def arguments_of(self, text: bytes) -> tuple[list[Any], dict[str, Any]]:
-        """Raises `invalid_input`."""
+        """Returns the `args` and `kwargs` for an input's JSON. Raises `invalid_input`."""
         return self.split(self.value_of(text))
 
     def value_of(self, text: bytes, *, predates_upgrade: bool = False) -> Any:
@@ -118,7 +118,7 @@ class Signature:
         return {} if value is None and self._whole is None else value
 
     def with_defaults(self, value: Any) -> Any:
-        """Adds the defaults of the parameters to a `value_of`."""
+        """Adds the parameters' defaults to a result of `value_of`."""
         given = (one for one in self._parameters if one.default is not Parameter.empty)
         return value if self._whole else {**{one.name: one.default for one in given}, **value}
 
@@ -133,13 +133,13 @@ class Signature:
         return [*self._input.nodes(), *(self._rest_shape.nodes() if self._rest else ())]
 
     def split(self, value: Any) -> tuple[list[Any], dict[str, Any]]:
-        """The arguments of a call with a `value_of`. It may change that value."""
+        """Splits a result of `value_of` into `args` and `kwargs`. May mutate `value`."""
         if self._whole is not None:
             return [value], {}
         kwargs = value
         args: list[Any] = []
         for parameter in self._positional:
-            # Its decorator fills this one, so the others go by name, unless `*args` follow.
+            # A decorator supplies this parameter, so pass the rest by name, unless `*args` follow.
             if parameter.name in self._supplied and parameter.name not in kwargs:
                 if self._star in kwargs:
                     continue
@@ -149,7 +149,7 @@ class Signature:
             elif parameter.name in kwargs or parameter.default is not Parameter.empty:
                 args.append(kwargs.pop(parameter.name, parameter.default))
             else:
-                # Only in an input that other code has validated.
+                # This happens only if another version of the code has validated the input.
                 raise TypeError(f"the input of {self._name}() lacks {parameter.name}")
         return args, kwargs
 
@@ -228,7 +228,7 @@ class Signature:
 
     @cached_property
     def _untyped(self) -> set[str]:
-        """A date or a model would reach these as a string or a dictionary."""
+        """The parameters without a usable annotation, which would get dates or models as JSON."""
         given = self._signature.parameters.values()
         return {one.name for one in given if one.annotation is Parameter.empty} | {
             *self._unreadable
@@ -236,7 +236,7 @@ class Signature:
 
     @cached_property
     def _star(self) -> str:
-        """The name of its `*args`."""
+        """The name of the `*args` parameter, or ""."""
         return next((it.name for it in self._positional if it.kind is Parameter.VAR_POSITIONAL), "")
 
     @cached_property
@@ -282,7 +282,7 @@ class Signature:
 
     @cached_property
     def _rest(self) -> Parameter | None:
-        """Its `**kwargs`."""
+        """The `**kwargs` parameter, if there is one."""
         return next((one for one in self._parameters if one.kind is Parameter.VAR_KEYWORD), None)
 
     @cached_property
@@ -302,7 +302,7 @@ class Signature:
 
 
 def signature_of(function: Callable[..., Any], *, follow_wrapped: bool = True) -> inspect.Signature:
-    """Unlike `inspect.signature` of Python 3.14, it takes annotations that name nothing."""
+    """`inspect.signature`, except that on Python 3.14 an undefined annotation does not raise."""
     options: dict[str, Any] = {"follow_wrapped": follow_wrapped}
     if sys.version_info >= (3, 14):
         from annotationlib import Format
@@ -316,7 +316,7 @@ def _has_json(annotation: Any) -> bool:
 
 
 def _names_types(marked: Any) -> bool:
-    """Then its plain JSON stands for another value, such as an approval in place of a decline."""
+    """Whether the marks name any class. Without them, the JSON could be read as another class."""
     if isinstance(marked, dict):
         return "types" in marked.get(MARK, ()) or any(map(_names_types, marked.values()))
     return isinstance(marked, list) and any(map(_names_types, marked))

@@ -6,11 +6,14 @@ from contextvars import ContextVar
 STARTER: ContextVar[tuple[str, Callable[[], bool]] | None] = ContextVar(
     "baton_starter", default=None
 )
-"""The id of a handler's job or of a step's run, or `batch:` and the id of a job of a batch, and
-whether that handler is still running."""
+"""The current caller's id, and a function that tells whether it is still running.
+
+The id is that of a handler's job or of a step's run, or for a batch, `batch:` and the id of one of
+its jobs.
+"""
 
 
 def started_by() -> str | None:
-    """None after the handler's end: a task that it has left behind may work for other customers."""
+    """Returns the caller's id. None once it has ended: leftover tasks may serve other customers."""
     starter = STARTER.get()
     return starter[0] if starter and starter[1]() else None

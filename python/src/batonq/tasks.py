@@ -54,7 +54,7 @@ class Limit(TypedDict, total=False):
     """The jobs of a key run one at a time, in their order. See docs/ordering.md."""
     when_dead: Literal["block", "skip"]
     shared_as: str
-    """Ordered limits with the same name here keep one order for equal keys."""
+    """Ordered limits with the same `shared_as` keep one order among jobs with equal keys."""
     counts: Literal["items", "batches"]
 
 
@@ -70,7 +70,7 @@ class TaskOptions(TaskJobOptions, total=False):
     isolate: bool
     """Runs it in a pool of processes: for CPU work, and for code that can crash."""
     fatal: FatalErrors
-    """Errors that count like `Fatal`: nothing has happened, and a retry is of no use."""
+    """Errors that are treated like `Fatal`: the job had no effect, and a retry would not help."""
     on_failure: Callable[[JobFailure], object] | FailureHookOptions
     """Runs as a job of its own for each job that becomes dead. See docs/reliable-handlers.md."""
     abort_on_lease_expiry: bool | None
@@ -91,9 +91,9 @@ class Task(TaskDefinition[R], Generic[P, R, Direct]):
     _is_work = True
     _batch_handler: Callable[..., Any] | None = None
     _failure_hook: "Task[..., Any] | None" = None
-    """The task that runs its `on_failure`. A worker with this task has that one too."""
+    """The task that runs `on_failure`. A worker that serves this task also serves the hook."""
     _finder: str | None = None
-    """`module:function` that gives it by its name, if no module has it."""
+    """For a task that is no module member: the `module:function` that looks it up by name."""
 
     def __init__(
         self, function: Callable[P, Direct], options: TaskOptions, batch: Batch | None = None
@@ -156,11 +156,11 @@ class Task(TaskDefinition[R], Generic[P, R, Direct]):
         return await client.enqueue(self, self._input(args, kwargs), **self.options)
 
     def prepare(self, /, *args: P.args, **kwargs: P.kwargs) -> Call[R]:
-        """Checks the arguments, for a bulk, an outbox or a durable function."""
+        """Checks the arguments, and returns a call for `enqueue_many`, an outbox or `ctx.call`."""
         return Call(self, self._input(args, kwargs), self.options)
 
     def _input(self, args: Sequence[Any], kwargs: dict[str, Any]) -> Any:
-        # Defaults are sent: a limit, also one on the server, may take its key from one.
+        # Model defaults are sent too, because a limit may take its key from such a field.
         return self.signature.input_of(args, kwargs, "mark")
 
     def using(

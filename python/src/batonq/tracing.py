@@ -38,7 +38,7 @@ def continuing(parent: str) -> Iterator[None]:
 
 @contextmanager
 def span(name: str, attributes: Mapping[str, str | int], kind: str = "INTERNAL") -> Iterator[Any]:
-    """It records no error by itself, because a message may have a secret."""
+    """Starts a span. It does not record exceptions, because their messages may contain secrets."""
     from opentelemetry import trace
 
     with trace.get_tracer("batonq", __version__).start_as_current_span(
@@ -52,7 +52,7 @@ def span(name: str, attributes: Mapping[str, str | int], kind: str = "INTERNAL")
 
 
 def record_failure(code: str, message: str, stack: str) -> None:
-    """On the current span."""
+    """Records a failure on the current span."""
     if is_tracing():
         from opentelemetry import trace
 

@@ -20,20 +20,20 @@ from .network import USER_AGENT
 
 _HANDSHAKE_SECONDS_MAX = 10
 _READ_BYTES = 256 * 1024
-# With the name of the socket, it must fit 104 bytes on macOS.
+# A socket's whole path is limited to 104 bytes on macOS.
 _FOLDER_CHARACTERS_MAX = 70
 
 
 @cache
 def _loop(_pid: int) -> asyncio.AbstractEventLoop:
-    """In a thread, because relays have no event loop."""
+    """Returns this process's tunnel loop, which has a thread because relays have no event loop."""
     loop = asyncio.SelectorEventLoop()
     Thread(target=loop.run_forever, name="baton-tunnel", daemon=True).start()
     return loop
 
 
 class Tunnel:
-    """Raises `invalid_argument`."""
+    """Forwards a local Unix socket to the server's WebSocket. Raises `invalid_argument`."""
 
     def __init__(
         self,
@@ -44,7 +44,7 @@ class Tunnel:
         gateway: Gateway,
     ) -> None:
         self.failure: str | None = None
-        """Of the latest connection. gRPC itself sees only that its socket was closed."""
+        """Why the latest connection failed. gRPC itself sees only that its socket was closed."""
         self._server = server_of(url, None if tls is None else Tls(tls))
         self._namespace, self._proxy, self._gateway = namespace, proxy, gateway
         is_long = len(os.environ.get("TMPDIR", "")) > _FOLDER_CHARACTERS_MAX
@@ -83,7 +83,7 @@ class Tunnel:
             gateway = await asyncio.to_thread(current_headers, self._gateway)
         except Exception as error:
             raise ConnectionError(f"cannot get the gateway headers: {error}") from None
-        # A proxy before several installations cannot see the namespace of the calls inside.
+        # A proxy that routes by namespace cannot see the headers of the calls inside the WebSocket.
         headers = {**gateway, "user-agent": USER_AGENT, "baton-namespace": self._namespace}
         deadline = time.monotonic() + _HANDSHAKE_SECONDS_MAX
         streams = await asyncio.open_connection(
