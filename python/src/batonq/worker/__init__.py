@@ -1,1 +1,1 @@
-"""Runs handlers. The protocol is in the link, a process of its own."""
+"""Runs handlers. The link, a separate process, speaks the worker protocol with the server."""

@@ -13,7 +13,7 @@ from .executor import calls_of
 from .outcome import OVERDUE_S_MAX
 
 POSTPONED_MS = 2_000
-"""How long a job is snoozed for such a handler."""
+"""How long a job is snoozed while the abandoned handler of an earlier attempt still runs."""
 
 
 class _Handler(NamedTuple):
@@ -23,7 +23,7 @@ class _Handler(NamedTuple):
 
     @property
     def is_running(self) -> bool:
-        """A handler that never ends must not hold its job back for ever."""
+        """False after `OVERDUE_S_MAX`, or a handler that never ends would block its job forever."""
         is_alive = not self.task.done() or self.attempt.under_way or calls_of(self.attempt)
         return bool(is_alive) and now() < self.abandoned_at + OVERDUE_S_MAX
 

@@ -25,11 +25,11 @@ class Activation(Protocol):
 
     @property
     def worker(self) -> object:
-        """The same for all jobs of one worker. It can be a weak key."""
+        """Identifies the worker that runs this job. It can be a key of a `WeakKeyDictionary`."""
 
     @property
     def connection(self) -> int:
-        """Grows with each connection, behind which the database may have been restored."""
+        """Counts the worker's connections. Between two, the database may have been restored."""
 
     @property
     def code_version(self) -> str | None:
@@ -40,14 +40,14 @@ class Activation(Protocol):
 
     @property
     def fatal(self) -> Sequence[Any]:
-        """Of the worker, from `read_fatal`."""
+        """The errors that the worker treats as fatal, as `read_fatal` returns them."""
 
     @property
     def around_step(self) -> AroundStep | None: ...
 
     @property
     def log(self) -> logging.Logger:
-        """Its `handle` is a `LOG_TARGET`."""
+        """The job's logger. Its `handle` method can be the value of `LOG_TARGET`."""
 
     @property
     def stop_reason(self) -> Exception | None: ...
@@ -60,7 +60,7 @@ class Activation(Protocol):
 
     @property
     def is_expired(self) -> bool:
-        """The lease has expired and is not confirmed again, and steps must be aborted for that."""
+        """Whether the lease is expired, and the function wants its steps aborted in that case."""
 
     @property
     def waits_out_outages(self) -> bool:
@@ -71,7 +71,7 @@ class Activation(Protocol):
 
     @property
     def has_streams(self) -> bool:
-        """Each attempt of a step must announce itself, to void earlier chunks."""
+        """Whether the run uses streams. Then each step attempt must void its earlier chunks."""
 
     def fits(self, timeout_ms: int) -> bool:
         """Whether a step with this timeout would end before the worker's deadline."""
@@ -91,14 +91,15 @@ class Activation(Protocol):
         awaits_call: bool = False,
         plan_request: PlanRequest | None = None,
     ) -> CheckpointAck:
-        """One at a time. What it raises must end the job unchanged.
+        """Sends the records to the server, and returns its acknowledgement.
 
-        `is_idle`: no step runs or must start. `awaits_call`: nothing can happen until one of these
-        records' calls ends.
+        Only one call may be in flight. If it raises, the caller must end the job with that error.
+        `is_idle`: no step runs or must start. `awaits_call`: the function cannot continue until one
+        of the calls in these records has ended.
         """
 
     def open_chunks(self, step: str) -> "Chunks":
-        """Begins what one attempt of a step writes to streams. Any thread may call it."""
+        """Opens the stream buffer for one attempt of a step. Any thread may call it."""
 
     async def call(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
         """Runs user code with the caller's context variables: `def` in a thread, else on the loop.
@@ -107,7 +108,7 @@ class Activation(Protocol):
         """
 
     def wake(self, awaited_ms: int) -> None:
-        """After the job: the suspended function has gone on, and needs a new job."""
+        """Asks the server for a new job, when a suspended function has continued by itself."""
 
 
 @runtime_checkable
@@ -122,11 +123,11 @@ class Function(Protocol):
 
     @property
     def schedules(self) -> Mapping[str, dict[str, Any]]:
-        """By name, from `add_schedule`."""
+        """The function's schedules by name, as `add_schedule` has stored them."""
 
     @property
     def removed(self) -> Sequence[str]:
-        """The server wakes the runs that wait in one of these."""
+        """The steps that the code has removed. The server wakes the runs that wait in them."""
 
     @property
     def _events(self) -> Declaration: ...
@@ -138,4 +139,4 @@ class Function(Protocol):
         """The workflow's definition. The worker registers it before any job runs."""
 
     def task_definition(self) -> dict[str, Any]:
-        """That of its task `function:NAME`, in the form of `Task.definition`."""
+        """The definition of the task `function:NAME`, in the form of `Task.definition`."""

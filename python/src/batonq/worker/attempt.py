@@ -33,29 +33,29 @@ from .redactor import Redactor
 
 _STOPS = {"cancelled": Cancelled, "lease_lost": LeaseLost, "worker_stopped": WorkerStopped}
 _UNREPORTED_S = 0.01
-"""A shorter transfer, such as the encryption of a small value, is not worth a message."""
+"""The link is not told of a shorter transfer, such as the encryption of a small value."""
 
 
 class Attempt(JobState):
     is_expired = False
-    """The lease has expired and is not confirmed again, and its task wants an abort for that."""
+    """The worker's lease is expired, and the task wants its handler aborted in that case."""
     is_void = False
-    """Its handler was aborted for an expired lease and may return half done: no result counts."""
+    """The handler was aborted for an expired lease and may be half done, so no result counts."""
     is_postponed = False
-    """The abandoned handler of an earlier attempt of its job still runs."""
+    """The job is snoozed, because the abandoned handler of an earlier attempt still runs."""
     on_expiry: Callable[[], object] | None = None
-    """Of a function, which aborts single steps."""
+    """A durable function sets this callback, to abort its running steps when the lease expires."""
     is_over = False
     has_returned = False
     raised: BaseException | None = None
     given_up: wire.Outcome | None = None
-    """What the link has reported in its place."""
+    """The outcome of an attempt that was abandoned before its handler had finished."""
     is_reported = False
-    """The process of an isolated task has reported its failure."""
+    """The process of an isolated task has already logged this failure and sent it to Sentry."""
     fatal: Sequence[Any] = ()
-    """Of its task and its worker, from `read_fatal`."""
+    """The errors that the task and the worker treat as fatal, as `read_fatal` returns them."""
     holds_permits = False
-    """Of a concurrency limit. The server says so only with a cancel or timeout."""
+    """Whether it holds permits of a concurrency limit. Known only after a cancel or timeout."""
     has_writers = False
     seal_chunks: Callable[[wire.StreamAppend], Awaitable[None]] | None = None
     checkpoints: Callable[[bytes], Awaitable[bytes]] | None = None
@@ -75,9 +75,9 @@ class Attempt(JobState):
         self.outlasts_lease = outlasts_lease
         """Whether the handler keeps running when the worker's lease expires."""
         self.listeners: list[Callable[[Exception], object]] = []
-        """Called when it must stop."""
+        """Callbacks that get the reason when the attempt is told to stop."""
         self.interrupters: list[Callable[[], object]] = []
-        """Called when its grace period is over, but its end is still awaited."""
+        """Callbacks that force the handler to end, while the attempt still waits for it."""
         self.under_way: set[object] = set()
         """The calls of user code that have not ended. They can outlast the attempt."""
         self._chunks: dict[str, Chunks] = {}
@@ -121,7 +121,8 @@ class Attempt(JobState):
         self.is_expired = True
         if self.on_expiry:
             self.on_expiry()
-        # A handler that has begun has an interrupter. One that has not waits for a lease.
+        # A handler without an interrupter has not begun. It waits for a lease, so it needs no
+        # abort.
         if not self.interrupters or self.has_returned or self.is_over:
             return False
         self.is_void = True
@@ -155,7 +156,7 @@ class Attempt(JobState):
         if now() >= self._reported_at + PROGRESS_INTERVAL_S:
             self._is_report_due = True
             self._report()
-            # A coroutine that computes gives the loop no turn.
+            # A CPU-bound coroutine does not yield, so the loop could not send the report.
             if asyncio._get_running_loop() is loop:
                 self.host.pipe.flush()
         elif not self._is_report_due:
@@ -193,7 +194,7 @@ class Attempt(JobState):
 
     @property
     def chunks(self) -> Chunks:
-        """Those of the handler. `setdefault` decides between threads."""
+        """The handler's stream buffer. If two threads race to open it, `setdefault` picks one."""
         return self._chunks.get("") or self._chunks.setdefault("", self.open_chunks(""))
 
     def open_chunks(self, step: str) -> Chunks:
@@ -217,7 +218,7 @@ class Attempt(JobState):
 
     @contextmanager
     def transfer(self) -> Iterator[None]:
-        """Timeouts and grace periods wait meanwhile, so that no outcome depends on a size."""
+        """Suspends timeouts and grace periods during a transfer, so that size causes no timeout."""
         is_reported = False
 
         def report(change: int) -> None:
@@ -259,7 +260,8 @@ class Attempt(JobState):
         """Makes it the job of the current context."""
         CURRENT_JOB.set(self)
         FOLLOW_UPS.set(self._follow_ups)
-        # A handler that runs on after its timeout makes the same calls as its retry.
+        # A handler that runs on after its timeout makes the same calls as its retry, so it still
+        # counts as running.
         STARTER.set((self._started_by, lambda: self.is_running() or bool(self.under_way)))
         GIVEN_SECRETS.set((self.host.namespace, self.redactor.input) if self.redactor else None)
         IS_CALLER_RUNNING.set(self.is_running if self.outlasts_lease else None)
@@ -271,7 +273,11 @@ class Attempt(JobState):
             self._follow_ups.end()
 
     async def settle(self, work: Awaitable[bytes | None]) -> wire.Outcome:
-        """A handler that returns has succeeded, even after a stop. One that fails has stopped."""
+        """Awaits the handler, and returns the attempt's outcome.
+
+        If the attempt was told to stop, a handler that returns has still succeeded. A handler that
+        raises gets the outcome of the stop, such as `timed_out`.
+        """
         try:
             result = await work
             self.has_returned = True

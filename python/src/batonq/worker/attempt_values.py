@@ -1,7 +1,7 @@
-"""The stored and encrypted values of one attempt.
+"""Reads and writes the stored and encrypted values of one attempt.
 
-What cannot be read costs no attempt: the job is snoozed, or its run is paused. What cannot be
-written yet is kept and tried again, because its work is done.
+If a value cannot be read, the job is snoozed or its run is paused, so no attempt is used up. If a
+result cannot be written yet, the write is retried, because the handler's work is already done.
 """
 
 import asyncio
@@ -34,7 +34,7 @@ _logger = logging.getLogger("batonq.worker")
 
 
 class AttemptValues:
-    """Also the `PartStore` of the threads in which it seals and opens."""
+    """Also the `PartStore` for sealing and opening, which run in threads and may block."""
 
     def __init__(
         self, attempt: Attempt, codec: Codec | None, limits: Callable[[], ValueLimits]
@@ -51,7 +51,8 @@ class AttemptValues:
         job = self._job
         if not has_marker(job.input):
             return
-        # A job that has not started frees its slot during an outage.
+        # `is_patient=False`: in an outage, a job that has not started is snoozed and frees its
+        # slot.
         if job.input_content_type in JSON_TYPES:
             job.input = await self.open(job.input, is_patient=False)
         elif as_opaque(job.input):
@@ -75,7 +76,7 @@ class AttemptValues:
         text, redactor = outcome.result, self._attempt.redactor
 
         def work(sealer: Sealer) -> bytes:
-            # The server cannot redact what it cannot read.
+            # The server cannot redact an encrypted or stored result, so the worker does.
             safe = redactor.json(text) if redactor else text
             if self._job.task.startswith(FUNCTION_PREFIX):
                 is_reason = text.startswith(b'{"kind":"mismatch"')
@@ -116,7 +117,7 @@ class AttemptValues:
         return await self.patiently(lambda _: open_payload(payload, self, self._codec))
 
     async def patiently(self, work: Callable[[Sealer], T]) -> T:
-        """Runs it in a thread, and retries it through outages of the server or the codec."""
+        """Runs `work` in a thread, and retries it through outages of the server or the codec."""
         while True:
             try:
                 return await self._attempt.host.threads.run(
@@ -139,7 +140,7 @@ class AttemptValues:
         return wire.ValuePart.FromString(self.call("GetPart", request)).data
 
     def call(self, method: str, request: Message) -> bytes:
-        """Blocks."""
+        """Calls the `ValueService` through the link. It blocks, so never call it on the loop."""
         host = self._attempt.host
         asked = host.ask("call", f"ValueService/{method}", request.SerializeToString())
         return asyncio.run_coroutine_threadsafe(asked, host.loop).result()

@@ -18,7 +18,7 @@ _logger = logging.getLogger("batonq.worker")
 
 
 class BlockWatch:
-    """`attempt_of` finds the attempt of a task, from another thread."""
+    """A thread that watches the loop. It calls `attempt_of` to find the attempt of a task."""
 
     def __init__(
         self, state: LoopState, attempt_of: Callable[[asyncio.Task[Any]], Attempt | None]
@@ -52,7 +52,8 @@ class BlockWatch:
         before = None
         while not self._closed.wait(_INTERVAL_S):
             task = _running_task(self._loop) if self.blocked_s > _INTERVAL_S else None
-            # A busy loop runs many tasks.
+            # Blame a task only if two checks in a row find it: a loop that is merely busy switches
+            # tasks.
             if task and task is before and self.blocked_s > _BLOCKED_S:
                 self._blame(task)
             before = task

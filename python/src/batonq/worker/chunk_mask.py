@@ -14,7 +14,7 @@ from ..json_text import to_json
 from .redactor import Redactor
 
 _HARMLESS_CHARACTERS = 3
-"""Texts end with so short a start by chance. It is sent, and the rest of its secret is masked."""
+"""A secret's prefix this short occurs by chance, so it is sent. Only the rest is masked."""
 _HELD_BYTES_MAX = 4 * 1024 * 1024
 _TEXTS_MAX = 1_000
 _ID_KEY = re.compile(r"^(?:id|index)$|Id$|_id$")
@@ -22,7 +22,7 @@ _ID_KEY = re.compile(r"^(?:id|index)$|Id$|_id$")
 
 @dataclass
 class _Piece:
-    """A string in the chunk of this number."""
+    """The string `holder[key]`, in the chunk with the sequence number `number`."""
 
     number: int
     holder: Any
@@ -96,7 +96,7 @@ class ChunkMask:
             del self._starts[next(iter(self._starts))]
 
     def _mask(self, pieces: list[_Piece], match: re.Match[str]) -> None:
-        """The first piece of the secret that is still held gets its reference."""
+        """Cuts a secret out of the unsent pieces, and puts its reference into the first of them."""
         (start, end), reference = match.span(), self._redactor.references[match[0]]
         for piece in pieces:
             text = str(piece)

@@ -21,15 +21,18 @@ _PROGRESS_BYTES_MAX = 16 * 1024
 _CHUNK_BYTES_MAX = 1024 * 1024
 _BATCH_BYTES = 128 * 1024
 _ROOM_BYTES = 512 * 1024
-"""Beyond this, a write waits."""
+"""While more bytes than this are buffered, a write waits."""
 _BUFFER_BYTES_MAX = 64 * 1024 * 1024
-"""For writes that cannot wait."""
+"""Beyond this, a write fails. It bounds `write()` on the event loop, which cannot wait."""
 _CHUNK_BYTES = 64
-"""About the memory of a chunk beside its JSON."""
+"""The approximate memory overhead of a buffered chunk, in addition to its JSON."""
 
 
 class StreamWriter:
-    """Chunks commit before the result. A refused one fails the attempt, even if you catch it."""
+    """Writes to one stream. The server commits all chunks before the attempt's result.
+
+    If a chunk is refused, the attempt fails, even if your code catches the error.
+    """
 
     def __init__(self, chunks: "Chunks", name: str) -> None:
         self._chunks = chunks
@@ -49,7 +52,7 @@ class StreamWriter:
 
 
 class Chunks:
-    """Its coroutines belong to the worker's loop. Any thread may call its other methods."""
+    """An attempt's stream buffer. Await it on the worker's loop; other methods are thread-safe."""
 
     def __init__(
         self,
@@ -79,14 +82,14 @@ class Chunks:
         return StreamWriter(self, name)
 
     def announce(self) -> None:
-        """Sends a batch even without chunks. The first one voids those of earlier attempts."""
+        """Sends a batch even if it is empty. The first batch voids earlier attempts' chunks."""
         with self._changed:
             if not self.is_closed:
                 self._is_due = True
                 self._wake()
 
     def progress(self, value: object) -> None:
-        """Of a step. The latest value wins."""
+        """Reports the progress of a step. A new value replaces a value that is not sent yet."""
         text = progress_json(value)
         with self._changed:
             if self._progress is None and not self.is_closed:
@@ -115,13 +118,13 @@ class Chunks:
                 self._changed.wait_for(self.has_room)
 
     async def finish(self) -> None:
-        """Closes it after the code has returned. Raises the first refusal."""
+        """Closes the buffer after the user's code has returned. Raises the first write error."""
         await self.close()
         if self._failure is not None:
             raise self._failure
 
     async def close(self) -> None:
-        """Takes nothing more, and returns when all is sent or refused."""
+        """Ignores further writes, and returns when all buffered chunks are sent or refused."""
         with self._changed:
             for name, mask in self._masks.items():
                 self._queue(name, mask.flush())
@@ -168,7 +171,7 @@ class Chunks:
                 self._changed.notify_all()
 
     def _take(self) -> StreamAppend | None:
-        """Streams take turns."""
+        """Returns the next batch, or None if nothing is due. Streams are served round-robin."""
         with self._changed:
             self._is_sending = self._is_due or bool(self._queues)
             if not self._is_sending:

@@ -1,4 +1,7 @@
-"""Tells a deployment from a restart. A run pauses for a bug only in code of another version."""
+"""Derives the version of the user's code, which tells a deployment from a restart.
+
+A run pauses for a bug only if its code has another version than before.
+"""
 
 import hashlib
 import inspect
@@ -13,10 +16,10 @@ from typing import Any
 
 from ..errors import refuse, shown
 
-#: Lock files stand for the dependencies.
+#: Lock files are included, so that a change of dependencies changes the version.
 _SOURCES = (".py", "requirements.txt", "uv.lock", "poetry.lock", "pdm.lock", "Pipfile.lock")
 _PACKAGE_FOLDERS = ("site-packages", "dist-packages", "node_modules")
-#: They are read while a worker starts: about a second at most.
+#: The sources are read while a worker starts. These limits keep that to about a second.
 _ENTRIES_MAX = 30_000
 _BYTES_MAX = 128 * 1024 * 1024
 _CHARACTERS_MAX = 128
@@ -25,7 +28,7 @@ _logger = logging.getLogger("batonq.worker")
 
 
 def code_version(function: Callable[..., Any], given: str | None) -> str:
-    """The setting, else a digest of the sources and of the function's place in them."""
+    """The configured version, or else a digest of the sources and the function's line number."""
     if version := given or os.environ.get("BATON_CODE_VERSION"):
         if len(version) > _CHARACTERS_MAX or not version.isprintable():
             refuse(f"code_version must be 1 to 128 printable characters, got {shown(version)}")
@@ -37,7 +40,7 @@ def code_version(function: Callable[..., Any], given: str | None) -> str:
 
 
 def project_version(functions: Iterable[Callable[..., Any]], given: str | None) -> str:
-    """Of all the code. Without functions it is only the setting, which saves reading sources."""
+    """The configured version, or else a digest of the functions' sources. Empty without either."""
     if version := given or os.environ.get("BATON_CODE_VERSION"):
         return version[:_CHARACTERS_MAX]
     digests = sorted({_digest(_root_of(inspect.unwrap(one).__module__)) for one in functions})
@@ -58,7 +61,7 @@ def _root_of(module_name: str) -> Path | None:
 
 @cache
 def _digest(root: Path | None) -> str:
-    """Cached: files that change later are not the code of this process."""
+    """Hashes the sources once: files that change later are not the code that this process runs."""
     if root is None:
         return str(uuid.uuid4())
     digest, size = hashlib.sha256(), 0
@@ -80,7 +83,7 @@ def _digest(root: Path | None) -> str:
 
 
 def sources_in(root: Path) -> Iterator[Path]:
-    """In an order that is the same on every machine."""
+    """Yields the source files, in an order that is the same on every machine."""
     if root.is_file():
         yield root
     count = 0

@@ -10,7 +10,7 @@ from .threads import Threads
 
 
 class ConnectedHost(Host):
-    """`Runner` keeps it up to date."""
+    """The state of the connection and the lease. The subclass `Runner` keeps it up to date."""
 
     def __init__(self, settings: Settings) -> None:
         super().__init__(Threads())
@@ -30,7 +30,7 @@ class ConnectedHost(Host):
         return now() < self._lease_ends_at
 
     async def wait_for_lease(self) -> None:
-        """If the attempt turns out to be stale, its abandonment cancels the wait."""
+        """Waits until the lease is valid. A stale attempt is abandoned, which cancels the wait."""
         while not self.has_lease:
             self._lease_told.clear()
             await self._lease_told.wait()

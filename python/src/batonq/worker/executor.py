@@ -1,4 +1,7 @@
-"""Cancelling `asyncio.to_thread` leaves its thread running. Its job's permits must outlast it."""
+"""Tracks the threads that handlers start with `asyncio.to_thread`.
+
+Cancelling such a call leaves its thread running, so the job must keep its permits until it ends.
+"""
 
 import asyncio
 import traceback
@@ -13,11 +16,11 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 _JOB_OF_CALL: dict[Future[Any], JobContext] = {}
-"""Only calls that are under way."""
+"""The job of each executor call that has not ended yet."""
 
 
 class JobExecutor(ThreadPoolExecutor):
-    """The default executor of the loops that Baton makes. An application keeps its own."""
+    """The default executor of loops that Baton creates. An application's loop keeps its own."""
 
     def __init__(self) -> None:
         super().__init__(thread_name_prefix="asyncio")
@@ -31,12 +34,12 @@ class JobExecutor(ThreadPoolExecutor):
 
 
 def calls_of(job: JobContext) -> list[Future[Any]]:
-    """Those that are under way."""
+    """Returns the job's executor calls that have not ended yet."""
     return [call for call, its in _JOB_OF_CALL.copy().items() if its is job]
 
 
 async def outlast_threads(job: JobContext, error: BaseException) -> None:
-    """Waits for the calls that a handler has left behind with this error."""
+    """Waits for the executor calls that still run after a handler has raised `error`."""
     calls = calls_of(job)
     executor = getattr(asyncio.get_running_loop(), "_default_executor", None)
     if calls:

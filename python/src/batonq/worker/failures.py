@@ -32,7 +32,7 @@ def active_sentry() -> Any:
 
 @cache
 def _hide_own_variables(sentry: Any) -> None:
-    """They have inputs and credentials under names that Sentry's scrubber does not know."""
+    """Hides the SDK's local variables, whose inputs and credentials Sentry would not scrub."""
 
     def hide(event: Any, _hint: object) -> Any:
         for kind in ("exception", "threads"):
@@ -68,7 +68,7 @@ def _observed(job: wire.LeasedJob, has_span: bool) -> Iterator[None]:
             stack.enter_context(tracing.span(f"run {job.task}", attributes, "CONSUMER"))
         if sentry := active_sentry():
             scope = stack.enter_context(sentry.isolation_scope())
-            # Else all jobs of a process would be in one trace.
+            # Without a trace for each job, Sentry would put all jobs of the process into one trace.
             parent = tracing.trace_parent() or job.trace_parent
             ids = parent.split("-")[1:3] or [job.job_id.replace("-", "")]
             sentry.continue_trace({"sentry-trace": "-".join(ids)})
@@ -81,12 +81,12 @@ def _observed(job: wire.LeasedJob, has_span: bool) -> Iterator[None]:
 
 
 def _unless_of_django(event: Any, _hint: object) -> Any:
-    """Django logs a failed task too, which would be a second event."""
+    """Drops Django's own log record of a failed task, which would be a duplicate Sentry event."""
     return None if event.get("logger") in ("django.tasks", "django_tasks") else event
 
 
 class FailureLog:
-    """The last attempt of a job is an error. One that is retried is a warning."""
+    """Logs a failed attempt as an error if it is the job's last, and otherwise as a warning."""
 
     _window = _count = 0
 
@@ -94,7 +94,8 @@ class FailureLog:
         """Call it within `observed`."""
         job, reported = attempt.job, outcome.error
         if attempt.redactor:
-            # Only the server finds all that a message can hold of a secret.
+            # The message may contain a secret in a form that only the server can redact, so omit
+            # it.
             reported = wire.JobError(
                 code=attempt.redactor.text(reported.code), message="see the job"
             )
@@ -110,7 +111,8 @@ class FailureLog:
             with suppress(Exception):
                 if attempt.redactor:
                     sentry.get_isolation_scope().clear_breadcrumbs()
-                # Since version 3, the latest query has replaced the name.
+                # Since version 3, Sentry renames the transaction after the latest query. Restore
+                # the name.
                 sentry.get_current_scope().set_transaction_name(job.task)
                 sentry.capture_exception(error)
         LOG_TARGET.set(None)
@@ -137,7 +139,7 @@ def _exception_of(attempt: Attempt | None, reported: wire.JobError) -> BaseExcep
         return attempt.stop_reason.with_traceback(raised.__traceback__ if raised else None)
     if raised is not None and not isinstance(raised, Ended):
         return raised
-    # Error trackers group by class.
+    # Error trackers group events by exception class, so make a class named after the error code.
     error: Exception = type(
         reported.code.replace("\0", ""), (Exception,), {"__module__": "batonq"}
     )(reported.message)

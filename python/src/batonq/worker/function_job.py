@@ -26,7 +26,7 @@ from .record_values import RecordValues
 async def run_function(
     function: Function, runner: ConnectedHost, attempt: Attempt, values: AttemptValues
 ) -> bytes:
-    # A worker of tasks does not need the runtime.
+    # Imported here, so that a worker with only tasks does not load the runtime of functions.
     from ..functions.host import activate
 
     assert isinstance(function, Workflow)
@@ -37,7 +37,7 @@ async def run_function(
         raise failed(job_error("invalid_input", message))
     await runner.registered.wait()
     LOG_TARGET.set(lambda record: attempt.log.handle(record))
-    # The epoch grows with each generation and each repair.
+    # The epoch grows with each generation and each repair, so an extra epoch means a repair.
     records = RecordValues(values, job, is_repaired=given["epoch"] >= given["generation"])
     end = await activate(function, given, _Activation(runner, attempt, values, records))
     try:
@@ -162,7 +162,8 @@ class _Activation:
                 unreadable = error
         if unreadable is None:
             return sealed
-        # What is done must not repeat when the run goes on.
+        # The job ends here. Save the finished steps first, or they would repeat when the run
+        # continues.
         final = [new for new in sealed if new.record.state not in ("waiting", "running")]
         await self._send(revision, final)
         raise unreadable

@@ -1,4 +1,4 @@
-"""Runs the function of a task: from the JSON of its input to that of its result."""
+"""Runs the function of a task: decodes its input from JSON, and encodes its result."""
 
 import asyncio
 import base64
@@ -104,5 +104,5 @@ def result_json(task: Task[..., Any], job: LeasedJob, value: object) -> bytes | 
             keeps_subclasses=bool(job.run_id) and DECLARED_TAG not in job.tags,
         )
     except BatonError as error:
-        # The next attempt would repeat the work, and return the same.
+        # Not retried: the next attempt would repeat the work, and return the same invalid result.
         raise failed(job_error("invalid_result", error.message)) from None

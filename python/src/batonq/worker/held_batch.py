@@ -51,7 +51,7 @@ class _Whole(Attempt):
 
     @cached_property
     def _follow_ups(self) -> None:
-        """A retry can have other items, so a call cannot be matched with an earlier one."""
+        """None: a retried batch can have other items, so its calls cannot be deduplicated."""
 
     @property
     def _started_by(self) -> str:
@@ -102,7 +102,7 @@ class HeldBatch:
         self._sharing: set[Attempt] = set()
 
     async def join(self, task: Task[..., Any], attempt: Attempt) -> bytes | None:
-        """Stands for the handler of one item."""
+        """Runs as one item's handler: waits for the whole batch, and returns the item's result."""
         if attempt.job.lacks_batch_key:
             attempt.log.warning(_LACKS_KEY)
         attempt.fatal = [*task._fatal, *attempt.host.fatal]
@@ -121,22 +121,22 @@ class HeldBatch:
         return result
 
     def leave(self, serial: int) -> None:
-        """An item has ended. With the last one, the handler is abandoned."""
+        """Notes that an item has ended. When the last item has ended, the handler is abandoned."""
         self._arrive(serial)
         self._live.discard(serial)
         if self._call and not self._live:
             self._call.cancel()
 
     def judge(self, attempt: Attempt, outcome: wire.Outcome) -> None:
-        """An error of the whole batch ends no item: even a fatal one can be about another."""
+        """Retries an item after an error of the whole batch: even `Fatal` may concern another."""
         if attempt in self._sharing and not attempt.stop_reason and outcome.kind != "snoozed":
             outcome.kind, outcome.is_shared = "retry", True
         elif outcome.kind == "timed_out":
-            # For the log of failures. The server knows it.
+            # Only `FailureLog` needs this flag. The server knows that the timeout is shared.
             outcome.is_shared = len(self._serials) > 1
 
     def _settled(self, attempt: Attempt) -> BatchItem | None:
-        """`around` may be a transaction, which rolls a success back unless the handler returns."""
+        """Returns the item, or None if it has succeeded but `around` can still roll that back."""
         item = self._items.get(attempt)
         if item is None or not item._has_succeeded or self._has_committed:
             return item
@@ -149,7 +149,7 @@ class HeldBatch:
             self._is_complete.set()
 
     def _interrupt(self, attempt: Attempt) -> None:
-        """The grace periods of all items are over. An outcome that the handler has given counts."""
+        """Interrupts the handler after the grace periods. An outcome that the item has is kept."""
         item = self._settled(attempt)
         if item and item.has_outcome and not attempt.holds_permits and not attempt.is_void:
             self._joined[attempt].set()
@@ -164,7 +164,8 @@ class HeldBatch:
             self._has_committed = True
         except BaseException as error:
             self._raised, self._traceback = error, error.__traceback__
-            # `around` has failed, perhaps to commit what the handler has done.
+            # The handler has returned, so `around` has failed, perhaps in its commit. Discard the
+            # outcomes that the handler has given.
             if self._has_returned:
                 self._items.clear()
         for decided in self._joined.values():
@@ -185,7 +186,7 @@ class HeldBatch:
         return None
 
     def _cut_at_gap(self) -> None:
-        """The handler cannot stop at an item that it does not get, so later ones would overtake."""
+        """Snoozes the ordered items after a missing item, which they would otherwise overtake."""
         ready = {one.serial: one for one, item in self._items.items() if not item.has_outcome}
         for serial in dropwhile(ready.__contains__, self._serials):
             if serial in ready and ready[serial].job.follows_item:
@@ -197,7 +198,7 @@ class HeldBatch:
 
 
 def item_of(task: Task[..., Any], context: JobContext, job: wire.LeasedJob) -> BatchItem:
-    """One whose input is invalid has failed already."""
+    """Builds the `BatchItem` of a job. If the input is invalid, the item is already failed."""
     item: BatchItem = BatchItem(None, context, partial(result_json, task, job))
     try:
         [item.input], _ = arguments_of(task, job)

@@ -27,10 +27,10 @@ class Host:
         self.threads = threads
         self.namespace = ""
         self.around: list[Around] = []
-        """The outermost first."""
+        """The middleware, with the outermost first."""
         self.fatal: list[Any] = []
         self.numbers = itertools.count(1)
-        """For tickets and writers."""
+        """Gives unique numbers to the tickets of `ask` and to stream writers."""
         self._replies: dict[int, asyncio.Future[Any]] = {}
 
     async def ask(self, name: str, *args: object) -> bytes:

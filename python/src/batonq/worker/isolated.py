@@ -1,4 +1,4 @@
-"""The process of isolated tasks. `def` handlers get its main thread, as signal handlers need."""
+"""The process of isolated tasks. `def` handlers run on its main thread, so they can use signals."""
 
 import asyncio
 import faulthandler
@@ -74,7 +74,7 @@ class _IsolatedHost(Host):
             self._attempt.stop(code, message, holds_permits)
 
     def on_exit(self) -> None:
-        """The main thread returns, and the interpreter ends as usual."""
+        """Lets the main thread return, so that the interpreter exits normally and runs `atexit`."""
         self._running = self.loop.create_task(self.threads.close(0))
 
     def waiter_of(self, serial: int) -> Waiter:
@@ -85,18 +85,19 @@ class _IsolatedHost(Host):
             name = attempt.job.task
             try:
                 if name not in self._tasks:
-                    # Imports can take long, and count for no timeout.
+                    # Imports can be slow. As a transfer, they do not count towards a timeout.
                     with attempt.transfer():
                         self._tasks[name] = await self.threads.run(lambda: self._load(module, name))
             finally:
-                # Only now has the program set its tools up.
+                # Only after the import has the user's program set up Sentry and OpenTelemetry.
                 stack.enter_context(observed(attempt.job, has_span=False))
             return await run_handler(self._tasks[name], attempt)
 
         with ExitStack() as stack:
             outcome = await attempt.settle(work())
             attempt.is_over = True
-            # Sentry gets more from the exception than from the text that the worker has.
+            # Report here: the worker's process gets only text, and Sentry needs the exception
+            # itself.
             if is_reported := outcome.kind in FAILURES and bool(active_sentry()):
                 self._failures.add(attempt, outcome)
         # The process may be killed without a flush.

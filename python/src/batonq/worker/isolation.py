@@ -26,7 +26,7 @@ from .outcome import Ended
 
 _LOOK_INTERVAL_S = 0.5
 _EXIT_S_MAX = 5
-"""For `atexit`, and for the buffers of logs and error trackers."""
+"""How long a retiring process may take to run `atexit`, and to flush logs and error trackers."""
 
 NoteWait = Callable[[int, str, int], object]
 
@@ -129,7 +129,7 @@ class Processes:
 
 
 class _Process:
-    """The methods `on_*` are its messages."""
+    """One child process. The methods `on_*` handle the messages that it sends."""
 
     job_count = memory_bytes = 0
     _attempt: Attempt | None = None
@@ -147,7 +147,7 @@ class _Process:
         self._pipe.send("configure", {**setup, **logs, "crash_fd": fd})
 
     async def run(self, module: str, attempt: Attempt) -> wire.Outcome:
-        # A process can always be killed, so this counts as the handler's look at the stop.
+        # If the attempt was already told to stop, do not start its handler.
         attempt.raise_if_stopped()
         self.job_count += 1
         self._attempt = attempt
@@ -160,7 +160,7 @@ class _Process:
             )
         )
         attempt.interrupters.append(self._signal)
-        # The pipe does not tell of a crash while a fork of the process has it open.
+        # Poll for a crash: the pipe stays open as long as a fork of the crashed process has it.
         while not self._outcome.done():
             code = self.popen.poll()
             await asyncio.wait([self._outcome], timeout=_LOOK_INTERVAL_S if code is None else 0.01)
@@ -217,7 +217,7 @@ class _Process:
             self._attempt.host.pipe.send(*message)
 
     def on_checkpoint(self, ticket: int, serial: int, text: bytes) -> None:
-        """The worker has the connection and the codec."""
+        """Saves or loads a checkpoint for the child, which has no connection and no codec."""
 
         async def exchange(attempt: Attempt | None) -> None:
             reply: object = ("stale_lease", "the attempt is over")

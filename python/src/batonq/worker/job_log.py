@@ -12,14 +12,14 @@ from ..values import escape
 
 _TEXT_MAX = 16 * 1024
 _LINES_MAX = 10_001
-"""One more than a server keeps of an attempt, so that it notes the cut."""
+"""One line more than a server keeps for an attempt, so that it marks the log as truncated."""
 _LEVELS = ((logging.ERROR, "error"), (logging.WARNING, "warn"), (logging.INFO, "info"))
 _STANDARD = {*vars(logging.makeLogRecord({})), "message", "asctime"}
 _FORMATTER = logging.Formatter()
 
 
 class JobLogger(logging.Logger):
-    """Never raises. It is outside the hierarchy of loggers, and ends with its attempt."""
+    """The logger of one attempt. It never raises, and is not part of `logging`'s hierarchy."""
 
     def __init__(self, send: Callable[[bytes], None]) -> None:
         super().__init__("batonq.job", logging.DEBUG)
@@ -36,13 +36,14 @@ class _Capture(logging.Handler):
     # Not `emit`, which takes a lock that an interrupted thread could leave locked.
     def handle(self, record: logging.LogRecord) -> bool:
         if target := LOG_TARGET.get():
-            # A target may log the record again.
+            # Unset the target meanwhile: if it logs the record again, this would recurse forever.
             token = LOG_TARGET.set(None)
             try:
                 target(record)
             finally:
                 LOG_TARGET.reset(token)
-        # Python prints warnings by itself only while a logger has no handler at all.
+        # Python prints warnings to stderr only if a logger has no handler at all. Keep that
+        # fallback when this handler is the only one.
         if logging.lastResort and record.levelno >= logging.lastResort.level:
             logger: logging.Logger | None = logging.getLogger(record.name)
             while logger and logger.handlers in ([], [self]):

@@ -26,7 +26,7 @@ class JobState:
     stop_reason: Exception | None = None
 
     def _exchange_checkpoint(self, text: bytes, *, is_blocking: bool) -> Future[bytes]:
-        """Saves this JSON. Empty text loads the checkpoint, which is empty if there is none."""
+        """Saves `text` as the checkpoint. If `text` is empty, loads it instead (empty if none)."""
         raise NotImplementedError
 
     def save_checkpoint(self, value: object) -> None:
@@ -50,7 +50,8 @@ class JobState:
             limit = f"at most {_CHECKPOINT_BYTES_MAX} bytes of JSON, got {len(text)}"
             details = {"bytes": len(text), "bytesMax": _CHECKPOINT_BYTES_MAX}
             raise BatonError("payload_too_large", f"checkpoint must be {limit}", details)
-        # Results are redacted instead. But the next attempt would continue from another checkpoint.
+        # A secret in a result is redacted. A checkpoint is refused instead, because the next
+        # attempt would continue from a value that differs from the saved one.
         if (secrets := self.job.secrets.secrets) and Redactor(secrets).json(text) != text:
             advice = "read it from the input in each attempt"
             refuse(f"checkpoint must not contain a secret of the job's input; {advice}")
@@ -90,16 +91,19 @@ class JobState:
         if not callable(begin) or not callable(code):
             refuse(f"transaction {name} needs functions, such as engine.begin and its code")
         job = self.job
-        # The key begins with what keeps its row from being pruned. The TypeScript SDK has the same.
+        # The key begins with the id of the run or job, whose existence keeps the transaction's row
+        # from being pruned. The TypeScript SDK builds the same key.
         key = f"{job.run_id or job.job_id}:job:{job.idempotency_key or job.job_id}:{name}"
         result = result_type_of(code) if returns is None else result_type(returns)
         call = _Call(key, self)
-        # In a loop, the second call would find the result of the first, and skip its own writes.
+        # A name can be used once. A second call, as in a loop, would find the stored result of the
+        # first, and skip its own writes.
         if self._transactions.setdefault(name, call) is not call:
             advice = "give each one its own name, such as one with the id of its row"
             refuse(f'the handler has already run the transaction "{name}"; {advice}')
-        # A retry skips a transaction that has committed. With the handler's numbers, a later equal
-        # call would take the key of the skipped call.
+        # The transaction numbers its follow-up calls separately, because a retry skips it once it
+        # has committed. With the handler's numbering, a later equal call would get a skipped call's
+        # key.
         outer = FOLLOW_UPS.set(follow_ups := FollowUps(key))
         try:
             return await Database(begin, result, is_async=is_async, attempt=call).run(code, *args)

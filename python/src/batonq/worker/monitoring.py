@@ -1,4 +1,4 @@
-"""The HTTP port of a worker: Prometheus metrics with the names of TypeScript's, and probes."""
+"""The HTTP port of a worker: probes, and Prometheus metrics named as in the TypeScript SDK."""
 
 import threading
 from collections.abc import Callable, Iterable
@@ -60,7 +60,7 @@ class Monitoring:
         gauge("jobs_active", "Handlers that run.", lambda: read().running_count)
         gauge("slots", "Maximum number of concurrent handlers.", lambda: slots)
         gauge("is_connected", "1 while connected to a server.", lambda: read().is_connected)
-        # Prometheus sees no increase in a counter's first sample.
+        # Export each counter at 0 first, because Prometheus sees no increase in a first sample.
         for task in tasks:
             for kind in ("succeeded", "retry", "failed"):
                 self._jobs.labels(task, kind)

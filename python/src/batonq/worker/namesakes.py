@@ -1,4 +1,4 @@
-"""Tasks of this worker that another one defines elsewhere. A job of such a name runs either."""
+"""Detects task names that another worker defines with other code. A job could run either code."""
 
 import inspect
 import os
@@ -13,7 +13,10 @@ from .settings import Settings
 
 
 def judge_namesakes(settings: Settings, namesakes: Iterable[wire.Namesake]) -> BatonError | None:
-    """Two functions of this code base give the refusal. Any other may have moved, and a warning."""
+    """Returns an error if two functions of this code base share a task name by accident.
+
+    Any other clash only gets a warning, because the function may just have moved.
+    """
     refusal, hello = None, settings.hello
     for other in namesakes:
         own = settings.tasks.get(other.task) or settings.functions[other.task]

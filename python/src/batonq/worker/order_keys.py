@@ -8,7 +8,7 @@ from ..tasks import Task
 
 
 def check_order_keys(task: Task[..., Any], text: bytes, validated: object) -> None:
-    """Refuses an input that gives the handler another key than its job was ordered by."""
+    """Refuses an input if the validator changes the key by which the server has ordered the job."""
     for limit in task._settings.get("limits", ()):
         if not limit.get("ordered"):
             continue

@@ -10,7 +10,7 @@ from ..job_error import error_of, job_error, message_of
 
 TIMEOUTS = ("timed_out", "heartbeat_timed_out", "deadline_exceeded")
 OVERDUE_S_MAX = 3_600
-"""How long code that was told to stop keeps its permits. It may never end."""
+"""How long code that was told to stop keeps its permits at most, since it may never end."""
 LEASE_EXPIRED = "no server has confirmed the worker's lease in time"
 
 #: After fatal errors with these codes, a handler has done its work, and only its result is lost.
@@ -18,7 +18,7 @@ LOST_RESULTS = ("invalid_result", "outcome_missing", "result_undeliverable", "pa
 
 
 class Ended(Exception):
-    """Ends an attempt with exactly this outcome. The worker adds the fence."""
+    """Ends an attempt with exactly this outcome. The link adds the job id and attempt number."""
 
     def __init__(self, outcome: Outcome) -> None:
         super().__init__(outcome.error.message)
@@ -42,7 +42,7 @@ def is_refusal(outcome: Outcome) -> bool:
 
 
 def outcome_of_error(raised: BaseException, fatal: Sequence[Any] = ()) -> Outcome:
-    """`fatal` is from `read_fatal`."""
+    """Maps an exception to an outcome. `fatal` lists further fatal errors, from `read_fatal`."""
     try:
         outcome = _outcome_of(_unwrapped(raised), fatal)
         # One `Fatal` in a group prevents a retry, but another member may have had an effect.
@@ -50,7 +50,8 @@ def outcome_of_error(raised: BaseException, fatal: Sequence[Any] = ()) -> Outcom
             outcome.is_in_doubt = not is_fatal(raised, (Fatal, *fatal))
         return outcome
     except Exception as error:
-        # Such as a subclass that has skipped its constructor. The job must end all the same.
+        # Reading the exception failed, for example because a subclass has skipped its constructor.
+        # The job must still get an outcome.
         return Outcome(kind="retry", error=job_error(type(raised).__name__, message_of(error)))
 
 

@@ -1,4 +1,4 @@
-"""Seals the records of a checkpoint."""
+"""Seals the values in the step records of a checkpoint: encrypts them, and stores large ones."""
 
 import json
 from decimal import Decimal
@@ -28,13 +28,17 @@ class RecordValues:
         )
 
     async def seal(self, given: wire.NewStepRecord) -> wire.NewStepRecord:
-        """A value that cannot be sent fails its step. Raises `Ended` if one cannot be read."""
+        """Returns a sealed copy of the record, whose step has failed if a value cannot be sent.
+
+        Raises `Ended` if a value cannot be read.
+        """
         new = wire.NewStepRecord()
         new.CopyFrom(given)
         record, request = new.record, new.request
 
         def seal_request(sealer: Sealer) -> bytes:
-            # The server compares the payloads of messages with one id.
+            # The server compares the payloads of messages with the same id, so such a payload gets
+            # a fingerprint when it is encrypted.
             has_id = record.kind in ("send", "ask") and "id" in json.loads(request)
             sealer = sealer._replace(is_compared=has_id, names_secrets=new.fills_secrets)
             return sealer.seal_members(request)
@@ -42,7 +46,7 @@ class RecordValues:
         for signal in new.returned:
             signal.payload = await self._sealed(signal.payload)
         try:
-            # The server reads markers, such as the failure.
+            # The server must read markers, such as the run's failure, so only `(input)` is sealed.
             if record.output and (record.name == "(input)" or not record.name.startswith("(")):
                 record.output = await self._sealed(record.output)
             if request:
@@ -66,7 +70,11 @@ class RecordValues:
         return is_call and (self._is_repaired or record.compensates != "")
 
     async def _repeated_call(self, record: wire.StepRecord, request: bytes) -> bytes | None:
-        """A child keeps its steps only for the same input, which the server may not see."""
+        """Returns a request with the child run's earlier payload, if the input is unchanged.
+
+        A child keeps its steps only if its input is the same, and the server cannot compare sealed
+        inputs. None means that the request must be sealed as usual.
+        """
         if not self._may_continue_child(record):
             return None
         job, values = self._job, self._values
@@ -81,12 +89,13 @@ class RecordValues:
         if given == earlier:
             inputs = [member for member in members_of(request) if member.name == "input"]
             return replace_members(request, inputs, lambda *_: payload)
-        # The server has added the defaults of the child's schema, and will again.
+        # The inputs may differ only in defaults of the child's schema, which the server will add
+        # again.
         return escape(request) if not has_opaque(payload) and _is_part(given, earlier) else None
 
 
 def _exact(text: bytes) -> Any:
-    """Its numbers keep their digits, and 1 does not equal true."""
+    """Parses JSON for an exact comparison: numbers lose no digits, and 1 does not equal true."""
 
     def number(digits: str) -> tuple[Decimal]:
         return (Decimal(digits),)

@@ -11,7 +11,7 @@ from ..json_text import tagged_json, to_json
 from ..secret_text import secret
 
 _SHORT_CHARACTERS_MAX = 7
-"""Shorter values occur in other text by chance, so they match only as whole words."""
+"""A secret of up to this length occurs in text by chance, so it matches only as a whole word."""
 _WORD = r"(?<![^\W_])(?<![^\W_][-._])(?<!\d,){}(?![-._]?[^\W_]|,\d)"
 _REFERENCE = r'\$\{secret\.[^{}"\\\s]+\}'
 _BASE64 = re.compile(r"(?<![A-Za-z0-9+/])[A-Za-z0-9+/]{6,8192}(?![A-Za-z0-9+/])={0,2}")
@@ -23,7 +23,7 @@ class Redactor:
         self._names = {one.value: one.name for one in secrets if one.value}
         self._plain = {value: f"${{secret.{name}}}" for value, name in self._names.items()}
         self.references: dict[str, str] = {}
-        """By each form in which a secret can be written."""
+        """Maps each spelling of a secret, such as its URL encoding, to the secret's reference."""
         patterns = {}
         for value, reference in self._plain.items():
             for form, is_word in _forms(value).items():
@@ -41,7 +41,7 @@ class Redactor:
 
         def redacted(match: re.Match[bytes]) -> bytes:
             safe = self.text(text := json.loads(match[0]))
-            # Only its spelling tells data from a mark.
+            # Keep an unchanged string byte for byte: only its escapes tell user data from a mark.
             return match[0] if safe == text else to_json("text", safe)
 
         return _STRING.sub(redacted, payload)

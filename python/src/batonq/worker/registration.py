@@ -18,14 +18,14 @@ _logger = logging.getLogger("batonq.worker")
 
 
 class Registered(Protocol):
-    """The part of a worker's `Settings` that it registers."""
+    """The part of a worker's `Settings` that `read_registration` needs."""
 
     has_registered: bool
     subscriptions: Subscriptions
 
 
 def task_message(name: str, definition: Mapping[str, Any]) -> wire.TaskDefinition:
-    """From the form that REST takes."""
+    """Converts a task's definition from the form of the REST API to its protobuf message."""
     fields = with_wants(definition)
     schema = fields.pop("inputSchema", None)
     text = to_json("schema", schema) if schema else b""
@@ -49,7 +49,8 @@ def read_registration(code: Registered, registration: wire.Registration) -> bool
     for warning in registration.warnings:
         _logger.warning("%s", warning)
     is_final = True
-    # Workflows first: their subscriptions are refused for the same cause, which says less.
+    # Workflows come first. A refused workflow also gets its subscriptions refused, with a less
+    # helpful message.
     for one in sorted(registration.refusals, key=lambda one: one.kind != "workflow"):
         error = _error_of(one)
         if error.code in _TRANSIENT:

@@ -1,4 +1,4 @@
-"""Runs the jobs that one link starts. The methods `on_*` are the link's messages."""
+"""Runs the jobs that one link starts. The methods `on_*` handle the link's messages."""
 
 import asyncio
 import logging
@@ -86,7 +86,8 @@ class Runner(ConnectedHost):
 
     def _attempt_of(self, task: asyncio.Task[Any]) -> Attempt | None:
         own = next((one for one, its in list(self._attempts.values()) if its is task), None)
-        # Since Python 3.12, also of a task that a handler has made.
+        # Since Python 3.12, a task's context also gives the attempt if a handler has created the
+        # task.
         context: Any = getattr(task, "get_context", dict)()
         job = own or context.get(CURRENT_JOB)
         return job if isinstance(job, Attempt) else None
@@ -136,7 +137,7 @@ class Runner(ConnectedHost):
             if tasks:
                 await asyncio.wait(tasks, timeout=self.settings.lifetime.bound(_CLEAN_UP_S))
             await self._processes.close()
-            # Without a thread: Python 3.12 starts none while it exits.
+            # Poll instead of waiting in a thread: Python 3.12 cannot start threads while it exits.
             while (code := self._link.poll()) is None:
                 await asyncio.sleep(0.005)
             await self.threads.close(self.settings.lifetime.bound(_CLEAN_UP_S))
@@ -154,7 +155,7 @@ class Runner(ConnectedHost):
                     return self.pipe.send("tasks", settings.hello.SerializeToString())
             except BatonError as error:
                 self._refusal = error
-            # Also after a refusal: the shutdown waits for the jobs that have begun.
+            # Set it after a refusal too: the shutdown waits for started jobs, which wait for this.
             self.registered.set()
             if self._refusal:
                 return self.pipe.send("shut_down")
@@ -178,10 +179,10 @@ class Runner(ConnectedHost):
         self.is_connected = self.settings.has_connected = True
         self.connection_count += 1
         self.limits = ValueLimits(welcome.payload_bytes_max, welcome.value_bytes_max)
-        # After a blockage, the worker has been introduced already.
+        # The link has only reconnected after a blocked event loop, so the registration is done.
         if is_resumed:
             return
-        # The server has left out the disputed tasks, which the next hello brings.
+        # The server has left out the tasks that have namesakes. The next hello registers them.
         if was_tentative:
             return self.registered.set()
         self._introduced_count = task_count
@@ -193,7 +194,7 @@ class Runner(ConnectedHost):
         self._lease_ends_at = ends_at
         self._lease_told.set()
         if self._is_expired and self.has_lease:
-            # A step that first looks at its stop from now on is not aborted.
+            # The lease is valid again, so a step that checks its stop from here on is not aborted.
             self._is_expired = False
             for attempt, _ in self._attempts.values():
                 attempt.is_expired = False
@@ -214,7 +215,8 @@ class Runner(ConnectedHost):
             self._monitoring.lease_losses.inc()
         doomed = [one for one in running if is_orphaned or not one.outlasts_lease]
         self.pipe.send("outlast", [one.serial for one in running if one.outlasts_lease])
-        # All are stopped first: the handler of a batch has a stop only when all its items have.
+        # Stop all attempts before interrupting any: a batch handler counts as stopped only when all
+        # its items are.
         for attempt in [one for one in doomed if one.expire()]:
             attempt.interrupt()
 
@@ -228,7 +230,7 @@ class Runner(ConnectedHost):
         _logger.log(level, "%s", text)
 
     def on_batch(self, serials: list[int]) -> None:
-        """The attempts that start next are its items."""
+        """Announces a batch. The `start` messages of its items follow."""
         self._batches |= dict.fromkeys(serials, HeldBatch(serials))
 
     def on_start(self, serial: int, data: bytes, begin_by: float) -> None:
@@ -272,7 +274,7 @@ class Runner(ConnectedHost):
         if isinstance(attempt.raised, LeaseLost) and (task := asyncio.current_task()):
             # A checkpoint was stale, which ends a function's job while its steps may still run.
             self._abandoned.add(attempt, task)
-        # Without these cycles, it is freed at once.
+        # Break the reference cycles, so that the attempt is freed without the garbage collector.
         attempt.raised, attempt.interrupters = None, []
         attempt.on_expiry = None
         self._waits.forget(attempt.serial)
@@ -280,7 +282,7 @@ class Runner(ConnectedHost):
             self._monitoring.count(attempt.job.task, outcome.kind, now() - began_at)
 
     def _log_exit(self) -> None:
-        """`asyncio.run` cancels its tasks while it handles an exit, which Python does not print."""
+        """Logs a `sys.exit` that makes `asyncio.run` cancel jobs. Python would print nothing."""
         if isinstance(error := sys.exc_info()[1], SystemExit) and not self._has_logged_exit:
             self._has_logged_exit = True
             _logger.error(
@@ -290,7 +292,11 @@ class Runner(ConnectedHost):
             )
 
     def _begin(self, attempt: Attempt, begin_by: float) -> bool:
-        """The link returns a job that has not begun in time. The second check excludes a race."""
+        """Returns whether the attempt may begin. After `begin_by`, the link gives its job back.
+
+        The time is checked again after `begun` is set, because the link may have read it just
+        before.
+        """
         has_timed_out = attempt.stop_reason and attempt.stop_order[0] in TIMEOUTS[:2]
         if self._refusal or has_timed_out or now() > begin_by:
             return False
@@ -313,7 +319,7 @@ class Runner(ConnectedHost):
         attempt.is_over, attempt.seal_chunks, attempt.checkpoints = True, None, None
         del self._attempts[attempt.serial]
         self.pipe.send("outcome", attempt.serial, outcome.SerializeToString())
-        # The next handler may block too, before the loop has a turn to send it.
+        # The loop was blocked. Flush at once, because the next handler may block it again.
         if self.block_watch.is_late:
             self.pipe.flush()
         return outcome
@@ -323,10 +329,12 @@ class Runner(ConnectedHost):
         if attempt.is_postponed:
             raise Ended(wire.Outcome(kind="snoozed", delay_ms=POSTPONED_MS))
         await values.open_input()
-        # This process was blocked or suspended. The link renews the lease, or abandons the job.
+        # The lease may have expired while this process was blocked or suspended. The link then
+        # either renews it or abandons the job.
         await self.wait_for_lease()
         if name in settings.functions:
-            # Waits of steps are only logged: an error could undo the run.
+            # A step that seems deadlocked is only logged: an error could start the run's
+            # compensations.
             WAITER.set(JobWaits(attempt.serial, self._waits.note, None))
             return await run_function(settings.functions[name], self, attempt, values)
         if name not in settings.tasks:

@@ -23,7 +23,7 @@ class ServerCheckpoints:
         self._sequence = 0
 
     async def exchange(self, text: bytes) -> bytes:
-        """See `JobState`. The calls of an attempt take effect in their order.
+        """Implements `JobState._exchange_checkpoint`. Calls take effect in the order of arrival.
 
         A load returns a line with the suffix for follow-up keys, and then the checkpoint.
         """

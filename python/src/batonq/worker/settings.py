@@ -50,17 +50,17 @@ class _PlainOptions(TypedDict, total=False):
     name: Annotated[str, 1, 128]
     labels: Annotated[Mapping[str, str], 0, 32]
     lease: Annotated[Duration, 2_000, 600_000]
-    """After this long without contact, servers reassign its jobs. Default: the cluster's."""
+    """Servers reassign a worker's jobs after this long without contact. Default: the cluster's."""
     drain_timeout: Duration
-    """Then a graceful shutdown stops the running jobs. Default: none."""
+    """How long a graceful shutdown waits before it stops the running jobs. Default: no limit."""
     source: str
     """The name of the application. Default: `worker`."""
     version: str
-    """Of the application. The declarations of the newest running version are in force."""
+    """The application's version. The declarations of the newest running version are in force."""
     prune: bool
-    """This worker has all the code of its `source`, so what has left that code is removed."""
+    """Declares that this worker has all the code of its `source`: what it lacks is removed."""
     restart_grace: Annotated[Duration, 0, 86_400_000]
-    """Its declarations stay in force for this long while it restarts beside older workers.
+    """How long the worker's declarations stay in force while it restarts beside older workers.
 
     Default: 30 s.
     """
@@ -69,9 +69,12 @@ class _PlainOptions(TypedDict, total=False):
     setup: str
     """`module:function`, called first in each process of isolated tasks."""
     jobs_per_process: Annotated[int, 1, 1_000_000_000]
-    """Then such a process is replaced, which frees leaked memory. Default: 1,000."""
+    """A process of isolated tasks is replaced after this many jobs. Default: 1,000.
+
+    That frees the memory that its jobs have leaked.
+    """
     megabytes_per_process: Annotated[int, 1, 1_000_000_000]
-    """Such a process is also replaced after a job that leaves it larger. Default: no limit."""
+    """A process of isolated tasks is replaced if it is larger after a job. Default: no limit."""
     prune_schedules: bool
     """Deletes the schedules of its `source` that the code no longer has."""
     metrics_port: Annotated[int, 0, 65_535]
@@ -81,7 +84,7 @@ class _PlainOptions(TypedDict, total=False):
 
 
 class WorkerOptions(_PlainOptions, EndpointOptions, total=False):
-    """Those that clients have too default to what `configure` has set."""
+    """The options of a `Worker`. Options that clients share default to what `configure` has set."""
 
     url: str | None
     """For the jobs that handlers enqueue. Default: as for `Client`."""
@@ -96,7 +99,7 @@ class WorkerOptions(_PlainOptions, EndpointOptions, total=False):
 
 
 class Settings:
-    """Raises `invalid_argument`."""
+    """The checked options and the code of a worker. A bad option raises `invalid_argument`."""
 
     def __init__(self, given: Iterable[object], options: WorkerOptions) -> None:
         require_posix("a worker")
@@ -144,12 +147,12 @@ class Settings:
         return code is not None and bool(code._abort_on_lease_expiry)
 
     def add_queues(self, queues: Iterable[str]) -> None:
-        """They count from the next `add`."""
+        """Adds queues to serve. They take effect with the next call of `add`."""
         if new := sorted({*queues} - {*self.hello.queues}):
             self._plain.update(read_options(_PlainOptions, {"queues": [*self.hello.queues, *new]}))
 
     def _require_rolls_back(self, found: Iterable[object]) -> None:
-        """A wrong guess would either lose the writes of a batch's items, or repeat them."""
+        """Requires `rolls_back` on a batch's middleware: a guess could lose or repeat writes."""
         batched = [one.name for one in found if isinstance(one, Task) and one._batch_handler]
         for one in self.around:
             if batched and getattr(one, "rolls_back", None) is None:
@@ -178,7 +181,8 @@ class Settings:
             name: code_version(one.function, plain.get("codeVersion"))
             for name, one in self.functions.items()
         }
-        # Slots that a user has counted may stand for things, such as the pages of a browser.
+        # An explicit `slots` may count resources, such as the pages of a browser, so such slots are
+        # lent only with prefetch="auto".
         self.lends_slots = plain.get("prefetch") == "auto" or "slots" not in plain
         self.hello = self._hello({k: v for k, v in plain.items() if (k, v) != ("prefetch", "auto")})
 
@@ -251,7 +255,8 @@ def _by_name(
     found = dict(known)
     for one in _with_failure_hooks(tasks_in(given)):
         name = one.name if isinstance(one, Task) else FUNCTION_PREFIX + one.name
-        # The copies that `using` makes share their schedules.
+        # A copy made by `using` is the same task. It is recognized by its shared `schedules`
+        # object.
         if found.setdefault(name, one).schedules is not one.schedules:
             places = f"{found[name].__module__} and {one.__module__}"
             refuse(f'{places} both define "{one.name}"; give one another name, with name="..."')

@@ -1,4 +1,4 @@
-"""Signal handlers that the forks of a handler do not inherit.
+"""Installs signal handlers that are not inherited when a job's handler forks.
 
 `multiprocessing` ends its processes with SIGTERM, and would wait for ever for one that caught it.
 With asyncio's `add_signal_handler`, that signal would even reach the worker.
@@ -36,7 +36,7 @@ def _restore() -> None:
 
 
 def _block() -> None:
-    # Python discards a signal that a fork catches before its first line.
+    # Block the signals during a fork: Python discards those that a child catches before it runs.
     _forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, list(_earlier))
 
 

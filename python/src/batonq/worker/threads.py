@@ -39,7 +39,7 @@ class Threads:
     """Has a thread for each call under way, so that an abandoned call holds up no other."""
 
     def __init__(self, given_count: int = 0) -> None:
-        """`given_count` threads of the caller will `serve`."""
+        """`given_count` is the number of threads on which the caller will call `serve` itself."""
         self._loop = asyncio.get_running_loop()
         self._queue: SimpleQueue[_Work | None] = SimpleQueue()
         self._finished = Batcher(self._deliver)
@@ -52,10 +52,11 @@ class Threads:
         interrupters: list[Callable[[], object]] | None = None,
         under_way: set[object] | None = None,
     ) -> T:
-        """Cancelling it raises `Abandoned` in the thread, at its next line of Python.
+        """Runs `function` in a thread. A cancellation raises `Abandoned` at its next Python line.
 
-        `interrupters` gets a function that does the same, but lets this call wait for the thread.
-        `under_way` has a member until the function has ended, also after a cancellation.
+        `interrupters` gets a callback that raises `Abandoned` too, while this call keeps waiting
+        for the thread. `under_way` has an entry until `function` has ended, even after a
+        cancellation.
         """
         if self._idle_count:
             self._idle_count -= 1
@@ -84,7 +85,7 @@ class Threads:
                 pass
 
     async def close(self, patience_s: float) -> None:
-        """Gives abandoned threads this time for their `finally` blocks."""
+        """Ends the threads, and waits up to `patience_s` for abandoned ones to clean up."""
         self._queue.put(None)
         deadline = time.monotonic() + patience_s
         while any(one.is_alive() for one in self._abandoned) and time.monotonic() < deadline:
@@ -105,7 +106,7 @@ class Threads:
             except BaseException as error:
                 work.error = error
             with work.lock:
-                # After an interruption, the exception may still be on its way.
+                # An interrupted thread is not reused: `Abandoned` may still be raised in it.
                 work.thread, work.is_thread_reused = None, not work.is_interrupted
         except Abandoned as error:
             work.thread, work.error = None, work.error or error

@@ -1,4 +1,4 @@
-"""Handlers that wait for other jobs keep their slots. This notices when that leaves none."""
+"""Detects a deadlock in which all slots are held by handlers that wait for other jobs."""
 
 import logging
 import threading
@@ -17,12 +17,12 @@ _logger = logging.getLogger("batonq.worker")
 
 
 class Waits:
-    """Attempts are named by their serials. Any thread may call it."""
+    """Tracks the waiting attempts of a worker, by their serial numbers. It is thread-safe."""
 
     def __init__(
         self, is_full: Callable[[list[int]], bool], serves: Callable[[str, str], bool]
     ) -> None:
-        """`is_full`: these attempts take all slots. `serves` takes a task and a queue."""
+        """`is_full(serials)`: those attempts use all slots. `serves(task, queue)`: it runs here."""
         self._is_full = is_full
         self._serves = serves
         self._lock = threading.RLock()
@@ -46,7 +46,7 @@ class Waits:
             self._stuck_until.pop(serial, None)
 
     def log_if_stuck(self) -> None:
-        """Other workers may still help, so it raises no error."""
+        """Logs if all slots wait. It raises no error, since other workers may run those jobs."""
         with self._lock:
             is_due = not self._is_logged and now() > self._changed_at + _WARNING_S
             if is_due and self._is_full(list(self._counts)):
@@ -58,7 +58,7 @@ class Waits:
                 )
 
     def check(self, serial: int, awaited: AwaitedJob) -> None:
-        """Refuses the wait that completes a deadlock, which frees a slot."""
+        """Raises `deadlock` in the handler whose wait completes a deadlock, to free its slot."""
         is_alone = any(map(_fills_only_worker, awaited.holds))
         if not is_alone or not self._serves(awaited.task, awaited.queue):
             return
@@ -95,7 +95,8 @@ class JobWaits:
                 f"A handler waits for a job of {awaited.task}, which waits for a limit. "
                 f"If the handler holds the permit, this is a deadlock; {_ADVICE}."
             )
-        # Some slots may be free, so the worker does not count as full.
+        # A job that needs several slots can be stuck while some are free, which `Waits` does not
+        # detect.
         if any(map(_lacks_several_slots, awaited.holds)):
             warn_once(
                 f"A handler waits for a job of {awaited.task}, which needs several slots. "

@@ -34,12 +34,13 @@ if TYPE_CHECKING:
 
 _logger = logging.getLogger("batonq.worker")
 
-# The job of an open request starts up to this much later during a shutdown.
+# How often a paused worker checks whether this process waits for a result. It delays such a job by
+# up to this long.
 _PAUSE_CHECK_SECONDS = 0.05
 
 
 class Worker:
-    """Runs tasks and durable functions. A module stands for all that it has at its top level.
+    """Runs tasks and durable functions. Pass a module to run all that it defines at its top level.
 
     Call `run()` in a process of its own. `with worker:` runs it in a background thread, and
     `async with worker:` on your event loop. Both wait for the connection, and drain at their end.
@@ -60,10 +61,11 @@ class Worker:
     def run(
         self, *, until: datetime | Duration | None = None, idle: Duration | None = None
     ) -> None:
-        """Blocks until it has stopped. SIGTERM and SIGINT `drain` it, and a second one `stop`s it.
+        """Runs the worker until it stops. SIGTERM or SIGINT calls `drain`, a second one `stop`.
 
-        It stops by `until`, an instant or a duration from now, and starts only jobs and steps
-        whose timeouts end 2 s before that. It drains after `idle` without a job, at least 1 s.
+        With `until`, an instant or a duration from now, the worker stops by that time, and starts
+        only jobs and steps whose timeouts end 2 s before it. With `idle`, at least 1 s, the worker
+        drains when it has had no job for that long.
 
         Raises `BatonError` if the server refuses the worker.
         """
@@ -88,10 +90,10 @@ class Worker:
         self.drain()
 
     def _pause(self, seconds: float) -> None:
-        """Drains for this time, and does not stop. A signal handler may call it.
+        """Takes no new jobs for `seconds`, without shutting down. A signal handler may call it.
 
-        The pause ends early if this process waits for a result: that may be an open request, which
-        the shutdown in turn waits for.
+        The pause ends early if this process waits for a job's result. The waiter may be an open
+        request, which the application's shutdown waits for in turn.
         """
         if (runner := self._runner) is None:
             return
@@ -140,7 +142,7 @@ class Worker:
         return self
 
     async def _start_task(self, seconds: float | None) -> bool:
-        """Returns whether it has connected in this time."""
+        """Starts the worker on the running loop. Returns whether it connected within `seconds`."""
         started: Future[None] = Future()
         self._task = asyncio.create_task(self._serve(started))
         try:
@@ -171,7 +173,7 @@ class Worker:
             loop.close()
 
     def _add(self, tasks: Iterable[Task[..., Any]], queues: Iterable[str]) -> None:
-        """Serves these too. Any thread may call it."""
+        """Adds tasks and queues, also while the worker runs. Any thread may call it."""
         with self._tasks_lock:
             self._settings.add_queues(queues)
             self._settings.add(tasks)
@@ -207,7 +209,7 @@ class Worker:
             names = [task.name for task in settings.hello.tasks]
             monitoring = Monitoring((host, port), names, settings.hello.slots, read)
         except OSError as error:
-            # Its jobs matter more, and its probes fail visibly.
+            # Keep running: jobs matter more than metrics, and the failing probes show the problem.
             _logger.error("cannot serve metrics and probes on %s:%d: %s", host, port, error)
             return None
         _logger.info("serving metrics and probes on %s:%d", host, monitoring.port)
@@ -249,7 +251,8 @@ class Worker:
 
     def _on_signal(self, number: int) -> None:
         if self._is_forced:
-            # A handler blocks the loop. The link reports the jobs as lost.
+            # `stop` has not ended the worker, so a handler blocks the loop. Exit at once; the link
+            # reports the jobs as lost.
             os._exit(128 + number)
         elif self._is_ending:
             self.stop()
@@ -258,13 +261,16 @@ class Worker:
 
 
 def _run_through_exits(loop: asyncio.AbstractEventLoop, main: asyncio.Task[None]) -> None:
-    """`sys.exit` in any task stops its loop. That task has the error, and passes it to its job."""
+    """Runs `main` to its end, and restarts the loop when `sys.exit` in another task stops it.
+
+    That task keeps the `SystemExit` as its error, so only its job fails.
+    """
     while not main.done():
         try:
             loop.run_until_complete(main)
         except (SystemExit, KeyboardInterrupt) as error:
             frames = (frame for frame, _ in traceback.walk_tb(error.__traceback__))
-            # Outside of a task, it is from a signal handler of the program.
+            # An exit that no coroutine has raised comes from a signal handler of the program.
             if main.done() or not any(one.f_code.co_flags & CO_COROUTINE for one in frames):
                 raise
     main.result()
