@@ -32,35 +32,35 @@ class Held:
     job: wire.LeasedJob
     fence: Fence
     serial: int
-    """Names it on the pipe. After a restore of the database, a fence can come twice."""
+    """Identifies the attempt on the pipe. A fence would not: it can repeat after a restore."""
     phase: Literal["waiting", "running", "reported"] = "waiting"
     started_at: float = 0
     deadline_at: float = math.inf
     stop: tuple[str, str] | None = None
-    """The first reason, and its message."""
+    """The reason and the message of the first stop that the attempt has received."""
     transfer_ends_at: float = -math.inf
-    """Infinite while it moves values or its last chunks."""
+    """When its last transfer of values or final chunks ended. Infinite during a transfer."""
     has_returned: bool = False
     holds_permits: bool = False
     is_overdue: bool = False
     """Its handler has outlived the grace period, and keeps its permits."""
     was_shielded: bool = False
     outlasts_lease: bool = False
-    """Its task goes on without a lease, so a drain waits for it through an outage."""
+    """Its handler keeps running after the lease expires, so a drain waits for it in an outage."""
     is_lost: bool = False
-    """Its outcome is `lost`, which a server also concludes from silence."""
+    """Its outcome is `lost`. That need not be delivered: a server infers it when the lease ends."""
     batch: "Batch | None" = None
     is_lingering: bool = False
-    """Its grace period is over, but the handler of its batch works for others."""
+    """Its grace period is over, but the handler of its batch still runs for other items."""
     is_interrupted: bool = False
 
 
 @dataclass(slots=True, eq=False)
 class Batch:
     first: Held
-    """Its serial holds the slots of all."""
+    """The item under whose serial the whole batch holds its slots."""
     items: dict[int, Held]
-    """Those that have not ended."""
+    """The items that have not ended, by serial."""
 
 
 class Attempts:
@@ -71,9 +71,9 @@ class Attempts:
         self.running: dict[int, Held] = {}
         self.is_taking = True
         self.is_paused = False
-        """Its worker is blocked, or its application may be about to stop."""
+        """No jobs are accepted, because the worker is blocked or its application may soon stop."""
         self.before_start: Callable[[list[Held]], None] | None = None
-        """Gets those that wait."""
+        """Called with the waiting attempts, before any of them gets a slot."""
         self._pipe = pipe
         self._parent = parent
         self._outgoing = outgoing
@@ -95,7 +95,7 @@ class Attempts:
                     self.transfer(held, True)
 
     def accept(self, jobs: Iterable[wire.LeasedJob], contact_at: float) -> None:
-        """The jobs of one message. Their deadlines count from `contact_at`."""
+        """Accepts the jobs of one server message. Their deadlines count from `contact_at`."""
         is_wanted = self.is_taking and not self.is_paused
         batches: dict[str, Batch] = {}
         for held in filter(None, map(self._hold, jobs)):
@@ -143,7 +143,8 @@ class Attempts:
 
     def _start_batch(self, batch: Batch, has_slot: bool) -> None:
         items = list(batch.items.values())
-        # All go back with a late item, or the later items of an ordered key could overtake it.
+        # If one item is past its deadline, all are returned. Otherwise the later items of an
+        # ordered key could overtake it.
         deadline_at = min((held.deadline_at for held in items), default=math.inf)
         if now() >= deadline_at:
             for held in items:
@@ -151,7 +152,8 @@ class Attempts:
             return
         if has_slot:
             self._pipe.send("batch", list(batch.items))
-        # The handler can mention the secrets of any item in what it says of another.
+        # One item's error or result can contain another item's secret, so each item gets all
+        # secrets.
         secrets = {one.value: one.name for held in items for one in held.job.secrets.secrets}
         shared = [wire.JobSecret(name=name, value=value) for value, name in secrets.items()]
         for held in items:
@@ -161,7 +163,7 @@ class Attempts:
             self._start(held, has_slot)
 
     def unbegun(self) -> list[Held]:
-        """Those that the worker has missed, and will decline."""
+        """Returns the attempts that the worker has not begun in time, and so will decline."""
         missed, starting = [], self._starting
         while starting and now() > starting[0].started_at + BEGIN_S_MAX + _BEGIN_MARGIN_S:
             held = starting.popleft()
@@ -172,16 +174,17 @@ class Attempts:
         return missed
 
     def pause(self, unbegun: Iterable[Held]) -> None:
-        """Returns these and all that wait. They count for nothing."""
+        """Stops accepting jobs, and gives `unbegun` and all waiting jobs back as unstarted."""
         self.is_paused = True
         for held in (*self._waiting(), *unbegun):
             held.phase = "waiting"
             self._give_back(held)
 
     def shield_neighbours(self) -> None:
-        """While one handler blocks the loop, the timeouts of the others wait, and then restart.
+        """While one handler blocks the loop, suspends the timeouts of the other attempts.
 
-        Only once for each, or a loop that is often blocked would let no attempt time out.
+        Their timeouts restart afterwards. Each attempt is shielded only once, or none would time
+        out on a loop that is often blocked.
         """
         blocker = self._parent.loop.blocker
         for serial in self._shielded & {blocker} if blocker != NO_ATTEMPT else set(self._shielded):
@@ -224,7 +227,8 @@ class Attempts:
             return
         if order.reason != "cancelled" and order.reason not in TIMEOUTS:
             if held.phase == "running" and held.job.is_at_most_once:
-                # If the server dies before its commit, the next one resends a forgotten attempt.
+                # Report an outcome instead of forgetting the attempt. If the server dies before its
+                # commit, the next server would resend a forgotten attempt, and it would run twice.
                 self.give_up(held, "lease_lost", order.message)
             else:
                 self._disown(held, order.message)
@@ -232,13 +236,13 @@ class Attempts:
             # A job that has only waited for a lease has not used its time.
             self._give_back(held)
         elif held.phase == "waiting" and held.job.is_at_most_once:
-            # Any other outcome would leave it in doubt. The server ends a returned job that is
-            # cancelled or past its deadline.
+            # Return the job as unstarted, since any other outcome would leave it in doubt. The
+            # server ends a returned job that is cancelled or past its deadline.
             self._give_back(held)
         elif held.phase == "waiting":
             self.report(held, outcome_of_stop(order.reason, order.message))
         elif held.is_overdue or held.is_lingering:
-            # Only a new connection repeats a stop.
+            # A repeated stop means a new connection, so report again that the handler is overdue.
             self._outgoing.report(held.fence, wire.ProgressReport(is_overdue=True))
         elif held.stop is None:
             held.holds_permits = order.holds_permits
@@ -262,7 +266,7 @@ class Attempts:
             self._ask_to_stop(held, "worker_stopped", "the worker was stopped", STOP_GRACE_S)
 
     def give_up(self, held: Held, reason: str, message: str, *, is_late: bool = False) -> None:
-        """Ends a running attempt in its handler's place. `is_late`: its grace period is over."""
+        """Ends an attempt without waiting for its handler. `is_late`: its grace period is over."""
         message += self._parent.blockage()
         self._abandon(held, message, reason)
         outcome = outcome_of_stop(reason, message)
@@ -271,7 +275,7 @@ class Attempts:
         self.report(held, outcome)
 
     def end_grace_periods(self) -> None:
-        """Finished work that is on its way to the server extends them."""
+        """Acts on grace periods that are over. A transfer or a pending checkpoint extends them."""
         for held, ends_at in list(self._grace_ends.items()):
             if now() < ends_at or held.stop is None or held.serial > self._parent.loop.begun:
                 continue
@@ -296,7 +300,7 @@ class Attempts:
                 )
 
     def _is_needed(self, batch: Batch) -> bool:
-        """Whether its handler may go on for an item. After an hour, the server ends the others."""
+        """Whether an item still needs the handler. The server ends stopped items after an hour."""
         return any(
             not (held.is_interrupted or held.is_overdue)
             and self._grace_ends.get(held, math.inf) > now() + _BEGIN_MARGIN_S
@@ -304,7 +308,7 @@ class Attempts:
         )
 
     def _keep_overdue(self, held: Held) -> None:
-        """Its end would pass its permits on, and the next job would run beside its handler."""
+        """Keeps a stopped attempt open, or the next job would get its permits while it runs."""
         held.is_overdue, self._grace_ends[held] = True, now() + OVERDUE_S_MAX
         self._warn(
             held, "it did not stop in time, and keeps its permits until it has, for up to 1 h"
@@ -321,7 +325,7 @@ class Attempts:
         self.report(held, wire.Outcome(kind="snoozed", delay_ms=0, is_unstarted=True))
 
     def _give_back_late(self, held: Held) -> None:
-        """The server ends a returned job whose deadline has passed."""
+        """Gives back a job whose deadline has passed here. The server then ends the job."""
         self.report(held, wire.Outcome(kind="snoozed", delay_ms=_LATE_DELAY_MS))
 
     def _disown(self, held: Held, message: str) -> None:

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from ..pipe import now
 
 _ORPHANED_S = 300
-"""Without any answer for this long, no cancel or timeout could reach the handlers."""
+"""After this long without an answer, all handlers are aborted: no cancel could reach them."""
 
 
 class Lease:
@@ -33,7 +33,7 @@ class Lease:
 
     @property
     def is_in_contact(self) -> bool:
-        """A server that has lost its database still answers, and can take outcomes later."""
+        """Whether a server still answers. Even without its database, it can take outcomes later."""
         return self.is_valid or now() < self._answered_at + self._length_s()
 
     @property
@@ -42,11 +42,15 @@ class Lease:
 
     @property
     def needs_renewals(self) -> bool:
-        """Less than half is left of what the stream has granted."""
+        """Whether less than half remains of the lease that the stream has last granted."""
         return self._stream_ends_at - now() < self._length_s() / 2
 
     def check(self) -> None:
-        """Call it before each message too: a suspended process can read one before it ticks."""
+        """Reports an expiry that is due.
+
+        Call it before each message too: a process that was suspended can read one before its next
+        tick.
+        """
         if self.is_valid:
             return
         if not self._is_expiry_told:
@@ -57,13 +61,13 @@ class Lease:
             self._on_expired(True)
 
     def confirm(self, ends_at: float) -> None:
-        """The stream has answered. It has also named the stale attempts, so it can end a gap."""
+        """Extends even an expired lease, because the stream has also named the stale attempts."""
         self._note_answer()
         self._stream_ends_at = max(self._stream_ends_at, ends_at)
         self._extend(ends_at)
 
     def renew(self, ends_at: float) -> None:
-        """`RenewLease` has answered. It cannot tell which jobs were reassigned during a gap."""
+        """Extends only a valid lease: `RenewLease` cannot tell which jobs were reassigned."""
         self._note_answer()
         if self.is_valid:
             self._extend(ends_at)

@@ -10,15 +10,15 @@ from ..errors import milliseconds, refuse, shown
 from ..pipe import now
 
 _DRAIN_MS = 2_000
-"""Before the deadline: all attempts have timed out, and the worker drains."""
+"""This long before the deadline, all attempts have timed out, and the worker drains."""
 STOP_S = 1
-"""Before the deadline: it gives up handlers that ignore their timeouts, and reports that."""
+"""This long before the deadline, the worker abandons handlers that ignore their timeouts."""
 DELIVERY_MS = 500
-"""From its lease to its start, a job may take this long and still time out before that."""
+"""The time allowed between a job's lease and its start. Its timeout still ends before the stop."""
 _IDLE_MS_MIN = 1_000
-"""A shorter time could end before the first lease, or between two jobs."""
+"""With a shorter idle time, a worker could stop before its first job, or between two jobs."""
 OUTAGE_S = 10
-"""Without a server it cannot know that nothing waits, so it tries this much longer."""
+"""The extra idle time of a worker without a connection, which cannot know whether jobs wait."""
 
 
 class Lifetime(NamedTuple):
@@ -31,15 +31,15 @@ class Lifetime(NamedTuple):
 
     @property
     def left_ms(self) -> float:
-        """For attempts."""
+        """The time that is left for attempts, until the worker must drain."""
         return (self.ends_at - now()) * 1_000 - _DRAIN_MS
 
     def bound(self, seconds: float) -> float:
-        """A wait that ends by the deadline."""
+        """Shortens a wait of `seconds`, so that it ends by the deadline."""
         return max(0, min(seconds, self.ends_at - now()))
 
     def fits(self, timeout_ms: int, slack_ms: int = 0) -> bool:
-        """A timeout of 0 is none."""
+        """Whether an attempt with this timeout ends before the drain. 0 means no timeout."""
         return (timeout_ms or math.inf) <= self.left_ms + slack_ms
 
 
@@ -56,7 +56,7 @@ def read_lifetime(until: datetime | Duration | None, idle: Duration | None) -> L
 
 def _ms_until(until: datetime | Duration) -> int:
     if read_duration(until) is not None:
-        # Its bound refuses a timestamp, which would mean decades.
+        # The upper limit of durations rejects a Unix timestamp, which would mean decades.
         ms = milliseconds("until", until)
     else:
         try:

@@ -32,10 +32,13 @@ _CALL_TIMEOUT_S = 30
 _OUTLAST_S = 1
 """After an expiry, the worker's process has this long to say which attempts outlast the lease."""
 _CAUSES_MAX = 5
-"""Logged in one outage: the first is often just a cut. After these, only new error codes are."""
+"""How many different errors are logged in one outage. After that, only new error codes are.
+
+One is not enough, because the first error is often just the broken connection.
+"""
 _LEASE_MS_DEFAULT = 7_000
 """What an absent `Welcome.default_lease_ms` means."""
-# Protobuf merges messages that follow each other.
+# Appended to a serialized acknowledgement, this sets `is_held`: protobuf merges such messages.
 _HELD = wire.CheckpointAck(is_held=True).SerializeToString()
 _RENEWED = BatonError("connection_failed", "the worker has changed")
 """Ends a session that is replaced at once. It is compared by identity, and never raised."""
@@ -66,7 +69,7 @@ class Link:
         self._welcomed_at: float | None = None
         self._stopped_at = math.inf
         self._overdue_at = math.inf
-        """Since then, its drain has waited longer than `_outcomes_s_max`."""
+        """The time at which the drain exceeded `_outcomes_s_max`. Infinite while it has not."""
         self._paused_until = self._worked_at = now()
         self._outcomes_s_max = math.inf
         self._lifetime, self._active_at = ENDLESS, now()
@@ -108,7 +111,7 @@ class Link:
             self._pause(unbegun)
         elif self._attempts.is_paused and self._may_resume():
             self._attempts.is_paused = False
-            # A newer worker may have replaced them since.
+            # Reconnect without storing definitions again: a newer worker may have replaced them.
             self._hello.keeps_definitions = True
             self._session.end(_RENEWED)
         self._attempts.shield_neighbours()
@@ -137,7 +140,10 @@ class Link:
             self.on_shut_down(is_forced=True)
 
     def _return_late_jobs(self, waiting: list[Held]) -> None:
-        """Only a worker that drains can return a job without using up its attempt number."""
+        """Drains the worker if a waiting job could not end before the deadline.
+
+        Only a draining worker can return a job without using up its attempt number.
+        """
         timeouts = (held.job.timeout_ms for held in waiting if held.job.HasField("timeout_ms"))
         if not all(self._lifetime.fits(ms, DELIVERY_MS) for ms in timeouts):
             text = "a job has arrived too late for the deadline; draining"
@@ -154,21 +160,25 @@ class Link:
         if is_told and not (
             attempts.is_taking or self._session.is_open or self._lease.is_in_contact
         ):
-            # A function would wait for the acknowledgement of its checkpoint for ever.
+            # Give up the attempts, or a function would wait forever for its checkpoint's
+            # acknowledgement.
             for held in list(attempts.running.values()):
                 is_awaited = held.outlasts_lease and not self._lease.is_orphaned
                 if not (held.has_returned or is_awaited):
                     attempts.give_up(held, "lease_lost", _OUT_OF_CONTACT)
 
     def _pause(self, unbegun: list[Held]) -> None:
-        """To its server, a blocked worker drains. A new connection takes that back."""
+        """Pauses the worker by telling the server that it drains. A reconnect ends the pause."""
         if not self._attempts.is_paused:
             self._tell_lease()
         self._session.drain()
         self._attempts.pause(unbegun)
 
     def _may_resume(self) -> bool:
-        """Only once nothing is on its way: a returned job can come again with the same fence."""
+        """Whether a pause may end.
+
+        Nothing may be in flight, because a returned job can come again with the same fence.
+        """
         attempts = self._attempts
         is_quiet = all(held.phase != "reported" for held in attempts.by_job.values())
         is_drained = is_quiet and now() >= max(self._session.drained_at, self._paused_until)
@@ -195,7 +205,8 @@ class Link:
             while self._parent.cannot_run():
                 await asyncio.sleep(_TICK_S)
             before, route = self._welcomed_at, routes.current
-            # Every other try waits longer, or a worker on a slow network would never reconnect.
+            # Every second try keeps the long timeout, or a worker on a slow network would never
+            # reconnect.
             error = await self._connect(route, before is not None and failure_count % 2 == 1)
             if self._session.is_refused and self._welcomed_at is None:
                 raise error
@@ -211,8 +222,8 @@ class Link:
             if cause not in said and not self._is_finished():
                 said.add(cause)
                 self._pipe.send("say", logging.WARNING, f"reconnecting to {route[0]}: {error}")
-            # Sixty tries take about a minute. A returning server waits only seconds for a worker
-            # that holds jobs.
+            # After sixty tries, about a minute, a worker without jobs retries less often. A worker
+            # with jobs must not, because a restarted server waits only seconds for it.
             is_patient = failure_count >= 60 and not self._attempts.by_job
             delay_max_s = 10 if is_patient else backoff(failure_count, 0.2, 2)
             failure_count += 1
@@ -251,14 +262,14 @@ class Link:
         )
 
     def _open_for_renewal(self, count: int) -> Any:
-        """The server whose stream has let the lease run down comes last."""
+        """Opens a channel to the next server. The server of the failing stream is tried last."""
         routes = self._routes.after(self._welcomed_route)
         return open_channel(grpc.aio, self._endpoint, routes[count % len(routes)])
 
     def _confirm_lease(self, ends_at: float) -> None:
         if self._session.is_open:
-            # Handlers must be aborted before a server reassigns their jobs, and the link looks
-            # only once in a tick.
+            # End the lease one tick early. The link checks it only once per tick, and handlers must
+            # be aborted before a server reassigns their jobs.
             self._lease.confirm(ends_at - _TICK_S)
             self._tell_lease()
             self._attempts.fill()
@@ -268,13 +279,14 @@ class Link:
         self._tell_lease()
 
     def _tell_lease(self) -> None:
-        """Also if it has not changed: the worker's answer shows that it is not deadlocked."""
+        """Sends the lease to the worker, even unchanged: its answer shows that it is alive."""
         self._pipe.send("lease", self._lease.ends_at)
         self._parent.note_question()
 
     def _tell_expiry(self, is_orphaned: bool) -> None:
         if self._attempts.running:
-            # The server would count their timeouts, although nothing starts without a lease.
+            # Give the waiting jobs back: they cannot start without a lease, but their timeouts
+            # would run.
             self._attempts.give_back_waiting()
             text = "the lease has expired; running jobs are kept, but no job starts without a lease"
             text = f"{_ORPHANED}; aborting all handlers" if is_orphaned else text
@@ -304,7 +316,8 @@ class Link:
                 self._welcomed_at = self._active_at = now()
                 self._welcomed_route = self._route
                 self._hello.sources.is_tentative = self._hello.keeps_definitions = False
-                # It never changes again: a shorter lease would end before what was granted.
+                # The lease length is fixed from here on: a shorter one could end before a lease
+                # that was already granted.
                 if not self._hello.lease_ms:
                     self._hello.lease_ms = message.welcome.default_lease_ms or _LEASE_MS_DEFAULT
                 self._attempts.disown(message.welcome.stale)
@@ -368,7 +381,7 @@ class Link:
             self._pipe.send("reply", ticket, STALE)
 
     def _resume(self, ticket: int, serial: int, ack: object) -> None:
-        """A function that gets no slot back is held, and goes on in a new job."""
+        """Replies to a function that has lent its slot. Without a free slot, its job must end."""
 
         def reply(has_slot: bool) -> None:
             self._pipe.send("reply", ticket, data if has_slot else data + _HELD)
@@ -416,7 +429,7 @@ class Link:
         self._endpoint = self._endpoint._replace(credential=credential)
 
     def on_gateway(self, headers: dict[str, str]) -> None:
-        """In place, because a tunnel reads the same dictionary at each handshake."""
+        """Updates the headers in place, because a tunnel reads this dict at each handshake."""
         if isinstance(own := self._endpoint.gateway, dict):
             own.update(headers)
             for name in own.keys() - headers.keys():

@@ -1,4 +1,4 @@
-"""Outcomes on their way: kept until they are acknowledged, and sent again on the next stream."""
+"""Keeps outcomes until a server acknowledges them, and sends them again after a reconnect."""
 
 import math
 from collections import deque
@@ -20,7 +20,7 @@ _Sized = tuple[Outcome, int]
 
 
 class OutcomeQueue:
-    """A proxy may cut a stream at a size limit, so each break halves the bytes on their way."""
+    """A proxy may cut a stream at a size limit, so each break halves the bytes in flight."""
 
     def __init__(self) -> None:
         self._waiting: deque[_Sized] = deque()
@@ -70,7 +70,7 @@ class OutcomeQueue:
         return [outcome for outcome, _ in done]
 
     def restart(self, stale: set[Fence]) -> None:
-        """For a new stream."""
+        """Queues the unacknowledged outcomes again for a new stream, except the `stale` ones."""
         sent = [one for batch in self._sent.values() for one in batch]
         if self._sent_bytes > _WINDOW_BYTES_MIN:
             half = min(self._window_bytes, self._sent_bytes, BATCH_BYTES_MAX) / 2
@@ -86,7 +86,7 @@ class OutcomeQueue:
 
 
 def _undeliverable(outcome: Outcome, size: int) -> _Sized:
-    """A retry would repeat the work."""
+    """Replaces an outcome that cannot be delivered by a failure. A retry would repeat the work."""
     error = job_error(
         "result_undeliverable",
         f"the handler has ended, but its result of {size} bytes did not reach a server on "

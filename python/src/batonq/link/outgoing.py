@@ -1,4 +1,4 @@
-"""All that waits for the stream, and the order in which it is sent."""
+"""The messages that wait to be sent to the server, and the order in which they are sent."""
 
 import asyncio
 from collections import Counter
@@ -16,7 +16,7 @@ Request = TypeVar("Request", wire.Checkpoint, wire.StreamAppend)
 STALE = ("stale_lease", "this worker no longer holds the attempt")
 _LOG_BYTES_MAX = 32 * 1024 * 1024
 _LOG_LINE_BYTES = 500
-"""About the memory of a line beside its text."""
+"""The approximate memory overhead of a buffered log line, in addition to its text."""
 
 
 class Requests(Generic[Request]):
@@ -83,7 +83,10 @@ class Outgoing:
         self.changed.set()
 
     def take(self) -> Iterator[wire.WorkerMessage]:
-        """One round. Logs and progress precede their outcomes, or the server would drop them."""
+        """Yields the waiting messages.
+
+        Logs and progress go first, because a server drops them once it has the attempt's outcome.
+        """
         outcomes = self.outcomes.take()
         if self._logs:
             for entries in _batches(self._take_logs()):
@@ -118,7 +121,7 @@ class Outgoing:
 
 
 def _batches(items: Iterable[M]) -> Iterator[list[M]]:
-    """Small, because a heartbeat waits behind a message."""
+    """Splits items into small messages, because a large message would delay the next heartbeat."""
     batch: list[M] = []
     size = 0
     for item in items:

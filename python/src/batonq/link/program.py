@@ -31,7 +31,7 @@ class _Program:
         await self._pipe.closed.wait()
         if self._linked is not None:
             await self._linked
-        # The shutdown of grpcio can hang.
+        # Exit without cleaning up, because the shutdown of grpcio can hang.
         os._exit(0)
 
     def on_lifetime(self, ends_at: float, idle_s: float) -> None:
@@ -46,7 +46,8 @@ class _Program:
             try:
                 await link.run()
             except BatonError as error:
-                # The server refuses it as an argument, but the application has configured a URL.
+                # The server calls a wrong database schema an invalid argument. For the user, it is
+                # a fault in the configured database URL.
                 is_config = error.details.get("field") == "databaseSchema"
                 code = "invalid_config" if is_config else error.code
                 self._pipe.send("refused", code, error.message)

@@ -17,9 +17,9 @@ from ..gen import wire
 from ..pipe import now
 
 _PAUSE_S_MIN = 0.4
-"""Between two calls. Half a default lease then has room for eight of them."""
+"""The shortest pause between two calls. Eight calls then fit into half a default lease."""
 _PAUSE_GROWTH = 1.5
-"""After each call that ends without a lease, or a fleet would flood its servers in an outage."""
+"""The pause grows by this factor after each failed call, so that workers do not flood servers."""
 _OPEN_CALLS_MAX = 8
 
 
@@ -39,7 +39,7 @@ class Renewer:
         self._metadata = metadata
         self._on_answer = on_answer
         self._calls: dict[asyncio.Task[None], Any] = {}
-        """With their channels."""
+        """The calls in flight, each with its channel."""
         self._closing: set[asyncio.Task[None]] = set()
         self._kept: Any = None
         self._due_at = 0.0
@@ -64,7 +64,7 @@ class Renewer:
         self._calls[asyncio.create_task(self._call(channel, request))] = channel
 
     def rest(self) -> None:
-        """No renewal is needed. Cheap to call often."""
+        """Cancels the renewals and resets the backoff. It is cheap enough to call on every tick."""
         if self._due_at:
             self._cancel_calls()
             self._keep(None)

@@ -16,11 +16,11 @@ from ..rpc import error_of_rpc
 from .outgoing import Outgoing
 
 _WELCOME_TIMEOUT_S = 10
-"""For a server's first sign of life."""
+"""How long a new stream waits for the server's first response."""
 _QUICK_WELCOME_TIMEOUT_S = 3
-"""Behind a load balancer, the next try may reach a server that is not frozen."""
+"""A shorter wait for reconnects. Behind a load balancer, the next try may find a live server."""
 _QUEUED_WELCOME_TIMEOUT_S = 60
-"""For a server that has queued the hello. A new hello would only queue again."""
+"""The wait once the server has queued the hello. Reconnecting would only queue it again."""
 _DRAIN_TIMEOUT_S = 5
 _CLOSE_TIMEOUT_S = 2
 _SILENT_HEARTBEATS_MAX = 2
@@ -45,9 +45,9 @@ class Session:
         self.is_open = False
         self.is_refused = False
         self.drained_at = math.inf
-        """From then on, no job is on its way here."""
+        """After a drain, the time from which no more jobs can be in flight to this worker."""
         self.contact_at = now()
-        """When the heartbeat or Hello was sent that the server has answered last."""
+        """When the worker sent the latest heartbeat or Hello that the server has answered."""
         self._outgoing = outgoing
         self._on_message = on_message
         self._on_lease = on_lease
@@ -114,7 +114,7 @@ class Session:
         self._outgoing.changed.set()
 
     async def _await_headers(self, call: Any) -> None:
-        """A server sends them when it has queued the hello."""
+        """Extends the timeout when the headers arrive, which says that the hello is queued."""
         await call.initial_metadata()
         self._welcome_timeout_s = _QUEUED_WELCOME_TIMEOUT_S
 
@@ -152,7 +152,7 @@ class Session:
 
     async def _write(self, call: Any) -> None:
         changed = self._outgoing.changed
-        # The reader gets the status.
+        # A failed write is ignored, because `_read` gets the stream's status and ends the session.
         with suppress(grpc.aio.AioRpcError, asyncio.InvalidStateError):
             while True:
                 changed.clear()

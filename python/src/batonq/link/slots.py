@@ -10,16 +10,16 @@ from ..gen.wire import Hello
 from ..pipe import now
 
 _WAIT_S_MAX = 0.06
-"""Beyond its places, a job waits no longer for a slot: another worker may have one."""
+"""The longest wait for a slot if slots are lent. Then the job goes back, for another worker."""
 _LENT_MAX = 50
 _TURNS_MIN = 50
-"""Short turns before anything is lent. A turn is the wait for a slot, and the code in it."""
+"""The number of short turns before slots are lent. A turn is the wait for a slot plus its use."""
 
 Granted = Callable[[bool], None]
 
 
 class Slots:
-    """Attempts are named by their serials."""
+    """Counts the slots of a worker. Attempts are identified by their serial numbers."""
 
     def __init__(self, hello: Hello) -> None:
         self._count, self._places = hello.slots, hello.slots + hello.prefetch
@@ -39,7 +39,7 @@ class Slots:
         return self._has_lent or self._taken_count + self._waiting_count + count <= self._places
 
     def offer(self) -> int | None:
-        """The `lent_slots` of a message."""
+        """Returns the value for `lent_slots` in the next message to the server."""
         self._has_lent |= self._credit > 0
         return max(0, self._credit) if self._has_lent else None
 
@@ -54,7 +54,7 @@ class Slots:
         self._taken_count -= self._taken.pop(serial, (0,))[0]
 
     def lend(self, serial: int) -> bool:
-        """If it returns True, the attempt must request its slot again."""
+        """Frees the attempt's slot if it may be lent. After True, the attempt must `request` it."""
         count, since = self._taken.get(serial, (0, 0))
         if not self._may_lend or count != 1:
             return False
@@ -66,7 +66,7 @@ class Slots:
         return True
 
     def fill(self) -> None:
-        """In the order of arrival, on which the server's timeouts count."""
+        """Grants free slots in the order of arrival, which the server's timeouts assume."""
         while self._waiting:
             serial, (count, since, granted) = next(iter(self._waiting.items()))
             is_free = not self._taken or self._taken_count + count <= self._count
