@@ -9,7 +9,7 @@ from ..job_error import message_of
 
 
 async def around_step(around: AroundStep, step: StepInfo, run: Callable[[], Awaitable[Any]]) -> Any:
-    """It may replace the error of the code, as to declare it `Fatal`."""
+    """Runs an attempt inside `around`, which may replace its error, for example by a `Fatal`."""
     result: tuple[Any, ...] = ()
     failure: BaseException | None = None
     try:

@@ -32,12 +32,12 @@ from .core.step import Code
 current_attempt: ContextVar[Attempt] = ContextVar("batonq_step")
 _BLOCKED_S = 0.25
 _chunks_lock = threading.Lock()
-# The code of users may seed the shared generator.
+# A private generator, because user code may seed the shared one, which would defeat the jitter.
 _random = random.SystemRandom()
 
 
 def current_step() -> StepContext:
-    """The step whose code calls it. Raises `LookupError` elsewhere."""
+    """Returns the step whose code is calling. Raises `LookupError` outside of a step."""
     attempt = current_attempt.get(None)
     if attempt is None:
         raise LookupError("current_step() works only in the code that ctx.step runs")
@@ -45,24 +45,24 @@ def current_step() -> StepContext:
 
 
 class AttemptFacts(NamedTuple):
-    """`on_end` is called once: without a record, the attempt was aborted and counts for nothing."""
+    """What an attempt needs to know. `on_end` is called once, with no record after an abort."""
 
     workflow: str
     idempotency_key: str
     recorded: Recorded
-    #: The code of an earlier attempt under its key may still run.
+    #: An earlier attempt under the same key has timed out, and its code may still run.
     has_timed_out: bool
     on_end: Callable[[Attempt, NewStepRecord | None], None]
 
 
 class Attempt:
-    """Starts at once. It is the `StepInfo` of its code."""
+    """Starts the step's code when it is created. It is also the `StepInfo` that the code sees."""
 
-    #: The `stop_reason` for Baton's own code, whose look must not count as the step's.
+    #: The `stop_reason` for the SDK's own use. Reading it does not mark the step as abortable.
     stopped_by: Exception | None = None
     #: It was aborted for an expired lease. Its code may return half done, so no result counts.
     is_void = False
-    #: It has raised `RateLimited` with this time.
+    #: The delay of the `RateLimited` that the code has raised, or 0.
     closes_limits_ms = 0
     _timer: asyncio.TimerHandle | None = None
     _timeout: Outcome | None = None
@@ -81,7 +81,7 @@ class Attempt:
         self.name, self.workflow, self.run_id = self.step.name, facts.workflow, activation.run_id
         self._loop = asyncio.get_running_loop()
         self.started_at = self._loop.time()
-        #: The history shows that it runs.
+        #: The history already has a `running` record of this attempt.
         self.is_noted = facts.recorded.state == "running"
         self.attempt = facts.recorded.attempts + (not self.is_noted)
         self.idempotency_key = facts.idempotency_key
@@ -101,9 +101,9 @@ class Attempt:
 
     @property
     def stop_reason(self) -> Exception | None:
-        """Only code that looks at it counts as code that can notice an abort."""
+        """Why the code should stop. Only code that has read this is aborted on lease expiry."""
         is_first, self._is_watched = not self._is_watched, True
-        # Not by `expire`, because this may be a thread.
+        # The lease expired before this first read. Abort here: `expire` is not safe in a thread.
         if is_first and self._activation.is_expired and not self._has_returned:
             self.is_void = True
             self.stopped_by = self.stopped_by or LeaseLost(LEASE_EXPIRED)
@@ -149,7 +149,8 @@ class Attempt:
         return await self._activation.call(self._await, result)
 
     async def _await(self, result: Any) -> Any:
-        # A coroutine always notices its cancellation, so this counts as its look at the stop.
+        # A coroutine always notices its cancellation, so read `stop_reason` to mark it as
+        # abortable.
         if (reason := self.stop_reason) and inspect.iscoroutine(result):
             result.close()
             raise reason
@@ -167,7 +168,7 @@ class Attempt:
             "baton.step": self.name,
             "baton.attempt": self.attempt,
         }
-        # Repetitions share a name, since collectors group spans by it.
+        # Repetitions such as `poll~2` share one span name, because collectors group spans by name.
         with tracing.span("step " + re.sub(r"~\d+", "", self.name), attributes):
             return await self._attempt()
 
@@ -233,7 +234,7 @@ class Attempt:
         message = f"the attempt took longer than {self._code.timeout_ms} ms"
         self._timeout = Outcome(kind="retry", error=job_error("timed_out", message))
         self.abort(TimedOut("timed_out", message))
-        # The code may go on, and only its limits wait for it.
+        # The code may still run. With permits, the attempt waits for it, so that the limit holds.
         if self.has_permits:
             self._timer = self._loop.call_later(OVERDUE_S_MAX, self._end, None)
         else:
@@ -290,8 +291,9 @@ class Attempt:
         # One `Fatal` in a group prevents a retry, but another member may have had an effect.
         if outcome.kind != "failed" or has_result or not is_fatal(error, (Fatal, *fatal)):
             return self._record_failure(outcome, is_retry_asked=isinstance(error, RetryAfter))
-        # A refusal under a key answers for the earlier attempts that have ended. `UndoByKey` also
-        # covers a request that arrives late.
+        # For an idempotent step, a fatal error shows that the earlier attempts had no effect
+        # either. That does not hold for an attempt that has timed out and may still act. A step
+        # with `UndoByKey` stays in doubt too, so that its compensation blocks a late request.
         may_come_late = self._facts.has_timed_out or self.step.spec.is_undone_by_key
         if is_idempotent and not (was_in_doubt and may_come_late):
             return self._record_failure(outcome, False)
@@ -317,7 +319,7 @@ class Attempt:
 
 
 def _backoff_ms(policy: Mapping[str, Any], failures: int) -> int:
-    """As for jobs, see docs/options.md."""
+    """The delay before the next attempt, computed as for jobs. See docs/options.md."""
     base_ms = policy.get("baseMs", 1_000)
     growth = {"fixed": 1, "linear": failures}.get(policy.get("strategy", ""), 2 ** (failures - 1))
     delay_ms: int = min(base_ms * growth, max(base_ms, policy.get("maxMs", 3_600_000)))

@@ -17,11 +17,11 @@ def outer_of(callback: Any) -> asyncio.Future[Any] | None:
 
 
 def is_of_as_completed(callback: object) -> bool:
-    """Whether it offers an outcome to a loop, which may have ended."""
+    """Whether the callback belongs to `as_completed`, whose consumer may have left its loop."""
     name: str = getattr(callback, "__qualname__", "")
     return name.startswith(("as_completed.", "_AsCompletedIterator."))
 
 
 def is_cancel_poll(callback: object) -> bool:
-    """A cancelled scope of anyio schedules it again and again, until its tasks have ended."""
+    """Whether it is anyio's poll, which a cancelled scope repeats until its tasks have ended."""
     return getattr(callback, "__qualname__", "") == "CancelScope._deliver_cancellation"

@@ -9,7 +9,7 @@ from .core.step import Code, Spec, Step, UndoCode
 
 
 def compensation_of(history: History, step: Step, source: Recorded | str) -> Spec:
-    """For the recorded result of the step, or for its key."""
+    """Builds a step's compensation. `source` is the recorded result, or the idempotency key."""
     undo, problem = step.spec.undo, "it has failed before"
     decode = step.spec.result.of_record
     assert undo is not None

@@ -69,12 +69,12 @@ class ReceivedMessage(Generic[R]):
     _post: Callable[[object], Awaitable[None]] = field(repr=False)
 
     def reply(self, value: object = None) -> Awaitable[None]:
-        """Answers it. The first reply counts, and commits before any later step."""
+        """Replies to the sender. Only the first reply counts; it commits before any later step."""
         return self._post(value)
 
 
 class WorkflowContext:
-    """A step starts when it is created, and its result is recorded under its name.
+    """The `ctx` of a function. A step starts when it is created, and is recorded by its name.
 
     A name that is used again is numbered: `charge`, `charge~2`. Steps that run at the same time
     need different names. A step raises `StepFailed`, or `Cancelled` if its run is stopped.
@@ -138,7 +138,7 @@ class WorkflowContext:
         compensate: Any = None,
         **options: Unpack[StepOptions],
     ) -> StepFuture[Any]:
-        """Runs `code(*args)` in this worker: `def` in a thread.
+        """Runs `code(*args)` as a step in this worker. A plain `def` runs in a thread.
 
         The code has `current_step()`, and cannot use `ctx`.
         """
@@ -172,7 +172,8 @@ class WorkflowContext:
         result = result_type_of(code) if returns is None else result_type(returns)
         database = Database(begin, result, is_async=iscoroutinefunction(code))
         work = specs.code_of(database.as_code(database.run, code), args, options)
-        # Its table tells whether it has committed, so it needs no declaration to run again.
+        # The result table shows whether an attempt has committed, so it is retried without
+        # `idempotent`.
         spec = Spec("step", work, result, is_idempotent=options.get("idempotent"))
         if compensate:
             undo = database.as_code(database.undo, compensate, {"settled": True})
@@ -255,10 +256,10 @@ class WorkflowContext:
         timeout: Duration | None = None,
         on_timeout: Fallback = _FAIL,
     ) -> StepFuture[ReceivedMessage[R] | Fallback]:
-        """Like `wait_for`, with the means to reply."""
+        """Like `wait_for`, but gives a `ReceivedMessage`, which can reply to the sender."""
 
         def message_of(wait: Recorded, payload: Any) -> ReceivedMessage[Any]:
-            # Named after its wait, since replies can come in any order.
+            # A reply is named after its wait, because the code can reply to messages in any order.
             reply = re.sub(r"~(?=\d+$)", "#", wait.name.replace("signal:", "reply:", 1))
             return ReceivedMessage(
                 payload,
@@ -307,7 +308,7 @@ class WorkflowContext:
         returns: type[R] | None = None,
         timeout: Duration | None = None,
     ) -> StepFuture[R]:
-        """Also waits for the reply. It fails with `no_reply` or `signal_timed_out`."""
+        """Like `send`, but waits for the reply. It fails with `no_reply` or `signal_timed_out`."""
         request = self._addressed(to, timeout, name=message, payload=with_classes(payload), id=id)
         return self._create(name, Spec("ask", request, self._payload_type(name, returns)))
 
@@ -362,7 +363,7 @@ class WorkflowContext:
         return result
 
     def patched(self, name: str) -> bool:
-        """False for a run that older code has taken past this point. A run keeps its answer."""
+        """True unless older code has taken the run past this point. A run keeps its answer."""
         self._steps.loop.require_own_code(name)
         return self._replay.cursor.is_patched(checked_name(name), self._replay.after)
 
@@ -399,7 +400,8 @@ class WorkflowContext:
         return self._create(name, spec)
 
     def _draw(self, name: str, kind: str, drawn: object) -> StepFuture[Any]:
-        # A retry can hand the earlier value back.
+        # After an operator's retry, the step's reset record can carry the earlier value, which is
+        # reused.
         reset = self._replay.history.resets.get(self._replay.name_of(checked_name(name)))
         text = reset.output if reset and reset.output else to_json(kind, drawn)
         return self._create(name, Spec(kind, Value(text), result_type(type(drawn))))
@@ -424,7 +426,7 @@ class WorkflowContext:
         return result
 
     def _post(self, name: str, spec: Spec) -> Awaitable[None]:
-        """The function goes on at once, so no stop may cancel the record."""
+        """Creates a step that the function does not wait for. No stop may cancel its record."""
         self._steps.start_step(name, spec, CLEANUP)
         done = self._steps.loop.create_future()
         done.set_result(None)
@@ -443,7 +445,7 @@ class WorkflowContext:
 
 
 def _warn_of_unused_attempts(code: object, max_attempts: int) -> None:
-    """Names the code: a loop that names its steps after its items would warn for each item."""
+    """Warns once per function, not per step: a loop can give each of its steps another name."""
     if max_attempts > 1:
         warn_once(
             f"The step that runs {getattr(code, '__qualname__', 'a callable')} has "

@@ -32,7 +32,7 @@ from .step_future import LOST_ADVICE, FutureStep, StepFuture, Use
 class DurableStep(FutureStep):
     """Reports the uses of its future to its program."""
 
-    #: Of a wait that has lost a race: the one that continues it in a later race.
+    #: If this wait has lost a race and is used in a later race: the new wait that continues it.
     successor: DurableStep | None = None
     has_result = False
     callback_count = 0
@@ -63,7 +63,7 @@ class DurableStep(FutureStep):
 
 
 class DurableProgram:
-    """Also the `Steps` of its context."""
+    """Drives one replay of a function's code. It implements `Steps` for the function's `ctx`."""
 
     #: Set while the program needs a plan from the server.
     plan_request: PlanRequest | None = None
@@ -79,7 +79,8 @@ class DurableProgram:
         self.lifecycle = Lifecycle(
             replay, options.is_code_changed, options.undo, is_older=history.is_older
         )
-        #: In this turn: the steps of each `asyncio.wait` that has returned, by its callback.
+        #: The steps of each `asyncio.wait` that has returned in this replay tick, by its callback's
+        #: id.
         self.released: dict[int, tuple[object, list[DurableStep]]] = {}
         self._body = body
 
@@ -91,7 +92,8 @@ class DurableProgram:
     def end(self) -> End | None:
         """How the job ends, once the function is over."""
         loop, end = self.loop, self.lifecycle.end
-        # No deployment has caused this departure, so a pause would never end.
+        # Shared asyncio objects have caused this departure. No deployment would end a pause, so
+        # fail.
         if loop.is_sharing and self.lifecycle.departure:
             return misuse(SHARED_ADVICE).error
         if isinstance(end, dict) and end["kind"] in ("returned", "continued"):
@@ -102,7 +104,7 @@ class DurableProgram:
 
     @property
     def departure(self) -> str | None:
-        """Why the run must pause, unless the code still moves."""
+        """Why the run must pause, unless the code still creates a step or ends."""
         return None if self.loop.is_sharing else self.lifecycle.departure
 
     @property
@@ -125,7 +127,7 @@ class DurableProgram:
         return self.lifecycle.stop_reason
 
     def advance(self) -> bool:
-        """Does the next thing. Returns False if only steps can go on."""
+        """Performs the lifecycle's next command. Returns False if the code must wait."""
         command = self.lifecycle.next()
         if isinstance(command, Plan):
             self.plan_request = command.request
@@ -190,7 +192,7 @@ class DurableProgram:
         return BatonError("invalid_argument", message)
 
     def _suspect(self, step: Step, error: BaseException | None) -> None:
-        """Pauses before a step that reacts to the error of a faulty deployment."""
+        """Pauses the run if this new step reacts to an error that a bad deployment may cause."""
         if step.name in self.replay.unrecorded:
             for one in filter(None, (error, *self.loop.recent_errors)):
                 self.lifecycle.failing(failure_of(one))
@@ -235,7 +237,7 @@ class DurableProgram:
             step.future.set_exception(Cancelled(self.stop_reason or "cancelled"))
 
     def _begin(self, given: str, spec: Spec) -> None:
-        """Creates a step of the runtime."""
+        """Creates a step that the code has not asked for, such as a compensation."""
         name = f"{given}~0" if given in self.replay.cursor.reached else given
         self.replay.enter(DurableStep(self, given, name, spec))
 
@@ -255,7 +257,10 @@ class DurableProgram:
             self.lifecycle.ended(ending)
 
     def _come_to_rest(self) -> None:
-        """No task can run. Those that no step can wake are cancelled, so each `finally` runs."""
+        """Checks the code once no task can run. If no step can wake a task, it is cancelled.
+
+        The cancellation makes its `finally` blocks run.
+        """
         lifecycle, loop = self.lifecycle, self.loop
         if any(map(is_of_other_loop, loop.recent_errors)):
             loop.refuse_sharing()
@@ -284,7 +289,10 @@ class DurableProgram:
             loop.run(loop.cancel_tasks)
 
     def _require_no_losers(self) -> None:
-        """Whichever step has won, so that the first test of such code fails."""
+        """Refuses an `asyncio.wait` that could leave a wait for a signal or approval open.
+
+        It does so whichever step has won, so that the first test of such code fails.
+        """
         for _, steps in self.released.values():
             wait = next((one for one in steps if one.spec.kind in ("signal", "approval")), None)
             left = (one for one in steps if one.state != "settled" and not one.cancellation)

@@ -21,14 +21,14 @@ from .durable_program import DurableProgram
 
 #: A step that runs this long is recorded as running, for the timeline.
 _NOTE_S = 1.0
-#: While code runs beside a wait, the history is polled: first after this time.
+#: While code runs beside an open wait, the history is polled. This is the shortest interval.
 _POLL_S_MIN = 0.02
 #: A long replay lets other jobs run after this many records.
 _RECORDS_PER_TURN = 200
 
 
 class Execution:
-    """`activation` is its current job. With `is_paused`, no step may start."""
+    """Runs one function in its current job, `activation`. With `is_paused`, no step may start."""
 
     def __init__(
         self,
@@ -61,7 +61,8 @@ class Execution:
     async def activate(self, *, is_kept: bool = False, is_clean: bool = True) -> End:
         """Runs the function until it ends or only waits.
 
-        `is_kept`: from an earlier job. `is_clean`: no earlier job has left a step unrecorded.
+        `is_kept`: this execution was kept from an earlier job, and must catch up with the history.
+        `is_clean`: no earlier job has left a step unrecorded.
         """
         activation = self.activation
         activation.on_stop(lambda reason: self._abort(activation, reason))
@@ -73,7 +74,8 @@ class Execution:
             return await self._drive()
         except Exception as error:
             self._abort(activation, error)
-            # Permits end with this job.
+            # The end of this job releases the permits of its steps, so wait for the steps that hold
+            # some.
             while any(attempt.has_permits for attempt in self._attempts.values()):
                 if not await self._wait(OVERDUE_S_MAX):
                     break
@@ -121,7 +123,10 @@ class Execution:
                 return {**end, "isUnwinding": True} if program.is_ending else end
 
     def _intent_of(self, step: Step) -> Intent:
-        """The deadline counts before any record: a step that is recorded as running must run."""
+        """Holds a step that could not end before the worker's deadline.
+
+        This check comes before any record, because a step that is recorded as running must run.
+        """
         intent, work = self.program.intent_of(step), step.spec.work
         if intent != "start" or step.state != "ready" or not isinstance(work, Code):
             return intent
@@ -132,7 +137,7 @@ class Execution:
         return "hold"
 
     def _hand_over(self) -> End:
-        """The next job goes to a worker that has time for the shortest step."""
+        """Ends the job, so that a worker with time for the shortest held step continues the run."""
         name, ms = min(self._unfit.items(), key=lambda one: one[1] or math.inf)
         step = {"name": name, "timeoutMs": ms, "codeVersion": self.activation.code_version}
         return {"kind": "held", "nextStep": step, "revision": self.replay.history.revision}

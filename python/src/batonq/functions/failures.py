@@ -46,13 +46,14 @@ def error_of_step(recorded: Recorded) -> StepFailed:
     message = error.message if error.code else "It was cancelled."
     failure = StepFailed(recorded.name, error.code or "cancelled", message, error.stack)
     if error.code and (recorded.kind == "step" or recorded.first.is_keyless):
-        # A replay must see the code that the function has seen, also with a worker of schema 0121.
+        # Keep the recorded code unchanged. A worker of schema 0121 gave the function that code, and
+        # a replay must see the same.
         failure.code = error.code
     return failure
 
 
 def stalled(stop_reason: str | None) -> Exception:
-    """Why a function ends that waits, and has no step that could wake it."""
+    """The error for a function that waits, but has no open step that could wake it."""
     message = (
         "The function waits for a lock, event, queue or future that none of its steps can release."
         " If other runs share it, create it inside the function, or use the option limit of steps."
@@ -98,7 +99,7 @@ def is_stop(error: BaseException | None) -> bool:
 
 
 def is_of_other_loop(error: BaseException) -> bool:
-    """A lock or future of asyncio belongs to the first replay that has waited for it."""
+    """Whether asyncio has refused a lock or future that belongs to another replay's loop."""
     return any(
         type(one) is RuntimeError and re.search("to a different (event )?loop", str(one))
         for one in causes_of(error)
@@ -106,5 +107,5 @@ def is_of_other_loop(error: BaseException) -> bool:
 
 
 def is_bug(error: BaseException) -> bool:
-    """Whether code raises such errors by mistake, as on a result of an older shape."""
+    """Whether the error looks like a programming mistake, such as a `TypeError`."""
     return any(isinstance(one, _BUGS) for one in members_of(error))

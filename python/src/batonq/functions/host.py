@@ -1,4 +1,4 @@
-"""Takes the jobs of one function in one worker, and keeps what is worth keeping between them."""
+"""Runs the jobs of one function in one worker, and caches suspended executions between jobs."""
 
 import asyncio
 import logging
@@ -18,13 +18,14 @@ from .open_program import open_program
 from .program import ProgramOptions
 from .workflow import Workflow
 
-# A function that waits for a call, a retry or a message usually goes on soon. Any other is kept
-# only if its history is long, since a loop would otherwise take quadratic time.
+# A suspended execution is cached if it waits for a call, a retry or a message, because it usually
+# continues soon. Any other is cached only if its history is long: replaying that history for each
+# job would take quadratic time.
 _KEPT_S = 10
 _KEPT_MAX = 1_000
 _KEPT_BYTES_MAX = 64 * 1024 * 1024
 _KEPT_STEPS_MIN = 50
-#: Unfinished runs of which it remembers that it has begun them.
+#: How many ids a host remembers of the unfinished runs that it has begun.
 _BEGUN_MAX = 10_000
 
 _hosts: WeakKeyDictionary[object, dict[str, "_Host"]] = WeakKeyDictionary()
@@ -50,11 +51,11 @@ async def activate(
 
 
 class _Host:
-    """All of it runs on the worker's loop."""
+    """The cached executions of one function. It is used only on the worker's loop."""
 
     def __init__(self) -> None:
         self._begun: set[str] = set()
-        #: With their expiry, the oldest first.
+        #: The cached executions with their expiry times, the oldest first.
         self._kept: dict[object, tuple[Execution, float]] = {}
         self._kept_bytes = 0
         self._sweeper: asyncio.Task[None] | None = None
@@ -104,8 +105,8 @@ class _Host:
             end = {**end, "value": explained(end["value"])}
             if offer := end.get("accept"):
                 end["accept"] = {**offer, "text": explained(offer["text"])}
-        # The server plans repairs by the rules, and a worker of 0.5 can still go on with a history
-        # that has no record of `@durable`.
+        # The server plans repairs by a run's `rules`. They are left out while the history has no
+        # record of `@durable`, because a worker of 0.5 can still continue such a run.
         return end if execution.replay.history.is_older else {**end, "rules": "durable"}
 
     def _take(self, key: object) -> Execution:
@@ -127,7 +128,10 @@ class _Host:
         self._take(next(iter(self._kept))).program.loop.drop()
 
     async def _sweep(self) -> None:
-        """A task, not a timer: the end of the loop cancels it, and so unwinds what is kept."""
+        """Drops the cached executions as they expire.
+
+        It is a task and not a timer, so that the end of the loop cancels it, which drops the rest.
+        """
         try:
             while self._kept:
                 left_s = next(iter(self._kept.values()))[1] - asyncio.get_running_loop().time()

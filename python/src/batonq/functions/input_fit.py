@@ -1,4 +1,4 @@
-"""Whether the input that older code has fixed still has the types that the code declares.
+"""Checks that an input recorded by older code still has the types that the code declares.
 
 It reads Pydantic's schema, and runs no validator. Where a validator or a default may have given a
 value another type than its annotation, the value fits.
@@ -13,7 +13,7 @@ from uuid import UUID
 
 Node = Mapping[str, Any]
 
-#: By the type of a node. The first is the one that a message names.
+#: The Python classes for each type of schema node. An error message names the first class.
 _CLASSES: dict[str, tuple[type, ...]] = {
     **{kind.__name__: (kind,) for kind in (str, bytes, bool, int, list, tuple, set, frozenset)},
     **{kind.__name__.lower(): (kind,) for kind in (date, datetime, time, timedelta, Decimal, UUID)},
@@ -24,7 +24,10 @@ _CLASSES: dict[str, tuple[type, ...]] = {
 
 
 def misfit_of(nodes: list[dict[str, Any]], value: object, given: object) -> str | None:
-    """`nodes` are all parts of the schema, its root first. `given` is the JSON of the caller."""
+    """Describes the first type mismatch in `value`, if there is one.
+
+    `nodes` are all parts of the schema, its root first. `given` is the JSON that the caller sent.
+    """
     if not nodes:
         return None
     named = {node["ref"]: node for node in nodes if "ref" in node}

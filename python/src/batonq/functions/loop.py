@@ -18,11 +18,13 @@ from .failures import SHARED_ADVICE, StepFailed, is_stop
 
 T = TypeVar("T")
 
-#: Between two records. Ends a busy wait with `asyncio.sleep(0)`, which would block the worker.
+#: The most callbacks between two records. It ends a busy loop over `asyncio.sleep(0)`, which would
+#: block the worker.
 _CALLBACKS_MAX = 500_000
 #: How often a dropped coroutine is cancelled: once for each `finally` that awaits.
 _CANCELS_MAX = 100
-#: Dropped tasks that swallow every cancellation. Collecting them would run their code again.
+#: Dropped tasks that swallow every cancellation. They are kept, because garbage collection would
+#: run their code again.
 _unstoppable: list[asyncio.Task[Any]] = []
 
 
@@ -32,7 +34,7 @@ class _Watched(asyncio.Future[T]):
     _hash: int
     #: The code has read its outcome, or has dismissed it by `cancel`.
     _is_read = False
-    #: `asyncio.wait` has returned without it, or `as_completed` has it.
+    #: The code need not read it: `asyncio.wait` has returned without it, or `as_completed` has it.
     _is_optional = False
 
     def __hash__(self) -> int:
@@ -81,18 +83,19 @@ class BranchTask(_Watched[Any], asyncio.Task[Any]):
 
 
 class ReplayLoop(asyncio.AbstractEventLoop):
-    """`misuse` fails the function, and returns the error. `seed` keeps hashes of runs apart."""
+    """`misuse` fails the function and returns its error. `seed` gives each run its own hashes."""
 
     def __init__(self, seed: int, misuse: Callable[[str], Exception]) -> None:
         #: Held strongly, as are generators: the garbage collector must not decide when code runs.
         self.tasks: dict[BranchTask, None] = {}
         self.failed: list[tuple[_Watched[Any], BaseException]] = []
-        #: Of the tasks that have failed in this `run`.
+        #: The errors of the tasks that have failed during the current call of `run`.
         self.recent_errors: list[BaseException] = []
-        #: What the caller of `run` is handling, which is none of the function's errors.
+        #: The exception that the caller of `run` is handling. It is not an error of the function.
         self.outer_error: BaseException | None = None
         self.is_dropped = False
-        #: Other runs or steps have moved it, so its replays can differ.
+        #: The function shares an asyncio object with other runs or steps, so its replays can
+        #: differ.
         self.is_sharing = False
         self._generators: list[AsyncGenerator[Any, Any]] = []
         self._ready: deque[tuple[asyncio.Handle, object]] = deque()
@@ -105,7 +108,8 @@ class ReplayLoop(asyncio.AbstractEventLoop):
         """Calls `action` in this loop, and then all callbacks that follow from it."""
         outer = asyncio._get_running_loop()
         task = asyncio.current_task(outer) if outer else None
-        # The garbage collector does not track the original, and a traceback can keep this frame.
+        # Copy the hooks into a plain tuple: the garbage collector does not track the original
+        # object, and a traceback can keep this frame alive.
         hooks = tuple(sys.get_asyncgen_hooks())
         self.outer_error, self.recent_errors = sys.exc_info()[1], []
         # From Python 3.14 on, a thread has one current task for all its loops.
@@ -126,7 +130,8 @@ class ReplayLoop(asyncio.AbstractEventLoop):
     def _run_ready(self) -> None:
         poll_count = 0
         for _ in range(_CALLBACKS_MAX):
-            # Polls that have woken nothing wait for the next record, as their cancelled steps do.
+            # Stop if only anyio's cancellation polls are left. They would spin, because the
+            # cancelled steps end only with a later record.
             if len(self._ready) <= poll_count and all(is_cancel_poll(c) for _, c in self._ready):
                 return
             handle, callback = self._ready.popleft()
@@ -137,7 +142,8 @@ class ReplayLoop(asyncio.AbstractEventLoop):
                 if not handle.cancelled():
                     handle._run()
             except SystemExit:
-                # Its task has failed with it. It must end the run, not the worker.
+                # The task keeps the `SystemExit` as its error. It must fail the run, not end the
+                # worker.
                 continue
         self.misuse("The function waits in a busy loop. Await a step, a task or an asyncio.Event.")
         self.cancel_tasks()
@@ -148,7 +154,7 @@ class ReplayLoop(asyncio.AbstractEventLoop):
             task.cancel()
 
     def drop(self) -> None:
-        """Unwinds all coroutines now, while their steps do nothing."""
+        """Discards the replay: cancels all its coroutines, whose new steps are then ignored."""
         self.is_dropped = True
         for _ in range(_CANCELS_MAX):
             if self.tasks:
@@ -164,7 +170,7 @@ class ReplayLoop(asyncio.AbstractEventLoop):
             self.create_task(self._generators.pop().aclose())
 
     def next_hash(self) -> int:
-        """Counts futures and tasks."""
+        """Numbers futures and tasks in the order of their creation, which each replay repeats."""
         self._hash += 1
         return self._hash
 
@@ -174,7 +180,8 @@ class ReplayLoop(asyncio.AbstractEventLoop):
         return task if isinstance(task, BranchTask) else None
 
     def create_task(self, coro: Any, **options: Any) -> Any:
-        # A step has already started, and cancelling a task around it could come too early.
+        # Return a step itself. It has already started, and a task around it could be cancelled
+        # before it awaits the step, which would leave the step running.
         if isinstance(coro, OrderedFuture):
             return coro
         if caller := _unordered_caller(sys._getframe(1)):
@@ -204,7 +211,7 @@ class ReplayLoop(asyncio.AbstractEventLoop):
         return None
 
     def forgotten_errors(self) -> list[BaseException]:
-        """Those of each `gather` and `shield` that nothing has awaited."""
+        """The errors of each `gather` and `shield` that nothing has awaited."""
         return [one._exception for one in self._outers if one._exception]
 
     def require_own_code(self, name: str) -> None:
@@ -227,7 +234,8 @@ class ReplayLoop(asyncio.AbstractEventLoop):
     call_soon_threadsafe = call_soon  # type: ignore[assignment]
 
     def call_exception_handler(self, context: dict[str, Any]) -> None:
-        # All other reports come from the garbage collector; `failed` has those errors in time.
+        # Only errors of callbacks count. Other reports come from the garbage collector at arbitrary
+        # times, and `failed` already has those errors.
         if "handle" in context:
             self.misuse(f"A callback of the function has raised {context.get('exception')!r}.")
 
@@ -264,12 +272,12 @@ class ReplayLoop(asyncio.AbstractEventLoop):
         )
 
     def refuse_sharing(self) -> None:
-        """The function uses an object of asyncio that is not its own."""
+        """Fails the function, because it uses an asyncio object that other code shares."""
         self.is_sharing = True
         self.misuse(SHARED_ADVICE)
 
     def refuse_client(self) -> NoReturn:
-        """A blocking client calls it, which needs no loop for its I/O."""
+        """Fails the function for a call of a blocking client, whose I/O bypasses this loop."""
         raise self.misuse(
             "Each replay would repeat a call of a client, such as enqueue(). "
             'Use await ctx.call("name", task.prepare(...)), or move it into a step.'

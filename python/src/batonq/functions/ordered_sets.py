@@ -1,4 +1,4 @@
-"""The sets of a run's input. The order of a plain set differs between processes."""
+"""Sets with a fixed order, for a run's input. A plain set's order differs between processes."""
 
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, TypeVar
@@ -14,7 +14,7 @@ def _in_order(items: Iterable[Any]) -> Iterator[Any]:
 
 
 def _deriving_its_like(kind: C) -> C:
-    """Python gives a plain set for a copy or union of a subclass."""
+    """Makes copies and set operations return `kind`, where Python would return a plain set."""
 
     def keeping_order(method: Callable[..., Any]) -> Callable[..., Any]:
         def derive(*sets: Any) -> Any:

@@ -1,4 +1,4 @@
-"""`ctx.race`. The order of the records decides it, so its own record only follows."""
+"""`ctx.race`. The order of the branches' records decides a race, whose own record comes later."""
 
 import asyncio
 import json
@@ -27,7 +27,7 @@ class Racing(Protocol):
 
 
 class _Runner(NamedTuple):
-    """A step, a coroutine with its branch, or with neither a task that is kept."""
+    """One side of a race: a `step`, a coroutine with its `branch`, or else a task in `keep`."""
 
     future: asyncio.Future[Any]
     step: Any = None
@@ -88,7 +88,7 @@ def _enter(program: Racing, given: Any) -> _Runner:
     if not (original := step_of(given)):
         return _Runner(given)
     step = original.successor or original
-    # A wait that has lost an earlier race goes on, until the same instant.
+    # A wait that has lost an earlier race is opened again, with its original deadline.
     if step.cancellation == "race" and step.spec.kind in ("sleep", "signal"):
         due_ms = program.lifecycle.replay.history.of(step.name).due_ms or step.spec.due_ms
         step = original.successor = program.open(step.given, replace(step.spec, due_ms=due_ms))
@@ -96,7 +96,7 @@ def _enter(program: Racing, given: Any) -> _Runner:
 
 
 def _lose(runner: _Runner) -> list[Any]:
-    """Returns its steps that must be cancelled or undone."""
+    """Marks the runner as lost, and returns its steps that must be cancelled or undone."""
     if runner.branch is None:
         return [runner.step]
     runner.branch.is_lost = True

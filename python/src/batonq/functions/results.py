@@ -16,7 +16,7 @@ _SCALARS = (type(None), int, float, str)
 
 
 class ResultType(NamedTuple):
-    """None is recorded as no output."""
+    """Encodes and decodes the result of a step. None is recorded as no output."""
 
     shape: Shape
 
@@ -34,7 +34,7 @@ class ResultType(NamedTuple):
     def decode(
         self, text: bytes | None, kind: str = "step", *, predates_upgrade: bool = False
     ) -> Any:
-        """Raises `invalid_result`. Other kinds, such as a signal, can come from any language."""
+        """Raises `invalid_result`. Kinds other than `step` may hold JSON from any language."""
         if kind == "step":
             return self.shape.load("result", text or b"null")
         return self.shape.read("result", text or b"null", predates_upgrade=predates_upgrade)
@@ -47,12 +47,12 @@ UNTYPED = ResultType(Shape())
 
 
 def result_type(annotation: Any) -> ResultType:
-    """None stands for plain JSON."""
+    """The result type for an annotation. Without one, the result is plain JSON."""
     return UNTYPED if annotation is None else ResultType(shape_of(annotation))
 
 
 def result_type_of(code: Callable[..., Any]) -> ResultType:
-    """By the return annotation of a function."""
+    """The result type that the return annotation of `code` declares."""
     while isinstance(code, partial):
         code = code.func
     if hasattr(code, "__wrapped__"):
@@ -76,7 +76,7 @@ _NO_GLOBALS: dict[str, Any] = {}
 
 
 class _Globals:
-    """A key for the cache. Functions make poor keys: each run has its own closures."""
+    """A cache key for a module's globals. A function would miss: each run makes new closures."""
 
     def __init__(self, names: dict[str, Any]) -> None:
         self.names = names

@@ -1,4 +1,4 @@
-"""The input of a run. It is validated once, and what that has made of it is recorded.
+"""The input of a run. It is validated once, and the validated value is recorded.
 
 The record is JSON in which `{"$class": "module:name", "of": ...}` stands for any other value.
 Models are rebuilt from their fields, so no validator or default factory runs again.
@@ -44,10 +44,13 @@ _COLLECTIONS: dict[type, Any] = {tuple: tuple, set: OrderedSet, frozenset: Order
 def fix_input(
     history: History, signature: Signature, text: bytes, is_code_changed: Callable[[], object]
 ) -> Reader:
-    """Raises `Ended` before any record, so that a retry validates again."""
+    """Validates a new run's input, and returns a function that reads the input in a replay.
+
+    An invalid input raises `Ended` before anything is recorded, so that a retry validates again.
+    """
     if history.has_older_past:
         return _adopted_input(history, signature, text, is_code_changed)
-    # A repair that has given the run another input discards that record.
+    # A repair that gives the run another input discards the record `(input)`.
     is_fixed = INPUT in history.steps or (INPUT not in history.resets and bool(history.rules))
     try:
         frozen = b"" if is_fixed else _validated(history, signature, text)
@@ -129,7 +132,7 @@ def freeze(signature: Signature, value: object) -> bytes:
         try:
             made.update(content(one, path))
             back = thaw(signature, json.loads(to_json(path, made)))
-            # These may equal nothing but themselves.
+            # NaN and dataclasses need not equal their copies, so they are not compared.
             is_kept = kind is float or dataclasses.is_dataclass(kind) or back == one
         except Exception as error:
             if isinstance(error, BatonError) and error.code == "invalid_input":
@@ -148,7 +151,8 @@ def freeze(signature: Signature, value: object) -> bytes:
         if hasattr(kind, "model_fields"):
             made = {"of": frozen(dict(one), path), "given": sorted(one.model_fields_set)}
             for name, item in (getattr(one, "__pydantic_private__", None) or {}).items():
-                # The model may make the same value again, such as a logger.
+                # Skip a private value that cannot be recorded, such as a logger: the model may
+                # create it again.
                 with suppress(BatonError):
                     made.setdefault("private", {})[name] = frozen(item, path)
             return made
@@ -163,7 +167,7 @@ def freeze(signature: Signature, value: object) -> bytes:
             return {"of": frozen(list(one), path), "maxlen": one.maxlen}
         if kind is float:
             return {"of": repr(one)}
-        # An offset would not follow daylight saving time.
+        # Record the zone's name, because a fixed offset would not follow daylight saving time.
         if kind is datetime and one.tzinfo and one.tzinfo.utcoffset(None) is None:
             if not isinstance(one.tzinfo, ZoneInfo):
                 raise TypeError("the time zone has no name")
@@ -255,7 +259,7 @@ def _path_of(kind: Any) -> str:
 
 
 def _class_of(signature: Signature, path: str) -> Any:
-    """Among the modules that are loaded, or else by its name among the annotated classes."""
+    """Finds a recorded class in the loaded modules, or else by name among annotated classes."""
     module, _, name = path.partition(":")
     kind: Any = reduce(
         lambda at, part: getattr(at, part, None), name.split("."), sys.modules.get(module)
@@ -269,5 +273,5 @@ def _class_of(signature: Signature, path: str) -> Any:
 
 
 def _comparable(signature: Signature, value: Any) -> str:
-    """The order of keys counts, except that of the arguments."""
+    """JSON for a comparison in which the order of keys counts, except that of the arguments."""
     return json.dumps(value if signature.is_whole else sorted(value.items()))

@@ -20,7 +20,7 @@ class Branch:
 
 
 class Scope(NamedTuple):
-    """Tasks inherit it. `error` was on its way when the clean-up began."""
+    """Where code runs. Tasks inherit it. `error` was being handled when the clean-up began."""
 
     is_cleanup: bool = False
     branches: tuple[Branch, ...] = ()
@@ -85,7 +85,10 @@ def watch_for_stop(stop_reason: Callable[[], str | None]) -> Callable[[], None]:
 
 
 class _Outlasting(asyncio.Future[None]):
-    """Notes a cancellation without waking its task, which anyio would cancel again without end."""
+    """A future that notes a cancellation without waking its task.
+
+    If the task woke up and waited again, anyio would cancel it again, without end.
+    """
 
     cancellation: asyncio.CancelledError | None = None
 

@@ -25,7 +25,7 @@ from .workflow import RunCall, Workflow
 
 R = TypeVar("R")
 
-#: With its number and `.compensate`, a name stays below the server's 200.
+#: Leaves room for a repetition's number and `.compensate` within the server's limit of 200.
 _NAME_CHARACTERS_MAX = 160
 _RESERVED_NAME = re.compile(r"^\(|(~[0-9]+|\.compensate)$|[\x00-\x1f\x7f-\x9f\ud800-\udfff]")
 
@@ -41,18 +41,18 @@ class StepLimit(TypedDict, total=False):
 
 
 class StepOptions(TypedDict, total=False):
-    """A compensation has the same, except `limits`, `fatal` and `idempotent`."""
+    """A step's options. Its compensation inherits all but `limits`, `fatal` and `idempotent`."""
 
     max_attempts: Annotated[int, 1, 1000]
     """Default: 10."""
     retry: RetryPolicy
     timeout: Duration
-    """Of one attempt; 0 means none. Default: 1 hour."""
+    """The timeout of each attempt; 0 means none. Default: 1 hour."""
     limits: Sequence[StepLimit]
     fatal: FatalErrors
     """Errors that count like `Fatal`: nothing has happened, and a retry is of no use."""
     idempotent: bool
-    """It may run again under its key. Without that, a step with a compensation runs once."""
+    """The step may run again under its key. Otherwise, a step with a compensation runs once."""
 
 
 class Approvers(TypedDict, total=False):
@@ -120,7 +120,7 @@ def checked_name(name: object) -> str:
 
 
 def _length(text: str) -> int:
-    """As the server counts."""
+    """The length in UTF-16 code units, which is how the server counts."""
     return len(text) if text.isascii() else len(text.encode("utf-16-le")) // 2
 
 
@@ -149,7 +149,7 @@ def code_of(run: object, args: tuple[Any, ...], options: Mapping[str, Any]) -> C
 
 
 def idempotent_of(given: object, *, can_be_in_doubt: bool) -> bool | None:
-    """`can_be_in_doubt`: the step needs the declaration to run again."""
+    """With `can_be_in_doubt`, a step that is not declared idempotent must not run again."""
     if given is None:
         return False if can_be_in_doubt else None
     if not isinstance(given, bool):
@@ -158,7 +158,7 @@ def idempotent_of(given: object, *, can_be_in_doubt: bool) -> bool | None:
 
 
 def declared_for(target: object, idempotent: bool | None) -> bool | None:
-    """What a call declares, unless its task says False. `compensate` leaves a task its retries."""
+    """The `idempotent` of a call, or False if its task declares False."""
     if not isinstance(target, Task):
         return idempotent
     of_task = target.options.get("idempotent"), target._settings.get("idempotent")
@@ -166,7 +166,7 @@ def declared_for(target: object, idempotent: bool | None) -> bool | None:
 
 
 def undo_of(given: Compensation[Any], like: Code | None = None) -> UndoCode | UndoCall:
-    """Checks a compensation now, while nothing has to be undone."""
+    """Checks a compensation when its step is created, before there is any effect to undo."""
     if isinstance(given, UndoByCall) and callable(given.input):
         target, make = given.target, given.input
         call_of(target, b"null", {})
@@ -189,7 +189,11 @@ def undo_of(given: Compensation[Any], like: Code | None = None) -> UndoCode | Un
 def undo_of_call(
     given: Compensation[Any], target: object, options: Mapping[str, Any]
 ) -> UndoCode | UndoCall:
-    """No option sets the timeout of its code, which would never fit before a deadline."""
+    """The compensation of a call. Its code needs only the call's attempt timeout to start.
+
+    No option sets the timeout of that code. With the default of an hour, it would never start on a
+    worker with a deadline.
+    """
     of_task, bound = (target._settings, target.options) if isinstance(target, Task) else ({}, {})
     timeout = {**bound, **options}.get("attempt_timeout")
     read = {**of_task, **read_options(CallOptions, {"attempt_timeout": timeout})}
@@ -257,12 +261,12 @@ def call_of(
 
 
 def _keeps_untyped(task: Task[..., Any]) -> bool:
-    """Otherwise the function would compute with the text of a Decimal."""
+    """Whether the result is untyped, so that a Decimal would reach the function as text."""
     return not task.signature.result.nodes()
 
 
 def result_of_target(target: object) -> ResultType:
-    """By the return annotation of a task or workflow."""
+    """The result type that the return annotation of a task or workflow declares."""
     return ResultType(target.signature.result) if isinstance(target, Task | Workflow) else UNTYPED
 
 

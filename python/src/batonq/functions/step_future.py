@@ -22,7 +22,7 @@ LOST_ADVICE = 'To use a branch afterwards, pass keep=["its key"] to ctx.race.'
 
 
 class FutureStep(Step):
-    """`DurableStep` says what the uses of its future mean."""
+    """A step with a future. The subclass `DurableStep` acts on how the code uses that future."""
 
     #: asyncio has cancelled it, so it ends with `CancelledError`.
     is_abandoned = False
@@ -83,7 +83,7 @@ class StepFuture(OrderedFuture[T], _TaskArgument[T]):
     def __init__(self, loop: ReplayLoop, step: FutureStep) -> None:
         super().__init__(loop)
         self._step = step
-        #: anyio knows its own cancellations by their message.
+        #: The message of the cancellation, by which anyio recognizes its own cancellations.
         self._reason: Any = None
 
     def cancel(self, msg: Any = None) -> bool:
@@ -94,7 +94,7 @@ class StepFuture(OrderedFuture[T], _TaskArgument[T]):
         return True
 
     def close(self) -> None:
-        """Cancels the step; a `TaskGroup` calls it for what it refuses."""
+        """Cancels the step. A `TaskGroup` calls this when it refuses a new task."""
         self.cancel()
 
     def get_name(self) -> str:

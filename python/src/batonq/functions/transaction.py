@@ -14,7 +14,8 @@ from ..errors import BatonError, Fatal
 from .attempt import current_attempt
 from .results import ResultType
 
-# The commit is durable whatever the session's setting: a crash must not take back a recorded step.
+# Turns `synchronous_commit` on if the session has it off: a crash of PostgreSQL must not lose the
+# writes of a step that is recorded as succeeded.
 _BEGIN = """select cast(pg_current_xact_id() as text),
                    set_config('synchronous_commit',
                               replace(current_setting('synchronous_commit'), 'off', 'on'), true)
@@ -33,9 +34,10 @@ _READ_KEY = "select key from baton_outbox.step_result where key = %(key)s"
 _WRITE = """update baton_outbox.step_result set result = %(result)s
              where key = %(key)s and cast(pg_current_xact_id() as text) = %(id)s returning result"""
 _STATUS = "select pg_xact_status(cast(cast(%(id)s as text) as xid8))"
-# The status finds an outer transaction that is still open, and the row a rollback to a savepoint.
+# Both conditions are needed. The status detects an outer transaction that is still open, and a
+# missing row detects a rollback to a savepoint.
 _READ_COMMITTED = _READ + " and pg_xact_status(cast(cast(%(id)s as text) as xid8)) = 'committed'"
-# Together they outlast a restart of PostgreSQL.
+# The delays between checks of a commit. Their sum outlasts a restart of PostgreSQL.
 _CHECK_DELAYS_S = (0, 0.2, 1, 4, 10)
 _STAYS_OPEN = "needs one transaction that stays open while its code runs"
 _COMMITTED_EARLY = (
@@ -56,7 +58,10 @@ class Keyed(Protocol):
 
 
 class Database:
-    """`begin` opens a transaction. Unless `is_async`, its coroutines never suspend."""
+    """The user's database, in which `begin` opens a transaction.
+
+    Unless `is_async`, the coroutines of this class never suspend, so that `block` can run them.
+    """
 
     def __init__(
         self,
@@ -73,7 +78,7 @@ class Database:
         self._is_async = is_async
 
     def as_code(self, method: Callable[..., Awaitable[Any]], *bound: Any) -> Callable[..., Any]:
-        """Makes the code of a step of `run` or `undo`."""
+        """Wraps `run` or `undo` as the code of a step: an `async def`, or a blocking function."""
 
         async def code(*args: Any) -> Any:
             return await method(*bound, *args)
@@ -131,12 +136,12 @@ class Database:
             advice = "needs a context manager that commits, such as engine.begin"
             if await self._never_commits(id):
                 raise _misuse(advice)
-            # Not `Fatal`: the cause can pass, and an outer transaction may still commit.
+            # Not `Fatal`: the cause may be transient, and an outer transaction may still commit.
             raise BatonError("invalid_argument", f"ctx.transaction did not commit; it {advice}")
         return text
 
     async def _never_commits(self, id: str) -> bool:
-        """Whether it has rolled back this transaction, and does the same to an empty one."""
+        """Whether `begin` has rolled back this transaction, and also rolls back an empty one."""
         async with AsyncExitStack() as stack:
             empty = await self._value(await self._enter(stack), _BEGIN) or id
         async with AsyncExitStack() as stack:
@@ -144,7 +149,7 @@ class Database:
             return {await self._value(tx, _STATUS, id=one) for one in (id, empty)} == {"aborted"}
 
     async def _has_committed(self, key: str, id: str) -> bool:
-        """An error here would fail a step that has written, so it is retried."""
+        """Checks the commit. Errors are retried: they would fail a step that may have committed."""
         delays, answer = iter(_CHECK_DELAYS_S), None
         while answer is None:
             try:
@@ -189,7 +194,7 @@ class Database:
 
 
 def _connection_of(atomic: Any) -> Any:
-    """Django's `atomic` gives nothing to its block."""
+    """Returns the connection of Django's `atomic`, which yields nothing to its `with` block."""
     connection = sys.modules["django.db.transaction"].get_connection(atomic.using)
     if connection.vendor != "postgresql":
         raise _misuse(f"needs PostgreSQL, got {connection.vendor}")

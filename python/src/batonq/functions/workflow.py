@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 P = ParamSpec("P")
 R = TypeVar("R")
 
-#: As long as a step may take by default: one that succeeds after a cancel must be recorded.
+#: The default timeout of a step, so that a step which succeeds after a cancel is still recorded.
 _CANCEL_GRACE_MS = 3_600_000
 
 
@@ -59,11 +59,11 @@ class DurableOptions(_DefinitionOptions, FunctionJobOptions, total=False):
     cancel_on: CancelOn | Sequence[CancelOn]
     signal_on: SignalOn | Sequence[SignalOn]
     renamed: Mapping[str, str]
-    """New names of steps by their old names. A final `*` in both matches any rest."""
+    """Maps old step names to new ones. If both end with `*`, they are prefixes."""
     removed: Sequence[str]
     """Steps that runs may have recorded, and that the code has dropped on purpose."""
     abort_on_lease_expiry: bool | None
-    """As for a task. It aborts the steps that run."""
+    """Aborts the running steps when the worker's lease expires, like the option of a task."""
 
 
 @dataclass(frozen=True)

@@ -18,7 +18,7 @@ PATCH = "(patch) "
 
 
 class Cursor:
-    """In `renamed` and `removed`, a name that ends with `*` is a prefix."""
+    """The position of a replay. In `renamed` and `removed`, a name ending in `*` is a prefix."""
 
     def __init__(
         self, history: History, renamed: Mapping[str, str], removed: Sequence[str]

@@ -14,8 +14,8 @@ class Failure(NamedTuple):
     """`causes` names the steps whose failures have caused it."""
 
     error: JobError
-    #: `bug`: a mistake in the code. `stop`: the code has only passed a cancellation on.
-    #: `doubt`: correct code can cause it, too.
+    #: `bug`: a mistake in the code. `stop`: the code has only passed a cancellation on. `doubt`: a
+    #: signal may be lost, which can also happen in correct code.
     kind: Literal["error", "bug", "stop", "doubt"] = "error"
     causes: Sequence[str] = ()
 
@@ -26,7 +26,7 @@ def misuse(message: str, kind: Literal["bug", "doubt"] = "bug") -> Failure:
 
 
 def failure_of_step(name: str, error: JobError) -> Failure:
-    """For a step whose error no code has raised."""
+    """The failure of a function that a failed step causes, without the code raising its error."""
     code = "child_compensation_failed" if error.code in LEFTOVER_CODES else error.code
     message = f"Step {name} failed: {error.message if code else 'It was cancelled.'}"
     return Failure(job_error(code or "cancelled", message, error.stack), causes=[name])

@@ -41,7 +41,7 @@ _RECORD_BYTES = 1024
 
 
 def is_marker(name: str) -> bool:
-    """Whether records of this name are no steps of the code."""
+    """Whether this is the name of a marker, such as `(stop)`, and not of a step in the code."""
     return name.startswith("(")
 
 

@@ -22,7 +22,7 @@ from .step import ACTIONS, Step
 
 
 class KeptEffects:
-    """Finds the new steps that could repeat one."""
+    """Finds the new steps that could repeat an effect from before a repair."""
 
     def __init__(self, replay: Replay[Any], is_code_changed: IsCodeChanged) -> None:
         self._replay = replay

@@ -59,7 +59,7 @@ class Settle(NamedTuple):
 
 
 class Cancel(NamedTuple):
-    """The steps raise `Cancelled`. Without any, the code has nothing to react to."""
+    """Makes these steps raise `Cancelled`. With no steps, the code has nothing to react to."""
 
     steps: Sequence[Step] = ()
 
@@ -213,7 +213,7 @@ class Lifecycle(Generic[Own]):
         self._signals.awaited(step, self.replay.turn)
 
     def unwinds(self) -> None:
-        """The code gets a stop in another way than from a step that settles now."""
+        """Notes that the code handles a stop, although no cancelled step has just raised it."""
         self._is_unwinding = True
 
     def unhandled(self, names: Sequence[str]) -> None:
@@ -233,14 +233,14 @@ class Lifecycle(Generic[Own]):
         self._signals.read_by_loser(steps, race)
 
     def ended(self, ending: Ending) -> None:
-        """The first ending counts."""
+        """Notes how the code has ended. Only the first ending counts."""
         self.ending = self.ending or ending
         self._moved()
         if ending.kind == "continued" and (doubt := self._signals.doubt()):
             self.misused(misuse(doubt, "doubt"))
 
     def misused(self, failure: Failure) -> None:
-        """The first fault counts."""
+        """Notes a failure that the code cannot catch. Only the first one counts."""
         self.fault = self.fault or failure
 
     def failing(self, failure: Failure) -> None:
@@ -350,7 +350,7 @@ class Lifecycle(Generic[Own]):
         return self._close(Closing({"kind": "stopped"}, PlanRequest(undo=name)))
 
     def _adopts(self) -> bool:
-        """Ends an adoption, now that the code has reached every record. False: the run pauses.
+        """Ends an adoption, once the code has reached every record. False if the run pauses.
 
         A bug or a misuse of `ctx` pauses the run. It can be something that only the older form
         allows, such as `asyncio.wait` over a signal, and failing would compensate a healthy run.

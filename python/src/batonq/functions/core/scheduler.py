@@ -87,7 +87,7 @@ class Scheduler:
         #: The records that would add a wait. They stay here while the run has `_WAITS_MAX` waits.
         self._queued: OrderedDict[Step, NewStepRecord] = OrderedDict()
         self._outbox: list[_Entry] = []
-        #: What may follow the answer to the checkpoint that is on its way.
+        #: The announced steps, which may start once the checkpoint in flight is acknowledged.
         self._starts: list[Run] = []
 
     @property

@@ -24,7 +24,7 @@ _RIGHT_FORMS = (
 
 
 class Signals:
-    """Its methods are events of the lifecycle."""
+    """The signals of one replay. `Lifecycle` calls its methods as events happen."""
 
     #: The wait that the latest delivery has made doubtful. If the code reacts before the next
     #: delivery, it has read the signal after all.
@@ -48,7 +48,7 @@ class Signals:
         self._spent: dict[str, str] = {}
 
     def doubt(self, given: str | None = None) -> str | None:
-        """Why a further wait of this name, or without one the end, could lose a signal."""
+        """Why a signal could be lost by another wait named `given`, or with None by the end."""
         step = self._doubtful.get(given) if given else next(iter(self._doubtful.values()), None)
         if step is None:
             return None

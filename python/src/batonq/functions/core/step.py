@@ -99,7 +99,7 @@ class Code(NamedTuple):
     fatal: Sequence[Any] = ()
     #: It takes no time, so it fits before any deadline.
     is_instant: bool = False
-    #: The time that a worker with a deadline must have left, where users cannot set a timeout.
+    #: For code whose timeout users cannot set: how long a worker's deadline must still be away.
     needed_ms: int | None = None
 
 
@@ -111,7 +111,7 @@ class Request(NamedTuple):
 
 
 class Value(NamedTuple):
-    """An output that one attempt gives at once."""
+    """An output that the worker already has, such as a random number. No code has to run."""
 
     json: bytes | None
 
@@ -124,7 +124,7 @@ class UndoCode(NamedTuple):
 
 
 class UndoCall(NamedTuple):
-    """A compensation that makes a JSON input of the result, and a call of that."""
+    """A compensation by a call. `input` maps the step's result to JSON, which `call` sends."""
 
     input: Callable[[Any], bytes]
     call: Callable[[bytes], Spec]
@@ -174,7 +174,7 @@ class Step:
     state: State = "ready"
     #: Why the function no longer wants the step: a `stop`, a `raise` elsewhere, or a lost `race`.
     cancellation: str | None = None
-    #: A stop does not cancel it.
+    #: The step is part of a clean-up, so a stop does not cancel it.
     is_cleanup = False
     #: The step whose end has made the function create it.
     cause = "(start)"
@@ -187,7 +187,7 @@ class Step:
         self.spec = spec
         self.after = after
         self.turn = turn
-        #: Its code and its compensation run in it.
+        #: The context variables with which the step's code and its compensation run.
         self.context = copy_context()
 
     @property

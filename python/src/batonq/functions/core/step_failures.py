@@ -8,7 +8,7 @@ from .step import Step
 
 
 class StepFailures:
-    """Those of one replay."""
+    """The failed steps of one replay."""
 
     def __init__(self) -> None:
         #: The failed steps that the code has not awaited. If it never does, they fail the run

@@ -36,7 +36,7 @@ def format_key(prefix: str, round: int, name: str, *, may_be_short: bool) -> str
 
 
 def is_short_key(key: str) -> bool:
-    """Whether it ends with a hash."""
+    """Whether the key has the short form, which ends with a hash."""
     return re.match(r"[^:]+:\d+:\d+-", key) is not None
 
 

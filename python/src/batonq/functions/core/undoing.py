@@ -53,7 +53,7 @@ UndoCommand = Plan | RecordFailure | Recover | Compensate
 
 
 class Closing(NamedTuple):
-    """Without a `request`, nothing is to be undone."""
+    """How a function ends. `request` asks what to undo, and is None if there is nothing."""
 
     end: End
     request: PlanRequest | None
@@ -61,7 +61,7 @@ class Closing(NamedTuple):
 
 
 class Undoing(Generic[Own]):
-    """One step at a time. A compensation that fails does not stop the others."""
+    """Undoes the steps one at a time. A compensation that fails does not stop the others."""
 
     end: End | None = None
     _problem: Recorded | None = None
