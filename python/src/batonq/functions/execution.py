@@ -74,8 +74,7 @@ class Execution:
             return await self._drive()
         except Exception as error:
             self._abort(activation, error)
-            # The end of this job releases the permits of its steps, so wait for the steps that hold
-            # some.
+            # The end of this job releases all permits, so first wait for the steps that hold them.
             while any(attempt.has_permits for attempt in self._attempts.values()):
                 if not await self._wait(OVERDUE_S_MAX):
                     break

@@ -34,13 +34,13 @@ if TYPE_CHECKING:
 
 _logger = logging.getLogger("batonq.worker")
 
-# How often a paused worker checks whether this process waits for a result. It delays such a job by
-# up to this long.
+# How often a paused worker checks whether this process waits for a job's result. During a shutdown,
+# the job of an open request starts up to this much later.
 _PAUSE_CHECK_SECONDS = 0.05
 
 
 class Worker:
-    """Runs tasks and durable functions. Pass a module to run all that it defines at its top level.
+    """Runs tasks and durable functions. Pass a module to run all those at its top level.
 
     Call `run()` in a process of its own. `with worker:` runs it in a background thread, and
     `async with worker:` on your event loop. Both wait for the connection, and drain at their end.
