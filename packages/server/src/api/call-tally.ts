@@ -16,7 +16,7 @@ export class CallTally {
     return this.#byMethod;
   }
 
-  /** Calls of all methods with one of these statuses; without any, all calls. */
+  /** Counts the calls of all methods that ended with one of these statuses. Without arguments, it counts all calls. */
   countOf(...statuses: readonly string[]): number {
     let count = 0;
     for (const { byStatus } of this.#byMethod.values()) {

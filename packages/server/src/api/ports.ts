@@ -17,7 +17,7 @@ export async function requireFreePorts({
   await requireFree("gRPC", host, grpcPort, "BATON_GRPC_PORT");
 }
 
-/** Turns the refusal of an address that another program listens on into advice; passes every other error on. */
+/** Converts EADDRINUSE to an error that says what to do. Any other error is passed on unchanged. */
 export function asAddressInUse(
   error: unknown,
   what: string,
@@ -50,7 +50,7 @@ async function requireFree(
   await once(probe, "close");
 }
 
-/** An IPv6 address stands in brackets before a port. */
+/** Puts an IPv6 address in brackets, so that a port can follow it. */
 export function hostInAddress(host: string): string {
   return host.includes(":") ? `[${host}]` : host;
 }

@@ -14,7 +14,7 @@ import { reasonOf } from "../base/error-reason.ts";
 import { AppError } from "../base/errors.ts";
 import { GENERATED_ORGANIZATION, type TlsFiles } from "../config/config.ts";
 
-/** What a client has shown: who it is, or why it does not count. */
+/** The identity in a client's certificate, or the reason why the certificate is not accepted. */
 export type ClientCertificate =
   | { readonly kind: "valid"; readonly name: string; readonly organizations: readonly string[] }
   | { readonly kind: "none" }
@@ -29,7 +29,7 @@ const READ_INTERVAL_MS = 5_000;
 /** A client that does not finish its handshake must not hold a connection. */
 const HANDSHAKE_MS_MAX = 10_000;
 const EXPIRY_WARNING_MS = 14 * 86_400_000;
-/** At most one line for each reason in this time: a broken client tries many times a second. */
+/** Each reason for a failed handshake is logged at most once in this time, because a broken client retries many times a second. */
 const REFUSAL_LOG_MS = 10_000;
 const REASONS_MAX = 100;
 
@@ -37,7 +37,7 @@ export class ServerTls {
   readonly files: TlsFiles;
   readonly #logger: Logger;
   readonly #servers = new Set<Server>();
-  /** By `address:port` of the other side. */
+  /** The certificates of open connections, by the client's `address:port`. */
   readonly #peers = new Map<string, ClientCertificate>();
   readonly #stopping = new AbortController();
   #content: TlsContent;
@@ -79,7 +79,7 @@ export class ServerTls {
     };
   }
 
-  /** Keeps the certificates of a server current, and remembers what its clients show. */
+  /** Keeps the certificates of a server current, and records the client certificate of each connection. */
   attach(server: Server, door: "HTTP" | "gRPC"): void {
     this.#servers.add(server);
     server.once("close", () => this.#servers.delete(server));
@@ -184,7 +184,7 @@ interface TlsContent {
 }
 
 const NO_TLS = "the client does not use TLS";
-/** For browsers and curl. gRPC clients could not read it. */
+/** The response to plain HTTP on a TLS port. It helps browsers and curl, but gRPC clients cannot read it. */
 const PLAIN_ANSWER =
   "HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\n" +
   "This port accepts only TLS. Use https.\n";
@@ -246,7 +246,7 @@ function isSame(a: TlsContent, b: TlsContent): boolean {
   return a.cert.equals(b.cert) && a.key.equals(b.key) && String(a.ca) === String(b.ca);
 }
 
-/** Reads and checks everything, so that a wrong file has a name. */
+/** Reads and validates each file, so that an error can name the file that is wrong. */
 async function readContent({ certFile, keyFile, clientCaFile }: TlsFiles): Promise<TlsContent> {
   const [cert, key, ca] = await Promise.all([
     readPem("BATON_TLS_CERT_FILE", certFile),

@@ -1,4 +1,4 @@
-/** What reverse proxies say of their clients. Any client can send the same headers, so only listed proxies are believed. */
+/** Reads client addresses from the headers of reverse proxies. Any client can send these headers, so only listed proxies are trusted. */
 import { BlockList, isIP, isIPv6 } from "node:net";
 
 import type { Entrance } from "../app/entrance.ts";

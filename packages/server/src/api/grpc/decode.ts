@@ -34,8 +34,8 @@ type DecodeUtf8 = (bytes: Uint8Array) => string;
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
- * Makes strict decoders for codecs that read with `Reader`. Codecs recognise a reader by its class, and two installed
- * copies of the protobuf library are two classes: each group of codecs brings its own.
+ * Makes strict decoders for codecs that read with `Reader`. A codec recognises a reader by its class, and each installed copy of the
+ * protobuf library has its own class. So the caller passes the class that its codecs use.
  *
  * @returns for a codec, a function that never throws
  */
@@ -46,7 +46,7 @@ export function strictDecoder<Reader extends Place>(
     try {
       const reader = new Reader(bytes, decodeUtf8);
       const message = codec.decode(reader);
-      // Codecs take a zero byte or the end of a group for the end of the message and leave the rest.
+      // A codec stops at a zero byte or an end-group tag, and ignores the rest. Unread bytes therefore mean a malformed message.
       if (reader.pos === reader.len)
         return Buffer.isBuffer(bytes) && (hasMarker(bytes) || mayHaveName(bytes))
           ? { kind: "ok", message, isMarked: true }

@@ -36,7 +36,7 @@ export function asciiJson(value: unknown): string {
  * surrogates become U+FFFD, because the encoding would throw.
  */
 export function boundMessage(message: string, encodedBytesMax: number): string {
-  // A UTF-16 unit takes at least one byte, so what lies further behind cannot fit.
+  // A UTF-16 unit takes at least one byte, so no unit beyond this index can fit.
   const text = message.slice(0, encodedBytesMax).toWellFormed();
   if (text.length === message.length && encodeURI(text).length <= encodedBytesMax) return text;
   const mark = "…";
@@ -68,7 +68,7 @@ export function boundDetails(details: Details, bytesMax: number, itemsMax = ITEM
   return fits(summary, bytesMax) ? summary : { itemCount: items.length };
 }
 
-/** The whole error of a bulk call for an answer; undefined for every other error. */
+/** Converts `bulk_rejected` to a part of a response message, which has room for every invalid item. Returns undefined for other errors. */
 export function refusedBulk(error: unknown): RefusedBulk | undefined {
   if (!(error instanceof AppError) || error.code !== "bulk_rejected") return undefined;
   const jobs = itemsOf(error.details)?.map(({ index, code, message }) => ({

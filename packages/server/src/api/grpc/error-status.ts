@@ -5,7 +5,7 @@ import { textFault } from "../../app/text-fault.ts";
 import { AppError, ERRORS } from "../../base/errors.ts";
 import { asciiJson, boundDetails, boundMessage } from "./error-bounds.ts";
 
-/** Where unexpected errors go, once each. A pino logger fits. */
+/** The log for unexpected errors. A pino logger satisfies this interface. */
 export interface Logger {
   error(fields: object, message: string): void;
   warn(fields: object, message: string): void;
@@ -22,8 +22,8 @@ export interface ErrorStatus {
 const ERROR_TRAILER = "baton-error";
 
 /**
- * Bytes of the trailer's value. With the message, names and the rest the trailers stay below 8,192 bytes, which is what
- * gRPC in C, Java and Python takes by default.
+ * The size limit for the trailer's value. Together with the message and the other trailers, it stays below 8,192 bytes, the default limit
+ * of gRPC in C, Java and Python.
  */
 export const ERROR_TRAILER_BYTES_MAX = 5_500;
 /** Bytes of the message as it is sent, percent-encoded. */
@@ -56,7 +56,7 @@ export function errorFields({ code, details, metadata }: ErrorStatus): {
   return { status: code, message: details, error: String(metadata.get(ERROR_TRAILER)[0]) };
 }
 
-/** The error as the caller may see it: an AppError that is not about this server's inside, else `internal`. */
+/** Returns the error that the caller may see. An internal error is logged, and replaced by one that hides its text. */
 export function publicError(error: unknown, path: string, logger: Logger): AppError {
   if (error instanceof AppError && ERRORS[error.code].rpc !== Rpc.INTERNAL) return error;
   const fault = textFault(error);

@@ -1,7 +1,6 @@
 /**
- * The three shapes of a method: unary, server stream, client stream. They decode strictly, answer every error with a
- * status and the `baton-error` trailer, and encode the answer themselves, so that one that does not fit is an error
- * like any other.
+ * The three kinds of method: unary, server stream and client stream. Each decodes strictly, and answers every error with a status and the
+ * `baton-error` trailer. Each also encodes its responses itself, so that an oversized response is reported like any other error.
  */
 import { addAbortListener, once } from "node:events";
 import type { Writable } from "node:stream";
@@ -37,7 +36,7 @@ export type Methods<Service> = { readonly [Name in keyof Service]: Method };
 export interface MethodContext {
   readonly entrance: Entrance;
   readonly logger: Logger;
-  /** Streams without an end of their own; the server's shutdown ends them. */
+  /** The open streams that never end by themselves. The server's shutdown aborts them. */
   readonly openStreams: Set<AbortController>;
   /** The handlers of unary methods by path, for multiplexed calls. */
   readonly unaries: Map<string, (request: Buffer, call: IncomingCall, reply: Reply) => void>;
@@ -101,7 +100,7 @@ export function unary<Request, Response>(
     let claim: Claim | undefined;
     let turn: Disposable | undefined;
     try {
-      // A multiplexed call enters by itself, because the gate has seen only its stream.
+      // A multiplexed call is authenticated here, because the gate has seen only the stream that carries it.
       operations = call.entering ? await context.entrance.enter(call.entering) : operationsOf(call);
       const caller = operations.callerName;
       if (!request.isSmall) claim = PROCESS_BUDGET.claim(caller, "unavailable");
@@ -169,7 +168,7 @@ export function serverStream<Request, Response>(
         signal.throwIfAborted();
         const bytes = await encodeFor(call, operations, definition, response);
         claim.resize(bytes.length * (TEXT_FACTOR + 1 + call.writableLength));
-        // The stream would buffer 16 messages of any size.
+        // A large message is written alone, because Node's stream would buffer 16 messages of any size.
         if (bytes.length > BUFFERED_BYTES_MAX) await written(call, bytes, signal);
         else if (!call.write(bytes)) await once(call, "drain", { signal });
         claim.resize(0);
@@ -302,7 +301,8 @@ function encodeFor<Response>(
   const bytes = encode(definition, response);
   if (!hasMarker(bytes)) return bytes;
   if (!isPlainPeer(call)) {
-    // A worker sends a child's input back as it is, and without its tilde that data would become a type note.
+    // User data that looks like a type note is stored with a tilde, which is removed here. A child's input keeps the tilde, because the
+    // worker sends that input back unchanged, and the data would then be read as a type note.
     const isShown = hasEscapedName(bytes) && !definition.path.endsWith("/GetChildInput");
     return isShown ? encode(definition, withNames(response)) : bytes;
   }

@@ -30,9 +30,9 @@ const PATHS = {
 };
 
 const BATCH_CALLS_MAX = 1_000;
-/** With this many calls whose results are not sent, a stream is not read. */
+/** While this many calls wait for their results to be sent, the stream is not read. */
 const OPEN_CALLS_MAX = 10_000;
-/** A revoked credential fails the calls of a stream, but does not end the stream. So none stays open for good. */
+/** The lifetime of a stream. Revoking a credential fails the stream's calls but does not close it, so it could stay open for ever. */
 const STREAM_MS_MAX = 60_000;
 
 export function multiplexMethods(context: MethodContext): readonly Method[] {

@@ -23,7 +23,7 @@ function reflectionServices(): readonly Service[] {
   // oxlint-disable-next-line typescript/no-unsafe-assignment -- loaded only where it is used
   const library: { ReflectionService: typeof ReflectionService } = require("@grpc/reflection");
   new library.ReflectionService({
-    // The library takes the files of any entry together; name and kind of the entry mean nothing to it.
+    // The library merges the files of all entries, and ignores the name and kind of each entry.
     all: {
       format: "Protocol Buffer 3 DescriptorProto",
       type: {},

@@ -5,7 +5,7 @@ import { type Codec, decodeMessage } from "./decode.ts";
 import type { IncomingCall } from "./entrance-request.ts";
 import { type Method, type MethodContext, unary } from "./methods.ts";
 
-/** What can become a message: any field may be absent, and lists may be read-only. */
+/** The fields from which a message can be built. Any field may be absent, and lists may be read-only. */
 export type Fields<Message> = Message extends Date | Uint8Array
   ? Message
   : Message extends readonly (infer Item)[]

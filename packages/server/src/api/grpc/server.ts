@@ -47,9 +47,9 @@ import { appEventMethods } from "./app-events/app-events.ts";
 /** Idle time after which a connection gets a ping, so that streams of dead clients end. */
 const KEEPALIVE_MS = 30_000;
 const KEEPALIVE_TIMEOUT_MS = 10_000;
-/** Behind a proxy one connection may carry all workers and watchers of a server. */
+/** The limit is high because a proxy may send all workers and watchers of a server over one connection. */
 const STREAMS_PER_CONNECTION_MAX = WORKERS_PER_SERVER_MAX + WATCHERS_PER_SERVER_MAX;
-/** Cancelled calls a second on one connection. Beyond it the connection is closed, against "rapid reset" floods. */
+/** A connection that cancels more calls in a second is closed. This defends against HTTP/2 "rapid reset" floods. */
 const STREAM_RESETS_PER_SECOND_MAX = 10_000;
 const HEALTH_INTERVAL_MS_DEFAULT = 2_000;
 /** How long to wait for the database before it counts as unreachable. */
@@ -95,8 +95,8 @@ export interface GrpcServer {
   /** Asks `operations.isReady()` once, and sets the health status. `listen` and `start` repeat that. */
   refreshHealth(): Promise<boolean>;
   /**
-   * Turns NOT_SERVING, takes no new calls, ends watches with `unavailable` and lets the other calls finish; what is still
-   * open after `deadlineMs` is cut. Worker streams are to be ended before by their owner.
+   * Reports NOT_SERVING, refuses new calls, ends watches with `unavailable` and lets the other calls finish. Calls that are still open
+   * after `deadlineMs` are cancelled. The caller must end the worker streams first.
    */
   shutdown(deadlineMs: number): Promise<void>;
 }
@@ -178,8 +178,8 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
 }
 
 /**
- * Node closes a connection after 1,000 cancelled streams and 33 more a second. Each timed-out wait cancels one, and so does
- * each `result()` of SDK 0.1.0. grpc-js has no option for it, but passes this private member on to `http2.createServer`.
+ * Raises Node's limit for cancelled streams. By default, Node closes a connection after 1,000 of them plus 33 a second, and each wait that
+ * times out cancels a stream. grpc-js has no option for the limit, but passes this private member on to `http2.createServer`.
  */
 function allowCancellations(server: Server): void {
   Object.assign(Reflect.get(server, "commonServerOptions") ?? {}, {

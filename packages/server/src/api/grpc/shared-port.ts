@@ -5,7 +5,7 @@ import { Server as TlsServer } from "node:tls";
 
 import { REQUEST_RECEIVE_MS_MAX } from "../../base/limits.ts";
 
-/** How the preface of HTTP/2 begins (RFC 9113 §3.4). No method of HTTP/1 does. */
+/** The start of the HTTP/2 connection preface (RFC 9113 §3.4). No HTTP/1 request begins like this. */
 const PREFACE = "PRI ";
 
 /** @returns a function that ends the connections which have sent nothing yet. The HTTP server's `close` would wait for them */
@@ -42,7 +42,7 @@ export function sharePort(http: HttpServer, serve: (socket: Socket) => void): ()
   };
 }
 
-/** Browsers offer both protocols, and get HTTP/1.1. */
+/** Passes TLS connections that have negotiated `h2` to gRPC. Browsers offer both protocols, and the server chooses HTTP/1.1 for them. */
 function shareByAlpn(https: TlsServer, serve: (socket: Socket) => void): void {
   const [ofHttp, ...others] = https.listeners("secureConnection");
   https.removeAllListeners("secureConnection").on("secureConnection", (socket) => {

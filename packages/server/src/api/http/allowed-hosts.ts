@@ -1,6 +1,6 @@
 /**
- * Keeps web pages of strangers away. A page can make its visitor's browser call a server on the visitor's machine, and by
- * DNS rebinding even read the answers. Browsers then send the page's own name as `Host` or `Origin`.
+ * Refuses requests from foreign web pages. Such a page can make its visitor's browser call a server on the visitor's machine, and by DNS
+ * rebinding even read the responses. The browser then sends the page's own host name as `Host` or `Origin`.
  */
 import type { FastifyRequest } from "fastify";
 import { cutText } from "../../base/cut-text.ts";

@@ -1,4 +1,7 @@
-/** The page behind an approval link: it shows what is asked, and takes the answer. The link is the key, unless the step names approvers. */
+/**
+ * The page behind an approval link shows the question and accepts the decision. The link is the only credential, unless the step names
+ * approvers.
+ */
 import type { FastifyReply, FastifyRequest } from "fastify";
 import { Type } from "@fastify/type-provider-typebox";
 
@@ -10,7 +13,7 @@ import type { ApprovalView } from "../../workflows/runs/domain/run-view.ts";
 import type { HttpApp } from "./app.ts";
 import { factsOf } from "./enter.ts";
 
-/** May do nothing but what the link allows. */
+/** The caller for the visitor of a link. It has no permissions, so only the link's token authorizes its calls. */
 const APPROVER: Caller = { ...LOCAL_ADMINISTRATOR, name: "approval link", permissions: new Set() };
 const FORM = "application/x-www-form-urlencoded";
 const FORM_BYTES_MAX = 16 * 1024;
@@ -50,7 +53,7 @@ export function approvalPage(app: HttpApp, entrance: Entrance): void {
       }
       const { token } = request.params;
       const anonymous = await asLink(request);
-      // A link that does not work fails in the decision, where the audit log sees it.
+      // An invalid link is ignored here. `approvalDecide` refuses it below, so that the audit log records the refusal.
       const asked = await anonymous.approvalGet(token).catch(() => undefined);
       const operations =
         asked?.approvers === undefined || isAnonymous(request)

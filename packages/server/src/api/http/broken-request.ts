@@ -37,8 +37,9 @@ const BROKEN_REQUESTS: Readonly<Record<string, readonly [code: ErrorCode, detail
 const NO_HTTP = ["malformed_request", "expected an HTTP/1.1 request, got something else"] as const;
 
 /**
- * Refuses an HTTP/1.1 request without `Host`. Node's own check is off, because its response has no body. @throws AppError
- * malformed_request
+ * Refuses an HTTP/1.1 request without `Host`. Node's own check is off, because its response has no body.
+ *
+ * @throws AppError malformed_request
  */
 export function checkHost({ raw }: FastifyRequest): void {
   if (raw.httpVersion !== "1.1" || raw.headers.host !== undefined) return;

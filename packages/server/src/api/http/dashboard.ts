@@ -10,7 +10,7 @@ import type { FastifyReply, FastifyRequest } from "fastify";
 import type { HttpApp } from "./app.ts";
 import { answerRouteNotFound } from "./problem.ts";
 
-/** Written by `npm run build`; at the same place beside `src` and beside `dist`. */
+/** The output of `npm run build`. This relative path is right whether the server runs from `src` or from `dist`. */
 const BUILT = join(import.meta.dirname, "../../../ui/dist");
 
 const PAGE_POLICY =
@@ -22,7 +22,7 @@ const CONTENT_TYPES: Readonly<Record<string, string>> = {
   ".js": "text/javascript; charset=utf-8",
   ".svg": "image/svg+xml",
 };
-/** Best first. */
+/** The compressed forms of assets, in order of preference. */
 const CODINGS = [
   { name: "br", extension: ".br" },
   { name: "gzip", extension: ".gz" },
@@ -85,7 +85,7 @@ async function readFiles(directory: string): Promise<Files> {
   return found;
 }
 
-/** Names of assets hold a hash of their content, so a browser asks for each only once. */
+/** Sends an asset. Its name contains a hash of its content, so browsers may cache it for ever. */
 function sendAsset(
   files: Files,
   path: string,
@@ -110,7 +110,7 @@ function sendAsset(
   );
 }
 
-/** The one page behind all addresses; what it shows, it finds out from its own address. */
+/** Sends the dashboard's single HTML page, for any path. The page's script chooses the screen from the URL. */
 function sendPage(
   files: Files,
   path: string,
@@ -131,7 +131,7 @@ function sendPage(
   return reply.send(text);
 }
 
-/** Links by which the browser starts the first reads of a page, with the filter of its address. */
+/** Returns the preload links for the first API requests of a page. Filters in the page's URL are copied into these requests. */
 function preloads(path: string, url: string): string {
   const [, search = ""] = url.split("?");
   const links = (FIRST_READS[path] ?? []).map((read) => {

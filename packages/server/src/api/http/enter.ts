@@ -12,12 +12,12 @@ import { sessionOf } from "./session-cookie.ts";
 
 declare module "fastify" {
   interface FastifyRequest {
-    /** In the namespace that the request names. */
+    /** The operations of the authenticated caller, in the namespace that the request names. */
     operations: Operations;
   }
 }
 
-/** For all routes of `app`. */
+/** Authenticates each request to a route of `app`, and sets `request.operations`. */
 export function enterNamespaces(app: HttpApp, entrance: Entrance): void {
   app.decorateRequest("operations");
   app.addHook("onRequest", async (request) => {
@@ -44,8 +44,8 @@ export function factsOf(request: FastifyRequest): ConnectionFacts {
 }
 
 /**
- * Reads the namespace from the header, or from the query for callers that cannot send headers, as EventSource. Takes it out
- * of the query, whose other parameters belong to the route.
+ * Reads the namespace from the header, or from the query for callers that cannot send headers, such as EventSource. The parameter is
+ * removed from the query, because the route's schema does not know it.
  *
  * @throws AppError invalid_argument when both are there and differ
  */

@@ -3,7 +3,7 @@ import type { FastifyRequest } from "fastify";
 import type { TrustedProxies } from "../trusted-proxies.ts";
 import type { HttpApp } from "./app.ts";
 
-/** A path without empty segments: `//name` would lead to another host. */
+/** A valid prefix has no empty segments, because a redirect to `//name` would lead to another host. */
 const PREFIX = /^((?:\/[\w.~%-]+)+)\/?$/;
 
 /** The path that a trusted proxy has removed, and names in `X-Forwarded-Prefix`. */

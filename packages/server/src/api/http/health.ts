@@ -57,7 +57,7 @@ export function healthDoor(app: HttpApp, entrance: Entrance, isStarting?: () => 
   );
 }
 
-/** As Conductor answers. */
+/** The body of a health response in Conductor's format. */
 export function conductorHealth(healthy: boolean): object {
   return { healthResults: [], suppressedHealthResults: [], healthy };
 }

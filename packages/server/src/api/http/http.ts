@@ -90,7 +90,7 @@ export interface HttpAppOptions extends SessionOptions, SettingsOptions {
   /** @default none */
   readonly compat?: CompatibilityApis | undefined;
   readonly compatSettings?: CompatibilitySettings | undefined;
-  /** Of this server, as in `operations.serverList()`. @default none of them */
+  /** Returns the id of this server, as in `operations.serverList()`. @default an id that matches no server */
   readonly serverId?: (() => string) | undefined;
   /** Where calls are counted. @default nowhere */
   readonly calls?: CallTally | undefined;
@@ -104,7 +104,7 @@ export interface HttpAppOptions extends SessionOptions, SettingsOptions {
   readonly allowedHosts?: readonly string[] | undefined;
   /** Absent: no forwarded header is believed. */
   readonly proxies?: TrustedProxies | undefined;
-  /** Event streams and waits for results at a time. @default WATCHERS_PER_SERVER_MAX */
+  /** The limit for concurrent event streams and waits for results. @default WATCHERS_PER_SERVER_MAX */
   readonly longRequestsMax?: number | undefined;
   /** @default PROCESS_BUDGET */
   readonly memory?: MemoryBudget | undefined;
@@ -119,8 +119,8 @@ export interface HttpAppOptions extends SessionOptions, SettingsOptions {
 }
 
 /**
- * Longest name or id in a path, percent-encoded: enough for every valid one, so that a longer one gets the answer of
- * the operation instead of a routing error.
+ * The router's limit for a percent-encoded name or id in a path. It is above every valid length, so that a name which is too long gets the
+ * operation's error message instead of a routing error.
  */
 const PATH_PARAMETER_CHARACTERS_MAX = 4_096;
 const REQUEST_ID = /^[\w.:-]{1,128}$/;
@@ -169,7 +169,7 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
   app.setNotFoundHandler(answerRouteNotFound);
   app.decorateRequest("bodyText", "");
   app.decorateRequest("payloads");
-  // An input stands one level below its request's body.
+  // A job's input is nested one level deep in the request body.
   acceptJson(app, 1);
   for (const schema of [...SHARED_SCHEMAS, ...(compat?.schemas ?? [])]) app.addSchema(schema);
   const checkAllowed = createHostCheck(options.allowedHosts ?? []);
@@ -203,10 +203,10 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
   const longRequests = new LongRequests(options.longRequestsMax ?? WATCHERS_PER_SERVER_MAX);
   app.addHook("preClose", async () => {
     longRequests.abortAll();
-    // Node closes only the connections that are idle now. The others would be kept alive after their answers.
+    // Node closes only the idle connections. Without this, a busy connection would stay open after its response and delay the shutdown.
     app.server.keepAliveTimeout = 1;
     app.server.keepAliveTimeoutBuffer = 0;
-    // A request whose body never comes must not hold a stop for ever.
+    // A request whose body never arrives must not block the shutdown for ever.
     const closeMsMax = options.closeMsMax ?? HTTP_CLOSE_MS_MAX;
     setTimeout(() => app.server.closeAllConnections(), closeMsMax).unref();
   });
@@ -243,8 +243,8 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
 }
 
 /**
- * Adds routes in a turn of the event loop of their own. All at once take a second of a processor: on a busy machine the server would
- * not renew its lease meanwhile, and be declared dead.
+ * Adds a group of routes in its own turn of the event loop. Adding all routes at once takes a second of CPU time. On a busy machine, the
+ * server could not renew its lease meanwhile, and would be declared dead.
  */
 function addPart(app: HttpApp, add: (scope: HttpApp) => void, prefix = ""): void {
   void app.register(
@@ -294,7 +294,7 @@ function nativeApi(app: HttpApp, options: RouteOptions): void {
   approvalRoutes(app);
 }
 
-/** The caller's own request id if it is plain, so that logs of both sides can be joined. */
+/** Uses the caller's `X-Request-Id` if it is short and has only safe characters, so that the logs of both sides can be joined. */
 function requestIdOf(request: IncomingMessage): string {
   const given = request.headers["x-request-id"];
   return typeof given === "string" && REQUEST_ID.test(given) ? given : randomUUID();

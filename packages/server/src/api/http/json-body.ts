@@ -1,4 +1,4 @@
-/** Request bodies: JSON only, checked once, the numbers of inputs kept as their author wrote them. */
+/** Parses JSON request bodies. The body's text is kept, so that numbers in inputs stay exactly as the caller wrote them. */
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import { AppError } from "../../base/errors.ts";
 import { exactJson } from "../../base/json/exact-json.ts";
@@ -45,7 +45,7 @@ export function acceptJson(app: FastifyInstance, depthAround: number): void {
     if (json.kind === "invalid") {
       return done(new AppError(json.code, `the body must be valid JSON: ${json.message}`));
     }
-    // Fastify shows a body that is not there as null too.
+    // The body `null` is refused here, because Fastify also reports a missing body as null.
     if (json.value === null) return done(NULL_BODY);
     request.bodyText = wantsReferences(request) ? json.text : asData(json.text);
     return done(null, request.bodyText === json.text ? json.value : JSON.parse(request.bodyText));
@@ -53,8 +53,8 @@ export function acceptJson(app: FastifyInstance, depthAround: number): void {
 }
 
 /**
- * Makes a scope read bodies as JSON that have no content type, or that of a form, which `curl -d` sends: the examples of
- * other systems are written so. Web pages can send these too; the check of their origin keeps them away.
+ * Makes a scope parse a body as JSON if it has no content type, or the form type that `curl -d` sends. The examples of other systems send
+ * such requests. Foreign web pages can send them too, but the check of `Origin` refuses those.
  */
 export function takeJsonOfAnyForm(app: FastifyInstance): void {
   app.addHook("onRequest", async ({ raw }) => {

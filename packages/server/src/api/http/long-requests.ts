@@ -6,7 +6,7 @@ export interface LongRequest extends Disposable {
   readonly signal: AbortSignal;
 }
 
-/** Counts the requests that last (event streams, waits for results), bounds them, and ends them all at a stop. */
+/** Limits the number of long-lived requests (event streams and waits for results), and aborts them at shutdown. */
 export class LongRequests {
   readonly #countMax: number;
   readonly #open = new Set<AbortController>();

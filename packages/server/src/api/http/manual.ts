@@ -28,10 +28,10 @@ const NOTICES = {
     "<h1>The manual could not be built</h1><p>The server's log says why. The first build needs the npm registry. " +
     "This page tries again in a minute.</p>",
 };
-/** Usually enough to find that the site is up to date. */
+/** How long a request waits for the build. That is usually enough for the build to find that the site is up to date. */
 const BUILD_WAIT_MS = 2_000;
 const BUILD_MS_MAX = 30 * 60_000;
-/** Requests need no key, so they must not start one build after the other. */
+/** The delay after a failed build. Without it, callers without an API key could start one build after another. */
 const BUILD_RETRY_MS = 60_000;
 
 type SiteState = SiteManifest | keyof typeof NOTICES;
@@ -83,7 +83,7 @@ function buildOnDemand(app: HttpApp, { directory, build }: Site): () => Promise<
       });
     }
     const waiting = sleep(BUILD_WAIT_MS, "building" as const, { ref: false });
-    // Read each time: an author may build it again while the server runs.
+    // The manifest is read for each request, because an author may rebuild the site while the server runs.
     return (await Promise.race([building, waiting])) ?? readManifest(directory) ?? "missing";
   };
 }
@@ -99,7 +99,7 @@ async function sendFile(
       .header("content-encoding", "gzip")
       .send(await promisify(gzip)(plain, { level: 1 }));
   if (prefix === undefined) return reply.send(plain);
-  // The generator writes absolute paths.
+  // The site's generator writes absolute paths, which need the proxy's prefix.
   return reply.send(String(plain).replaceAll('"/docs/', `"${prefix}/docs/`));
 }
 

@@ -8,8 +8,9 @@ import { HTTP_KEEP_ALIVE_MS, REQUEST_RECEIVE_MS_MAX } from "../../base/limits.ts
 import type { ServerTls } from "../server-tls.ts";
 
 /**
- * With a listener for upgrades, Node gives it every request that offers one, as Java's client does with `h2c`. Only Node 24.9 and
- * later has an option for this choice.
+ * A request that counts as an upgrade only if it is for the gRPC tunnel, or is a CONNECT. Once a server has an `upgrade` listener, Node
+ * sends every request with an `Upgrade` header to that listener instead of the routes. Java's HTTP client offers `h2c` on ordinary
+ * requests, which would then fail. Only Node 24.9 and later has an option to choose for each request.
  */
 class Request extends http.IncomingMessage {
   declare isUpgradeOffered: unknown;

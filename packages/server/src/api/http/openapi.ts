@@ -6,7 +6,7 @@ import { ERRORS } from "../../base/errors.ts";
 import type { ApiReference } from "../compatibility.ts";
 import type { HttpApp } from "./app.ts";
 
-/** The page's own scripts and styles; the reader sets style attributes on its elements. */
+/** Allows only the page's own scripts and styles. Inline styles are allowed because Swagger UI sets style attributes. */
 const PAGE_POLICY =
   "default-src 'self'; img-src 'self' data:; style-src 'self' 'unsafe-inline'; " +
   "base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
@@ -87,7 +87,7 @@ const NAMESPACE_PARAMETERS = {
   NamespaceQuery: { in: "query", name: "namespace", ...NAMESPACE },
 } as const;
 
-/** Marks the schema of a route whose body may be left out: the plugin calls every body required. */
+/** Marks the schema of a route whose body is optional. The Swagger plugin would document every body as required. */
 export const OPTIONAL_BODY = "x-optional-body";
 
 const ANY_PROBLEM = {

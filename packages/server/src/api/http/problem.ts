@@ -36,7 +36,7 @@ export function problemJson(error: AppError, instance: string): string {
   });
 }
 
-/** Answers a failed request. What is not the caller's or the environment's fault is logged here, once. */
+/** Answers a failed request with a problem document. Unexpected errors are logged here, once. */
 export function answerError(error: unknown, request: FastifyRequest, reply: FastifyReply): void {
   const appError = asAppError(error, request);
   if (ERRORS[appError.code].isRetryable) void reply.header("retry-after", RETRY_AFTER_SECONDS);
@@ -57,13 +57,13 @@ export function answerRouteNotFound(request: FastifyRequest, reply: FastifyReply
   answerError(error, request, reply);
 }
 
-/** The error itself, what it means when it is Fastify's, or `internal` after logging it. */
+/** Converts any error to an AppError. Known errors, such as Fastify's, are translated. Others are logged and become `internal`. */
 export function asAppError(error: unknown, request: FastifyRequest): AppError {
   if (error instanceof AppError) return error;
   const translated =
     textFault(error) ?? (isFastifyError(error) ? fromFastify(error, request) : undefined);
   if (translated !== undefined) return translated;
-  // The connection was cut while the body was on its way. Nobody reads the answer.
+  // The client disconnected while it sent the body. That is no fault of the server, so it is not logged.
   if (request.raw.destroyed && !request.raw.complete) {
     return invalid("expected a whole request body, got a part of it");
   }

@@ -4,8 +4,8 @@ import { AppError } from "../../base/errors.ts";
 const SHOWN_CHARACTERS_MAX = 80;
 
 /**
- * Refuses a query that is not UTF-8 in percent-encoding. Fastify's parser puts U+FFFD there, which would make a filter
- * match what nobody asked for.
+ * Refuses a query that is not percent-encoded UTF-8. Fastify's parser would replace the invalid bytes with U+FFFD, and a filter would then
+ * match a different text than the caller sent.
  *
  * @param url path and query as they came
  * @throws AppError invalid_argument

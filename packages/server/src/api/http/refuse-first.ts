@@ -11,12 +11,12 @@ import { answerError, asAppError } from "./problem.ts";
 
 declare module "fastify" {
   interface FastifyContextConfig {
-    /** What a route with a body calls: one operation, or one of several. */
+    /** The operations that a route with a body may call. A caller needs the permission for at least one of them. */
     readonly calls?: readonly OperationName[];
   }
 }
 
-/** For all routes of `app`. */
+/** Makes the routes of `app` report a permission error in preference to a validation error. */
 export function refuseFirst(app: HttpApp): void {
   app.setErrorHandler((error, request, reply) => {
     const known = asAppError(error, request);
@@ -28,7 +28,7 @@ export function refuseFirst(app: HttpApp): void {
 /** Why the caller may not use the route, whatever the body is. */
 export function refusalOf(request: FastifyRequest): AppError | undefined {
   const { calls } = request.routeOptions.config;
-  // Absent for a request that was refused before its namespace was known.
+  // The operations are absent if the request was refused before its namespace was known.
   const operations: Operations | undefined = request.operations;
   if (operations === undefined || calls === undefined) return undefined;
   const object = memberOf(request.params, "name") ?? memberOf(request.params, "id");

@@ -42,16 +42,16 @@ declare module "fastify" {
   }
 }
 
-/** A download has two parts in flight, and one in the socket. */
+/** The memory of one download of a stored value: two parts in flight, and one in the socket. */
 export const DOWNLOAD_BYTES = 3 * PART_BYTES;
 
-/** A shorter body is read even while the queue of bulks is full: it costs little, and may have too few jobs to wait there. */
+/** A bulk below this size is read even while the bulk queue is full. It costs little, and may have too few jobs to need the queue. */
 const UNREAD_BULK_BYTES_MIN = 64 * 1024;
 
-/** What a large bulk without `Content-Length` is expected to have. */
+/** The assumed size of a large bulk without `Content-Length`. */
 const UNANNOUNCED_BULK_BYTES = 12 * 1024 * 1024;
 
-/** For all routes of `app`. */
+/** Charges the requests to all routes of `app` to the memory budget. */
 export function chargeRequests(app: HttpApp, budget: MemoryBudget, limits: ValueLimits): void {
   const smallBytesMax = Math.min(UNCOUNTED_BYTES / TEXT_FACTOR, limits.payloadBytesMax);
   app.decorateRequest("memory");
@@ -91,7 +91,7 @@ export function chargeRequests(app: HttpApp, budget: MemoryBudget, limits: Value
   });
 }
 
-/** A large body, as its parser gets it. */
+/** Reads a large body within the memory budget, and returns the stream that Fastify's parser reads in its place. */
 async function receive(
   request: FastifyRequest,
   body: Readable,
@@ -114,11 +114,11 @@ async function receive(
       valueBytesMax,
       valueBytesMax < limits.valueBytesMax ? "the token's option is messageBytesMax" : undefined,
     );
-  // Fastify refuses what is too long, or not as long as announced.
+  // The announced length is above the limit. Fastify refuses such a body, and also one whose length differs from `Content-Length`.
   if (whole === undefined) return body;
   const isCut = hasPayloads(request) && bytes <= bytesMax && (length || bytes) === bytes;
   const rest = isCut ? await setPayloadsAside(request, whole, limits) : whole;
-  // The rest and the payloads are copies.
+  // The remaining body and its payloads are copies, so the original buffer can be freed.
   if (rest !== whole && request.routeOptions.config.isBulk) freeBuffer(whole);
   if (isCut) request.raw.headers["content-length"] = String(rest.length);
   return Readable.from([rest], { objectMode: false });
@@ -193,7 +193,7 @@ export async function readBody(
       if (bytes > bytesMax) break;
     }
   } finally {
-    // Many clients read the response only after they have sent everything.
+    // The rest of a refused body is read and discarded, because many clients read the response only after they have sent everything.
     body.resume();
   }
   return buffer.subarray(0, bytes);
@@ -208,7 +208,7 @@ class RequestClaim {
   readonly #reply: FastifyReply;
   #claim: Claim | undefined;
   #bulkTurn: Disposable | undefined;
-  /** Aborts when the client leaves a bulk. */
+  /** Aborts when the client of a bulk disconnects. */
   #left: AbortController | undefined;
   #isOpen = false;
   #workCount = 0;
@@ -285,7 +285,7 @@ class RequestClaim {
   /** The caller whose share of the budget the request uses. */
   get caller(): string {
     const { request } = this.#reply;
-    // Absent on public routes.
+    // The operations are absent on public routes.
     const operations: Operations | undefined = request.operations;
     return request.claimant ?? operations?.callerName ?? `\n${request.ip}`;
   }

@@ -9,7 +9,11 @@ import { READING_METHODS } from "./allowed-hosts.ts";
 
 const COOKIE = /(?:^|;\s*)baton_session=([^;\s]+)/;
 
-/** The session that a browser shows. @throws AppError origin_not_allowed */
+/**
+ * Returns the token in the session cookie. A request that may change something must name its origin.
+ *
+ * @throws AppError origin_not_allowed
+ */
 export function sessionOf({ headers, method }: FastifyRequest): string | undefined {
   const session = COOKIE.exec(headers.cookie ?? "")?.[1];
   if (session === undefined || READING_METHODS.has(method)) return session;

@@ -1,4 +1,4 @@
-/** Checks of the shape of requests by JSON Schema, and messages that name the field and what came. */
+/** Validates requests against JSON Schemas. Error messages name the field and the received value. */
 import { Ajv, type ErrorObject, type ValidateFunction } from "ajv";
 import { AppError } from "../../base/errors.ts";
 import { faultPath, faultText, takeFaults } from "../../base/json/schema-fault.ts";
@@ -16,14 +16,14 @@ const OPTIONS = {
   validateFormats: false,
 } as const;
 
-// A body says what it means: "5" is not a number. A query string can only hold text.
+// Bodies are not coerced: "5" is not a number there. Queries are coerced, because a query string can only hold text.
 const bodies = new Ajv({ ...OPTIONS, coerceTypes: false });
 const queries = new Ajv({ ...OPTIONS, coerceTypes: "array" });
 
 /** The part of a request that a schema is about, as Fastify names it. */
 export type RequestPart = "body" | "querystring" | "params" | "headers";
 
-/** Makes a check of one shape. It tells whether a value has it; `shapeError` says why not. */
+/** Compiles a schema to a validator. If a value fails, `shapeError` turns the validator's errors into a message. */
 export function compileShape<Shape>(
   schema: object,
   part: RequestPart = "body",
@@ -31,7 +31,7 @@ export function compileShape<Shape>(
   return (part === "body" ? bodies : queries).compile<Shape>(schema);
 }
 
-/** Many routes have equal shapes, such as their parameters, and so have all servers of a process. */
+/** Caches validators by their schema. Many routes have equal schemas, and all servers of a process have the same routes. */
 const routeChecks = new Map<string, ValidateFunction>();
 
 function routeCheck(schema: object, part: RequestPart): ValidateFunction {
@@ -42,8 +42,8 @@ function routeCheck(schema: object, part: RequestPart): ValidateFunction {
 }
 
 /**
- * Fastify's validator compiler: every shape mistake becomes `invalid_argument`. A shape is compiled for the first request that needs it:
- * all of them took 0.7 s of a processor at each start of a server.
+ * Fastify's validator compiler. Every validation error becomes `invalid_argument`. A schema is compiled at its first request, because
+ * compiling all of them took 0.7 s of CPU time at each start of a server.
  */
 export function validatorCompiler(route: {
   readonly schema: object;
@@ -59,7 +59,7 @@ export function validatorCompiler(route: {
   };
 }
 
-/** Checks a body, whose durations and names may be as people type them. Changes the value. @throws AppError invalid_argument */
+/** Validates a body, and converts durations such as "5m" and names in another letter case in place. @throws AppError invalid_argument */
 export function requireShape<Shape>(
   check: ValidateFunction<Shape>,
   value: unknown,
@@ -86,11 +86,11 @@ function faultAsTyped(
   return faults.length === 0 ? undefined : shapeError(faults, part);
 }
 
-/** The mistake that a check found. */
+/** Converts the first error of a validator to `invalid_argument`. */
 export function shapeError(errors: readonly ErrorObject[], part: RequestPart = "body"): AppError {
   const error = errors[0];
   if (error === undefined) return new AppError("invalid_argument", `the ${part} has a wrong shape`);
-  // Fastify shows a body that is not there as null.
+  // Fastify reports a missing body as null.
   if (part === "body" && error.instancePath === "" && error.data === null) {
     return new AppError("invalid_argument", "the body must be an object, got none", { field: "" });
   }

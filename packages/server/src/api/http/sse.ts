@@ -1,7 +1,6 @@
 /**
- * Server-sent events (WHATWG HTML §9.2). A stream is written as fast as its reader takes it and no faster: while the
- * socket is full nothing is read from the source, and a reader that takes nothing for too long is cut off. Comments
- * show life while nothing happens.
+ * Server-sent events (WHATWG HTML §9.2), with backpressure: while the socket is full, nothing is read from the source. A client that reads
+ * nothing for too long is disconnected. While there are no events, comment lines serve as heartbeats.
  */
 import { once } from "node:events";
 import type { ServerResponse } from "node:http";
@@ -13,7 +12,7 @@ import { asAppError, pathOf, problemJson } from "./problem.ts";
 import { DOWNLOAD_BYTES } from "./request-memory.ts";
 import type { RouteOptions } from "./routes.ts";
 
-/** Until its reader has taken it, an event is in its source, in its text and in the socket. */
+/** The memory of an event as a multiple of its size. Until the client has read it, it is in its source, in its text and in the socket. */
 const EVENT_COPIES = 4;
 
 export interface ServerSentEvent {
@@ -83,7 +82,9 @@ export async function sendEvents(
   raw.end();
 }
 
-/** An event for each view of a watch whose first view was taken already. Ends the watch. */
+/**
+ * Yields an event for the first view of a watch, which the caller has already read, and for each later view. Closes the watch at the end.
+ */
 export async function* viewEvents<View>(
   first: View,
   rest: AsyncIterator<View>,
@@ -125,7 +126,7 @@ async function sendHeartbeats(
   }
 }
 
-/** Waits until the reader took what was written; a reader that takes too long is cut off. */
+/** Waits until the client has read what was written. Disconnects a client that takes longer than `msMax`. */
 async function drained(raw: ServerResponse, signal: AbortSignal, msMax: number): Promise<void> {
   const patience = AbortSignal.timeout(msMax);
   await once(raw, "drain", { signal: AbortSignal.any([signal, patience]) }).catch(

@@ -1,4 +1,4 @@
-/** Answers on the HTTP port until the API is there, so that a liveness probe does not kill a long migration. */
+/** Answers on the HTTP port until the API is ready, so that a liveness probe does not kill the server during a long migration. */
 import { once } from "node:events";
 import type { RequestListener, ServerResponse } from "node:http";
 
@@ -30,7 +30,7 @@ export async function listenDuringStartup(
     [httpPort, metricsPort ?? METRICS_PORT_DEFAULT, compatibility.grpcPort].includes(platformPort)
   )
     return freeOwn;
-  // Platforms kill a process that leaves PORT closed. If another program has taken it, the API warns later.
+  // Hosting platforms kill a process that does not listen on PORT. If another program has that port, the API logs a warning later.
   const freePlatform = await listenAt(host, platformPort, tls).catch(() => undefined);
   return (api) => {
     freeOwn(api);

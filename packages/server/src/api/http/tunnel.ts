@@ -48,14 +48,15 @@ export function acceptTunnels(
     } catch (error) {
       return refuseTunnel(outer, 403, reasonOf(error));
     }
-    // Browsers open WebSockets to any origin, and would add their client certificates.
+    // Any web page can open a WebSocket to any origin. The browser would add its user's client certificate, and the page could act as that
+    // user.
     if (request.headers.origin !== undefined)
       return refuseTunnel(outer, 403, "Web pages cannot use gRPC.");
     return void accept(request, outer, head).catch(() => refuseTunnel(outer, 503));
   });
 }
 
-/** @param reason of a refusal that a retry does not change */
+/** Refuses the handshake of a WebSocket. @param reason sent to the client; given only if a retry would be refused too */
 export function refuseTunnel(socket: Duplex, status: number, reason?: string): void {
   const told =
     reason === undefined ? "" : `baton-refusal: ${reason.replaceAll(/[^ -~]/g, "?")}\r\n`;

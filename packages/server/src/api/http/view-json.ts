@@ -75,11 +75,11 @@ interface Member {
   readonly name: string;
   readonly key: string;
   readonly property: SchemaNode;
-  /** What is written when the view lacks it. */
+  /** The JSON to write if the view lacks this member. Undefined for an optional member, which is then left out. */
   readonly absent: string | undefined;
 }
 
-/** Prepared once: a run can have 50,000 steps, which lack most of their members. */
+/** Caches the members of each schema, because one response can have 50,000 steps with the same schema. */
 const MEMBERS = new WeakMap<SchemaNode, readonly Member[]>();
 
 function membersOf(schema: SchemaNode): readonly Member[] {
@@ -94,7 +94,7 @@ function membersOf(schema: SchemaNode): readonly Member[] {
   return members;
 }
 
-/** A validated body as the server takes it: null means absent. Not for payloads, where null is a value. */
+/** Removes the nulls from a validated body, because null means absent there. Do not use it for payloads, where null is a value. */
 export function withoutNulls<Body>(body: Body): WithoutNulls<Body> {
   // The compiler cannot follow a recursive conditional type through a function.
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion

@@ -13,14 +13,14 @@ import { refusals } from "./refusals.ts";
 import { closed, paging, routesOf } from "./route.ts";
 
 const names = (description: string) => optional(Type.Array(Type.String(), { description }));
-/** Of a task, a schedule or a workflow. */
+/** The field of a task, a schedule or a workflow that names its channels and notification rules. */
 export const NotifyNames = names(
   "Channels to notify of dead jobs and failed runs, or notification rules to apply.",
 );
 const entries = (properties: object, description: string) =>
   Type.Array(Type.Unsafe<object>({ type: "object", description, properties }));
 
-/** The operation checks what stands in here: which fields there are depends on the kind. */
+/** This schema is loose, because the fields of a channel depend on its kind. The operation validates them. */
 export const Channels = Type.Object(
   {
     channels: entries(

@@ -1,4 +1,4 @@
-/** Why something does not go on, and when it will. */
+/** Explains why work is waiting, and when it will continue. */
 
 import { ExplanationSchema } from "../../app/domain/explanation.ts";
 import type { HttpApp } from "../http/app.ts";

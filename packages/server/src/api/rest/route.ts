@@ -40,20 +40,22 @@ interface Route<Params extends TSchema, Query extends TProperties, Body extends 
   readonly operationId: string;
   readonly summary: string;
   readonly description?: string;
-  /** With a body: the operation, or one of several. A caller who may call none is told that, whatever the body is. */
+  /**
+   * The operations that a route with a body may call. A caller who may call none of them gets a permission error, even for an invalid body.
+   */
   readonly calls?: readonly OperationName[];
   /** @default each parameter of the path is any text */
   readonly params?: Params;
-  /** Other parameters are refused. */
+  /** The query parameters of the route. Any other parameter is refused. */
   readonly query?: Query;
-  /** Other parameters are ignored, as by the releases in which the route had none. */
+  /** Ignores unknown query parameters. It is for routes that had no parameters in an earlier release, and so ignored all of them. */
   readonly isQueryOpen?: true;
   readonly body?: Body;
-  /** A request without a body has `{}`. */
+  /** Treats a missing body as `{}`. */
   readonly isBodyOptional?: true;
-  /** By status. With 204, a handler that returns nothing answers that. */
+  /** The response schemas by status. If 204 is listed and the handler returns nothing, the response is 204. */
   readonly response: Response;
-  /** A page that it returns gets its `Link` header. */
+  /** If the handler of a GET route returns a page with a `nextCursor`, the response gets a `Link` header. */
   readonly handler: NoInfer<
     RouteHandlerMethod<
       RawServerDefault,
@@ -116,7 +118,7 @@ export function closed<Properties extends TProperties>(
   return Type.Object(properties, { additionalProperties: false });
 }
 
-/** RFC 8288: the same request with the next cursor. */
+/** Adds a `Link` header (RFC 8288) to the next page: the same request with the next cursor. */
 export function linkNext(
   reply: Pick<FastifyReply, "request"> & { header(name: string, value: string): unknown },
   nextCursor: unknown,

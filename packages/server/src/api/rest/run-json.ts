@@ -6,15 +6,15 @@ import type { RunView } from "../../workflows/runs/domain/run-view.ts";
 import { viewJson } from "../http/view-json.ts";
 
 /**
- * The steps that are written in one turn of the event loop. It is large, so that a run is finished before further runs are read into
- * memory.
+ * How many steps are serialized in one turn of the event loop. The number is large, so that one run is finished before further runs are
+ * read into memory.
  */
 const STEPS_PER_TURN = 5_000;
 
 const { steps: Steps, ...others } = Run.properties;
 const WithoutSteps = resource(others);
 
-/** The JSON text of a run. It lets other calls in between: 50,000 steps take a second. */
+/** Serializes a run. It yields to the event loop in between, because 50,000 steps would block other calls for a second. */
 export async function runJson(run: RunView): Promise<string> {
   const parts: string[] = [];
   for (let first = 0; first < run.steps.length; first += STEPS_PER_TURN) {

@@ -116,7 +116,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
   });
 
   void app.register(async (scope: HttpApp) => {
-    // The body, its array and each run stand around an input.
+    // An input is nested three levels deep: in the body, its array and a run.
     acceptJson(scope, 3);
     scope.post(
       "/runs/bulk",

@@ -1,4 +1,4 @@
-/** Secrets: their values come in, and never go out. */
+/** Routes for secrets. The value of a secret can be written, but no route returns it. */
 import { Type } from "@fastify/type-provider-typebox";
 
 import { Secret, SECRET_TASKS } from "../../engine/secrets/domain/secret-view.ts";

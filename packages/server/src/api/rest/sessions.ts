@@ -67,7 +67,7 @@ function signInRoutes(app: HttpApp, enterWith: EnterWith): void {
     description: "Invalidates the session.",
     response: { 204: Type.Null(), ...refusals(401) },
     handler: async (request, reply) => {
-      // Also when the session has ended: the browser should forget it.
+      // The cookie is deleted first, so that the browser forgets it even if the session has already ended and the next call fails.
       setSession(request, reply, undefined);
       await (await enterWith(request, undefined)).sessionEnd();
     },
@@ -87,7 +87,7 @@ function singleSignOnRoutes(app: HttpApp, entrance: Entrance, options: SessionOp
   /** @param page below `ui/`. Appended as text, so that it cannot name another site. */
   const pageAddress = (request: FastifyRequest, page: string): URL =>
     new URL(`${addressOf(request, "ui/").href}${page}`);
-  /** The operator needs to know why a sign-in failed. A person gets the sign-in form again, and a program the error. */
+  /** Logs why a sign-in failed, for the operator. A browser then gets the sign-in form again, and a program gets the error. */
   const failure = (reply: FastifyReply, page: string, error: unknown): FastifyReply => {
     if (!(error instanceof AppError)) throw error;
     const { request } = reply;
@@ -131,7 +131,7 @@ function singleSignOnRoutes(app: HttpApp, entrance: Entrance, options: SessionOp
 }
 
 function tokenRoute(app: HttpApp, enterWith: EnterWith): void {
-  // Clients of OAuth 2.0 send a form. It changes nothing and needs a key, so pages of others gain nothing by it.
+  // OAuth 2.0 clients send a form. Foreign web pages can send forms too, but this route changes nothing and needs an API key.
   app.addContentTypeParser(
     "application/x-www-form-urlencoded",
     { parseAs: "string" },

@@ -1,4 +1,4 @@
-/** What a server keeps and accepts, for those who ask why something is gone or was refused. */
+/** The server's retention times and limits, which explain why a job is gone or a request was refused. */
 import { type Static, Type } from "@fastify/type-provider-typebox";
 import {
   BULK_JOBS_MAX,
@@ -41,7 +41,7 @@ export interface SettingsOptions {
   /** @default 0: no value is stored by reference */
   readonly valueBytesMax?: number | undefined;
   readonly upgradedAt?: Date | undefined;
-  /** For how long jobs are kept. @default what the settings have without a change */
+  /** Returns how long jobs are kept. @default the defaults of the settings */
   readonly retention?:
     | (() => { readonly finishedDays: number; readonly deadDays: number })
     | undefined;
@@ -63,7 +63,7 @@ export function settingsRoutes(app: HttpApp, options: SettingsOptions): void {
     summary: "Returns the server's retention periods and size limits",
     response: { 200: refTo(Settings) },
     handler: async (request) => {
-      // Only callers that the server knows are told.
+      // This call fails for an unauthenticated caller, who must not see the settings.
       await request.operations.whoAmI();
       return settings();
     },

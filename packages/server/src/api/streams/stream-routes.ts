@@ -84,7 +84,7 @@ export async function sendStream(
   await sendEvents(reply, eventsOf({ [Symbol.asyncIterator]: () => pages }), signal, options);
 }
 
-/** One text for each page, which saves a write for each chunk. */
+/** Yields all events of a page as one text, so that the socket gets one write for each page instead of each chunk. */
 async function* eventsOf(pages: AsyncIterable<StreamPage>): AsyncGenerator<string> {
   for await (const { entries, endState: state } of pages) {
     const end = state && `event: end\ndata: ${JSON.stringify({ kind: "end", state })}\n\n`;

@@ -45,7 +45,7 @@ const WITH_PAYLOADS =
 /** A shorter payload stays in the body. */
 const ASIDE_BYTES_MIN = 128;
 const TURN_BYTES = 256 * 1024;
-/** What a byte of ordinary JSON, such as a list of records, costs when parsed. */
+/** The memory of parsed JSON as a multiple of its text, for ordinary data such as a list of records. */
 const PARSED_FACTOR = 6;
 const MARK = randomUUID();
 const PLACEHOLDER = new RegExp(`("${MARK} \\d+")`);
@@ -68,7 +68,9 @@ export async function* bodyContent({ payloads, bodyText }: WithPayloads): AsyncG
 
 let lastTurn: Promise<void> = Promise.resolve();
 
-/** Gives large payloads a turn of the event loop each. All at once would take longer to parse than the server's lease lasts. */
+/**
+ * Returns a function that yields to the event loop after each TURN_BYTES. Parsing all payloads at once could outlast the server's lease.
+ */
 function pauses(): (bytes: number) => Promise<void> {
   let bytesInTurn = 0;
   return async (bytes) => {
@@ -86,7 +88,7 @@ export function hasPayloads({ method, headers, routeOptions }: FastifyRequest): 
 /** By request, the `messageBytesMax` of its run token. */
 export const grantedBytes = new WeakMap<object, number>();
 
-/** The most that a request may store by reference, or 0. The holder of a run token stores only what that allows. */
+/** How many bytes a request may store by reference, or 0. For the holder of a run token, the token's own limit applies too. */
 export function storableBytes(request: FastifyRequest, limits: ValueLimits): number {
   const isLive = isLivePath(request.routeOptions.url ?? "");
   const bytes = Math.min(
@@ -118,7 +120,7 @@ export async function setPayloadsAside(
   const mayStore = storableBytes(request, limits) > 0;
   const pieces = places.map(({ name, start, end }) => {
     const json = body.subarray(start, end);
-    // A reference inside a stored value would become data.
+    // A payload that contains a reference must not become a stored value, because that reference would then be read as plain data.
     const isLarge = mayStore && json.length > limits.payloadBytesMax;
     return {
       name,
@@ -175,7 +177,10 @@ function compact(
   return wantsReferences(request) ? text : escapeOpaque(text);
 }
 
-/** The server never parses a stored message, but a worker must, and the holder of a run token can be anyone. */
+/**
+ * Refuses a message that would be too costly to parse. The server only stores it, but a worker parses it, and a token's holder is
+ * untrusted.
+ */
 function requireParsable(
   name: string,
   json: Buffer,
@@ -214,7 +219,8 @@ async function stored(
     valueBytesMax: storableBytes(request, limits),
     store: partsOf(request.operations),
   });
-  // Escapes and repeated names can hide the form of a reference until the text is compact. Only those just made are references.
+  // JSON escapes and duplicate keys can hide user data that looks like a reference, so the text is normalised and escaped again. Only the
+  // references that `seal` has just made are then restored.
   const made = new Set(opaqueValuesIn(sealed).map(({ text }) => text));
   const unescaped = sealed.replace(OPAQUE, (form) => form.replace("~", ""));
   return escapeOpaqueForms(JSON.stringify(readJson(unescaped))).replace(

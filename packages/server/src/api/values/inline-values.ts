@@ -21,8 +21,8 @@ import { partsOf, throwAsOwn } from "./value-calls.ts";
 import type { HttpApp } from "../http/app.ts";
 
 /**
- * Data with the name of type notes loses its tilde, except for these clients: the dashboard sends inputs back as they are, and Python's SDK
- * removes the tilde itself.
+ * User data that looks like a type note is stored with a tilde, which responses remove. These clients get the tilde: the dashboard sends
+ * inputs back unchanged, and Python's SDK removes the tilde itself.
  */
 const KEEPS_ESCAPED_NAMES = /^(?:Mozilla|batonq)\//;
 
@@ -43,9 +43,9 @@ export function needsInlining(request: FastifyRequest, text: string): boolean {
   return hasEscapedName(text) && !KEEPS_ESCAPED_NAMES.test(agent);
 }
 
-/** For all routes of `app`. */
+/** Replaces references with their stored values in the JSON responses of all routes of `app`. */
 export function inlineValues(app: HttpApp): void {
-  // For callers that cannot send headers, as EventSource.
+  // Callers that cannot send headers, such as EventSource, give the header's value in the query.
   app.addHook("onRequest", ({ query, raw }, _reply, done) => {
     if (typeof query === "object" && query !== null && "batonValues" in query) {
       raw.headers[VALUES_HEADER] = String(query.batonValues);
@@ -62,8 +62,8 @@ export function inlineValues(app: HttpApp): void {
 }
 
 /**
- * Nothing comes before the first part is read, so that most failures can still be answered. Each value is checked on its way, or its
- * author could add members to the response.
+ * Yields a JSON text with stored values in place of their references. Nothing is yielded until the first part has been read, so most
+ * failures can still get an error response. Each value is validated while it streams, or its author could inject members into the response.
  *
  * @throws AppError opaque_value, and those of reading values
  */
@@ -72,7 +72,7 @@ export async function* inlined(request: FastifyRequest, text: string): AsyncGene
     yield Buffer.from(unescapeNames(text));
     return;
   }
-  // Absent on public routes.
+  // The operations are absent on public routes.
   const operations: Operations | undefined = request.operations;
   // One encrypted, lost or damaged value must not fail a list, or the confirmation of a change.
   const isIncidental =

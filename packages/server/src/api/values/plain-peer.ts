@@ -42,14 +42,20 @@ export function fromPeer<Request>(
   return request;
 }
 
-/** A gRPC client that asks for references need not know type notes, so data with their name loses its tilde here. */
+/**
+ * Removes the tilde that escapes user data which looks like a type note. A gRPC client that asks for references may not know type notes.
+ */
 export function withNames<Response>(response: Response): Response {
   const copy = copyOf({ response });
   unescapeFields(copy, unescapeNames);
   return copy.response;
 }
 
-/** A copy of a response, whose views other callers may share. @throws AppError opaque_value, and those of reading values */
+/**
+ * Inlines stored values into a copy of a response, since callers can share views.
+ *
+ * @throws AppError opaque_value, and those of reading values
+ */
 export async function withValues<Response>(
   response: Response,
   operations: Operations,

@@ -6,7 +6,7 @@ import type { Metadata } from "@grpc/grpc-js";
 import type { Operations } from "../../../app/operations.ts";
 import type { IncomingCall } from "../entrance-request.ts";
 
-/** The metadata is the only object that the library passes from an interceptor to a handler. */
+/** Keyed by the call's metadata, because that is the only object that grpc-js passes from an interceptor to a handler. */
 const admitted = new WeakMap<Metadata, Operations>();
 
 export function noteAdmitted({ metadata }: IncomingCall, operations: Operations): void {

@@ -26,7 +26,7 @@ interface LibraryCall extends ServerInterceptingCallInterface {
   decompressMessage(message: Buffer, encoding: string): Buffer | Promise<Buffer>;
 }
 
-/** 64 KiB can expand to 64 MiB, which are counted only afterwards. So only two messages are decompressed at a time. */
+/** A message of 64 KiB can expand to 64 MiB, and is charged only after that. So only two messages are decompressed at a time. */
 const decompressions = new Semaphore(2);
 
 /** @param onBytes gets the size of each chunk, and the growth of each decompressed message */

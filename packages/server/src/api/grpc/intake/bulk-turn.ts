@@ -61,12 +61,12 @@ export function bulkTurn(
     });
 }
 
-/** Counts without decoding, up to about the longest valid list. */
+/** Counts the items of a request's list without decoding them. Counting stops just above the length of the longest valid list. */
 function listLength(bytes: Buffer): number {
   const reader = new BinaryReader(bytes);
   let count = 0;
   try {
-    // Other fields count towards the end too: skipping millions of them would block the server.
+    // Other fields count towards the limit too, because skipping millions of them would block the server.
     for (let fields = 0; reader.pos < reader.len && fields <= BULK_JOBS_MAX; fields += 1) {
       const [number, wireType] = reader.tag();
       if (wireType === WireType.StartGroup) break;
@@ -74,7 +74,7 @@ function listLength(bytes: Buffer): number {
       reader.skip(wireType);
     }
   } catch {
-    // Decoding tells the caller what is malformed.
+    // The request is malformed. Its decoder reports that to the caller later.
   }
   return count;
 }

@@ -101,7 +101,7 @@ class GatedCall extends ServerInterceptingCall {
         this.#request = undefined;
         listener.onReceiveHalfClose();
       },
-      // The library calls this at every end of a call.
+      // grpc-js calls `onCancel` whenever a call ends, also after a success.
       onCancel: () => {
         this.#isOver = true;
         if (this.#arrivedBytes > 0) stopBuffering(this.#call);
@@ -159,7 +159,7 @@ class GatedCall extends ServerInterceptingCall {
       this.#readyBytes -= message.byteCount;
       this.#uploads?.onTaken();
       this.#charge(-PREFIX_BYTES - message.byteCount);
-      // Later, because the next message could otherwise reach the handler before it has started on this one.
+      // The read resumes in a microtask. Otherwise the next message could reach the handler before it has started on this one.
       if (this.#isReadDeferred) queueMicrotask(() => this.startRead());
       this.#isReadDeferred = false;
     };

@@ -6,7 +6,7 @@ import type { Arrival } from "./arriving-bytes.ts";
 
 export interface PacedCall {
   readonly caller: string;
-  /** A stream waits as long as it takes, because a refusal would end all of its batches. */
+  /** A stream waits without a time limit, because a refusal would end all of its batches. */
   readonly isStream: boolean;
   /** Ends the call. */
   readonly refuse: (error: unknown) => void;
@@ -65,7 +65,7 @@ export class PacedUploads {
   /** @throws AppError unavailable */
   async #awaitTurn(message: Unfinished): Promise<void> {
     const { caller, isStream } = this.#call;
-    // While a unary call waits, the rest of its message counts too. That bounds how many wait.
+    // While a unary call waits, the unsent rest of its message is charged too. That limits the number of waiting calls.
     using waiting = UNPARSED_BULKS_BUDGET.claim(caller, "unavailable");
     if (!isStream) waiting.resize(message.missingBytes);
     const waitMsMax = isStream ? undefined : UNREAD_MS_MAX;

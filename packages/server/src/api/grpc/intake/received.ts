@@ -10,7 +10,9 @@ import { requestCost, type RequestCost } from "./request-cost.ts";
 
 export type Decoder<Request> = (bytes: Buffer) => Decoded<Request>;
 
-/** Whatever such a message contains, it takes less than 100 KiB. Most single submits and heartbeats are this small. */
+/**
+ * A message up to this size is not measured, because it decodes to less than 100 KiB. Most single submits and heartbeats are this small.
+ */
 const UNMEASURED_BYTES_MAX = 192;
 
 /** The deserializer to register for a method. */

@@ -14,13 +14,13 @@ export interface RequestCost {
   jsonBytes: number;
 }
 
-/** A field that this server does not know takes no memory, but skipping millions of them would block the server for seconds. */
+/** The charge for an unknown field. Such a field takes no memory, but skipping millions of them would block the server for seconds. */
 const UNKNOWN_FIELD_BYTES = 48;
-/** Checks describe each invalid item of a list in a sentence, which takes far more memory than an empty name does. */
+/** The charge for an item of a long list. Validation writes a sentence for each invalid item, which takes far more memory than the item. */
 const LONG_LIST_ITEM_BYTES = 512;
-/** Each item of a list is a field on the wire. A job with all its options and tags has fewer. */
+/** Fields beyond this count are charged as items of a long list. A job with all its options and tags has fewer fields. */
 const SHORT_MESSAGE_FIELDS_MAX = 100;
-/** As in the generated codecs. */
+/** The nesting limit of the generated codecs. */
 const DEPTH_MAX = 100;
 
 /**

@@ -31,7 +31,7 @@ export function changeFromMessage(message: JobChangeMessage | undefined): JobCha
 }
 
 /**
- * What a request is about. A request that names nothing is refused, since it is more often a mistake than a wish for all.
+ * Reads which jobs a request applies to. A request with neither an id nor a filter is refused, because it rarely means all jobs.
  *
  * @throws AppError invalid_argument
  */

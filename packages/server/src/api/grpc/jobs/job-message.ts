@@ -22,7 +22,7 @@ export function jobMessage(job: JobView, attempts?: readonly AttemptView[]): Job
   });
 }
 
-/** What a change of state tells of its job: id, task, queue, state and attempt. */
+/** The message for a state change of a job. It has only the id, task, queue, state and attempt. */
 export function jobEventMessage(event: JobEventView): Job {
   return toMessage(Job, { ...event, id: event.jobId });
 }

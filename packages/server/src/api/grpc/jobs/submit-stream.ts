@@ -1,7 +1,6 @@
 /**
- * A stream of batches. Each batch is submitted as soon as it has arrived whole, a few at a time; while these wait for
- * their commit nothing more is taken from the stream, and the transport's flow control holds the caller back. When the
- * stream is cut, what had arrived whole is submitted all the same.
+ * Submits a stream of batches. Each batch is submitted as soon as it has arrived completely, a few at a time. While those wait for their
+ * commit, the stream is not read, so flow control slows the caller down. If the stream breaks, the complete batches are still submitted.
  */
 import type { ServerReadableStream } from "@grpc/grpc-js";
 import type { SubmitManyRequest, SubmitStreamResponse } from "@baton/sdk/contract";
@@ -19,7 +18,7 @@ import type { JobSpec } from "../../../engine/jobs/domain/job-spec.ts";
 import type { ReadSpecs } from "../../../requests/read-each.ts";
 import { jobsOfCall } from "./submitted-jobs.ts";
 
-/** Batches between arrival and commit: enough that the database never waits for the network. */
+/** The limit for batches that have arrived but are not committed. It is high enough that the database never waits for the network. */
 const IN_FLIGHT_MAX = 4;
 /** The limit for the details of one refused batch. The response with all refusals must stay below 4 MiB, the default limit of gRPC clients. */
 const DETAILS_BYTES_MAX = 32 * 1024;
@@ -56,7 +55,7 @@ export function submitStream(
   const asker = { caller: options.operations.callerName, code: "resource_exhausted" } as const;
 
   const submitNext = async (batch: Received<SubmitManyRequest>): Promise<void> => {
-    // A small batch needs no turn, but must not overtake a large one that waits: of debounced jobs, the last wins.
+    // A small batch skips the bulk queue, but must not overtake a large one that waits there. With debouncing, the last job wins.
     const turn = lastTurn.then(() => bulkTurn(batch, asker));
     lastTurn = turn.catch(() => undefined);
     const read = (claim: Claim): ReadSpecs<JobSpec> => {
@@ -97,7 +96,7 @@ export function submitStream(
   });
   call.once("cancelled", () => {
     isOver = true;
-    // The stream is destroyed next and would drop what it holds. Reading hands it to the listener above.
+    // The stream is about to be destroyed, which would drop its buffered batches. Reading passes them to the listener above.
     let rest: unknown;
     do rest = call.read();
     while (rest !== null);

@@ -11,7 +11,7 @@ import { weightOf, type Append, type AppendAck } from "../../../streams/domain/s
 import type { CheckpointStreamParts } from "./checkpoint-stream.ts";
 import { PendingWrites } from "./pending-writes.ts";
 
-/** Twice the SDK's limit for a chunk, and likewise for progress: an encrypted value is larger. */
+/** Twice the SDK's limit for a chunk, because encryption makes a value larger. The limit for progress is doubled for the same reason. */
 const APPEND_BYTES_MAX = 2 * 1024 * 1024;
 const STEP_CHARACTERS_MAX = 200;
 
@@ -76,7 +76,7 @@ function appendFromMessage(message: wire.StreamAppend, redact: (json: string) =>
   const textOf = (what: string, bytes: Uint8Array, bytesMax: number): string => {
     const json = parseJsonText(bytes, { bytesMax });
     if (json.kind === "invalid") throw new AppError(json.code, `Invalid ${what}: ${json.message}`);
-    // In JSON, a line break can only be white space.
+    // A line break in valid JSON is always white space, so it can be replaced. It would end a line of a server-sent event.
     return redact(json.text.replaceAll(/[\n\r]/g, " "));
   };
   return {

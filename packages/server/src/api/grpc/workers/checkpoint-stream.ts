@@ -141,7 +141,7 @@ function payloadsOf({ record, request = null, returned = [] }: SentRecord): read
   ];
 }
 
-/** A step's request and its returned signals wait for the database as objects. */
+/** Estimates the memory of a step's request and returned signals, which are kept as parsed objects until the database has stored them. */
 function parsedBytesIn({ request, returned }: wire.NewStepRecord): number {
   const ofRequest = request === undefined ? 0 : heldBytesOf(request);
   return returned.reduce((sum, { payload }) => sum + heldBytesOf(payload), ofRequest);

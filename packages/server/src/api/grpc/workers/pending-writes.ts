@@ -1,6 +1,6 @@
 import { OUTCOME_PENDING_BYTES_MAX } from "../../../base/limits.ts";
 
-/** Bounds the bytes of one worker that wait for the database. */
+/** Limits how many bytes from one worker may wait to be written to the database. */
 export class PendingWrites {
   readonly #waiting = new Set<Promise<void>>();
   #bytes = 0;

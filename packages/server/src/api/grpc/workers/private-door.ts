@@ -24,13 +24,13 @@ import { workerMethods } from "./workers.ts";
 export interface PrivateDoor {
   /** For the `address` of a worker. */
   readonly address: string;
-  /** Cuts what is still connected. */
+  /** Stops the server, and closes the connections that are still open. */
   close(): Promise<void>;
 }
 
 const CALLER: Caller = { name: "system worker", permissions: "all" };
 
-/** Opens the door. */
+/** Starts the private gRPC server. */
 export async function openPrivateDoor(
   options: WorkerStreamOptions & { readonly entrance: Entrance },
 ): Promise<PrivateDoor> {
@@ -71,7 +71,7 @@ export async function openPrivateDoor(
 }
 
 /**
- * Where the door's folder can be made. A service account of Windows may have no profile, and only TEMP.
+ * Chooses the directory in which the socket's folder is created. A service account of Windows may have no profile, and only TEMP.
  *
  * @throws AppError invalid_config
  */

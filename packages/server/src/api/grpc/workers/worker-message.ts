@@ -97,7 +97,7 @@ export function outcomeFromMessage(
   const doubt = message.isInDoubt === true && { isInDoubt: true };
   const error = message.error && { ...errorOf(message.error), ...doubt };
   if (kind === "snoozed" && (message.delayMs === undefined || message.delayMs < 0)) {
-    // Without a delay the job would come back at once, again and again.
+    // A snooze without a delay is refused, because the job would run again at once, in an endless loop.
     const problem = {
       code: "invalid_outcome",
       message: "a snoozed outcome needs delay_ms of 0 or more",
@@ -131,7 +131,7 @@ export function outcomeFromMessage(
   };
 }
 
-/** Progress that is no JSON, or too large, counts as a heartbeat. */
+/** Converts a progress report. If its value is invalid JSON or too large, the report counts only as a heartbeat. */
 export function progressFromMessage(message: ProgressMessage): SentProgress {
   const { isTransferring, isOverdue } = message;
   const ref = {
@@ -199,7 +199,7 @@ function storable(text: string, charactersMax: number): string {
   return storableText(cutText(text, charactersMax));
 }
 
-/** Whether PostgreSQL can keep an instant; what a wrong clock says is kept as it is. */
+/** Whether PostgreSQL can store an instant. A time from a worker's wrong clock is accepted as long as it is in this range. */
 function isStorable(at: Date | undefined): at is Date {
   return at !== undefined && at.getTime() >= EARLIEST_MS && at.getTime() <= LATEST_MS;
 }

@@ -1,4 +1,4 @@
-/** What goes down a worker's stream, and how much of it waits there for a worker that does not read. */
+/** Writes the server's messages to a worker's stream, and tracks how many bytes are buffered because the worker does not read. */
 import { hasMarker, NOTE_NAME, unescapeFields } from "@baton/sdk/internal";
 import type {
   LeasedJob as LeasedJobMessage,
@@ -21,18 +21,18 @@ import { isAtMostOnce } from "../../../engine/jobs/domain/at-most-once.ts";
 import type { AttemptRef } from "../../../engine/jobs/domain/job.ts";
 import { inputToBytes } from "../../../requests/input-bytes.ts";
 
-/** The half of a stream that goes down. */
+/** The sending side of a worker's stream. */
 type Down = Pick<
   ServerDuplexStream<unknown, ServerMessage>,
   "write" | "end" | "once" | "cancelled" | "destroyed" | "writableEnded"
 >;
 
-/** About what a message weighs beside its inputs and for each attempt that it names. */
+/** Estimated sizes: of a message without its payloads, and of each attempt that it names. */
 const MESSAGE_BYTES = 64;
 const ATTEMPT_BYTES = 192;
 
 export class WorkerStreamSink implements WorkerSink {
-  /** The worker knows no opaque values. */
+  /** Whether the worker lacks support for opaque values. */
   readonly isPlain: boolean;
   readonly sdk: string;
   readonly #call: Down;
@@ -48,7 +48,7 @@ export class WorkerStreamSink implements WorkerSink {
   #answeredAtMs = performance.now();
   #relief: PromiseWithResolvers<void> | undefined;
 
-  /** @param onRelief called when it was full and is not any more */
+  /** @param onRelief called when the send buffer is no longer full */
   constructor(
     call: Down,
     onRelief: () => void,
@@ -61,7 +61,7 @@ export class WorkerStreamSink implements WorkerSink {
     this.#mergesAcks = hello.automaticPrefetch !== undefined;
     this.#call = call;
     this.#onRelief = onRelief;
-    // Nothing goes down a stream that is over, and nobody shall wait for it.
+    // A closed stream never drains, so callers that wait for room in its buffer are released here.
     call.once("cancelled", () => this.#relieve());
     call.once("close", () => this.#relieve());
   }
@@ -74,14 +74,14 @@ export class WorkerStreamSink implements WorkerSink {
     return this.#call.cancelled || this.#call.destroyed;
   }
 
-  /** Resolves when it is not full any more, or the stream is over; `undefined` when it is not full now. */
+  /** Resolves when the send buffer has room again, or the stream has ended. Returns `undefined` if there is no need to wait. */
   relief(): Promise<void> | undefined {
     if (!this.isFull || this.isOver) return undefined;
     this.#relief ??= Promise.withResolvers();
     return this.#relief.promise;
   }
 
-  /** @param attemptCount how many attempts it names */
+  /** @param attemptCount the number of attempts that the message names */
   send(message: NonNullable<ServerMessage["message"]>, attemptCount = 0, payloadBytes = 0): void {
     if (this.isOver || this.#call.writableEnded) return;
     if (message.$case === "heartbeatAck") this.#answeredAtMs = performance.now();
@@ -94,7 +94,7 @@ export class WorkerStreamSink implements WorkerSink {
     });
   }
 
-  /** Consecutive messages of one commit get one acknowledgement, if the worker understands that. */
+  /** Acknowledges a message of outcomes. Consecutive messages of one commit share one acknowledgement, if the worker supports that. */
   acknowledge(sequence: number, stale: readonly AttemptRef[]): void {
     const ack = this.#ack;
     if (ack?.sequence === sequence - 1 && stale.length === 0) {
@@ -107,14 +107,14 @@ export class WorkerStreamSink implements WorkerSink {
     else this.sendAck();
   }
 
-  /** Sends the acknowledgement that waits for further ones. */
+  /** Sends the acknowledgement that was held back to be merged with later ones. */
   sendAck(): void {
     const value = this.#ack;
     this.#ack = undefined;
     if (value !== undefined) this.send({ $case: "outcomesAck", value }, value.stale.length);
   }
 
-  /** A payload with the name of type notes, as a worker of any language can read it. */
+  /** Converts a payload that contains the name of type notes to the form that this worker's SDK can read. */
   readable(payload: string): string {
     return readableBy(this.sdk, payload);
   }
@@ -170,7 +170,7 @@ export class WorkerStreamSink implements WorkerSink {
   }
 }
 
-/** Of messages that are only written. */
+/** Shared by all jobs without tags. That is safe, because their messages are only encoded, and never changed. */
 const NO_TAGS: string[] = [];
 
 function leasedJobMessage(

@@ -1,6 +1,6 @@
 /**
- * WorkerService.Connect: one stream for each worker. Translates messages and keeps their order; docs/protocol.md is the
- * specification. Decides nothing.
+ * WorkerService.Connect: one stream for each worker, as specified in docs/protocol.md. This file only translates messages and keeps their
+ * order. The engine makes all decisions.
  */
 import { hash } from "node:crypto";
 
@@ -47,9 +47,9 @@ type Messages = AsyncIterator<Received<WorkerMessage>>;
 
 const PATH = "/baton.v1.WorkerService/Connect";
 
-/** Outcome messages of one worker that may wait for the database; then its stream is not read until some are done. */
+/** While this many outcome messages of one worker wait for the database, its stream is not read. */
 const OUTCOME_MESSAGES_MAX = 64;
-/** A worker says hello at once. */
+/** The time limit for the first message of a stream, which a worker sends right after it connects. */
 const HELLO_MS_MAX = 10_000;
 
 /** Makes the handler of worker streams. */
@@ -59,7 +59,7 @@ export function workerStream(options: WorkerStreamOptions): WorkerConnect {
     const fail = (error: unknown): void => {
       if (hasFailed || call.cancelled) return;
       hasFailed = true;
-      // Ends the stream with a status, and its reader with this error.
+      // Emitting the error sends the status to the worker, and makes the loop that reads the stream throw.
       call.emit("error", errorStatus(error, PATH, options.logger));
     };
     serve(call, options, fail).then(() => call.end(), fail);
@@ -76,9 +76,9 @@ async function serve(
   using claim = PROCESS_BUDGET.claim(operations.callerName, "unavailable");
   const hello = await firstMessage(messages, claim);
   if (hello === undefined) return;
-  // The SDK for TypeScript before 0.5 names itself only here.
+  // The TypeScript SDK before 0.5 names its version only in the hello, so the check of the headers does not catch it.
   requireSupportedSdk(hello.sdk);
-  // A hello can wait for its turn. The headers tell the worker that this server is alive, so it waits instead of trying another.
+  // A hello may have to queue behind others. Early response headers show the worker that this server is alive, so it does not try another.
   call.sendMetadata(new Metadata());
   let connection: WorkerConnection | undefined = undefined;
   const sink = new WorkerStreamSink(call, () => connection?.relieved(), hello, {
@@ -118,7 +118,7 @@ async function serve(
         stale.length,
       ),
   );
-  // The hello lives as long as the stream, and its largest part is no longer needed.
+  // The hello stays in memory as long as the stream. Its manifest is its largest part, and is no longer needed.
   hello.manifest = undefined;
   claim.resize(0);
   let inOrder = false;

@@ -1,4 +1,4 @@
-/** Changes of many jobs that the engine carries out by itself. */
+/** Changes of many jobs that the engine carries out in the background. */
 import { Type } from "@fastify/type-provider-typebox";
 
 import { forDisplay } from "../../../app/display.ts";

@@ -1,4 +1,4 @@
-/** Many jobs in few lines: how many are in which state, and how that changes over time. */
+/** Counts of jobs by state, and their history. */
 import { Type } from "@fastify/type-provider-typebox";
 import { forDisplay } from "../../../app/display.ts";
 import { AppError } from "../../../base/errors.ts";

@@ -33,7 +33,7 @@ export const filterQuery = {
   finishedBefore: Type.Optional(Type.String({ description: FINISHED })),
 };
 
-/** The same for lists and counts. */
+/** The query parameters of lists and counts: the filter, and options that only reads have. */
 export const listQuery = {
   ...filterQuery,
   hideEndedFunctions: Type.Optional(

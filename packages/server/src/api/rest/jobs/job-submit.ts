@@ -74,7 +74,7 @@ export function submitRoutes(app: HttpApp): void {
   });
 
   void app.register(async (scope: HttpApp) => {
-    // The body, its array and each job stand around an input.
+    // An input is nested three levels deep: in the body, its array and a job.
     acceptJson(scope, 3);
     scope.post(
       "/jobs/bulk",
@@ -170,7 +170,7 @@ function withIdempotencyKey(request: FastifyRequest, body: JobBody): JobBody {
 function idempotencyHeader({ headers, raw }: FastifyRequest): string | undefined {
   const header = headers["idempotency-key"];
   if (header === undefined) return undefined;
-  // Node joins headers of one name into one that nobody sent.
+  // Node joins repeated headers with commas, which would produce a key that the caller never sent.
   const count = raw.rawHeaders.filter((name) => name.toLowerCase() === "idempotency-key").length;
   if (count > 1) {
     throw new AppError("invalid_argument", `expected one header Idempotency-Key, got ${count}`, {
@@ -178,7 +178,7 @@ function idempotencyHeader({ headers, raw }: FastifyRequest): string | undefined
     });
   }
   const key = String(header);
-  // Headers have no encoding: Node would read another key than the same one as a property.
+  // Node decodes headers as Latin-1. A non-ASCII key in the header would therefore differ from the same key in the body.
   if (/[^\u0000-\u007f]/.test(key)) {
     throw new AppError(
       "invalid_argument",

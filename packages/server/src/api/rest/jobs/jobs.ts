@@ -184,7 +184,7 @@ function jobPageText(page: Page<JobView>): string {
   return text;
 }
 
-/** The job as it is when it has ended, or as last seen when the signal aborts first. */
+/** Waits until the job has ended, and returns it. If the signal aborts first, returns the job as it was last seen. */
 async function waitForEnd(
   operations: Operations,
   job: JobView,

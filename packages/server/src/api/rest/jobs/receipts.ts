@@ -26,7 +26,7 @@ export type Repeatable = Pick<FastifyRequest, "url" | "headers" | "bodyText" | "
 
 interface Submission<Item> {
   readonly write: (receiptId?: RequestId) => Promise<readonly Item[]>;
-  /** Empty without a receipt. */
+  /** Returns the results of an earlier request with this id, or an empty list if there is no receipt. */
   readonly recover: (receiptId: RequestId) => Promise<readonly Item[]>;
 }
 
@@ -42,14 +42,14 @@ export async function writeOnce<Item>(
   } catch (error) {
     if (!(error instanceof AppError) || ["unavailable", "permission_denied"].includes(error.code))
       throw error;
-    // Any refusal can be new since the first request: a changed schema, a deleted workflow, a full queue.
+    // A repeat can be refused although the first request has committed, for example because the schema has changed or the queue is full.
     const items = await recover(receiptId);
     if (items.length === 0) throw error;
     return items;
   }
 }
 
-/** The same for a change without an answer. */
+/** Like `writeOnce`, for a change that returns nothing. */
 export async function changeOnce(
   request: Repeatable,
   change: (receiptId?: RequestId) => Promise<unknown>,

@@ -29,7 +29,7 @@ const RUN_ID = Type.Optional(
   Type.String({ description: "For the token of a key: the run to which your positions belong." }),
 );
 
-/** @param app a scope of their own */
+/** @param app a Fastify scope with no other routes, because all of its routes accept only run tokens */
 export function liveRoutes(app: HttpApp, entrance: Entrance, options: RouteOptions): void {
   admitHolders(app, entrance);
   const route = routesOf(app, "live");
@@ -48,7 +48,7 @@ export function liveRoutes(app: HttpApp, entrance: Entrance, options: RouteOptio
     },
     handler: async (request) => {
       const { name } = request.query;
-      // The state first: a run that has ended writes no more.
+      // The state is read before the position. If the run has ended, it writes no more, so the position is then final.
       const { runId, state } = await runOf(request, name, request.query.runId);
       const [stream] = await request.operations.streamList({ runId }, name);
       return { runId, state, position: stream?.position ?? 0 };
@@ -111,7 +111,7 @@ export function liveRoutes(app: HttpApp, entrance: Entrance, options: RouteOptio
     handler: async (request, reply) => {
       const { ended } = holderOf(request, "messageAsk", request.body.name);
       using wait = options.longRequests.open(reply.raw);
-      // An expiry ends the wait without an error: the message has been delivered.
+      // If the token expires, the wait ends without an error, because the message has already been delivered.
       return await request.operations.messageAsk(messageOf(request, "messageAsk"), {
         waitMs: request.body.waitMs ?? undefined,
         signal: AbortSignal.any([wait.signal, ended]),
@@ -137,7 +137,7 @@ export function liveRoutes(app: HttpApp, entrance: Entrance, options: RouteOptio
   });
 }
 
-/** The latest run of the token. @throws AppError permission_denied, run_not_found */
+/** Returns the latest run with the token's key, which must be `expectedId` if given. @throws AppError permission_denied, run_not_found */
 async function runOf(
   request: Pick<FastifyRequest, "operations">,
   stream: string,

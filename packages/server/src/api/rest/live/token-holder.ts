@@ -19,7 +19,7 @@ import { memberOf } from "../../http/json-body.ts";
 import { grantedBytes } from "../../values/body-payloads.ts";
 
 interface Holder extends RunGrant {
-  /** Aborts when the token expires, the key that has made it ends, or roles change. */
+  /** Aborts when the token expires, when the API key that created it is no longer valid, or when roles change. */
   readonly ended: AbortSignal;
 }
 
@@ -29,7 +29,7 @@ const OPEN_REQUESTS_MAX = 100;
 
 const holders = new WeakMap<object, Holder>();
 
-/** For all routes of `app`, before their bodies are read. */
+/** Checks the run token of each request to a route of `app`, before the body is read. */
 export function admitHolders(app: HttpApp, entrance: Entrance): void {
   const open = new Map<string, Set<object>>();
   app.decorateRequest("operations");
@@ -52,7 +52,7 @@ export function admitHolders(app: HttpApp, entrance: Entrance): void {
       requests.delete(request);
       if (requests.size === 0) open.delete(token);
     };
-    // Its client may have left while the token was checked.
+    // If the client has disconnected while the token was checked, no further close event will come.
     if (reply.raw.destroyed) release();
     else reply.raw.once("close", release);
     // The holder of a token must not send references. With this header, its payload could refer to the stored values of other runs.
@@ -79,7 +79,11 @@ const KINDS = {
   stateGet: "state",
 } as const satisfies Partial<Record<OperationName, GrantKind>>;
 
-/** The only way for a route to learn its run. @throws AppError permission_denied */
+/**
+ * Checks that the token allows an operation. Routes can learn their run only here, so none skips the check.
+ *
+ * @throws AppError permission_denied
+ */
 export function holderOf(
   request: Pick<FastifyRequest, "operations">,
   operation: keyof typeof KINDS,

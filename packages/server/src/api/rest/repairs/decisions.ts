@@ -14,7 +14,7 @@ const Decision = closed({
   result: Type.Optional(Type.Unknown({ description: "Of a step in doubt that has happened." })),
 });
 
-/** Bodies refuse unknown fields, and programs that follow the guides of release 0.5 send this one. */
+/** An ignored field. Programs that follow the guides of release 0.5 send it, and an unknown field would be refused. */
 export const requireDecisions = Type.Optional(Type.Boolean({ description: "Has no effect." }));
 
 /** The fields with which the body of a repair answers its questions. */
@@ -48,7 +48,7 @@ export const repairCount = Type.Optional(
   }),
 );
 
-/** Their results keep their exact numbers. */
+/** Reads the decisions of a body. Numbers in their results stay exactly as they were written. */
 export function decisionsOf(
   request: WithPayloads & {
     readonly body: { readonly decisions?: readonly Static<typeof Decision>[] };
