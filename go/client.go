@@ -58,9 +58,9 @@ type Client struct {
 	// repeating is the channel for calls that change nothing, which are repeated through an outage.
 	repeating grpc.ClientConnInterface
 	submits   submitQueue
-	// watchOpenings has an element for each watch that is being opened.
+	// watchOpenings is a semaphore that limits how many watches are being opened at a time.
 	watchOpenings chan struct{}
-	// valueLimits are those that the server has named last, or its defaults.
+	// valueLimits are the size limits that a server has reported last, or the default limits until then.
 	valueLimits atomic.Pointer[values.Limits]
 	telemetry   Telemetry
 }

@@ -45,7 +45,7 @@ func encodeJobInput(input any, contentType string) ([]byte, error) {
 		if !isBytes {
 			return nil, fault.New(ErrInvalidArgument, "an input with the content type %s must be a []byte, got %T", contentType, input)
 		}
-		// A caller that has given up may refill its buffer while the job is still being sent.
+		// The bytes are copied, because a caller whose context has ended may reuse its buffer while the job is still being sent.
 		return bytes.Clone(data), values.RefuseSecrets("input", data)
 	}
 	text, err := values.Marshal("input", input)
@@ -62,7 +62,7 @@ func (r JobRequest) check() error {
 	return r.err
 }
 
-// sealed returns the message for a server.
+// sealed returns the job as it is sent to a server: its input is escaped, and uploaded as stored values if it is too large.
 func (r JobRequest) sealed(ctx context.Context, sealing values.Sealing) (*batonpb.JobSpec, error) {
 	seal := values.SealBytes
 	if values.IsJSON(r.spec.InputContentType) {

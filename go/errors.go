@@ -95,7 +95,7 @@ func (e *BulkError) Error() string { return e.cause.Error() }
 // Unwrap returns an [Error] with the code bulk_rejected.
 func (e *BulkError) Unwrap() error { return e.cause }
 
-// refusedItem reports a job that this client cannot send as the server would report one that it refuses.
+// refusedItem returns a [BulkError] for a job that the client cannot send, so that it looks like a job that the server has refused.
 func refusedItem(index int, err error) error {
 	reason := fault.Of(err)
 	return &BulkError{

@@ -20,14 +20,15 @@ import (
 	"baton.invalid/baton.git/go/internal/link"
 )
 
-// keysAfterReturn is how long calls get keys after their handler has returned. When one goroutine fails the handler, the others run on, and
-// without keys the retry would repeat their calls. But a goroutine that the handler has left behind may work for others, so the keys do not
-// last. The other SDKs have the same time.
+// keysAfterReturn is how long calls still get automatic keys after their handler has returned. A handler can fail while its other
+// goroutines run on, and without keys the retry would repeat their calls. The time is limited, because a goroutine that outlives the
+// handler may go on to do unrelated work. The other SDKs use the same time.
 const keysAfterReturn = time.Minute
 
 type followUpsKey struct{}
 
-// followUps numbers the equal requests of one attempt, so that each of them takes effect.
+// followUps numbers the identical requests of one attempt. Without the numbers they would share a key, and only the first would take
+// effect.
 type followUps struct {
 	attempt *link.Attempt
 	// returnedAt is nil while the handler runs.
@@ -72,7 +73,7 @@ func (all *followUps) startedBy() *string {
 	return nil
 }
 
-// followUpCall gives keys to the requests of one call. Outside of a handler it changes nothing, and a request keeps a key that it has.
+// followUpCall gives automatic keys to the requests of one call. It changes nothing outside of a handler, or if a request has its own key.
 type followUpCall struct {
 	followUps  *followUps
 	namespace  string
@@ -89,8 +90,9 @@ func newFollowUpCall(ctx context.Context, client *Client) *followUpCall {
 	return call
 }
 
-// newOutboxCall gives no keys during a [Transaction], whose entries commit once anyway. A retry skips a Transaction that has committed, so a
-// later equal call would take the key of the skipped call, and be dropped.
+// newOutboxCall is newFollowUpCall for outbox entries. It gives no keys during a [Transaction], whose entries commit only once anyway. A
+// retry skips a Transaction that has committed, so an identical call after it would get the skipped call's key, and be dropped as a
+// duplicate.
 func newOutboxCall(ctx context.Context, client *Client) *followUpCall {
 	call := newFollowUpCall(ctx, client)
 	call.isInOutbox = true
@@ -100,7 +102,8 @@ func newOutboxCall(ctx context.Context, client *Client) *followUpCall {
 	return call
 }
 
-// end gives the numbers of a failed call back. That call may have taken effect, and with other numbers a repeat would take effect again.
+// end frees the numbers of a failed call, so that a repeat of the call gets the same keys. The failed call may have taken effect, and with
+// new keys the repeat would take effect again.
 func (c *followUpCall) end(err *error) {
 	if *err == nil || c.followUps == nil {
 		return
@@ -123,13 +126,13 @@ func (c *followUpCall) keyedJob(r JobRequest) JobRequest {
 	if r.spec.IdempotencyKey != "" {
 		return r
 	}
-	// These can differ between attempts.
+	// These options can differ between attempts, so they are not part of the key.
 	lasting.DelayMs, lasting.RunAt, lasting.DeadlineMs, lasting.Priority, lasting.TraceParent = nil, nil, nil, nil, ""
 	r.spec.IdempotencyKey, r.err = c.takeKey("job", lasting)
 	return r
 }
 
-// keyRun changes the request. The input is the user's JSON, because its sealed form differs between attempts.
+// keyRun sets the automatic key of a run in its request. It hashes the user's JSON, because the sealed input differs between attempts.
 func (c *followUpCall) keyRun(request *batonpb.StartRunRequest, input []byte) (err error) {
 	if c.followUps == nil {
 		return nil
@@ -166,8 +169,9 @@ func (c *followUpCall) takeKey(kind string, lasting proto.Message) (string, erro
 	head := parentKey + "\n" + c.namespace + " " + kind
 	suffix, _ := all.attempt.KeySuffix.Load().(string)
 	if c.isInOutbox {
-		// The server compares the suffix with the time at which the first call arrived. An entry can arrive after a checkpoint that was saved
-		// after its commit, and a new entry would then be dropped as its duplicate. So each checkpoint gives entries other keys.
+		// The server compares a key's suffix with the time at which the first call with that key arrived. An outbox entry can arrive late,
+		// after the handler has saved its next checkpoint, and a new entry would then be dropped as its duplicate. So for entries the
+		// suffix goes into the hash, which gives each checkpoint its own keys.
 		head, suffix = head+" outbox"+suffix, ""
 	}
 	data, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend([]byte(head+"\n"), lasting)
@@ -190,6 +194,6 @@ func (c *followUpCall) takeKey(kind string, lasting proto.Message) (string, erro
 		c.taken = map[*requestNumbers][]int{}
 	}
 	c.taken[numbers] = append(c.taken[numbers], number)
-	// The server knows the prefix, and does not compare the options of such requests.
+	// The server recognises this prefix, and accepts a repeat of the request even if its options differ.
 	return fmt.Sprintf("baton:follow-up:%x:%d%s", hash, number, suffix), nil
 }

@@ -1,7 +1,7 @@
 package baton
 
-// A handler has only the values of its job's secrets, and a follow-up job would store them in clear. So the handler's context carries the
-// secrets, and each call that enqueues with that context puts their references back.
+// A handler's input contains the values of its job's secrets. If the handler passed them to a follow-up job, they would be stored in plain
+// text. So the handler's context carries the secrets, and each call that enqueues with that context replaces them with their references.
 
 import (
 	"bytes"
@@ -41,7 +41,7 @@ func (r JobRequest) withoutGivenSecrets(ctx context.Context, client *Client) Job
 		r.err = fault.New(ErrInvalidArgument, "a secret in the input cannot follow a dollar sign")
 	case bytes.Equal(input, r.spec.Input):
 	case client.endpoint.Namespace != given.namespace:
-		// There, the reference would name another secret, or none.
+		// In another namespace, the reference would name a different secret, or none.
 		r.err = fault.New(ErrInvalidArgument, "cannot pass a secret of the namespace %q to a job in %q; save the secret there too, and pass Secret(name)",
 			given.namespace, client.endpoint.Namespace)
 	default:
@@ -51,7 +51,7 @@ func (r JobRequest) withoutGivenSecrets(ctx context.Context, client *Client) Job
 	return r
 }
 
-// allWithoutGivenSecrets leaves the caller's slice as it is.
+// allWithoutGivenSecrets applies withoutGivenSecrets to each request. It does not change the caller's slice.
 func allWithoutGivenSecrets(ctx context.Context, client *Client, requests []JobRequest) []JobRequest {
 	safe := make([]JobRequest, len(requests))
 	for index, request := range requests {

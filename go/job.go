@@ -52,7 +52,7 @@ type JobInfo struct {
 	// ContentType is the type of an input that is not JSON, or "".
 	ContentType string
 
-	// Both are nil in a job that a test has made.
+	// worker and attempt are nil in a job that a test has made.
 	worker  *Worker
 	attempt *link.Attempt
 	// recorder is set only in a job from the package batontest.

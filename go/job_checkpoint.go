@@ -32,7 +32,7 @@ func (j *JobInfo) SaveCheckpoint(ctx context.Context, value any) error {
 		return fault.New(ErrInvalidArgument, "a literal Job cannot save a checkpoint; make the job with batontest.NewJob")
 	}
 	job := j.attempt.Job
-	// To redact it would let the next attempt continue from another value than the saved one.
+	// A checkpoint with a secret is refused. If it were redacted, the next attempt would continue from a different value than was saved.
 	if !bytes.Equal(redact.New(job.Secrets).JSON(text), text) {
 		return fault.New(ErrInvalidArgument, "a checkpoint must not contain a secret of the job's input; read it from the input in each attempt")
 	}

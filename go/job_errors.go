@@ -27,9 +27,9 @@ var (
 )
 
 const (
-	// delayMax is the server's bound.
+	// delayMax is the longest delay that the server accepts.
 	delayMax = 10 * 365 * 24 * time.Hour
-	// Redaction takes time, and an outcome keeps only half as much of a text.
+	// describedBytesMax bounds the text of an error before redaction, which is slow on long texts. An outcome keeps at most half as much.
 	describedBytesMax = 32 << 10
 )
 
@@ -122,7 +122,7 @@ func (e *execution) outcomeOfError(err error) *batonpb.Outcome {
 		if own := codeOfError(err); own != "" && control.kind != "cancelled" {
 			code = string(own)
 		}
-		// Errors that have a stack print it for this verb.
+		// Errors that carry a stack trace print it with %+v.
 		stack := fmt.Sprintf("%+v", err)
 		if stack == message {
 			stack = ""
@@ -157,7 +157,8 @@ func (e *execution) failure(kind, code, message, stack string) *batonpb.Outcome 
 
 var secretTag = regexp.MustCompile(`(\$\{secret\.[^{}#\s]+)#[\da-f]{32}\}`)
 
-// withoutSecretTags removes what makes a result of [Secret] a reference. A user who had read the tag could name that secret in an input.
+// withoutSecretTags removes the random tag from the results of [Secret] in a text. Someone who read a tag in a log could put it into an
+// input, and so refer to that secret.
 func withoutSecretTags(text string) string {
 	if !strings.Contains(text, "${secret.") {
 		return text

@@ -69,7 +69,8 @@ func (h jobLogHandler) encodeFields(ctx context.Context, record slog.Record) ([]
 	for _, derivation := range h.derivations {
 		encoder = derivation(encoder)
 	}
-	// The line then starts with these two members. To remove them by name would also remove a user's attributes of the same names.
+	// With the built-in fields reset, the line starts with this fixed text, which is cut off. Removing these fields by name would also
+	// remove a user's attributes with the same names.
 	const start = `{"level":"INFO","msg":""`
 	record.Time, record.Level, record.Message = time.Time{}, slog.LevelInfo, ""
 	if err := encoder.Handle(ctx, record); err != nil {

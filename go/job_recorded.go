@@ -16,7 +16,7 @@ func init() {
 	}
 }
 
-// recordSubmit returns an id for the job or run, which exists nowhere.
+// recordSubmit records a job or run instead of sending it, and returns a made-up id.
 func recordSubmit(recorder *testjob.Recorder, entry outboxEntry) string {
 	recorder.Record(func(calls *testjob.Calls) {
 		calls.Submits = append(calls.Submits, testjob.Submit{Kind: entry.Kind, Name: entry.Name, Input: entry.Input, Options: entry.Options})

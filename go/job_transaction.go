@@ -37,13 +37,13 @@ func Transaction[In, Native, Result any](ctx context.Context, job *Job[In], name
 	case !utf8.ValidString(name) || !transactionName.MatchString(name):
 		return none, fault.New(ErrInvalidArgument, "the name of a transaction must be 1 to 128 characters, got %q", name)
 	}
-	// In a loop, the second call would find the result of the first, and skip its own writes.
+	// A repeated name is refused. In a loop, the second call would find the result of the first, and skip its own writes.
 	if _, isUsed := job.transactionNames.LoadOrStore(name, nil); isUsed {
 		return none, fault.New(ErrInvalidArgument, "the handler has already run the transaction %q; give each one its own name, such as one with the id of its row", name)
 	}
 	isCommitted := false
 	defer func() {
-		// The handler may try again, as after a serialization failure.
+		// The name is freed unless the transaction has committed, so that the handler can retry, as after a serialization failure.
 		if !isCommitted {
 			job.transactionNames.Delete(name)
 		}
@@ -62,7 +62,7 @@ func Transaction[In, Native, Result any](ctx context.Context, job *Job[In], name
 	if err != nil {
 		return none, err
 	}
-	// The context may be one that a stop does not end.
+	// The attempt's own context is checked, because ctx may be one that a stop does not cancel.
 	if job.attempt != nil && job.attempt.Context().Err() != nil {
 		return none, context.Cause(job.attempt.Context())
 	}
@@ -83,7 +83,7 @@ const (
   insert into baton_outbox.step_result (key, created_at) values ($1::text, clock_timestamp() + interval '10000000 hours')
       on conflict do nothing returning key)
   select count(*)::text from claimed`
-	// The prefix tells the empty result, which other SDKs store for none, from a row without a result.
+	// The prefix "=" distinguishes an empty result, which other SDKs store if a function returns nothing, from a missing result.
 	readStatement  = `select coalesce((select '=' || result from baton_outbox.step_result where key = $1::text), '')`
 	writeStatement = `with written as (
   update baton_outbox.step_result set result = $1::text
@@ -131,7 +131,8 @@ func runOnce[Native, Result any](ctx context.Context, tx openTx[Native], key str
 		return result, Fatal(fault.New(ErrInvalidArgument, "a later attempt could not read %w", err))
 	}
 	if query(writeStatement, string(text), key, transactionID) != "1" {
-		// This is not Fatal, which would state that the attempt has had no effect. If it has, the next attempt finds the row, and fails for good.
+		// The function may have committed by itself, so this error is not Fatal, which would claim that the attempt has had no effect. If
+		// it has committed, the next attempt finds the row without a result, and fails for good.
 		return result, cmp.Or[error](err, fault.New(ErrInvalidArgument, "Transaction %s", staysOpen))
 	}
 	return result, nil

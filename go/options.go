@@ -37,7 +37,7 @@ type jobOptions struct {
 	err  error
 }
 
-// runOptions keeps the options that a job can have too in a JobSpec, so that each is written once.
+// runOptions keeps the options that runs share with jobs in a JobSpec, so that each option is implemented once.
 type runOptions struct {
 	shared  jobOptions
 	request *batonpb.StartRunRequest
@@ -76,20 +76,20 @@ func (o *jobOptions) wants() *batonpb.Wants {
 	return o.spec.Wants
 }
 
-// option has the methods of all three kinds. The result type of each With function says where that option is allowed.
+// option implements TaskOption, JobOption and RunOption. The result type of each With function says where that option is allowed.
 type option func(*jobOptions)
 
 func (apply option) applyToJob(options *jobOptions)   { apply(options) }
 func (apply option) applyToTask(builder *taskBuilder) { apply(&builder.shared) }
 func (apply option) applyToRun(options *runOptions)   { apply(&options.shared) }
 
-// milliseconds rounds away from zero, because 0 often means "no limit".
+// milliseconds rounds away from zero, so that a short duration does not become 0, which often means "no limit".
 func milliseconds(duration time.Duration) int64 {
 	whole, rest := duration.Milliseconds(), duration%time.Millisecond
 	return whole + int64(max(-1, min(1, rest)))
 }
 
-// clampedInt32 keeps a number that is out of range out of range, where a conversion could wrap it into a valid one.
+// clampedInt32 saturates a number that does not fit, so that the server refuses it. A plain conversion could wrap it into a valid value.
 func clampedInt32(number int) int32 { return int32(max(math.MinInt32, min(math.MaxInt32, number))) }
 
 // WithQueue selects the queue. The default is "default".

@@ -66,7 +66,7 @@ func (c *Client) EnqueueManyTx(ctx context.Context, tx Tx, requests []JobRequest
 
 // StartTx starts a run if and only if the transaction commits. Its handle is like that of [Task.EnqueueTx].
 func (w *Workflow[In, Out]) StartTx(ctx context.Context, client *Client, tx Tx, input In, options ...RunOption) (_ *RunHandle[Out], err error) {
-	// A workflow name that comes from a user could otherwise emit any event.
+	// Events are outbox entries with a reserved workflow name. Without this check, an untrusted workflow name could emit any event.
 	if w.name == eventEntryName {
 		return nil, fault.New(ErrInvalidArgument, "%q is not the name of a workflow; use EmitTx", w.name)
 	}
@@ -159,7 +159,7 @@ func (r JobRequest) outboxEntry() outboxEntry {
 	if values.IsJSON(r.spec.InputContentType) {
 		entry.Input = string(values.Respell(r.spec.Input))
 		if strings.Contains(entry.Input, "${secret.") {
-			// The input has the stored form. Without this, the SQL function would escape it again.
+			// The input's secret references are already escaped. Without this option, the SQL function would escape them again.
 			options["fillSecrets"] = true
 		}
 	} else {

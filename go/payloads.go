@@ -36,8 +36,8 @@ func (c *Client) valueStore() values.Store {
 	return values.Store{Client: batonpb.NewValueServiceClient(c.repeating)}
 }
 
-// withSealing calls send with the limits that are known, which at first allow no stored values. So ordinary payloads cost no extra call.
-// If a payload is too large for those limits, and the server has different ones, it calls send once more.
+// withSealing calls send with the size limits that the client knows, so that an ordinary payload costs no extra call. At first these allow
+// no stored values. If the payload is too large, it asks the server for its limits, and calls send once more if they differ.
 func withSealing[Response any](ctx context.Context, c *Client, field string, send func(values.Sealing) (Response, error)) (Response, error) {
 	sealing := values.Sealing{Limits: *c.valueLimits.Load(), Store: c.valueStore(), Field: field}
 	response, err := send(sealing)

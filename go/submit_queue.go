@@ -20,17 +20,17 @@ import (
 )
 
 const (
-	// A group is written by one statement, and these bounds are those of the TypeScript SDK.
+	// groupJobsMax bounds a group, which the server writes in one statement. The TypeScript SDK has the same bounds.
 	groupJobsMax = 200
-	// A larger job goes alone: one group is in flight at a time, and it would hold too few of them.
+	// A larger job is sent alone. Only one group is in flight at a time, so grouping large jobs would lower the throughput.
 	groupedJobBytesMax = 4 << 10
-	// A group that takes longer may be waiting for a lock, and must not hold up the next one.
+	// After this time, the next group is sent without waiting for the current one, which may be blocked by a database lock.
 	groupWaitMax = 250 * time.Millisecond
 	// No groups are sent for this time after one was declined. The cause, such as a bad input, tends to last.
 	groupCooldown = time.Second
 )
 
-// submitQueue has one entry for each goroutine that waits in it, so its callers bound its size.
+// submitQueue has the submits that wait for a group. It needs no bound, because each entry belongs to a blocked goroutine.
 type submitQueue struct {
 	channel *transport.Channel
 
@@ -82,7 +82,7 @@ func (c *Client) submitInGroup(ctx context.Context, spec *batonpb.JobSpec) (*bat
 	switch err := queued.err; {
 	case err == nil:
 		return queued.response, nil
-	// A limit may have refused only the second copy of a group that a proxy has delivered twice.
+	// A refusal by a limit is uncertain too: a proxy may have delivered the group twice, and only the second copy may have been refused.
 	case mayHaveCommitted(err), !queued.isAlone && errors.Is(err, ErrResourceExhausted):
 		return settle(ctx, queued.try, err, c.recoverJob(queued.index))
 	case queued.isAlone && !transport.WasNeverSent(err):
@@ -126,7 +126,7 @@ func (q *submitQueue) sendGroups() {
 		if takeOver != nil && !takeOver.Stop() {
 			return
 		}
-		// The callers that have just got their responses can add their next jobs to the next group.
+		// Yielding lets the callers that have just got their responses add their next jobs to the next group.
 		runtime.Gosched()
 		q.mutex.Lock()
 		q.isSending = len(q.waiting) > 0

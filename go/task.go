@@ -24,7 +24,8 @@ type taskSettings struct {
 	definition *batonpb.TaskDefinition
 	// isReference is true for the result of TaskNamed, whose definition has only a name and must never reach a server.
 	isReference bool
-	// err is the first mistake in the options. NewTask initialises variables, so the first use of the task reports it.
+	// err is the first mistake in the options. NewTask initialises package variables and returns no error, so the task's first use reports
+	// it.
 	err error
 }
 
@@ -61,7 +62,8 @@ func TaskNamed[In, Out any](name string) *Task[In, Out] {
 // Name returns the name of the task.
 func (t *Task[In, Out]) Name() string { return t.settings.definition.GetName() }
 
-// taskBuilder collects the options of a task. Those that a job can have too are written to a JobSpec first, so that each is written once.
+// taskBuilder collects the options of a task. The options that tasks share with jobs go into a JobSpec first, so that each is implemented
+// once.
 type taskBuilder struct {
 	taskSettings
 	shared jobOptions

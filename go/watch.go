@@ -34,7 +34,8 @@ type openWatch[Message any] func(context.Context, *transport.Conn) (grpc.ServerS
 func watchToEnd[Message any](ctx context.Context, client *Client, open openWatch[Message], isLast func(*Message) bool) (*Message, error) {
 	var latest *Message
 	var outage error
-	// A watch that fails to open keeps its turn through the pause, which bounds the rate of tries at a server that refuses watches.
+	// A watch that fails to open keeps its place among the watchOpeningsMax during its backoff. That limits the rate of retries at a server
+	// that refuses watches.
 	endTurn := func() {}
 	defer func() { endTurn() }()
 	for failures, lostAt := 0, time.Now(); ; {
@@ -93,7 +94,8 @@ func readWatch[Message any](ctx context.Context, conn *transport.Conn, open open
 	for err == nil {
 		var message *Message
 		if message, err = stream.Recv(); err == nil && receive(message) {
-			// Servers and proxies close a connection on which many streams are cancelled, so a complete one is read to its end.
+			// The stream is read to its end instead of cancelled, because servers and proxies close a connection with many cancelled
+			// streams.
 			defer time.AfterFunc(watchEndMax, cancel).Stop()
 			_, _ = stream.Recv()
 			return nil

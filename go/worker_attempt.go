@@ -39,7 +39,7 @@ func (w *Worker) runAttempt(attempt *link.Attempt) {
 	e := execution{worker: w, attempt: attempt}
 	ctx, endSpan := w.telemetry.StartAttempt(attempt.Context(), attempt.Job)
 	var outcome *batonpb.Outcome
-	// Only a deferred call runs after runtime.Goexit, which t.Fatal calls, for example.
+	// The outcome is handled in a deferred call, because nothing else runs after runtime.Goexit, which t.Fatal calls, for example.
 	defer func() {
 		if outcome == nil {
 			outcome = e.crashed(recover())
@@ -81,7 +81,7 @@ func (e *execution) run(ctx context.Context) *batonpb.Outcome {
 		err = values.RefuseSecrets("result", text)
 	}
 	if err != nil {
-		// The next attempt would repeat the work, and return the same.
+		// The job fails without a retry, because another attempt would repeat the work and return the same kind of result.
 		return e.failure("failed", string(ErrInvalidResult), "the result cannot be encoded: "+err.Error(), "")
 	}
 	return &batonpb.Outcome{Kind: "succeeded", Result: text}
@@ -110,7 +110,8 @@ func (e *execution) callHandler(ctx context.Context, call handlerCall) (any, err
 	return result, handlerErr
 }
 
-// crashed gets the value of a panic, or nil after runtime.Goexit. The stack of either is still there.
+// crashed returns the outcome for a panic, or for runtime.Goexit if value is nil. Call it in a deferred function, where the stack still
+// shows the cause.
 func (e *execution) crashed(value any) *batonpb.Outcome {
 	message, stack := "the goroutine has ended without a result, as by runtime.Goexit", string(debug.Stack())
 	if value != nil {
@@ -127,7 +128,7 @@ func (e *execution) crashed(value any) *batonpb.Outcome {
 	}
 }
 
-// describePanic survives a value whose Error method panics with another such value, which fmt does not.
+// describePanic formats the value of a panic. It recovers from nested panics in the value's Error method, which fmt would pass on.
 func describePanic(value any) (text string) {
 	defer func() {
 		if recover() != nil {
@@ -137,7 +138,8 @@ func describePanic(value any) (text string) {
 	return fmt.Sprint(value)
 }
 
-// refusedInput says that no handler has seen the job, so a server may give it to a worker of another version.
+// refusedInput returns the outcome for an invalid input. It is marked as unstarted, so a server may give the job to a worker of another
+// version.
 func (e *execution) refusedInput(message, stack string) *batonpb.Outcome {
 	outcome := e.failure("failed", string(ErrInvalidInput), fmt.Sprintf("the input of task %q is invalid: %s", e.attempt.Job.Task, message), stack)
 	outcome.IsUnstarted = proto.Bool(true)

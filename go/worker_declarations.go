@@ -67,7 +67,8 @@ func Handle[In, Out any](task *Task[In, Out], run func(ctx context.Context, job 
 		if strings.HasPrefix(task.Name(), failureHookPrefix) {
 			return fault.New(ErrInvalidArgument, "the task %q has the name of a failure hook; declare it with HandleFailure", task.Name())
 		}
-		// Otherwise each job would fail, and for its result only after the handler has had its effect.
+		// The types are checked here, or every job would fail later. With a bad result type, it would fail after the handler has had its
+		// effect.
 		if err := cmp.Or(values.CheckReadable("input", reflect.TypeFor[In]()), values.CheckWritable("result", reflect.TypeFor[Out]())); err != nil {
 			return fault.New(ErrInvalidArgument, "cannot handle the task %q: %w", task.Name(), err)
 		}
@@ -200,7 +201,7 @@ func (d *declarations) addTask(task taskSettings, options []HandlerOption, prepa
 	case task.err != nil:
 		return task.err
 	case task.isReference || task.definition == nil:
-		// The worker's definition would replace the real one, and with it the task's limits.
+		// A task from TaskNamed has an empty definition, which would replace the real one on the server, including its limits.
 		return fault.New(ErrInvalidArgument, "a worker defines the tasks that it handles, so make the task %q with NewTask", name)
 	case isTaken:
 		return fault.New(ErrInvalidArgument, "the worker has two handlers for the task %q", name)

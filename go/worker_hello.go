@@ -36,7 +36,7 @@ func newHello(options WorkerOptions, declared *declarations) (*batonpb.Hello, er
 	case options.ShutdownTimeout < 0:
 		return nil, fault.New(ErrInvalidArgument, "WorkerOptions.ShutdownTimeout must not be negative, got %v", options.ShutdownTimeout)
 	}
-	// Without a host name, the dashboard only lacks a column.
+	// The error is ignored, because the host name is only for display.
 	host, _ := os.Hostname()
 	host = host[:min(len(host), hostBytesMax)]
 	hello := &batonpb.Hello{

@@ -17,7 +17,7 @@ import (
 	"baton.invalid/baton.git/go/internal/values"
 )
 
-// outageRetry is the pause before a call that an attempt cannot do without is made again.
+// outageRetry is the pause between retries of a call that an attempt needs in order to go on.
 const outageRetry = time.Second
 
 func (w *Worker) valueStore(jobID string) values.Store {
@@ -47,7 +47,7 @@ func (e *execution) openInput() (input []byte, unreadable *batonpb.Outcome) {
 	if isFaultOfPayload(err) {
 		return nil, e.failure("failed", string(cause.Code), cause.Message, "")
 	}
-	// Another worker may be able to read the input, or this one after an outage. So the job uses up no attempt.
+	// The job is snoozed, which counts as no failure. Another worker may be able to read the input, or this one after an outage.
 	unreadable = e.failure("snoozed", string(cause.Code), cause.Message, "")
 	unreadable.DelayMs = proto.Int64(int64(min(100*math.Pow(1.3, float64(job.Attempt)), 60_000)))
 	return nil, unreadable
@@ -106,10 +106,10 @@ func (e *execution) sealResult(outcome *batonpb.Outcome) *batonpb.Outcome {
 	}
 	var err error
 	e.attempt.Transfer(func() {
-		// The server cannot redact a stored value.
+		// The worker redacts the result itself, because the server cannot redact a stored value.
 		text := redact.New(job.Secrets).JSON(text)
 		sealing := values.Sealing{Limits: limits, Store: e.worker.valueStore(job.JobId), Field: "result"}
-		// The work is done, so only the end of the attempt or a fault of the result itself ends the tries.
+		// The handler's work is done, so the upload is retried until the attempt ends, unless the result itself is at fault.
 		err = whileAttemptLasts(e.attempt.Lifetime(), isFaultOfPayload, func(ctx context.Context) (err error) {
 			if outcome.Result, err = values.Seal(ctx, text, sealing); err != nil && ctx.Err() == nil && !isFaultOfPayload(err) {
 				e.attempt.Warn("cannot upload a result; trying again", "error", err.Error())

@@ -226,7 +226,7 @@ func (h *RunHandle[Out]) Signal(ctx context.Context, signal Signal) (err error) 
 	defer cancel()
 	_, err = withSealing(ctx, h.client, "payload", func(sealing values.Sealing) (*batonpb.StartRunResponse, error) {
 		if strings.HasPrefix(signal.Name, "approval:") {
-			// The server must be able to read a decision.
+			// The decision of an approval is never uploaded as a stored value, because the server must read it.
 			sealing.ValueBytesMax = 0
 		}
 		sealed, err := values.Seal(ctx, text, sealing)
@@ -234,7 +234,7 @@ func (h *RunHandle[Out]) Signal(ctx context.Context, signal Signal) (err error) 
 			return nil, err
 		}
 		request := &batonpb.SignalRunRequest{RunId: h.ID, Name: signal.Name, Payload: string(sealed), SignalId: signal.ID, StartedBy: startedBy(ctx)}
-		// The receipt of a signal has the form of that of a start.
+		// The server stores the receipt of a signal in the same form as that of a run's start, so recoverRun can read it.
 		send := func(ctx context.Context) (*batonpb.StartRunResponse, error) {
 			_, err := batonpb.NewRunServiceClient(h.client.channel).Signal(ctx, request)
 			return nil, err

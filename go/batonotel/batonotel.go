@@ -63,7 +63,7 @@ func (h hooks) StartCall(ctx context.Context, name string) (context.Context, fun
 		trace.WithAttributes(system, attribute.String("messaging.operation.type", "send")))
 	return ctx, func(err error) {
 		if err != nil {
-			// The message can quote the input.
+			// The span gets only the error's code, because the message can quote the job's input.
 			span.SetStatus(codes.Error, string(fault.Of(err).Code))
 		}
 		span.End()

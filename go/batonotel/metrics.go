@@ -41,7 +41,7 @@ func newWorkerMetrics(meter metric.Meter) *workerMetrics {
 				connectedValue = 0
 			}
 		}
-		// A program that only submits jobs must not look like a worker without a connection.
+		// Without a running worker, no gauge is reported. A program that only submits jobs would otherwise look like a disconnected worker.
 		if slotCount > 0 {
 			observer.ObserveInt64(active, int64(activeCount))
 			observer.ObserveInt64(slots, int64(slotCount))
@@ -56,7 +56,7 @@ func newWorkerMetrics(meter metric.Meter) *workerMetrics {
 }
 
 func (m *workerMetrics) StartWorker(worker telemetry.Worker) func() {
-	// Prometheus sees no increase in a counter's first sample.
+	// The counters start at zero, because Prometheus does not count the first sample of a counter as an increase.
 	for _, task := range worker.Tasks {
 		for _, status := range []string{"succeeded", "retry", "failed"} {
 			m.jobs.Add(context.Background(), 0, outcomeLabels(task, status))

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// The first start of a server unpacks PostgreSQL.
+	// answerTimeMax is long, because the first start of a server unpacks PostgreSQL.
 	answerTimeMax = 3 * time.Minute
 	stopTimeMax   = time.Minute
 )
@@ -56,7 +56,7 @@ func StartServer(t testing.TB) *Server {
 	}
 	t.Cleanup(func() {
 		defer time.AfterFunc(stopTimeMax, func() { _ = command.Process.Kill() }).Stop()
-		// The end of its input stops the server.
+		// The server stops when its standard input is closed.
 		_ = commands.Close()
 		if err := command.Wait(); err != nil {
 			t.Errorf("the test server has failed: %v", err)
@@ -85,7 +85,7 @@ func (s *Server) answer(t testing.TB) []byte {
 	t.Helper()
 	defer time.AfterFunc(answerTimeMax, func() { _ = s.process.Kill() }).Stop()
 	for s.answers.Scan() {
-		// A launcher such as npm prints lines of its own.
+		// Lines that are not JSON are skipped, because a launcher such as npm prints lines of its own.
 		if bytes.HasPrefix(s.answers.Bytes(), []byte("{")) {
 			return s.answers.Bytes()
 		}

@@ -11,12 +11,12 @@ import (
 type attemptPhase int
 
 const (
-	// attemptWaiting: it waits for its slots, or for a lease.
+	// An attempt in attemptWaiting has not started. It waits for free slots, or for a valid lease.
 	attemptWaiting attemptPhase = iota
 	attemptRunning
-	// attemptReported: its outcome waits for an acknowledgement.
+	// An attempt in attemptReported has an outcome that no server has acknowledged yet.
 	attemptReported
-	// attemptOver: the worker does not hold it any more.
+	// An attempt in attemptOver is no longer held by the worker.
 	attemptOver
 )
 
@@ -32,7 +32,7 @@ type Attempt struct {
 
 	link    *Link
 	arrival int64
-	// deadlineAt is the instant from which it must not start.
+	// deadlineAt is the job's deadline. The attempt must not start at or after it.
 	deadlineAt instant
 	ctx        context.Context
 	cancel     context.CancelCauseFunc
@@ -44,7 +44,7 @@ type Attempt struct {
 	startedAt instant
 	// stop is the first reason to stop. Later ones change nothing.
 	stop *Stop
-	// stopBeforeReturn is the stop that the handler could have seen.
+	// stopBeforeReturn is the stop that had arrived when the handler returned, or nil.
 	stopBeforeReturn *Stop
 	graceEndsAt      instant
 	holdsPermits     bool
@@ -55,7 +55,8 @@ type Attempt struct {
 	voided      *Stop
 	hasReturned bool
 	isAbandoned bool
-	// transferEndedAt is never during a transfer.
+	// transferEndedAt is when the latest transfer ended. During a transfer it is the constant
+	// never.
 	transferEndedAt    instant
 	isTransferReported bool
 	logShare           logShare
@@ -99,9 +100,9 @@ func (a *Attempt) Returned() bool {
 	return a.phase == attemptRunning && a.voided == nil
 }
 
-// Finish reports the outcome, and follows Returned. isHandlerError says that the outcome stands
-// for an error of the handler: after a stop, any such error means that the handler has stopped.
-// Finish returns how the attempt has ended.
+// Finish reports the outcome, and returns how the attempt has really ended. Call it after Returned.
+// isHandlerError says that the outcome comes from an error of the handler. If the handler had been
+// told to stop, that stop is then reported instead.
 func (a *Attempt) Finish(outcome *batonpb.Outcome, isHandlerError bool) *batonpb.Outcome {
 	l := a.link
 	l.mutex.Lock()
@@ -127,7 +128,7 @@ func (a *Attempt) Finish(outcome *batonpb.Outcome, isHandlerError bool) *batonpb
 // slots is how many slots the job takes.
 func (a *Attempt) slots() int { return max(1, int(a.Job.Slots)) }
 
-// askToStop tells the handler.
+// askToStop cancels the handler's context, with the stop as the cause. Only the first stop counts.
 func (a *Attempt) askToStop(stop *Stop) {
 	if a.stop == nil {
 		a.stop = stop

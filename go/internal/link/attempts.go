@@ -20,7 +20,8 @@ const postponement = 2 * time.Second
 // delay keeps the job from going back and forth at full speed.
 const lateDelay = 100 * time.Millisecond
 
-// accept takes jobs in. It ignores an attempt that is held already, or older than the held one.
+// accept queues the jobs that a server has sent. It ignores an attempt if the worker already holds
+// it, or a later attempt of the same job.
 func (l *Link) accept(jobs []*batonpb.LeasedJob, now instant) {
 	for _, job := range jobs {
 		if known := l.held[job.JobId]; known != nil {
@@ -81,7 +82,8 @@ func (l *Link) report(attempt *Attempt, outcome *batonpb.Outcome) {
 		outcome.DurationMs = (l.now() - attempt.startedAt).Round(time.Millisecond).Milliseconds()
 	}
 	if l.progress.waiting[attempt] != nil {
-		// The server drops a report that follows the outcome.
+		// The waiting progress is sent at once, because the server drops progress that arrives
+		// after the outcome.
 		l.progress.dueAt = 0
 	}
 	l.release(attempt)
@@ -138,7 +140,8 @@ func (l *Link) acknowledge(ack *batonpb.OutcomesAck) {
 	}
 }
 
-// claims lists for a Hello all that the worker holds, in the order in which the waiting jobs will start.
+// claims lists the attempts that the worker holds, for a Hello. Waiting attempts are in the order
+// in which they will start.
 func (l *Link) claims(now instant) []*batonpb.HeldAttempt {
 	byArrival := func(a, b *Attempt) int { return cmp.Compare(a.arrival, b.arrival) }
 	claims := make([]*batonpb.HeldAttempt, 0, len(l.held))

@@ -10,7 +10,7 @@ import (
 const (
 	// A chunk above appendBytes is an append of its own.
 	appendBytes = 128 << 10
-	// While more than this waits, WriteChunk blocks.
+	// WriteChunk blocks while more than this many bytes wait to be sent.
 	chunkBytesWaitingMax = 512 << 10
 	// chunkOverheadBytes is about the memory of a chunk beside its JSON.
 	chunkOverheadBytes = 64
@@ -44,7 +44,7 @@ type chunkWriter struct {
 // An appendQueue has the writers of all running attempts.
 type appendQueue struct {
 	writers map[int64]*chunkWriter
-	// unsent are those that have something to send on the present stream.
+	// unsent has the writers that have something to send on the current connection.
 	unsent map[*chunkWriter]struct{}
 	count  int64
 }
@@ -212,7 +212,8 @@ func (q *appendQueue) fail(writer *chunkWriter, failure *fault.Error) {
 	writer.notify()
 }
 
-// restart follows the end of a stream.
+// restart is called when the stream to the server has ended. It queues all unacknowledged appends
+// to be sent again.
 func (q *appendQueue) restart() {
 	for _, writer := range q.writers {
 		if writer.hasUnstored() {

@@ -2,5 +2,5 @@ package link
 
 import "golang.org/x/sys/unix"
 
-// sleepCountingClock goes on while the machine sleeps.
+// sleepCountingClock keeps counting while the machine is suspended.
 const sleepCountingClock = unix.CLOCK_BOOTTIME

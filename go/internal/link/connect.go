@@ -16,10 +16,10 @@ import (
 const (
 	reconnectBase = 200 * time.Millisecond
 	reconnectMax  = 2 * time.Second
-	// After patientAfter without a server, a worker that holds nothing waits up to patientReconnectMax.
+	// After an outage of patientAfter, an idle worker backs off up to patientReconnectMax.
 	patientAfter        = time.Minute
 	patientReconnectMax = 10 * time.Second
-	// A shorter stream does not reset the backoff.
+	// A stream must last for healthySession to reset the reconnect backoff.
 	healthySession = time.Second
 	// During an outage the worker reconnects every few seconds, and a warning for each failure would flood its log. So only every
 	// tenth failure is a warning, and each of the first ten whose cause differs from that of the failure before.
@@ -63,12 +63,12 @@ func (l *Link) stayConnected(ctx context.Context) {
 
 // converse runs one stream, and returns why it has ended. It takes the mutex.
 func (l *Link) converse(s *session) error {
-	// Only this goroutine changes the peer.
+	// streamPeer can be read without the mutex, because only this goroutine changes it.
 	connection, err := l.config.Dial(s.ctx, l.streamPeer)
 	if err != nil {
 		return err
 	}
-	// Closing can wait for a write to a server that is gone.
+	// Close runs in a goroutine, because it can block on a write to a server that is gone.
 	defer l.network.Go(connection.Close)
 	l.mutex.Lock()
 	l.streamPeer = connection.Peer()
@@ -103,7 +103,8 @@ func (l *Link) endSession(cause error, failureCount int) {
 		l.refuse(cause)
 		return
 	}
-	// The first failure is often just a cut, and the next one has the cause.
+	// A new cause gets a warning, because the first failure is often only a broken stream, and the
+	// next one shows why.
 	isNew := failureCount <= outageWarningEvery && (l.outage == nil || l.outage.Error() != cause.Error())
 	level := slog.LevelDebug
 	if isNew || failureCount%outageWarningEvery == 0 {
@@ -115,14 +116,16 @@ func (l *Link) endSession(cause error, failureCount int) {
 
 func (l *Link) reconnectDelay(failureCount int) time.Duration {
 	limit := reconnectMax
-	// A returning server waits only seconds for a worker that holds jobs.
+	// Only an idle worker may back off further. A server that comes back waits only seconds for a
+	// worker before it reassigns the worker's jobs.
 	if l.isIdle() && l.now()-l.lease.answeredAt >= patientAfter {
 		limit = patientReconnectMax
 	}
 	return transport.Backoff(failureCount, reconnectBase, limit)
 }
 
-// isRefusal is true for the answers that another try would get again.
+// isRefusal reports whether the server has refused the worker for a reason that a retry would not
+// fix.
 func isRefusal(err error) bool {
 	switch status.Code(err) {
 	case codes.InvalidArgument, codes.FailedPrecondition, codes.Unimplemented, codes.Unauthenticated, codes.PermissionDenied:

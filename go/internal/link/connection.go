@@ -7,7 +7,7 @@ import (
 	"baton.invalid/baton.git/go/internal/transport"
 )
 
-// Dial opens a new connection, and tries the server to avoid last.
+// Dial opens a new connection. The server named by avoid is tried last.
 type Dial func(ctx context.Context, avoid transport.Peer) (Connection, error)
 
 // A Connection leads to one server.

@@ -8,18 +8,19 @@ import (
 	"baton.invalid/baton.git/go/batonpb"
 )
 
-// silentHeartbeatsMax may be unanswered when the next one is due. Then the worker reconnects.
+// silentHeartbeatsMax unanswered heartbeats make the worker reconnect when the next one is due.
 const silentHeartbeatsMax = 2
 
-// heartbeats are those of one stream.
+// heartbeats is the state of the heartbeats on one stream.
 type heartbeats struct {
 	interval, idleInterval time.Duration
 	sequence               int64
-	// lastAt is when the latest one, or the Hello, was sent.
+	// lastAt is when the latest heartbeat, or else the Hello, was sent.
 	lastAt instant
-	// answeredSentAt is when the latest answered one, or the Hello, was sent. The deadlines of jobs count from it.
+	// answeredSentAt is when the latest answered heartbeat, or else the Hello, was sent. The
+	// deadlines of jobs count from that time.
 	answeredSentAt instant
-	// unanswered has the instant at which each was sent, by its sequence.
+	// unanswered has the send time of each unanswered heartbeat, by its sequence number.
 	unanswered map[int64]instant
 	// isResting is set while the worker holds nothing, and so may let its lease expire.
 	isResting bool
@@ -55,8 +56,9 @@ func (l *Link) sendHeartbeat() (sequence int64) {
 	return s.beats.sequence
 }
 
-// sendDrain adds a heartbeat, whose answer follows all jobs that were sent before the Drain. That
-// heartbeat is out of turn, so a missing answer to it does not count as silence.
+// sendDrain sends a Drain, and then an extra heartbeat. Once that heartbeat is answered, all jobs
+// that the server sent before the Drain have arrived. A missing answer to it does not count towards
+// silentHeartbeatsMax.
 func (l *Link) sendDrain() {
 	if !l.isOpen() || l.session.drainSequence != 0 {
 		return
@@ -81,7 +83,7 @@ func (l *Link) receiveHeartbeatAck(ack *batonpb.HeartbeatAck, now instant) {
 	s.beats.isResting = len(s.beats.unanswered) == 0 && l.isIdle()
 }
 
-// stopResting precedes the arrival of jobs.
+// stopResting returns to the normal heartbeat interval. Call it before accepting new jobs.
 func (l *Link) stopResting(now instant) {
 	beats := &l.session.beats
 	if !beats.isResting {
@@ -91,7 +93,8 @@ func (l *Link) stopResting(now instant) {
 	if now < beats.dueAt() {
 		return
 	}
-	// A job that started on the rest of the lease could see it expire, so it waits for the answer.
+	// Little of the lease is left after the idle time, and it could expire under a new job. So it
+	// counts as expired, and jobs wait until the next heartbeat is answered.
 	if l.lease.endsAt-now < 2*beats.interval {
 		l.lease.endsAt, l.lease.isExpiryHandled = min(l.lease.endsAt, now), true
 	}

@@ -7,7 +7,8 @@ import (
 	"baton.invalid/baton.git/go/batonpb"
 )
 
-// The server's bounds. They count characters, so the same number of bytes always fits.
+// These are the server's limits for an error. The server counts characters, so a text of this many
+// bytes always fits.
 const (
 	errorCodeBytesMax    = 128
 	errorMessageBytesMax = 8_192

@@ -13,7 +13,7 @@ const (
 	logLinesWaitingMax = 20_000
 	logBytesWaitingMax = 32 << 20
 	logMessageBytesMax = 16 << 10
-	// reportBatchBytes is small, because heartbeats wait behind a message.
+	// reportBatchBytes is small, because a large message would delay the heartbeats behind it.
 	reportBatchBytes = 1 << 20
 )
 

@@ -10,8 +10,9 @@ const (
 	orphanedAfter = 5 * time.Minute
 )
 
-// A lease says how long the worker may believe that its jobs are its own. An expired lease is only
-// a suspicion: nothing starts, but attempts last until a server calls them stale.
+// A lease says until when the worker can be sure that it owns its jobs. After its expiry, the jobs
+// may or may not have been reassigned. No new attempt starts then, but running attempts continue
+// until a server reports them as stale.
 type lease struct {
 	// length is zero until a server has named the default. It never changes after that, because a
 	// shorter lease would end before what was already granted.
@@ -26,8 +27,9 @@ type lease struct {
 
 func (l *lease) isValid(now instant) bool { return now < l.endsAt }
 
-// isInContact is also true while the servers have lost their database. They still answer then, at
-// least once in half a lease, and can take outcomes later.
+// isInContact reports whether the lease is valid, or a server has answered recently. Servers that
+// have lost their database grant no lease, but still answer at least once in half a lease, and can
+// store the outcomes later.
 func (l *lease) isInContact(now instant) bool {
 	return l.isValid(now) || now < l.answeredAt+l.length*3/4
 }
@@ -74,7 +76,8 @@ func (l *Link) checkLease() instant {
 	}
 	l.log.warn("the lease expired: no job starts until a server confirms it, and running jobs are kept",
 		"runningCount", len(l.running), "lease", l.lease.length)
-	// The server would count their timeouts, although nothing starts without a lease.
+	// The waiting jobs are returned. They cannot start without a lease, and the server would count
+	// their timeouts meanwhile.
 	l.returnWaiting()
 	for attempt := range l.running {
 		if l.config.AbortsOnLeaseExpiry(attempt.Job.Task) {

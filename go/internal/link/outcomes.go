@@ -17,13 +17,13 @@ const (
 	// While this much is unacknowledged, no job starts.
 	outcomesHeldMax     = 10_000
 	outcomeBytesHeldMax = 64 << 20
-	// windowBytesMin passes every proxy.
+	// windowBytesMin is small enough for the size limit of any proxy.
 	windowBytesMin = 64 << 10
 	// After this many acknowledged bytes, a stream is assumed to have no size limit.
 	unlimitedBytes = 4 * outcomeBatchBytes
-	// cutsMax streams may break on one large outcome, until it counts as undeliverable.
+	// A large outcome counts as undeliverable after cutsMax streams have broken while sending it.
 	cutsMax = 5
-	// itemOverheadBytes is more than the fence and the numbers of an item take in a message.
+	// itemOverheadBytes is an upper bound for an item's job id, attempt and numbers in a message.
 	itemOverheadBytes = 256
 )
 
@@ -35,8 +35,8 @@ type fence struct {
 type queuedOutcome struct {
 	*batonpb.Outcome
 	bytes int
-	// logMark counts the log lines that were written before it. These are sent first, because the
-	// server drops a line that follows the outcome of its attempt.
+	// logMark is the number of log lines that were written before this outcome. These lines are
+	// sent first, because the server drops a line that arrives after the outcome of its attempt.
 	logMark uint64
 }
 
@@ -51,7 +51,8 @@ type outcomeQueue struct {
 	count, bytes                 int
 	sentBytes, acknowledgedBytes int
 	windowBytes                  int
-	// cut was the first and only outcome of cutCount streams that broke.
+	// cut is an outcome that a proxy may be refusing: cutCount streams have broken while it was the
+	// only outcome that they had sent.
 	cut      *batonpb.Outcome
 	cutCount int
 }
@@ -70,7 +71,8 @@ func (q *outcomeQueue) isResending() bool {
 	return len(q.waiting) > 0 && q.waiting[0].Outcome == q.cut
 }
 
-// hasResults is false if all outcomes are "lost", which a server also concludes from silence.
+// hasResults reports whether any outcome is worth delivering. An outcome "lost" is not, because a
+// server reaches the same result when the worker's lease expires.
 func (q *outcomeQueue) hasResults() bool {
 	return slices.ContainsFunc(q.all(), func(one queuedOutcome) bool { return one.Kind != "lost" })
 }
@@ -133,7 +135,8 @@ func (q *outcomeQueue) acknowledge(ack *batonpb.OutcomesAck, done func(*batonpb.
 	}
 }
 
-// restart follows the end of a stream: all that is unacknowledged waits again, in its old order.
+// restart is called when a stream has ended. It queues all unacknowledged outcomes again, in their
+// original order.
 func (q *outcomeQueue) restart() {
 	all := q.all()
 	if q.sentBytes > windowBytesMin {
@@ -166,9 +169,9 @@ func (q *outcomeQueue) discard(stale []*batonpb.AttemptRef) {
 	})
 }
 
-// failUndeliverable replaces an outcome that no stream carries by a failure, and returns that.
-// A retry would repeat the work. Call it after discard: only a Welcome shows that no server has
-// stored the outcome.
+// failUndeliverable replaces an outcome that keeps breaking streams with a fatal failure, and
+// returns that failure. It is fatal because a retry would repeat the work. Call it after discard,
+// because only a Welcome shows that no server has stored the outcome.
 func (q *outcomeQueue) failUndeliverable() *batonpb.Outcome {
 	if !q.isResending() || q.cutCount < cutsMax {
 		return nil

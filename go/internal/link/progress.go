@@ -10,7 +10,7 @@ import (
 
 const (
 	progressInterval = 100 * time.Millisecond
-	// A transfer that is shorter than this is not worth a message.
+	// A transfer that is shorter than this is not reported to the server.
 	unreportedTransfer = 10 * time.Millisecond
 )
 
@@ -32,8 +32,9 @@ func (a *Attempt) Progress(value []byte) {
 	}
 }
 
-// Transfer runs work that moves the attempt's values or its last chunks. That time counts for no
-// timeout or grace period, so the size of a value does not change an outcome.
+// Transfer runs work that downloads or uploads the attempt's values, or sends its last chunks.
+// Timeouts and grace periods do not count that time, so a large value cannot make an attempt time
+// out.
 func (a *Attempt) Transfer(work func()) {
 	mutex := &a.link.mutex
 	mutex.Lock()

@@ -16,7 +16,8 @@ const (
 	renewalCallsMax = 8
 )
 
-// A renewer keeps the lease through RenewLease while the stream does not. Any server can do that.
+// A renewer renews the lease with RenewLease calls while the stream fails to renew it. Any server
+// can answer these calls.
 //
 // Behind a load balancer the worker cannot choose its server, and the one that it reaches may be
 // frozen or cut off from the database. So a call without a quick answer stays open, and the next
@@ -53,7 +54,7 @@ func (l *Link) tickRenewer(ctx context.Context, now instant) {
 	connection, avoid := r.kept, cmp.Or(r.failedPeer, l.streamPeer)
 	r.kept = nil
 	request := &batonpb.RenewLeaseRequest{WorkerId: l.hello.WorkerId, LeaseMs: l.hello.LeaseMs}
-	// A later answer would grant a lease that is already over.
+	// The call times out after one lease, because a later answer would grant an expired lease.
 	call, cancel := context.WithTimeout(ctx, l.lease.length)
 	r.calls[call] = cancel
 	l.network.Go(func() {
@@ -73,7 +74,8 @@ func (l *Link) tickRenewer(ctx context.Context, now instant) {
 	})
 }
 
-// receiveRenewal gets no response if the call has failed, and no connection if it could not be made.
+// receiveRenewal handles the end of a RenewLease call. The response is nil if the call has failed,
+// and the connection is nil if the dial has failed.
 func (l *Link) receiveRenewal(call context.Context, connection Connection, sentAt instant, response *batonpb.RenewLeaseResponse) {
 	r, now := &l.renewer, l.now()
 	if r.calls[call] == nil {
@@ -85,7 +87,8 @@ func (l *Link) receiveRenewal(call context.Context, connection Connection, sentA
 	if response.GetLeaseMs() > 0 {
 		r.cancelCalls()
 		l.keepConnection(connection)
-		// A database that stays slow makes every answer late, and more calls would not help.
+		// The pause follows the latency of this call. If the database is slow, every answer is
+		// late, and more calls would not help.
 		r.pause, r.dueAt = max(renewalPauseMin, (now-sentAt)*3/2), sentAt+l.lease.length/4
 	} else {
 		// Without a growing pause, a fleet would flood its servers during an outage.
@@ -132,7 +135,7 @@ func (l *Link) keepConnection(connection Connection) {
 	l.renewer.kept = connection
 }
 
-// closeConnection does not wait, because the mutex is held.
+// closeConnection closes a connection in a goroutine, because the caller holds the mutex.
 func (l *Link) closeConnection(connection Connection) {
 	if connection != nil {
 		l.network.Go(connection.Close)

@@ -12,11 +12,13 @@ import (
 )
 
 const (
-	// welcomeTimeout is for a server's first sign of life.
+	// welcomeTimeout bounds the wait for a server's first response on a new stream.
 	welcomeTimeout = 10 * time.Second
-	// Behind a load balancer, a quick next try may reach a server that is not frozen.
+	// quickWelcomeTimeout gives up on a frozen server sooner. Behind a load balancer, the next try
+	// may reach a healthy one.
 	quickWelcomeTimeout = 3 * time.Second
-	// queuedWelcomeTimeout is for a server that has queued the Hello. A new Hello would only queue again.
+	// queuedWelcomeTimeout applies once the server has sent its headers, and so has queued the
+	// Hello. Reconnecting would only put a new Hello at the end of that queue.
 	queuedWelcomeTimeout = time.Minute
 )
 
@@ -30,13 +32,13 @@ type session struct {
 	// helloAt is zero until the Hello is sent.
 	helloAt    instant
 	isWelcomed bool
-	// endsAt is when the worker gives the stream up, for endCause.
+	// endsAt is when the worker will close the stream, with endCause as the error.
 	endsAt   instant
 	endCause error
 	// urgent messages go before all others.
 	urgent []*batonpb.WorkerMessage
 	beats  heartbeats
-	// drainedAt is when no job is on its way any more, after a Drain.
+	// drainedAt is the time, after a Drain, from which no further job is expected on this stream.
 	drainedAt     instant
 	drainSequence int64
 }
@@ -44,7 +46,8 @@ type session struct {
 func (l *Link) beginSession(ctx context.Context, failureCount int) *session {
 	s := &session{writeNow: make(chan struct{}, 1), drainedAt: never}
 	s.ctx, s.end = context.WithCancelCause(ctx)
-	// Every other try waits longer, or a worker on a slow network would never reconnect.
+	// Only every second try uses the short timeout, or a worker on a slow network would never
+	// reconnect.
 	if l.welcome != nil && failureCount%2 == 1 {
 		s.awaitWelcome(l.now(), quickWelcomeTimeout)
 	} else {
@@ -64,7 +67,7 @@ func (l *Link) isOpen() bool {
 	return l.session != nil && l.session.isWelcomed && l.session.ctx.Err() == nil
 }
 
-// tickSession returns when it is due again.
+// tickSession acts on the stream's timeouts and heartbeats, and returns when to call it again.
 func (l *Link) tickSession(now instant) instant {
 	s := l.session
 	if s == nil || s.ctx.Err() != nil {
@@ -149,7 +152,8 @@ func (l *Link) write(s *session, stream Stream) {
 	l.mutex.Unlock()
 	for {
 		for _, message := range messages {
-			// The reader gets the status of a stream that has failed.
+			// The error of Send says nothing useful. The reading goroutine gets the stream's real
+			// status.
 			if stream.Send(message) != nil {
 				return
 			}

@@ -92,12 +92,13 @@ func (l *Link) isDrained(now instant) bool {
 	case l.isOpen():
 		return now >= s.drainedAt
 	default:
-		// Jobs follow a Welcome at once, so a Hello without an answer may already have leased some.
+		// A server sends jobs right after its Welcome. So if a Hello is still unanswered, the
+		// server may already have leased jobs to this worker.
 		return s == nil || s.helloAt == 0 || now >= l.shutdown.drainedAt+drainTimeout
 	}
 }
 
-// isDrainHopeless is true if it is of no use to wait for a server any longer.
+// isDrainHopeless reports whether the shutdown should stop waiting for a server.
 func (l *Link) isDrainHopeless(now instant) bool {
 	if forcedFor := now - l.shutdown.forcedAt; forcedFor >= 2*forcedGrace {
 		isStoring := l.isOpen() && l.lease.isValid(now) && (len(l.running) > 0 || l.outcomes.hasResults())

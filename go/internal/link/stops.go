@@ -58,33 +58,39 @@ func (s *Stop) outcome(message string) *batonpb.Outcome {
 	return &batonpb.Outcome{Kind: s.outcomeKind(), Error: NewJobError(s.Reason, message, "")}
 }
 
-// stopAttempt carries out a server's order.
+// stopAttempt handles a server's request to stop an attempt.
 func (l *Link) stopAttempt(order *batonpb.StopAttempt, now instant) {
 	attempt := l.find(order.JobId, order.Attempt)
 	if attempt == nil || attempt.phase == attemptReported {
 		return
 	}
 	stop := &Stop{order.Reason, order.Message}
-	// The reason is stale_lease, or one of a newer server, which ends the attempt itself.
+	// An attempt is stale if the reason is stale_lease, or is unknown to this SDK. In both cases
+	// the server ends the attempt itself.
 	isStale := stop.outcomeKind() == "lost"
 	isTimeout := order.Reason == ReasonTimedOut || order.Reason == ReasonHeartbeatTimedOut
 	switch {
 	case isStale && attempt.phase == attemptRunning && attempt.Job.GetIsAtMostOnce():
-		// If the server dies before it has stored the end, the next one would send a forgotten attempt again.
+		// An at-most-once attempt is reported instead of forgotten. If the server died before it
+		// had stored the end, the next server would send the attempt again, and it would run twice.
 		attempt.askToStop(&Stop{ReasonLeaseLost, order.Message})
 		l.giveUp(attempt, attempt.stop.outcome(order.Message))
 	case isStale:
 		l.disown(attempt, order.Message)
 	case attempt.phase == attemptWaiting && isTimeout && !l.lease.isValid(now):
-		// A job that has only waited for a lease has not used its time.
+		// The job has timed out only because the worker had no lease to start it, so it is returned
+		// instead of failed.
 		l.returnJob(attempt)
 	case attempt.phase == attemptWaiting && attempt.Job.GetIsAtMostOnce():
-		// Any other outcome would leave it in doubt. The server ends a returned job that is cancelled or past its deadline.
+		// An at-most-once job that never started is returned, because any other outcome would leave
+		// its effect in doubt. The server ends a returned job that is cancelled or past its
+		// deadline.
 		l.returnJob(attempt)
 	case attempt.phase == attemptWaiting:
 		l.report(attempt, stop.outcome(order.Message))
 	case attempt.isOverdue:
-		// Only a new connection repeats a stop, and its server does not know that the attempt is overdue.
+		// A stop is repeated only on a new connection. That connection's server must be told that
+		// the attempt is overdue.
 		attempt.pendingReport().IsOverdue = proto.Bool(true)
 	case attempt.graceEndsAt == never:
 		attempt.graceEndsAt, attempt.holdsPermits = now+milliseconds(order.GraceMs), order.GetHoldsPermits()
@@ -102,7 +108,8 @@ func (l *Link) endGracePeriods(now instant) {
 		switch {
 		case isStoring && now < attempt.graceEndsAt+transferTimeMax:
 		case attempt.holdsPermits && !attempt.isOverdue:
-			// The end of the attempt would pass its permits on, and the next job would run beside its handler.
+			// The attempt stays open. Ending it would free its permits, and the next job would
+			// start while this handler still runs.
 			attempt.isOverdue, attempt.graceEndsAt = true, now+overdueTimeMax
 			attempt.pendingReport().IsOverdue = proto.Bool(true)
 			l.log.aboutAttempt(attempt, "a handler did not stop in time; it keeps its permits while it runs, for up to an hour")
@@ -114,7 +121,7 @@ func (l *Link) endGracePeriods(now instant) {
 	}
 }
 
-// giveUp ends a running attempt in its handler's place.
+// giveUp reports an outcome for a running attempt without waiting for its handler.
 func (l *Link) giveUp(attempt *Attempt, outcome *batonpb.Outcome) {
 	l.abandon(attempt)
 	l.report(attempt, outcome)

@@ -62,7 +62,8 @@ func (l *Link) register(s *session, welcome *batonpb.Welcome) {
 		case refusal.Code == "unavailable":
 			s.endsAt, s.endCause, isAccepted = l.now()+registrationRetry, err, false
 		case !l.isReady:
-			// The worker would look healthy, while its events or ticks start no job.
+			// The worker shuts down. Otherwise it would look healthy, although its subscriptions or
+			// schedules start no jobs.
 			l.refuse(err)
 			isAccepted = false
 		}

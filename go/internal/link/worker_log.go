@@ -24,7 +24,7 @@ func newWorkerLog(logger *slog.Logger) *workerLog {
 	return &workerLog{handler: logger.Handler(), records: make(chan slog.Record, workerLogLinesMax)}
 }
 
-// start returns a function that writes what waits, and ends the goroutine.
+// start starts the writing goroutine. The returned function flushes the log, and ends it.
 func (w *workerLog) start() (stop func()) {
 	stopped, flushed := make(chan struct{}), make(chan struct{})
 	go func() {

@@ -25,7 +25,7 @@ const (
 	shortSecretCharactersMax = 7
 	// In a message, a part of this length counts as the secret. It is longer than "https://", with which many secrets begin.
 	fragmentBytes = 10
-	// The user name or password beside a secret in Basic credentials. Longer texts in Base64 count as files.
+	// basicOtherBytesMax bounds the user name or password beside a secret in Basic credentials. Longer Base64 texts are taken to be files.
 	basicOtherBytesMax = 256
 )
 
@@ -33,7 +33,7 @@ var (
 	base64Word = regexp.MustCompile(`[A-Za-z0-9+/]{6,}={0,2}`)
 	jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
 	reference  = regexp.MustCompile(`\$\{secret\.[^{}"\\\s]+\}`)
-	// These match where a text goes on as a word such as INV-4821 or 4821.50.
+	// These patterns detect that a match is only a part of a longer word, such as 4821 in INV-4821 or in 4821.50.
 	endsInCompound   = regexp.MustCompile(`(?:[\pL\pN][-._]?|\d,)$`)
 	beginsAsCompound = regexp.MustCompile(`^(?:[-._]?[\pL\pN]|,\d)`)
 	endsInWord       = regexp.MustCompile(`[\pL\pN]$`)
@@ -66,7 +66,8 @@ func New(secrets *batonpb.JobSecrets) Redactor {
 	return r
 }
 
-// Message redacts an error or a log line. A wrong match there costs only a word, so it also replaces what is left of a secret after a cut.
+// Message redacts an error or a log line. It also replaces fragments of a secret, as in a truncated text, because a false match in a
+// message costs only a word.
 func (r Redactor) Message(text string) string {
 	matches := r.findWhole(text, endsInWord, beginsAsWord)
 	for _, sought := range r.encoded {
@@ -129,7 +130,7 @@ func find(text string, patterns []pattern, endsInWord, beginsAsWord *regexp.Rege
 				break
 			}
 			start, end := from+offset, from+offset+len(sought.text)
-			// Two characters decide, which have at most 8 bytes.
+			// The patterns look at the two characters before the match, which have at most 8 bytes.
 			if sought.isWord && (endsInWord.MatchString(text[max(0, start-8):start]) || beginsAsWord.MatchString(text[end:])) {
 				from = start + 1
 				continue
@@ -160,12 +161,13 @@ func (r Redactor) findBasicCredentials(text string) []match {
 	return matches
 }
 
-// replace merges a match with the one before if they overlap, or else skips it.
+// replace puts references in place of the matches. A match that overlaps the previous one is merged with it if merges is true, and is
+// skipped otherwise.
 func replace(text string, matches []match, merges bool) string {
 	if len(matches) == 0 {
 		return text
 	}
-	// References stay as they are, because a text can be redacted twice.
+	// Existing references are matched too and kept unchanged, because a text can be redacted twice.
 	for _, at := range reference.FindAllStringIndex(text, -1) {
 		matches = append(matches, match{at[0], at[1], text[at[0]:at[1]]})
 	}
@@ -196,12 +198,12 @@ func encodings(plain pattern) []pattern {
 	slices.Sort(texts)
 	var patterns []pattern
 	for _, encoded := range slices.Compact(texts) {
-		// Trimming can leave next to nothing.
+		// Trimming can leave a very short text, which would match by chance.
 		if len(encoded) >= min(len(text), fragmentBytes) {
 			patterns = append(patterns, pattern{encoded, plain.reference, plain.isWord})
 		}
 	}
-	// These count only as words, because a file in Base64 must stay readable.
+	// The Base64 forms match only as whole words, because a replacement inside a Base64 file would corrupt that file.
 	for _, encoding := range []*base64.Encoding{base64.StdEncoding, base64.URLEncoding, base64.RawURLEncoding} {
 		patterns = append(patterns, pattern{encoding.EncodeToString([]byte(text)), plain.reference, true})
 	}

@@ -80,7 +80,8 @@ func (c *Channel) acquire(ctx context.Context) (*Conn, error) {
 			c.mutex.Unlock()
 			return nil, unsent(closedError())
 		}
-		// A new connection is used even if it has closed again, or a server that closes each one would be dialled without a pause.
+		// A connection that this call has just dialled is used even if it has closed again. Otherwise a server that closes every connection
+		// would be dialled in a tight loop.
 		if c.current != nil && !hasDialled && !c.current.IsOpen() {
 			c.retire()
 		}
@@ -133,7 +134,7 @@ func (c *Channel) release(conn *Conn, err error) {
 	}
 }
 
-// retire makes the next call dial, and try the present server last.
+// retire gives up the current connection. The next call dials again, and tries that connection's server last.
 func (c *Channel) retire() {
 	conn := c.current
 	c.current, c.avoid = nil, conn.Peer
@@ -143,7 +144,7 @@ func (c *Channel) retire() {
 func (c *Channel) closeIfUnused(conn *Conn) {
 	if c.callCounts[conn] == 0 {
 		delete(c.callCounts, conn)
-		// Closing can wait for a write to a server that is gone.
+		// Close runs in a goroutine, because it can block on a write to a server that is gone.
 		go conn.Close()
 	}
 }

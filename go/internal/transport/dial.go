@@ -18,18 +18,19 @@ import (
 )
 
 const (
-	// A firewall or a frozen server gives no answer at all, so the next candidate starts after this time. It is far below a lease.
+	// headStart is how long one address is tried alone before the next is dialled too. A firewall or a frozen server never answers, and a
+	// worker must find another server well within its lease.
 	headStart = 500 * time.Millisecond
-	// A proxy can accept a connection and never answer.
+	// dialTimeout bounds a whole dial, because a proxy can accept a connection and never answer.
 	dialTimeout = 10 * time.Second
 	// MessageBytesMax is the size of the largest message that a server sends or accepts.
 	MessageBytesMax = 64 << 20
-	// Fixed windows of flow control save the pings with which gRPC would measure the connection.
+	// The flow control windows are fixed, so that gRPC sends no pings to estimate the connection's bandwidth.
 	streamWindowBytes     = 4 << 20
 	connectionWindowBytes = 16 << 20
 )
 
-// A watch can be silent for hours, and only pings notice that its server's machine is gone. gRPC allows no shorter interval.
+// A watch can be silent for hours, so only keepalive pings detect that its server's machine is gone. gRPC allows no shorter interval.
 var pings = keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}
 
 // Peer identifies the server at the other end of a Conn. The zero value is no server.
@@ -81,7 +82,8 @@ func (e *Endpoint) dialServer(ctx context.Context, s *server, avoid Peer) (*Conn
 	})
 }
 
-// connect makes all handshakes on one socket. An address has worked only after the last, because a firewall may accept TCP and then refuse.
+// connect opens one socket and completes all handshakes on it. An address counts as working only after the last handshake, because a
+// firewall may accept the TCP connection and then refuse the traffic.
 func (e *Endpoint) connect(ctx context.Context, network, address string, proxy *url.URL, peer Peer) (*Conn, error) {
 	raw, err := new(net.Dialer).DialContext(ctx, network, address)
 	if err != nil {
@@ -202,7 +204,7 @@ func firstToConnect[Candidate any](ctx context.Context, candidates []Candidate, 
 	return nil, failures
 }
 
-// dialFailures has the reason of each candidate.
+// dialFailures lists why each candidate has failed.
 type dialFailures []error
 
 func (failures dialFailures) Error() string {

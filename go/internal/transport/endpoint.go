@@ -71,7 +71,7 @@ var (
 
 // Resolve checks the options, and takes the absent ones from the environment. It does not connect.
 func Resolve(options Options) (*Endpoint, error) {
-	// Ignoring the variable would send payloads in the clear that the rest of the application encrypts.
+	// This SDK cannot encrypt payloads. If it ignored the variable, it would send plain text where the rest of the application encrypts.
 	if os.Getenv("BATON_CODEC_KEYS") != "" {
 		return nil, invalid("BATON_CODEC_KEYS is set, but the Go SDK does not support encrypted payloads; " +
 			"unset the variable for this process if its payloads may be stored unencrypted")
@@ -120,7 +120,7 @@ func Resolve(options Options) (*Endpoint, error) {
 	return endpoint, nil
 }
 
-// HasTokenFunction reports whether each call can have another caller.
+// HasTokenFunction reports whether credentials come from Config.Token. Each call may then be made as a different user.
 func (e *Endpoint) HasTokenFunction() bool { return e.token != nil }
 
 // readAddress returns host:port of each server. No error quotes an address that could contain a password.

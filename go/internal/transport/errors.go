@@ -25,7 +25,7 @@ type unsentError struct{ error }
 
 func (e unsentError) Unwrap() error { return e.error }
 
-// lastingError is a reason for a failed dial that another try does not change.
+// lastingError marks a permanent failure of a dial, which a retry would not fix.
 type lastingError struct{ error }
 
 func (e lastingError) Unwrap() error { return e.error }
@@ -53,7 +53,7 @@ func IsLasting(err error) bool {
 	return ok
 }
 
-// IsUncertain reports whether only the server knows if it has executed the call.
+// IsUncertain reports whether the server may have executed a call although that call has failed.
 func IsUncertain(err error) bool {
 	switch fault.Of(err).Code {
 	// The code request_id_used means that a proxy has delivered the call twice.
@@ -109,8 +109,8 @@ func explained(err error) error {
 
 var httpStatusInMessage = regexp.MustCompile(`unexpected HTTP status code received from server: (\d{3})`)
 
-// callError translates the error of a call. The trailer baton-error has the server's own code. Without it, the error comes from the
-// transport or from a proxy.
+// callError converts the error of a gRPC call to a *fault.Error. Errors from Baton have their code in the trailer baton-error. An error
+// without that trailer comes from the transport or from a proxy.
 func (e *Endpoint) callError(ctx context.Context, err error, trailer metadata.MD) error {
 	for _, text := range trailer.Get("baton-error") {
 		if told := ParseError(text, err); told != nil {
@@ -126,7 +126,7 @@ func (e *Endpoint) callError(ctx context.Context, err error, trailer metadata.MD
 	}
 	message := state.Message()
 	if match := httpStatusInMessage.FindStringSubmatch(message); match != nil {
-		// gRPC appends the body of the response, which for a login page can have a token.
+		// The message of gRPC is replaced, because it quotes the body of the response, and a login page can contain a token.
 		httpStatus, _ := strconv.Atoi(match[1])
 		message = strings.TrimSuffix(fmt.Sprintf("HTTP %d; %s", httpStatus, gatewayCause(httpStatus, "")), "; ")
 	}

@@ -37,7 +37,7 @@ func (e *Endpoint) withHeaders(ctx context.Context) (context.Context, error) {
 		}
 	}
 	credentialName := "authorization"
-	// A gateway sees only the handshake of a WebSocket, and not the calls inside.
+	// A gateway sees only the handshake of a WebSocket, so the calls inside a WebSocket need no gateway headers.
 	if e.gateway != nil && e.tunnel == nil {
 		headers, err := e.gateway(ctx)
 		if err != nil {
@@ -66,7 +66,8 @@ func WithRequestID(ctx context.Context, id string) context.Context {
 	return context.WithValue(ctx, requestIDKey{}, id)
 }
 
-// withOwnMetadata drops the outgoing metadata of the application. That is meant for its own services, and may have their credentials.
+// withOwnMetadata drops the outgoing gRPC metadata that the application has put in ctx. That metadata is meant for the application's own
+// services, and may contain their credentials.
 func withOwnMetadata(ctx context.Context) context.Context {
 	own := metadata.MD{}
 	if id, ok := ctx.Value(requestIDKey{}).(string); ok {
@@ -75,7 +76,7 @@ func withOwnMetadata(ctx context.Context) context.Context {
 	return metadata.NewOutgoingContext(ctx, own)
 }
 
-// A key that was read from a file often ends in a line feed.
+// checkCredential refuses characters that a header cannot carry. A key that was read from a file often ends in a line feed.
 func checkCredential(name, credential string) error {
 	if at := strings.IndexFunc(credential, isUnprintable); at >= 0 {
 		return invalid("%s must be printable ASCII, got %q at index %d of %d bytes", name, credential[at], at, len(credential))
@@ -105,7 +106,7 @@ func resolveGateway(given headerSource) (headerSource, error) {
 	latest.Store(&first)
 	return func(context.Context) (map[string]string, error) {
 		if strings.Contains(text, "@") {
-			// While a file is replaced, it can be missing or empty. Its last token is then still valid.
+			// While a file of headers is being replaced, it can be missing or empty. The headers that were read last are used then.
 			if headers, err := parseHeaders(text, true); err == nil {
 				latest.Store(&headers)
 			}
@@ -181,7 +182,7 @@ func gatewayCause(status int, location string) string {
 	case status/100 != 3:
 		return ""
 	}
-	// The URL of a login page can have a token in its query, its fragment or its path parameters.
+	// The URL is cut, because a login page can have a token in its query, its fragment or its path parameters.
 	if at := strings.IndexAny(location, "?#;"); at >= 0 {
 		location = location[:at]
 	}

@@ -17,10 +17,11 @@ import (
 	"golang.org/x/net/http/httpproxy"
 )
 
-// The headers of a proxy's answer. Real ones have a few hundred bytes.
+// proxyAnswerBytesMax bounds the headers of a proxy's response to CONNECT. Real responses have a few hundred bytes.
 const proxyAnswerBytesMax = 64 << 10
 
-// proxyFor returns the HTTP proxy for a server, always with a port, or nil if the connection is direct. The scheme is "https" for a gRPC port.
+// proxyFor returns the URL of the HTTP proxy for a server, or nil if the connection is direct. That URL always has a port. For a gRPC port,
+// pass the scheme "https", so that HTTPS_PROXY applies.
 func proxyFor(scheme, hostPort, option string) (*url.URL, error) {
 	isOption := option != "" && option != "auto"
 	if !isOption {
@@ -33,11 +34,12 @@ func proxyFor(scheme, hostPort, option string) (*url.URL, error) {
 	if option != "auto" {
 		named := parseProxy(option)
 		if named == nil {
-			// The value is not quoted, because it may have a password.
+			// The error does not quote the value, because it may contain a password.
 			return nil, invalid(`the proxy must be "false", "auto" or a URL such as http://proxy.example.com:3128, ` +
 				"with a percent-encoded password; https and socks proxies are not supported")
 		}
-		// httpproxy exempts loopback, which is right only for a proxy from a variable.
+		// The package httpproxy never uses a proxy for a loopback address. That is right for a proxy from the environment, but a proxy that
+		// the program has set in Config.Proxy must be used for loopback too.
 		if host := hostOf(hostPort); isOption && (host == "localhost" || net.ParseIP(host).IsLoopback()) {
 			return named, nil
 		}
@@ -66,8 +68,8 @@ func parseProxy(text string) *url.URL {
 	return &url.URL{Scheme: "http", User: parsed.User, Host: net.JoinHostPort(parsed.Hostname(), cmp.Or(parsed.Port(), "80"))}
 }
 
-// askProxy asks for a tunnel (RFC 9110, section 9.3.6). The proxy resolves the server's name. gRPC's own support does not apply,
-// because this package opens the socket, for the WebSocket and to choose among servers.
+// askProxy opens a tunnel to hostPort with HTTP CONNECT (RFC 9110, section 9.3.6). The proxy resolves the server's name. The proxy support
+// of gRPC cannot be used, because this package opens each socket itself, to carry a WebSocket and to choose among servers.
 func askProxy(socket net.Conn, proxy *url.URL, hostPort string) (net.Conn, error) {
 	request := &http.Request{Method: http.MethodConnect, URL: &url.URL{Opaque: hostPort}, Host: hostPort, Header: http.Header{"User-Agent": {SDK}}}
 	if proxy.User != nil {
@@ -86,7 +88,7 @@ func askProxy(socket net.Conn, proxy *url.URL, hostPort string) (net.Conn, error
 	if response.StatusCode/100 != 2 {
 		return nil, fmt.Errorf("HTTP %d, %s", response.StatusCode, proxyRefusal(response.StatusCode))
 	}
-	// A gRPC server speaks first, so its first bytes can arrive together with the proxy's answer.
+	// A gRPC server sends first, so the reader may have buffered the server's first bytes together with the proxy's response.
 	return &tunnelled{socket, io.MultiReader(io.LimitReader(reader, int64(reader.Buffered())), socket)}, nil
 }
 

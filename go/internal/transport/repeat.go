@@ -11,7 +11,8 @@ import (
 	"baton.invalid/baton.git/go/internal/fault"
 )
 
-// CallTimeout bounds a call with all its tries, unless its context has a deadline. A server waits 20 seconds for its database.
+// CallTimeout bounds a call with all its retries, unless its context has a deadline. It is longer than the 20 seconds for which a server
+// waits for its database.
 const CallTimeout = 30 * time.Second
 
 // Safety says when a call may be sent again.
@@ -28,7 +29,7 @@ const (
 	Once
 )
 
-// Bounded gives a context without a deadline that of [CallTimeout].
+// Bounded adds [CallTimeout] to a context that has no deadline.
 func Bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, hasDeadline := ctx.Deadline(); hasDeadline {
 		return ctx, func() {}
@@ -36,7 +37,7 @@ func Bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, CallTimeout)
 }
 
-// Repeat calls try until it succeeds, fails in a way that a repeat cannot mend, or the context ends.
+// Repeat calls try until it succeeds, fails with an error that must not be retried, or the context ends.
 func Repeat(ctx context.Context, safety Safety, try func(context.Context) error) error {
 	ctx, cancel := Bounded(ctx)
 	defer cancel()
@@ -69,7 +70,8 @@ func mayRepeat(err error, safety Safety) bool {
 	return safety == Safe && isRateLimit && errors.Is(err, fault.ResourceExhausted)
 }
 
-// WithReason explains a timeout by the failure of an earlier try, which says more. The result matches both errors in errors.Is.
+// WithReason adds the error of an earlier try to a timeout, which alone would not say what is wrong. The result matches both errors in
+// errors.Is.
 func WithReason(err, earlier error) error {
 	if earlier == nil || !errors.Is(err, fault.DeadlineExceeded) {
 		return err
@@ -89,9 +91,10 @@ func Pause(ctx context.Context, failures int) bool {
 	}
 }
 
-// Backoff returns a random delay below a bound. The bound is first after one failure, and doubles with each further one up to limit.
+// Backoff returns a random delay below a bound. After one failure, the bound is the argument first. It doubles with each further failure,
+// up to limit.
 func Backoff(failures int, first, limit time.Duration) time.Duration {
-	// In a long outage, the shift would overflow.
+	// The exponent is capped, because the shift would overflow in a long outage.
 	return rand.N(min(limit, first<<min(failures-1, 16)))
 }
 

@@ -21,8 +21,8 @@ type tlsSource struct {
 	latest                    atomic.Pointer[tls.Config]
 }
 
-// resolveTLS returns nil if connections are not encrypted. As in the other SDKs, the certificates of all servers must have the name of
-// the first one.
+// resolveTLS returns nil if connections are not encrypted. As in the other SDKs, the certificate of every server is checked against the
+// host name of the first server.
 func resolveTLS(options Options, firstHost string, isRequired bool) (*tlsSource, error) {
 	source := &tlsSource{base: &tls.Config{}, caFile: options.CAFile, certFile: options.CertFile, keyFile: options.KeyFile}
 	if options.TLS != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/coder/websocket"
 )
 
-// The server closes a WebSocket that sends a message above 1 MiB.
+// tunnelMessageBytesMax is the size at which writes are split, because the server closes a WebSocket that sends a message above 1 MiB.
 const tunnelMessageBytesMax = 256 << 10
 
 // openTunnel opens the WebSocket that carries a gRPC connection to a server's URL (ADR 29). The socket is already encrypted, if need be.
@@ -29,7 +29,7 @@ func (e *Endpoint) openTunnel(ctx context.Context, socket net.Conn) (net.Conn, e
 	useSocket := func(context.Context, string, string) (net.Conn, error) { return socket, nil }
 	client := &http.Client{
 		Transport: &http.Transport{DialContext: useSocket, DialTLSContext: useSocket},
-		// A redirect usually leads to a login page, which must not get the gateway's credentials.
+		// Redirects are not followed. They usually lead to a login page, which must not get the gateway's credentials.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	webSocket, response, err := websocket.Dial(ctx, e.tunnel.String(), &websocket.DialOptions{HTTPClient: client, HTTPHeader: headers})
@@ -50,7 +50,7 @@ func tunnelRefusal(response *http.Response) error {
 	if status >= http.StatusInternalServerError || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout {
 		return fmt.Errorf("HTTP %d: no server is ready behind this URL", status)
 	}
-	// This error is not lasting, because proxies also answer 404 while a deployment replaces their servers.
+	// This error is retried, because proxies also answer 404 while a deployment replaces their servers.
 	cause := cmp.Or(gatewayCause(status, response.Header.Get("Location")), "check its scheme and path")
 	return fmt.Errorf("HTTP %d in place of a WebSocket; %s", status, cause)
 }

@@ -7,8 +7,8 @@ import (
 	"iter"
 )
 
-// cursor walks through valid JSON, and replaces values in it. json.Decoder could do so too, but it allocates for each token, and every
-// payload takes this walk.
+// cursor iterates over valid JSON, and replaces values in it. json.Decoder is not used, because it allocates for each token, and every
+// payload passes through here.
 type cursor struct {
 	text []byte
 	at   int

@@ -1,7 +1,7 @@
 package values
 
-// A type of which encoding/json would drop content is refused whatever its value is. Otherwise a field of the type error would pass all
-// tests, and fail on the first day on which it is not nil.
+// If encoding/json would drop a part of a type, that type is refused, whatever the value is. A field of the type error, for example, would
+// otherwise pass all tests while it is nil, and fail in production when it is set.
 
 import (
 	"fmt"
@@ -9,7 +9,7 @@ import (
 	"sync"
 )
 
-// use is what is done with a type.
+// use is a type together with the way in which it is read or written.
 type use struct {
 	kind      reflect.Type
 	isReading bool

@@ -19,11 +19,12 @@ var (
 	noteStart       = regexp.MustCompile(`"\$batonq":`)
 	closedNote      = regexp.MustCompile(`,"\$batonq":\{(?:"unset":\[[\pL\pM\pN\p{Pc}",]*\],)?"like":""\}`)
 	escapedTilde    = regexp.MustCompile(`\\u007[eE]`)
-	// The letters of the name are between \u0020 and \u007f.
+	// escapedLetter finds a \u escape from \u0020 to \u002f or \u0060 to \u007f, which could hide a character of "$batonq".
 	escapedLetter = regexp.MustCompile(`\\u00[267]`)
 )
 
-// anySpelling also matches the letters as \u escapes, which are gone once a server has parsed the JSON.
+// anySpelling returns a pattern that matches the text even if its letters are written as \u escapes. A server that parses the JSON turns
+// such escapes into letters.
 func anySpelling(text string) string {
 	var pattern strings.Builder
 	for _, letter := range text {

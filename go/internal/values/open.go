@@ -9,7 +9,7 @@ import (
 	"baton.invalid/baton.git/go/internal/fault"
 )
 
-// A template can gather many stored values into one payload. The other SDKs have the same bound.
+// openedBytesMax bounds a payload with all its stored values, of which a template can gather many. The other SDKs have the same bound.
 const openedBytesMax = 400 << 20
 
 // Open returns the user's JSON of a payload: it removes escapes, and downloads stored values. A payload without markers is returned as it is.
@@ -46,7 +46,7 @@ func Open(ctx context.Context, payload []byte, store Store) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		// No server has parsed the content. Text such as `1,"amount":2` would change the members around it.
+		// No server has validated the stored content. Text such as `1,"amount":2` would inject members into the surrounding JSON.
 		if !json.Valid(content) {
 			return nil, fault.New(fault.MalformedJSON, "the stored value %s is not JSON", group("id"))
 		}

@@ -40,7 +40,7 @@ func Unmarshal(field string, text []byte, target any) error {
 		return err
 	}
 	if err := decode(r.result(), target); err != nil {
-		// Many errors, such as those of a time.Time, do not say where they are from.
+		// Many errors, such as those of time.Time, do not name their field. A second pass decodes each value alone, to find its path.
 		search := reader{cursor: cursor{text: r.result(), field: field}, decodesLeaves: true}
 		if located := search.review(kind.Elem()); located != nil {
 			return located
@@ -56,7 +56,8 @@ func decode(text []byte, target any) error {
 	return decoder.Decode(target)
 }
 
-// reader compares a text with the type that encoding/json is about to read it into. It leaves a wrong kind of value to that package.
+// reader checks JSON against the type into which encoding/json is about to decode it. It does not report a value of the wrong kind, such as
+// a string for a number, because encoding/json does that.
 type reader struct {
 	cursor
 	decodesLeaves bool
@@ -131,7 +132,7 @@ func (r *reader) reviewCollection(kind reflect.Type) error {
 }
 
 func (r *reader) reviewStruct(s *shape) error {
-	// given has the name under which each member has come.
+	// given has, for each field of the struct, the name that the JSON has used for it.
 	given := make([][]byte, len(s.members))
 	for _, literal := range r.children() {
 		name := unquote(literal)
@@ -143,7 +144,7 @@ func (r *reader) reviewStruct(s *shape) error {
 			r.take()
 			continue
 		}
-		// With a name that is the same, every other reader takes the last value too.
+		// Two names that differ only in case are refused. An exact duplicate is allowed, because other languages take the last value too.
 		if given[index] != nil && !bytes.Equal(given[index], name) {
 			return r.errorf(" would replace %q, because encoding/json ignores the case of names", given[index])
 		}

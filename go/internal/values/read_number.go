@@ -12,7 +12,7 @@ import (
 // The largest float64 has 309 digits. A longer number is not converted, because the time for that grows faster than its length.
 const numberBytesMax = 400
 
-// reviewNumber gets the number that the cursor has just taken.
+// reviewNumber checks the number that the cursor has just read against the type that will hold it.
 func (r *reader) reviewNumber(number []byte, kind reflect.Type) error {
 	if kind != reflect.TypeFor[big.Int]() {
 		if shapeOf(kind).readsJSON {
@@ -36,7 +36,7 @@ func wholeForm(number string) (string, bool) {
 	if isZero(number) {
 		return "0", true
 	}
-	// This also bounds the exponent.
+	// ParseFloat also rejects a huge exponent, which would be slow to expand below.
 	if near, err := strconv.ParseFloat(number, 64); err != nil || math.Abs(near) < 1 || len(number) > numberBytesMax {
 		return "", false
 	}
@@ -60,7 +60,7 @@ func (r *reader) checkFloat(number string, kind reflect.Type) error {
 	}
 	read, err := strconv.ParseFloat(number, kind.Bits())
 	if err != nil {
-		// The decoder refuses it.
+		// encoding/json refuses this number itself.
 		return nil
 	}
 	isKept := true

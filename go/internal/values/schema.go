@@ -12,13 +12,14 @@ import (
 	"github.com/google/jsonschema-go/jsonschema"
 )
 
-// The server uses no schema above 64 KiB, and a type that occurs in many places is written out in each. Further members take any value.
+// schemaMembersMax keeps a schema below the server's limit of 64 KiB, although a type is written out in each place where it occurs. Members
+// beyond this count accept any value.
 const schemaMembersMax = 400
 
 // Schema returns the JSON Schema of the values that [Unmarshal] reads into a type, or nil if it can say nothing about them. Like the schemas
 // of the other SDKs, it allows unknown members.
 func Schema(kind reflect.Type) ([]byte, error) {
-	// The writer and NewWorker report such a type, if they get it.
+	// A type that cannot be read gets no schema. Encoding an input, or NewWorker, reports the problem with the type.
 	if CheckReadable("", kind) != nil {
 		return nil, nil
 	}
@@ -33,7 +34,7 @@ func Schema(kind reflect.Type) ([]byte, error) {
 	}
 	schema.Defs = map[string]*jsonschema.Schema{}
 	for index, kind := range p.recursive {
-		// Each reference says whether its place takes null.
+		// The definition allows null. Each reference to it decides whether null is allowed in its place.
 		if schema.Defs[strconv.Itoa(index)], err = p.describe(reflect.PointerTo(p.plain[kind])); err != nil {
 			return nil, err
 		}

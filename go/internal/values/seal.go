@@ -14,7 +14,7 @@ import (
 const (
 	// PayloadBytesMaxDefault applies until a client has asked a server for its limits.
 	PayloadBytesMaxDefault = 1 << 20
-	// No reference to a stored value is longer.
+	// referenceBytesMax is the length of the longest reference to a stored value.
 	referenceBytesMax = 330
 	membersStoredMax  = 16
 )
@@ -81,14 +81,15 @@ func SealBytes(ctx context.Context, data []byte, sealing Sealing) ([]byte, error
 		return inline, nil
 	}
 	text := append(base64.StdEncoding.AppendEncode([]byte(`"`), data), '"')
-	// The text is at most a tilde's worth below the limit, and must not stay in the message.
+	// The data was too large with its escape, but without that escape the text may just fit. Lowering the limit forces Seal to store it.
 	sealing.PayloadBytesMax = min(sealing.PayloadBytesMax, len(text)-1)
 	return Seal(ctx, text, sealing)
 }
 
 type span struct{ start, end int }
 
-// spansToStore returns the largest members whose absence lets the rest fit half the limit, in their order, or else the whole text.
+// spansToStore chooses what to upload as stored values: the largest members, until the rest fits into half of the limit. It returns them in
+// their original order, or the whole text if that is not possible.
 func spansToStore(text []byte, payloadBytesMax int) []span {
 	members := largeMembers(text)
 	slices.SortStableFunc(members, func(a, b span) int { return cmp.Compare(b.end-b.start, a.end-a.start) })

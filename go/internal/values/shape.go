@@ -81,7 +81,8 @@ func errorLoss(kind reflect.Type) error {
 	return fmt.Errorf("JSON would drop the text of an error; use a string in place of %v", kind)
 }
 
-// addFields follows the rules of encoding/json, except that two fields with one name are a loss instead of a contest.
+// addFields collects the members of a struct by the rules of encoding/json. But where two fields have the same name, and encoding/json
+// would silently drop one or both, it records a loss.
 func (s *shape) addFields(kind reflect.Type, outer member, embedders []reflect.Type) {
 	lose := func(format string, arguments ...any) {
 		if s.loss == nil {
@@ -153,7 +154,8 @@ func isWithoutContent(owner reflect.Type, field reflect.StructField) bool {
 		slices.Contains(protobufFields, field.Name) && reflect.PointerTo(owner).Implements(reflect.TypeFor[proto.Message]()))
 }
 
-// The names are constants, because the linker would otherwise keep every exported method of the user's program.
+// writingMethod returns the type's MarshalJSON or MarshalText. It passes only constants to MethodByName, because the linker would otherwise
+// keep every exported method of the user's program.
 func writingMethod(kind reflect.Type) (reflect.Method, bool) {
 	if method, exists := kind.MethodByName("MarshalJSON"); exists {
 		return method, true

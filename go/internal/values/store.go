@@ -12,7 +12,7 @@ import (
 	"baton.invalid/baton.git/go/internal/fault"
 )
 
-// A stored value moves in parts, so that no server holds a whole one.
+// partBytes is the size of the parts in which a stored value is transferred, so that no server needs the whole value in memory.
 const partBytes = 1 << 20
 
 // Store uploads and downloads stored values.

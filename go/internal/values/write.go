@@ -145,7 +145,7 @@ func (w *writer) reviewChildren(value reflect.Value, s *shape) error {
 		default:
 			child = value.Index(index)
 		}
-		// An exported lock is written as {}, and is no member.
+		// An exported lock, such as a sync.Mutex, is written as {} but is not among the struct's members. It is skipped.
 		if !child.IsValid() {
 			w.take()
 		} else if err := w.review(child); err != nil {

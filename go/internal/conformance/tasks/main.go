@@ -116,7 +116,7 @@ func (d directory) pay(ctx context.Context, job *baton.Job[payment]) (any, error
 	return map[string]any{"paid": []string{order}, "attempt": job.Attempt, "note": job.Input.Note}, nil
 }
 
-// book writes the entry by one system call, so that kill -9 takes nothing that was booked.
+// book appends an entry in one unbuffered system call, so that kill -9 cannot lose an entry that was booked.
 func (d directory) book(order string, entry any) error {
 	line, err := json.Marshal(entry)
 	if err != nil {

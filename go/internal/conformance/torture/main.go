@@ -112,7 +112,7 @@ func (j journal) holdUntil(done <-chan struct{}) func(context.Context, *baton.Jo
 	}
 }
 
-// write makes one system call, so that kill -9 takes nothing that was written.
+// write appends a line in one unbuffered system call, so that kill -9 cannot lose a line that was written.
 func (j journal) write(kind string, job *baton.JobInfo, place string) {
 	if _, err := fmt.Fprintf(j.file, "%d %s %d %d %s %s\n", time.Now().UnixMilli(), kind, os.Getpid(), job.Attempt, job.ID, place); err != nil {
 		log.Fatal(err)
