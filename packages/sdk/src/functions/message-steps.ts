@@ -49,10 +49,6 @@ export function outgoingStep(
   message: RunMessage | undefined,
   options: StepTimeout = {},
 ): Omit<StepSpec, "name"> {
-  // If a part is a function, the step gets no request, and the server refuses it.
-  const parts = [to, typeof to === "object" && to?.key, message, message?.name, message?.id];
-  if (parts.some((part) => typeof part === "function"))
-    return { kind, work: { fillsSecrets: false } };
   if (message !== undefined) checkRunMessage(message);
   const { timeoutMs } = readOptions(options, ["timeoutMs"]);
   return { kind, work: posting(jsonText("step", { ...addressOf(to), ...message, timeoutMs })) };
