@@ -19,8 +19,8 @@ import { runTool } from "./gates/run-tool.ts";
 
 const root = dirname(import.meta.dirname);
 const isLight = process.argv[2] === "light";
-const wanted = isLight ? "server" : (process.argv[2] ?? "server");
-const last = [...PACKAGES, "root"].indexOf(wanted);
+const wanted = isLight ? "all" : (process.argv[2] ?? "all");
+const last = [...PACKAGES, "all", "root"].indexOf(wanted);
 if (last === -1 && !["dashboard", "site"].includes(wanted)) {
   throw new Error(
     `Expected one of ${PACKAGES.join(", ")}, dashboard, site, root, light, got ${wanted}`,
@@ -45,11 +45,11 @@ for (const name of PACKAGES.slice(0, last + 1)) {
   if (name === "server") await bundleEmbeddedServer(root, dist);
   console.log(`${folder}/dist is built`);
 }
-if (["server", "dashboard", "root"].includes(wanted)) {
+if (["server", "all", "dashboard", "root"].includes(wanted)) {
   await buildDashboard(root);
   console.log("packages/server/ui/dist is built");
 }
-if (["server", "site", "root"].includes(wanted) && !process.argv.includes("--no-site")) {
+if (["server", "all", "site", "root"].includes(wanted) && !process.argv.includes("--no-site")) {
   // Imported late: the first `npm start` builds the dashboard with this file.
   const { BUILT_SITE, ensureSite } = await import("./site/ensure-site.ts");
   await ensureSite();

@@ -139,7 +139,7 @@ const FORBIDDEN_IMPORTS = [
   ["workflows/graphs/domain", "../../functions/domain/history.ts"],
   ["engine/unlisted", "../jobs/domain/job.ts"],
   ["embed", "../cli/failure.ts"],
-  ["torture", "../cli/failure.ts"],
+  ["cli", "@baton/torture"],
   ["outbox", "../api/ports.ts"],
   ["app", "../api/http/http.ts"],
   ["api/rest", "../../engine/queues/store/lane.ts"],
@@ -224,6 +224,10 @@ proves(
     "the SDK that imports tasks": imports("packages/sdk/src/zz-b", "../../tasks/src/index.ts"),
     "tasks that import the server": imports("packages/tasks/src/zz-a", "@baton/server"),
     "tasks that reach into the SDK": imports("packages/tasks/src/zz-b", "../../sdk/src/client.ts"),
+    "the torture that reaches into the server": imports(
+      "packages/torture/src/zz-a",
+      "../../server/src/main.ts",
+    ),
     "an import from a barrel": imports("packages/sdk/src/zz-c", "./index.ts"),
   },
   {

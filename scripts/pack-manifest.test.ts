@@ -10,7 +10,7 @@ import { publishedManifest } from "./pack-manifest.mjs";
 const ROOT = dirname(import.meta.dirname);
 
 describe("publishedManifest", () => {
-  for (const name of ["sdk", "tasks", "server"]) {
+  for (const name of ["sdk", "tasks", "server", "torture"]) {
     const text = readFileSync(join(ROOT, "packages", name, "package.json"), "utf8");
 
     it(`points to nothing that is not in the package of @baton/${name}`, () => {
@@ -30,7 +30,7 @@ describe("publishedManifest", () => {
       const expected = JSON.parse(lines.join("\n"));
       delete expected.scripts;
       delete expected.devDependencies;
-      for (const sibling of ["@baton/sdk", "@baton/tasks"].filter(
+      for (const sibling of ["@baton/sdk", "@baton/tasks", "@baton/server"].filter(
         (one) => one in expected.dependencies,
       ))
         expected.peerDependencies = { ...expected.peerDependencies, [sibling]: expected.version };

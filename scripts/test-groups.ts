@@ -14,7 +14,7 @@ const AREAS: Readonly<Record<string, string>> = {
   engine: "packages/server/*/{engine,batches,db}/**",
   workflows: "packages/server/*/{workflows,functions,schedules}/**",
   compat: "{packages/server/*,test}/compat/**",
-  server: "packages/server/**",
+  server: "packages/{server,torture}/**",
   other: "**",
 };
 

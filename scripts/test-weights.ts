@@ -68,7 +68,7 @@ export const SECONDS: Readonly<Record<string, number>> = {
   "packages/server/test/values/s3.slow.test.ts": 75,
   "packages/server/test/access/leaks.ci.test.ts": 75,
   "packages/server/test/engine/limits-model.slow.test.ts": 75,
-  "packages/server/src/torture/laws/laws.slow.test.ts": 70,
+  "packages/torture/src/laws/laws.slow.test.ts": 70,
   "packages/dashboard/test/live.slow.test.ts": 70,
   "packages/server/test/values/values.slow.test.ts": 70,
   "test/torture/clock-step.slow.test.ts": 65,

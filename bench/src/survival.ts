@@ -17,13 +17,10 @@ import {
   startCluster,
   stopCluster,
 } from "../../packages/server/src/local-cluster/local-cluster.ts";
-import { JournalReader, type JournalEntry } from "../../packages/server/src/torture/journal.ts";
-import { LOAD_TASK, type LoadInput } from "../../packages/server/src/torture/load-job.ts";
-import {
-  openTortureSite,
-  type TortureSite,
-} from "../../packages/server/src/torture/torture-site.ts";
-import { torture } from "../../packages/server/src/torture/torture.ts";
+import { JournalReader, type JournalEntry } from "../../packages/torture/src/journal.ts";
+import { LOAD_TASK, type LoadInput } from "../../packages/torture/src/load-job.ts";
+import { openTortureSite, type TortureSite } from "../../packages/torture/src/torture-site.ts";
+import { torture } from "../../packages/torture/src/torture.ts";
 import { percentile } from "./statistics.ts";
 
 const { values } = parseArgs({

@@ -1,5 +1,5 @@
 /**
- * Builds `@baton/server-light`: the server and the built-in tasks in one bundle, for an application with its own database. It is a package of
+ * Builds `@baton/server-light`: the server, the built-in tasks and the torture in one bundle, for an application with its own database. It is a package of
  * its own, because npm can omit optional dependencies only for a whole project. Users install it under the name `@baton/server`.
  */
 import assert from "node:assert/strict";
@@ -36,7 +36,8 @@ const EXTERNAL = ["@baton/sdk", ...DEPENDENCIES, ...LEFT_OUT];
 /** Modules that are loaded by their paths: by the command, as threads, or as processes. */
 const PROGRAMS = [
   "packages/server/src/cli/{run,run/{run-embedded,system-worker-program,throw-away-server}}.ts",
-  "packages/server/src/{engine/submit/dispatch/input-check-thread,torture/{torture-tasks,herd/herd-program,hurting/flood-program}}.ts",
+  "packages/server/src/engine/submit/dispatch/input-check-thread.ts",
+  "packages/torture/src/{torture-tasks,herd/herd-program,hurting/flood-program}.ts",
   "packages/tasks/src/{index,*/serve-*s}.ts",
 ];
 const COPIED = `{LICENSE,README.md,migrations,schemas,site,ui/dist,dist/{${SERVER_ENTRIES.join(",")}}.d.ts,dist/vendor/static}`;
@@ -68,8 +69,11 @@ function writeManifests(root: string, light: string): void {
     name: "@baton/server-light",
     description: "The Baton server for an application with its own PostgreSQL",
     files: undefined,
+    // Only the torture imports it, and that is in the bundle.
+    exports: { ...server.exports, "./internal": undefined },
     dependencies: Object.fromEntries(DEPENDENCIES.map((name) => [name, rangeOf(name)])),
     peerDependencies: { "@baton/sdk": server.version },
+    peerDependenciesMeta: undefined,
   };
   const lowest = LEFT_OUT.map((name) => [name, rangeOf(name).replace(/^[~^]/, "")] as const);
   writeFileSync(join(light, "package.json"), jsonText(manifest));
@@ -97,6 +101,8 @@ async function bundlePrograms(root: string, light: string): Promise<readonly str
       "@baton/tasks": "./packages/tasks/src/index.ts",
       "@baton/tasks/network": "./packages/tasks/src/network/network.ts",
       "@baton/tasks/table": "./packages/tasks/src/table.ts",
+      "@baton/torture": "./packages/torture/src/run-torture.ts",
+      "@baton/server/internal": "./packages/server/src/internal.ts",
       // Its main entry reads a file beside itself.
       "jq-wasm": "jq-wasm/inline",
     },
@@ -144,7 +150,7 @@ async function bundleEntries(root: string, light: string): Promise<readonly stri
 /** A thread or process that is missing from PROGRAMS would fail only when a user starts it. Such a module exports no value. */
 function assertComplete(root: string, inputs: readonly string[]): void {
   const bundled = new Set(inputs.map((file) => placeOf(file.replace("/dist/", "/src/"))));
-  const missed = globSync("packages/{server,tasks}/src/**/!(*.test|*.d).ts", { cwd: root })
+  const missed = globSync("packages/{server,tasks,torture}/src/**/!(*.test|*.d).ts", { cwd: root })
     .filter((file) => !bundled.has(placeOf(file)))
     .filter((file) => {
       const source = readFileSync(join(root, file), "utf8");
@@ -165,6 +171,7 @@ function placeOf(source: string): string {
     .replaceAll("\\", "/")
     .replace("packages/server/src", "dist")
     .replace("packages/tasks/src", "tasks")
+    .replace("packages/torture/src", "torture")
     .replace(/\.ts$/, ".js");
 }
 

@@ -10,6 +10,7 @@ type DependencyKind = "dependencies" | "devDependencies" | "optionalDependencies
 
 interface Manifest extends Partial<Record<DependencyKind | "peerDependencies", Ranges>> {
   readonly version: string;
+  readonly exports?: object;
   readonly peerDependenciesMeta?: Readonly<Record<string, object>>;
   readonly [field: string]: unknown;
 }

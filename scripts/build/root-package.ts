@@ -10,7 +10,7 @@ import { cpSync, globSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 
 /** The published packages. Each depends on those before it. */
-export const PACKAGES = ["sdk", "tasks", "server"];
+export const PACKAGES = ["sdk", "tasks", "server", "torture"];
 
 /** Copies the compiled packages into scripts/bundled. */
 export function assembleRootPackage(root: string): void {

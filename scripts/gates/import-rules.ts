@@ -108,7 +108,6 @@ export const IMPORT_RULES: readonly ImportRule[] = [
       ...[
         "plugins/start-plugins.ts",
         "startup/{server-plugins,share-settings}.ts",
-        "torture",
         "local-cluster",
         "proxy",
         "manual",
@@ -133,17 +132,15 @@ export const IMPORT_RULES: readonly ImportRule[] = [
     why: "it only writes the configuration of a proxy",
   },
   {
-    files: ["torture"],
-    only: [
-      ...["torture", "base", "db/embedded", "workflows/**/domain/{definition,run-state}.ts"],
-      "local-cluster",
-    ],
-    why: "it tests a local cluster from outside, and its models share no logic with the server",
+    files: ["internal.ts"],
+    only: ["base", "db/embedded", "local-cluster", "cli/{exit-codes,output/output}.ts"],
+    allowsTypes: true,
+    why: "the torture tests a local cluster from outside, and its models share no logic with the server",
   },
   {
     files: ["**"],
-    except: ["torture", "cli/commands/torture.ts"],
-    never: ["torture"],
+    except: ["cli/commands/torture.ts"],
+    never: ["@baton/torture", "../../torture"],
     why: "only its command runs it",
   },
   {

@@ -11,7 +11,7 @@ export interface Release {
 }
 
 /** Below `@baton`. None depends on a later one. */
-export const NPM_PACKAGES = ["sdk", "tasks", "server", "server-light"];
+export const NPM_PACKAGES = ["sdk", "tasks", "server", "torture", "server-light"];
 export const IMAGE_FILE = "image.tar";
 /** Written last, so a build that failed or was interrupted has none. */
 const SEAL = "release.json";

@@ -32,8 +32,16 @@ export async function packBuilt(
 /** Every entry point must be in it, with its types. */
 export async function checkTarball(root: string, tarball: string): Promise<void> {
   const profile = basename(tarball).startsWith("baton-tasks") ? "esm-only" : "strict";
+  // Only the torture imports the server's internal entry, which has neither types nor a CommonJS form.
+  const excluded = basename(tarball).startsWith("baton-server")
+    ? ["--exclude-entrypoints=internal"]
+    : [];
   const options = { timeoutMs: CHECK_MS_MAX };
   await mustRun(root, ["publint", "--strict", tarball], options);
-  await mustRun(root, ["attw", `--profile=${profile}`, "--format=ascii", tarball], options);
+  await mustRun(
+    root,
+    ["attw", `--profile=${profile}`, ...excluded, "--format=ascii", tarball],
+    options,
+  );
   console.log(`packed ${basename(tarball)}`);
 }

@@ -10,6 +10,7 @@ interface Suite {
 
 const SERVER = "packages/server/src";
 const SERVER_TESTS = "packages/server/test";
+const TORTURE = "packages/torture/src";
 const SDK = "packages/sdk/src";
 const MIGRATIONS = "packages/server/migrations/*";
 /** How Baton is built. */
@@ -57,10 +58,11 @@ export const SUITES: readonly Suite[] = [
     tests: [
       "test/torture/{clock-step,database-faults,distant-database,idle-worker,late-connection,leases}.slow.test.ts",
       "test/torture/{operators,rolling,scheduling-policies,slowness,stale-lease,stalls,streams,two-servers,vanished-host}.slow.test.ts",
-      `${SERVER}/torture/laws/*.slow.test.ts`,
+      `${TORTURE}/laws/*.slow.test.ts`,
     ],
     inputs: [
-      `${SERVER}/{app-events,db,engine,torture,api/grpc,requests}/**`,
+      `${SERVER}/{app-events,db,engine,api/grpc,requests}/**`,
+      `${TORTURE}/**`,
       `${SDK}/{worker,transport}/**`,
     ],
   },
@@ -78,7 +80,8 @@ export const SUITES: readonly Suite[] = [
     name: "installations",
     tests: [`${SERVER_TESTS}/homes/*.slow.test.ts`],
     inputs: [
-      `${SERVER}/{homes,proxy,local-cluster,cli/cluster,torture/installations}/**`,
+      `${SERVER}/{homes,proxy,local-cluster,cli/cluster}/**`,
+      `${TORTURE}/installations/**`,
       `${SERVER}/app/entrance.ts`,
       "python/src/batonq/tunnel.py",
     ],
@@ -139,7 +142,8 @@ export const SUITES: readonly Suite[] = [
       "test/repairs/slow-database.slow.test.ts",
     ],
     inputs: [
-      `${SERVER}/{workflows,app,torture}/**`,
+      `${SERVER}/{workflows,app}/**`,
+      `${TORTURE}/**`,
       `${SDK}/{functions,workflows}/**`,
       "examples/workflows/**",
     ],
@@ -217,7 +221,8 @@ export const SUITES: readonly Suite[] = [
     ],
     inputs: [
       `${SERVER}/{cli,local-cluster,proxy,config,startup}/**`,
-      `${SERVER}/{main,testing}.ts`,
+      `${SERVER}/{internal,main,testing}.ts`,
+      `${TORTURE}/run-torture.ts`,
       `${SERVER}/manual/**`,
       "node_modules/{commander,@modelcontextprotocol/*}",
     ],
@@ -272,7 +277,7 @@ export const SUITES: readonly Suite[] = [
     inputs: [
       ...PACKAGING,
       "{pyproject.toml,python/wheels/**,docs/embedding.md}",
-      "packages/{sdk,tasks,server}/package.json",
+      "packages/{sdk,tasks,server,torture}/package.json",
       "packages/tasks/src/require-library.ts",
       "test/python/wheels/build-from-git.ts",
     ],

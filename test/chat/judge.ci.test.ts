@@ -13,7 +13,7 @@ import {
   type UIMessage,
 } from "ai";
 
-import { randomOf } from "../../packages/server/src/torture/random.ts";
+import { randomOf } from "../../packages/torture/src/random.ts";
 import { SEED, sized } from "../../packages/server/test/seed.ts";
 import { MemoryChat } from "./memory-chat.ts";
 import { EDITS, PageStory } from "./page-story.ts";

@@ -1,8 +1,5 @@
 /** The module of a real TypeScript worker of the bank. */
-import {
-  orderFunction,
-  transferTask,
-} from "../../packages/server/src/torture/effects/bank-files.ts";
+import { orderFunction, transferTask } from "../../packages/torture/src/effects/bank-files.ts";
 
 const directory = process.env["BANK_DIRECTORY"] ?? "";
 

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { generatePlan } from "../../packages/server/src/torture/effects/order-plan.ts";
-import { randomOf } from "../../packages/server/src/torture/random.ts";
+import { generatePlan } from "../../packages/torture/src/effects/order-plan.ts";
+import { randomOf } from "../../packages/torture/src/random.ts";
 import { Story } from "../../packages/server/test/functions/effect-story.ts";
 import { SEED, sized } from "../../packages/server/test/seed.ts";
 import { lacksPython } from "../python-environment.ts";

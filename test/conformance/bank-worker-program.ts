@@ -1,10 +1,7 @@
 /** The bank's worker without the `baton` command, which needs Node. */
 import { createWorker } from "@baton/sdk";
 
-import {
-  orderFunction,
-  transferTask,
-} from "../../packages/server/src/torture/effects/bank-files.ts";
+import { orderFunction, transferTask } from "../../packages/torture/src/effects/bank-files.ts";
 
 const [address, directory = ""] = process.argv.slice(2);
 const workflows = [orderFunction(directory)];

@@ -4,8 +4,8 @@ import { spawn, type ChildProcess } from "node:child_process";
 import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 
-import { driveOrders } from "../../packages/server/src/torture/effects/order-runs.ts";
-import { Failures } from "../../packages/server/src/torture/failures.ts";
+import { driveOrders } from "../../packages/torture/src/effects/order-runs.ts";
+import { Failures } from "../../packages/torture/src/failures.ts";
 import { aDirectory } from "../../packages/server/test/a-directory.ts";
 import { aServer, startCli } from "../../packages/server/test/cli.ts";
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";

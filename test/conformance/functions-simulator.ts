@@ -12,8 +12,8 @@ import { Fatal, type Task, type TaskContext } from "@baton/sdk";
 import { Checkpoint, CheckpointAck } from "@baton/sdk/contract";
 
 import { activationOf } from "../../packages/sdk/src/worker/checkpoints.ts";
-import type { Entry } from "../../packages/server/src/torture/effects/bank.ts";
-import type { Teller } from "../../packages/server/src/torture/effects/order-function.ts";
+import type { Entry } from "../../packages/torture/src/effects/bank.ts";
+import type { Teller } from "../../packages/torture/src/effects/order-function.ts";
 import { aDirectory } from "../../packages/server/test/a-directory.ts";
 import { pythonEnvironment } from "../python-environment.ts";
 import type { Request } from "../repairs/business.ts";

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import * as baton from "@baton/sdk";
 import { z } from "zod";
 
-import { BankFile } from "../../packages/server/src/torture/effects/bank-files.ts";
+import { BankFile } from "../../packages/torture/src/effects/bank-files.ts";
 
 const [directory = "", options = "{}"] = process.argv.slice(2);
 

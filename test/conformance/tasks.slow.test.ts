@@ -4,8 +4,8 @@ import { it } from "node:test";
 
 import { createClient } from "@baton/sdk";
 
-import { BankFile } from "../../packages/server/src/torture/effects/bank-files.ts";
-import { audit } from "../../packages/server/src/torture/effects/bank.ts";
+import { BankFile } from "../../packages/torture/src/effects/bank-files.ts";
+import { audit } from "../../packages/torture/src/effects/bank.ts";
 import { aSite } from "../a-site.ts";
 import { lacksPython } from "../python-environment.ts";
 import { aStage } from "../stage.ts";

@@ -2,7 +2,6 @@ import { cpSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
 
 import { LIGHT_PACKAGE } from "../../scripts/build/light-package.ts";
-import { PACKAGES } from "../../scripts/build/root-package.ts";
 import { emptyProject, onLatestNpm, run, type Project } from "../../scripts/release/project.ts";
 import { packBuilt } from "../../scripts/release/tarballs.ts";
 import { ensureSite } from "../../scripts/site/ensure-site.ts";
@@ -40,7 +39,7 @@ export async function packInto(
     const places =
       target === "light"
         ? ["packages/sdk", LIGHT_PACKAGE]
-        : PACKAGES.map((name) => `packages/${name}`);
+        : ["packages/sdk", "packages/tasks", "packages/server"];
     return await packBuilt({ ...project, cwd: copy }, places, project.cwd);
   } finally {
     rmSync(copy, { recursive: true, force: true });

@@ -16,7 +16,7 @@ import {
 } from "@baton/sdk";
 import type pg from "pg";
 
-import { aTcpProxy } from "../../packages/server/src/torture/tcp-proxy.ts";
+import { aTcpProxy } from "../../packages/torture/src/tcp-proxy.ts";
 import { aPool } from "../../packages/server/test/a-pool.ts";
 import { aDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
 import { aServer } from "../server-process.ts";

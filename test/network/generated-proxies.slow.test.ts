@@ -13,7 +13,7 @@ import { createWorker, task } from "@baton/sdk";
 import { freePorts } from "../../packages/server/src/local-cluster/free-ports.ts";
 import { PROXY_PROGRAMS } from "../../packages/server/src/local-cluster/local-proxy.ts";
 import type { ProxyPlan } from "../../packages/server/src/proxy/proxy-plan.ts";
-import { haproxyProgram } from "../../packages/server/src/torture/herd/haproxy.ts";
+import { haproxyProgram } from "../../packages/torture/src/herd/haproxy.ts";
 import { aDirectory } from "../../packages/server/test/a-directory.ts";
 import { installPackage } from "../../packages/server/test/install-package.ts";
 import { aNginx, documentedBlocks, lacksNginx } from "../a-nginx.ts";

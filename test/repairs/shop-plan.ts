@@ -1,5 +1,5 @@
 /** Generated code of a shop, as data that both languages interpret, and the deployments that change it. */
-import { oneOf, type Draw } from "../../packages/server/src/torture/effects/order-plan.ts";
+import { oneOf, type Draw } from "../../packages/torture/src/effects/order-plan.ts";
 import { PAYEES, type Request } from "./business.ts";
 
 export interface Act extends Pick<Request, "verb" | "what"> {

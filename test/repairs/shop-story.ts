@@ -3,9 +3,9 @@ import { durable, type Task, type WorkflowContext } from "@baton/sdk";
 
 import { activationOf } from "../../packages/sdk/src/worker/checkpoints.ts";
 import { extrasOf } from "../../packages/sdk/src/workflows/workflow-builder.ts";
-import type { Teller } from "../../packages/server/src/torture/effects/order-function.ts";
-import { oneOf, type Draw } from "../../packages/server/src/torture/effects/order-plan.ts";
-import { randomOf } from "../../packages/server/src/torture/random.ts";
+import type { Teller } from "../../packages/torture/src/effects/order-function.ts";
+import { oneOf, type Draw } from "../../packages/torture/src/effects/order-plan.ts";
+import { randomOf } from "../../packages/torture/src/random.ts";
 import { RefusedChange } from "../../packages/server/src/workflows/runs/domain/decision.ts";
 import type {
   PlannedStep,

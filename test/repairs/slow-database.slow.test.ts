@@ -6,7 +6,7 @@ import { before, describe, it, type TestContext } from "node:test";
 import { createClient, durable, Fatal, task } from "@baton/sdk";
 import fc from "fast-check";
 
-import { aTcpProxy, type TcpProxy } from "../../packages/server/src/torture/tcp-proxy.ts";
+import { aTcpProxy, type TcpProxy } from "../../packages/torture/src/tcp-proxy.ts";
 import { aDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { SEED } from "../../packages/server/test/seed.ts";

@@ -11,7 +11,7 @@ import { untilLockWaits } from "../../packages/server/test/lock-waits.ts";
 import { aClient } from "../a-site.ts";
 import { aServer, type ServerProcess } from "../server-process.ts";
 import { aStage, type Stage } from "../stage.ts";
-import { aTcpProxy, type TcpProxy } from "../../packages/server/src/torture/tcp-proxy.ts";
+import { aTcpProxy, type TcpProxy } from "../../packages/torture/src/tcp-proxy.ts";
 import { until, within } from "../until.ts";
 import { aTask, WireWorker } from "../wire-worker.ts";
 

@@ -7,7 +7,7 @@ import { aDatabaseConnection, databaseUrl } from "../../packages/server/test/dat
 import { aClient } from "../a-site.ts";
 import { aServer } from "../server-process.ts";
 import { aStage } from "../stage.ts";
-import { aTcpProxy } from "../../packages/server/src/torture/tcp-proxy.ts";
+import { aTcpProxy } from "../../packages/torture/src/tcp-proxy.ts";
 import { aTask, WireWorker } from "../wire-worker.ts";
 
 /** Urgent jobs, one after the other: a single one may come at a lucky moment, or when the machine halts for a moment. */

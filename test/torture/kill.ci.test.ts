@@ -10,7 +10,7 @@ import { test } from "node:test";
 
 import { sized, TORTURE_SEED } from "../../packages/server/test/seed.ts";
 import { aStage } from "../stage.ts";
-import { checkHistory, RULES } from "../../packages/server/src/torture/history.ts";
+import { checkHistory, RULES } from "../../packages/torture/src/history.ts";
 import { ordealText } from "./ordeal-text.ts";
 import { playOrdeal } from "./ordeal.ts";
 

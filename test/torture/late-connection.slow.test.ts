@@ -11,7 +11,7 @@ import { aClient, aSite } from "../a-site.ts";
 import { aServer } from "../server-process.ts";
 import { aStage } from "../stage.ts";
 import { aSteeredWorker } from "../steered-worker.ts";
-import { aTcpProxy } from "../../packages/server/src/torture/tcp-proxy.ts";
+import { aTcpProxy } from "../../packages/torture/src/tcp-proxy.ts";
 import { WireWorker } from "../wire-worker.ts";
 
 /** Long enough for a busy machine, and short enough to wait for its end. */

@@ -1,9 +1,9 @@
 /** The ordeal: a server, workers and a load; rounds of kills; and in the end everything that is known of it. */
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { gapsOf } from "../../packages/server/src/torture/contact.ts";
-import type { History } from "../../packages/server/src/torture/history.ts";
-import type { JournalEntry } from "../../packages/server/src/torture/journal.ts";
+import { gapsOf } from "../../packages/torture/src/contact.ts";
+import type { History } from "../../packages/torture/src/history.ts";
+import type { JournalEntry } from "../../packages/torture/src/journal.ts";
 import type { Stage } from "../stage.ts";
 import { until } from "../until.ts";
 import { aLoadedSite, type LoadedSite, type LoadedSiteOptions } from "./loaded-site.ts";

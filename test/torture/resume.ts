@@ -1,5 +1,5 @@
 /** How soon work goes on after a restart. */
-import type { JournalEntry } from "../../packages/server/src/torture/journal.ts";
+import type { JournalEntry } from "../../packages/torture/src/journal.ts";
 
 /** Follows the journals and knows what runs. */
 export class RunningWork {

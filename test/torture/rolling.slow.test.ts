@@ -7,7 +7,7 @@ import { test } from "node:test";
 
 import { aStage } from "../stage.ts";
 import { until } from "../until.ts";
-import { checkHistory } from "../../packages/server/src/torture/history.ts";
+import { checkHistory } from "../../packages/torture/src/history.ts";
 import { aLoadedSite, type LoadedSite } from "./loaded-site.ts";
 
 const SEED = 7;

@@ -1,5 +1,5 @@
 /** Which processes are killed, in which round, and when: from a seed alone. */
-import { randomOf, shuffled } from "../../packages/server/src/torture/random.ts";
+import { randomOf, shuffled } from "../../packages/torture/src/random.ts";
 
 export const KILL_KINDS = [
   "server",

@@ -5,7 +5,7 @@ import type {
   RecordedRun,
   RecordedRuns,
   RecordedStepJob,
-} from "../../packages/server/src/torture/run-faults.ts";
+} from "../../packages/torture/src/run-faults.ts";
 
 export async function readRunTables(connection: pg.ClientConfig): Promise<RecordedRuns> {
   const client = new pg.Client(connection);

@@ -10,7 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Client, ScheduleRule, Tick } from "@baton/sdk";
 
-import { tickFaults } from "../../packages/server/src/torture/tick-faults.ts";
+import { tickFaults } from "../../packages/torture/src/tick-faults.ts";
 import { aClient, aSite } from "../a-site.ts";
 import { aServer } from "../server-process.ts";
 import { aStage } from "../stage.ts";

@@ -11,7 +11,7 @@ import { createClient, createWorker, durable, task } from "@baton/sdk";
 import type { BatchItem, Client } from "@baton/sdk";
 import pg from "pg";
 
-import { aTcpProxy } from "../../packages/server/src/torture/tcp-proxy.ts";
+import { aTcpProxy } from "../../packages/torture/src/tcp-proxy.ts";
 import { aDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
 import { sized } from "../../packages/server/test/seed.ts";
 import { aClient } from "../a-site.ts";

@@ -20,7 +20,7 @@ import { aStage } from "../stage.ts";
 import { until } from "../until.ts";
 import { aWireStream } from "../wire-stream.ts";
 import { aHello, aTask, LEASE_MS, WireWorker } from "../wire-worker.ts";
-import { randomOf } from "../../packages/server/src/torture/random.ts";
+import { randomOf } from "../../packages/torture/src/random.ts";
 
 const INVALID_ARGUMENT = 3;
 const RESOURCE_EXHAUSTED = 8;

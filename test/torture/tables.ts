@@ -1,7 +1,7 @@
 /** What stands in the tables, read on a connection of the test's own. */
 import pg from "pg";
 
-import type { RecordedAttempt } from "../../packages/server/src/torture/history.ts";
+import type { RecordedAttempt } from "../../packages/torture/src/history.ts";
 
 export interface Tables {
   readonly liveIds: readonly string[];

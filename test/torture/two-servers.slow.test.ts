@@ -8,7 +8,7 @@ import { aClient, aSite, type Site } from "../a-site.ts";
 import { aServer, type ServerProcess } from "../server-process.ts";
 import { aStage, type Stage } from "../stage.ts";
 import { aSteeredWorker } from "../steered-worker.ts";
-import { aTcpProxy } from "../../packages/server/src/torture/tcp-proxy.ts";
+import { aTcpProxy } from "../../packages/torture/src/tcp-proxy.ts";
 import { until } from "../until.ts";
 import { aTask, WireWorker } from "../wire-worker.ts";
 

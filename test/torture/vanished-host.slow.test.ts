@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { aTcpProxy } from "../../packages/server/src/torture/tcp-proxy.ts";
+import { aTcpProxy } from "../../packages/torture/src/tcp-proxy.ts";
 import { aClient, aSite } from "../a-site.ts";
 import { aStage } from "../stage.ts";
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { it, type TestContext } from "node:test";
 
-import { haproxyProgram } from "../../packages/server/src/torture/herd/haproxy.ts";
+import { haproxyProgram } from "../../packages/torture/src/herd/haproxy.ts";
 import { runCli } from "../../packages/server/test/cli.ts";
 import { sized, TORTURE_SEED } from "../../packages/server/test/seed.ts";
 

@@ -5,13 +5,10 @@
 import { createWorker } from "@baton/sdk";
 
 import { onParentExit } from "../../packages/server/src/cli/run/parent.ts";
-import {
-  orderFunction,
-  transferTask,
-} from "../../packages/server/src/torture/effects/bank-files.ts";
-import { JournalWriter } from "../../packages/server/src/torture/journal.ts";
-import { loadTask } from "../../packages/server/src/torture/load-task.ts";
-import { modelTask } from "../../packages/server/src/torture/model-task.ts";
+import { orderFunction, transferTask } from "../../packages/torture/src/effects/bank-files.ts";
+import { JournalWriter } from "../../packages/torture/src/journal.ts";
+import { loadTask } from "../../packages/torture/src/load-task.ts";
+import { modelTask } from "../../packages/torture/src/model-task.ts";
 import type { WorkerProgramInput } from "./worker-process.ts";
 
 const input: WorkerProgramInput = JSON.parse(process.argv[2] ?? "{}");

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 
-import { randomOf } from "../../packages/server/src/torture/random.ts";
+import { randomOf } from "../../packages/torture/src/random.ts";
 import { SEED, sized } from "../../packages/server/test/seed.ts";
 import type { ReleaseCommit } from "../../scripts/revisions.ts";
 import { Provider } from "../chat/providers.ts";

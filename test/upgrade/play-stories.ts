@@ -5,7 +5,7 @@ import type * as Sdk from "@baton/sdk";
 import type * as Server from "@baton/server";
 
 import { aModel } from "../../packages/sdk/test/agent-fixture.ts";
-import { randomOf } from "../../packages/server/src/torture/random.ts";
+import { randomOf } from "../../packages/torture/src/random.ts";
 import { SEED, sized } from "../../packages/server/test/seed.ts";
 import { logger } from "../../packages/server/test/values/a-site.ts";
 import type { Stage } from "../stage.ts";

@@ -6,7 +6,7 @@ import type * as Ai from "@baton/sdk/ai";
 import { tool, type LanguageModel } from "ai";
 import { z } from "zod";
 
-import { oneOf, type Draw } from "../../packages/server/src/torture/effects/order-plan.ts";
+import { oneOf, type Draw } from "../../packages/torture/src/effects/order-plan.ts";
 import { WAIT } from "./release.ts";
 import { eventually } from "./upgrade.ts";
 

@@ -19,7 +19,7 @@ _NPM = {
     "integrity": "sha512-ztsxKxt/kkIaAs+2i0GU6I+DRmUdrNasxTZKJe9TCdSjKxlhah/4r/hl5ygMD6XAg1qZ9c2T"
     "NomR4qgOydp10g==",
 }
-_WORKSPACES = ("packages/sdk", "packages/tasks", "packages/server")
+_WORKSPACES = ("packages/sdk", "packages/tasks", "packages/server", "packages/torture")
 _LARGE_LIBRARIES = ("node_modules/@duckdb/node-api", "node_modules/sharp")
 _UNUSED = re.compile(
     r"\.(map|d\.[cm]?ts)$"

@@ -79,7 +79,7 @@ describe("publishing", { skip: lacksRegistries() }, () => {
     await first.send({ NPM_TOKEN: "", TWINE_PASSWORD: "wrong" });
 
     assert.deepEqual(await npmTags(), { latest: "1.9.0" });
-    await assert.rejects(rebuilt.send(), /other content:\n(.* here\n){6}Nothing/);
+    await assert.rejects(rebuilt.send(), /other content:\n(.* here\n){7}Nothing/);
     await assert.rejects((await aRelease("1.9.0", "macosx_14_0_arm64")).send(), /no part of this/);
   });
 

@@ -1,4 +1,4 @@
-// A worker for the load of "baton torture". packages/server/src/torture/load-task.ts has the same tasks, and journal.ts the journal's format.
+// A worker for the load of "baton torture". packages/torture/src/load-task.ts has the same tasks, and journal.ts the journal's format.
 package main
 
 import (

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { aDatabase, aDatabaseConnection } from "../../test/database.ts";
 import { until } from "../../test/until.ts";
-import { aTcpProxy } from "../torture/tcp-proxy.ts";
+import { aTcpProxy } from "../../../torture/src/tcp-proxy.ts";
 import { openDatabase, type Database, type Db } from "./db.ts";
 import { isConnectionError } from "./errors.ts";
 import { sql } from "./sql.ts";

@@ -18,7 +18,7 @@ import {
 import { suiteCleanup, testCleanup } from "../../test/suite.ts";
 import { until } from "../../test/until.ts";
 import { examineDatabase } from "../cli/examine-database.ts";
-import { aTcpProxy } from "../torture/tcp-proxy.ts";
+import { aTcpProxy } from "../../../torture/src/tcp-proxy.ts";
 import { ConnectionBudget } from "./connection-budget.ts";
 import { openDatabase } from "./db.ts";
 import { withRetry } from "./retry.ts";

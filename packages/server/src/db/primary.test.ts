@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { PLATFORM } from "@baton/sdk/internal";
 
 import { aDatabaseConnection } from "../../test/database.ts";
-import { aTcpProxy } from "../torture/tcp-proxy.ts";
+import { aTcpProxy } from "../../../torture/src/tcp-proxy.ts";
 import { hostsOf } from "./connection-string.ts";
 import { openDatabase } from "./db.ts";
 import { withRetry } from "./retry.ts";

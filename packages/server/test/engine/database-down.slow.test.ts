@@ -5,7 +5,7 @@ import { describe, it, type TestContext } from "node:test";
 import { createClient } from "@baton/sdk";
 
 import { untilLockWaits } from "../lock-waits.ts";
-import { aTcpProxy, type TcpProxy } from "../../src/torture/tcp-proxy.ts";
+import { aTcpProxy, type TcpProxy } from "../../../torture/src/tcp-proxy.ts";
 import { aServer } from "../cli.ts";
 import { aDatabaseConnection, databaseUrl } from "../database.ts";
 import { queryOnce } from "../postgres-process.ts";

@@ -7,7 +7,7 @@ import { before, describe, it } from "node:test";
 
 import { createClient, createWorker, durable } from "@baton/sdk";
 
-import { aTcpProxy } from "../../src/torture/tcp-proxy.ts";
+import { aTcpProxy } from "../../../torture/src/tcp-proxy.ts";
 import { openDatabase } from "../../src/db/db.ts";
 import { startEmbeddedPostgres, type EmbeddedPostgres } from "../../src/db/embedded/embedded.ts";
 import {

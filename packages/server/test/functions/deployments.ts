@@ -1,5 +1,5 @@
 /** Edits and rollbacks of a generated `durable` function, judged by its records alone: the past is closed, and nothing else pauses. */
-import * as plans from "../../src/torture/effects/order-plan.ts";
+import * as plans from "../../../torture/src/effects/order-plan.ts";
 import type { MemorySite } from "./memory-site.ts";
 
 interface Stage {

@@ -1,6 +1,6 @@
 /** One generated story: a function, and the commands, kills and deployments that hit it. The bank audits each of its ends. */
-import { audit, auditAnswers, decideByBooks } from "../../src/torture/effects/bank.ts";
-import * as plans from "../../src/torture/effects/order-plan.ts";
+import { audit, auditAnswers, decideByBooks } from "../../../torture/src/effects/bank.ts";
+import * as plans from "../../../torture/src/effects/order-plan.ts";
 import { RefusedChange } from "../../src/workflows/runs/domain/decision.ts";
 import type { RetryDecision } from "../../src/workflows/runs/domain/retry-plan.ts";
 import { Deployments } from "./deployments.ts";

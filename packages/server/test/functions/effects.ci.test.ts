@@ -5,8 +5,8 @@ import { inspect } from "node:util";
 
 import fc from "fast-check";
 
-import { generatePlan } from "../../src/torture/effects/order-plan.ts";
-import { randomOf } from "../../src/torture/random.ts";
+import { generatePlan } from "../../../torture/src/effects/order-plan.ts";
+import { randomOf } from "../../../torture/src/random.ts";
 import { SEED, sized } from "../seed.ts";
 import { Story } from "./effect-story.ts";
 

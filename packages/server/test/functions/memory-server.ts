@@ -6,7 +6,7 @@ import type * as wire from "@baton/sdk/contract";
 import { recordFromMessage, recordMessage } from "../../src/api/grpc/workers/checkpoint-message.ts";
 import { LOWEST_ID } from "../../src/base/job-id.ts";
 import type { Caller } from "../../src/base/scope.ts";
-import type { Entry } from "../../src/torture/effects/bank.ts";
+import type { Entry } from "../../../torture/src/effects/bank.ts";
 import { compileWorkflow } from "../../src/workflows/definitions/domain/compile-workflow.ts";
 import type * as decision from "../../src/workflows/runs/domain/decision.ts";
 import { acceptedRecords, checkRecord } from "../../src/workflows/functions/domain/checkpoint.ts";

@@ -5,9 +5,9 @@ import { Cancelled, durable, Fatal, LeaseLost, type HandlerContext, type Task } 
 
 import { ACTIVATION, type Activation } from "../../../sdk/src/worker/checkpoints.ts";
 import { extrasOf } from "../../../sdk/src/workflows/workflow-builder.ts";
-import type { Entry } from "../../src/torture/effects/bank.ts";
-import * as order from "../../src/torture/effects/order-function.ts";
-import type { Draw, OrderPlan } from "../../src/torture/effects/order-plan.ts";
+import type { Entry } from "../../../torture/src/effects/bank.ts";
+import * as order from "../../../torture/src/effects/order-function.ts";
+import type { Draw, OrderPlan } from "../../../torture/src/effects/order-plan.ts";
 import type { Ended, StartedJob } from "../../src/workflows/runs/domain/decision.ts";
 import { StreamJudge } from "../streams/stream-judge.ts";
 import { BYTES_MAX, MemoryRun, type World } from "./memory-server.ts";

@@ -17,7 +17,7 @@ import {
 import { testFunction } from "@baton/sdk/testing";
 
 import type { Db } from "../../src/db/sql.ts";
-import { randomOf } from "../../src/torture/random.ts";
+import { randomOf } from "../../../torture/src/random.ts";
 import { readOutgoing } from "../../src/workflows/functions/domain/outgoing-request.ts";
 import { pruneMessages } from "../../src/workflows/module.ts";
 import { aServer } from "../cli.ts";

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createClient, durable, RateLimited, type StepContext, type StepLimit } from "@baton/sdk";
 import { testFunction } from "@baton/sdk/testing";
 
-import { randomOf } from "../../src/torture/random.ts";
+import { randomOf } from "../../../torture/src/random.ts";
 import { aServer, runCli, startCli } from "../cli.ts";
 import { SEED } from "../seed.ts";
 import { until } from "../until.ts";

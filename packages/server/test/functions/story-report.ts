@@ -1,6 +1,11 @@
 /** What a failing story prints: the broken law, the fault, and the generated function as code. */
-import type { Entry } from "../../src/torture/effects/bank.ts";
-import type { Block, OrderPlan, Payment, Statement } from "../../src/torture/effects/order-plan.ts";
+import type { Entry } from "../../../torture/src/effects/bank.ts";
+import type {
+  Block,
+  OrderPlan,
+  Payment,
+  Statement,
+} from "../../../torture/src/effects/order-plan.ts";
 
 /** The laws of docs/function-reference.md and its guides, each with the beginnings of the faults that break it. */
 const LAWS: readonly (readonly [law: string, faults: RegExp])[] = [

@@ -10,7 +10,7 @@ import { makeNamespace } from "../../src/engine/jobs/transactions/make-namespace
 import { Homes } from "../../src/homes/dispatch/homes.ts";
 import { homeList } from "../../src/homes/store/home.ts";
 import { joinInstallations } from "../../src/homes/transactions/join.ts";
-import { randomOf } from "../../src/torture/random.ts";
+import { randomOf } from "../../../torture/src/random.ts";
 import { anEngine } from "../an-engine.ts";
 import { aDatabase } from "../database.ts";
 import { present } from "../engine/a-job.ts";

@@ -18,7 +18,7 @@ import { lacksPython, pythonEnvironment } from "../../../../test/python-environm
 import { freePort } from "../../src/local-cluster/free-ports.ts";
 import { PROXY_PROGRAMS } from "../../src/local-cluster/local-proxy.ts";
 import { planProxy, type ProxyPlan } from "../../src/proxy/proxy-plan.ts";
-import { randomOf } from "../../src/torture/random.ts";
+import { randomOf } from "../../../torture/src/random.ts";
 import { sealToken } from "../../src/workflows/runs/domain/run-token.ts";
 import { installPackage } from "../install-package.ts";
 import { logger } from "../outbox/an-outbox.ts";

@@ -10,7 +10,7 @@ import { connected, REPLICATION_SETTINGS, startStandby } from "../../src/db/embe
 import { migrate } from "../../src/db/migrate.ts";
 import { ReadReplica } from "../../src/db/replica/read-replica.ts";
 import type { StandbyOptions } from "../../src/db/replica/standby.ts";
-import { aTcpProxy } from "../../src/torture/tcp-proxy.ts";
+import { aTcpProxy } from "../../../torture/src/tcp-proxy.ts";
 import { aDirectory } from "../a-directory.ts";
 import { SECRET_KEYS } from "../access/calls/doors.ts";
 import { OTHER_SERVER } from "../access/calls/servers.ts";

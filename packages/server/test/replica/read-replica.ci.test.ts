@@ -5,7 +5,7 @@ import { forDisplay } from "../../src/app/display.ts";
 import { passwordByCommand } from "../../src/db/login/password.ts";
 import { Marks } from "../../src/db/replica/marks.ts";
 import { sql } from "../../src/db/sql.ts";
-import { randomOf } from "../../src/torture/random.ts";
+import { randomOf } from "../../../torture/src/random.ts";
 import { SEED } from "../seed.ts";
 import { suiteCleanup } from "../suite.ts";
 import { until } from "../until.ts";

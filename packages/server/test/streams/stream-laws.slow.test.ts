@@ -7,8 +7,8 @@ import { createClient, type StreamEvent } from "@baton/sdk";
 import fc from "fast-check";
 
 import { pruneStreams } from "../../src/streams/module.ts";
-import { randomOf } from "../../src/torture/random.ts";
-import { aTcpProxy } from "../../src/torture/tcp-proxy.ts";
+import { randomOf } from "../../../torture/src/random.ts";
+import { aTcpProxy } from "../../../torture/src/tcp-proxy.ts";
 import { aServer, startCli } from "../cli.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
 import { SEED, sized } from "../seed.ts";

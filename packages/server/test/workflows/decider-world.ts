@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 
 import { readJson } from "../../src/base/json/exact-json.ts";
-import type { Move, Sight, World } from "../../src/torture/model/world.ts";
+import type { Move, Sight, World } from "../../../torture/src/model/world.ts";
 import { dialectOf } from "../../src/compat/conductor/legacy/dialect.ts";
 import { compileWorkflow } from "../../src/workflows/definitions/domain/compile-workflow.ts";
 import { decide } from "../../src/workflows/graphs/domain/decide.ts";

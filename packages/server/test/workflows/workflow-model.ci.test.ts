@@ -8,9 +8,9 @@ import {
   generateWorkflow,
   MODEL_INPUT,
   type Choose,
-} from "../../src/torture/model/generate-workflow.ts";
-import { ReferenceWorld } from "../../src/torture/model/reference-world.ts";
-import type { Move, Sight } from "../../src/torture/model/world.ts";
+} from "../../../torture/src/model/generate-workflow.ts";
+import { ReferenceWorld } from "../../../torture/src/model/reference-world.ts";
+import type { Move, Sight } from "../../../torture/src/model/world.ts";
 import type {
   StepDefinition,
   WorkflowDefinition,

@@ -339,7 +339,7 @@ function sourcesBeside(module: string): string {
   const folder = dirname(fileURLToPath(import.meta.resolve(module)));
   const files = globSync("**/*.ts", {
     cwd: folder,
-    exclude: ["**/*.test.ts", "**/gen/**", "**/torture/**"],
+    exclude: ["**/*.test.ts", "**/gen/**"],
   });
   return files.map((file) => readFileSync(join(folder, file), "utf8")).join("\n");
 }

@@ -6,7 +6,7 @@ import { aTroubledDatabase } from "../../../../test/engine/a-dispatch.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
 import { newJobId } from "../../../base/job-id.ts";
-import { aTcpProxy } from "../../../torture/tcp-proxy.ts";
+import { aTcpProxy } from "../../../../../torture/src/tcp-proxy.ts";
 import { openDatabase, type Database } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import { notify } from "../../jobs/store/event.ts";
