@@ -34,17 +34,23 @@ export async function runTorture(flags: TortureFlags): Promise<void> {
   }
   note(`Seed ${seed}. Starting ${address === undefined ? "a cluster" : "workers"} …`);
   const { installations } = flags;
-  const site = await (installations === undefined
-    ? openTortureSite(address)
-    : inTemporaryPlace((place) => openInstallations(place, installations)));
-  const journals = new JournalReader(site.journals);
-  let isGood = false;
+  const opening =
+    installations === undefined
+      ? openTortureSite(address)
+      : inTemporaryPlace((place) => openInstallations(place, installations));
+  let isInterrupted = false;
+  // Before the site is open: its processes and its disk would outlive a command that a signal ends during the start.
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
     process.once(signal, () => {
       note("Stopping the cluster …");
-      void site.stop(false).finally(() => process.exit(EXIT.interrupted));
+      isInterrupted = true;
+      void opening.then((site) => site.stop(false)).finally(() => process.exit(EXIT.interrupted));
     });
   }
+  const site = await opening;
+  if (isInterrupted) return;
+  const journals = new JournalReader(site.journals);
+  let isGood = false;
   try {
     const run = { journals, only, seed, durationMs: duration, ratePerSecond: rate, say: note };
     const verdict = await ("victims" in site

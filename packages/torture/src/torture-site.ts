@@ -69,10 +69,13 @@ export async function inTemporaryPlace<Site>(
   await mkdir(journals);
   const cleanUps: (() => unknown)[] = [];
   const stage = { after: (cleanUp: () => unknown): void => void cleanUps.push(cleanUp) };
-  const stop = async (keepsLogs: boolean): Promise<void> => {
+  const cleanUpAll = async (keepsLogs: boolean): Promise<void> => {
     for (const cleanUp of cleanUps.splice(0).reverse()) await cleanUp();
     if (!keepsLogs) await rm(directory, { recursive: true, force: true });
   };
+  // A signal and the end of the run can both stop the site. The second must wait for the first, or the process would exit midway.
+  let stopping: Promise<void> | undefined;
+  const stop = (keepsLogs: boolean): Promise<void> => (stopping ??= cleanUpAll(keepsLogs));
   try {
     return { ...(await openIn({ directory, journals, stage })), journals, stop };
   } catch (error) {
