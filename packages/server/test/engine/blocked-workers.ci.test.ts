@@ -6,7 +6,7 @@ import { describe, it, type TestContext } from "node:test";
 import { credentials } from "@grpc/grpc-js";
 import { JobFailedError, task, type JobHandle } from "@baton/sdk";
 
-import { aTcpProxy } from "../../src/torture/tcp-proxy.ts";
+import { aTcpProxy } from "../../../torture/src/tcp-proxy.ts";
 import { aServer } from "../cli.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
 import { until } from "../until.ts";
