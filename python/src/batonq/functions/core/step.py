@@ -176,6 +176,8 @@ class Step:
     cancellation: str | None = None
     #: The step is part of a clean-up, so a stop does not cancel it.
     is_cleanup = False
+    #: The step whose end has made the function create it.
+    cause = "(start)"
     #: Fields of `NewStepRecord` that are sent with its records.
     attached: Mapping[str, Any] = {}
 
