@@ -62,7 +62,7 @@ describe("a deletion of finished jobs", () => {
     assert.deepEqual(await tablesWith(baton.pool, PERSON), []);
     assert.deepEqual(
       (await tablesWith(baton.pool, job.id)).filter(
-        (name) => !/^(audit|event|job_deleted|lease_batch|receipt)$/.test(name),
+        (name) => !/^(audit|event|job_deleted|job_wait|lease_batch|receipt)$/.test(name),
       ),
       [],
     );
