@@ -50,7 +50,10 @@ if (role === "postgres") {
   await worker.stop();
   await server.stop();
 } else if (role === "worker") {
-  const wrap = task({ name: "wrap", run: (input: unknown) => ({ input }) });
+  const wrap = task({
+    name: "wrap",
+    run: (input: unknown) => ({ input: Buffer.isBuffer(input) ? [...input] : input }),
+  });
   const worker = createWorker({ tasks: [wrap] });
   await worker.start();
   const client = createClient();

@@ -238,9 +238,9 @@ def test_either_relay_delivers_entries_of_both_languages(
 
 
 @pytest.mark.parametrize(("option", "count"), [("unknown", 1), ("fillSecrets", 0)])
-def test_a_relay_warns_only_about_an_outbox_from_before_0_6(db, database, caplog, option, count):
+def test_a_relay_warns_only_about_an_outdated_outbox(baton, db, database, caplog, option, count):
     db.execute(OUTBOX_SQL.replace("fillSecrets", option))
-    db.execute("select baton_outbox.enqueue('job', 'echo', 1)")
+    db.execute("select baton_outbox.enqueue('job', 'echo', 1, '{}', %s)", [baton.namespace])
 
     with Relay(database):
         drained(db)

@@ -72,7 +72,7 @@ def test_typescript_reads_and_writes_the_same_values(baton, monkeypatch, keys):
         assert Client().enqueue("wrap", {"order": 7}, idempotency_key="order-7").id == first_id
         assert Client().enqueue("wrap", LOOKALIKES).result() == {"input": LOOKALIKES}
         binary = Client().enqueue("wrap", b"\0\xff", input_content_type="a/b")
-        assert binary.result()["input"]["data"] == [0, 255]
+        assert binary.result()["input"] == [0, 255]
         job = asyncio.run(AsyncClient().enqueue("wrap", large))
         assert asyncio.run(job.result()) == {"input": large}
 
