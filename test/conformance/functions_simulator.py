@@ -94,7 +94,7 @@ class SimulatedJob:
 
     connection, result_bytes_max, log = 1, 1024 * 1024, logging.getLogger()
     stop_reason, has_lease, has_streams, is_draining = None, True, False, False
-    is_expired, waits_out_outages = False, False
+    is_expired, waits_out_outages, predates_upgrade = False, False, False
     around_step, fatal = None, ()
 
     def __init__(self, worker, event):
