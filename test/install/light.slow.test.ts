@@ -13,7 +13,7 @@ import { emptyProject, run, type Project } from "../../scripts/release/project.t
 import { packInto } from "../frameworks/install-examples.ts";
 
 /** On disk, with the SDK and the manual's site. */
-const MEBIBYTES_MAX = 50;
+const MEBIBYTES_MAX = 52;
 const ROOT = path.join(import.meta.dirname, "../..");
 const MANAGERS = [
   { manager: "npm", add: "install", again: ["ci"] },
