@@ -135,7 +135,12 @@ describe("work that needs a person", () => {
     await baton.passDays(20);
     assert.deepEqual(await baton.stored(work), ["dead", "inDoubt", "run", "graph", "child"]);
     await baton.client.dismissRisk("jobs_dead");
-    assert.ok(!(await baton.kinds()).some((kind) => ["jobs_dead", "runs_failed"].includes(kind)));
+    assert.deepEqual(
+      (await baton.client.risks()).filter(({ kind }) =>
+        ["jobs_dead", "runs_failed"].includes(kind),
+      ),
+      [],
+    );
 
     await baton.passDays(12);
     assert.deepEqual(await baton.stored(work), ["dead", "inDoubt"]);
