@@ -8,6 +8,7 @@ import { durable, Fatal, task, type HandlerContext } from "@baton/sdk";
 import { clockSkip } from "../../src/db/clock.ts";
 import { openDatabase } from "../../src/db/db.ts";
 import { pruneJobs } from "../../src/engine/prune-jobs.ts";
+import { dismissalPrune } from "../../src/engine/risks/store/dismissal.ts";
 import { pruneRuns } from "../../src/workflows/module.ts";
 import { testCleanup } from "../suite.ts";
 import { until } from "../until.ts";
@@ -36,7 +37,7 @@ async function aServer(t: TestContext) {
     (await baton.pool.query({ text, rowMode: "array" })).rows.flat();
   return {
     ...baton,
-    ...{ prune, skip, valuesOf },
+    ...{ db, prune, skip, valuesOf },
     passDays: (days: number, isDeadDaysSet = false) =>
       skip(days * 24).then(() => prune(isDeadDaysSet)),
     kinds: async () => (await baton.client.risks()).map(({ kind }) => kind),
@@ -148,6 +149,17 @@ describe("work that needs a person", () => {
     assert.deepEqual(await baton.stored(work), ["inDoubt"]);
     const left = "select 1 from baton.log_line union all select 1 from baton.run_step";
     assert.deepEqual(await baton.valuesOf(left), []);
+  });
+
+  it("stays dismissed if the dismissal arrives in the middle of a retention pass", async (t) => {
+    const baton = await aServer(t);
+    await someFailures(baton);
+    await baton.passDays(40);
+
+    await baton.client.dismissRisk("runs_failed", { name: "graph" });
+    await dismissalPrune(baton.db, 30);
+
+    assert.ok(!(await baton.kinds()).includes("runs_failed"));
   });
 
   it("expires if the user has set the retention", async (t) => {

@@ -56,11 +56,15 @@ export function isUndismissed(row: Statement, kind: Statement, name: Statement):
 }
 
 /**
- * Call it after the dismissed subjects that are as old have been deleted. Otherwise they would return to the list. Dead jobs outlast their
- * dismissal by the retention, so their dismissals stay, of which there is one for each task.
+ * Deletes old dismissals that hide nothing. A dismissal can be old from the start, because it carries the time of what it hides. So it stays
+ * while its incident does, or the subject would return to the list. Dead jobs outlast their dismissal by the retention, so their dismissals
+ * stay, of which there is one for each task.
  */
 export async function dismissalPrune(db: Db, daysKept: number): Promise<void> {
   await db.query(sql`
-    delete from baton.risk_dismissal
-     where at < baton.clock() - ${daysKept + 1}::integer * interval '1 day' and kind not in ('jobs_dead', 'jobs_in_doubt')`);
+    delete from baton.risk_dismissal as dismissal
+     where at < baton.clock() - ${daysKept + 1}::integer * interval '1 day' and kind not in ('jobs_dead', 'jobs_in_doubt')
+       and not exists (select from baton.incident
+                        where incident.kind = dismissal.kind and incident.namespace_id = dismissal.namespace_id
+                          and dismissal.name in ('', incident.subject) and incident.at <= dismissal.at)`);
 }
