@@ -71,8 +71,9 @@ export async function importCrontab(file: string, flags: CrontabFlags): Promise<
   ).catch((error: unknown) => {
     // A wrong file is wrong without a server, too.
     check(plan([]));
-    if (flags.dryRun === undefined && lines.length > 0) throw error;
-    if (lines.length > 0)
+    // A file without lines needs no server, unless its old schedules are to be deleted.
+    if (flags.dryRun === undefined && (lines.length > 0 || flags.prune)) throw error;
+    if (lines.length > 0 || flags.prune)
       note(`No schedules were read from ${flags.address}, so names may differ at the import.`);
     return [];
   });

@@ -231,6 +231,15 @@ describe("files", () => {
     assert.equal((await schedulesOf("exported")).length, 1);
   });
 
+  it("of cron that have only a comment fail to prune when no server answers", async (t) => {
+    const cwd = aDirectory(t, { emptied: "# none\n" });
+    const command = ["import", "crontab", "emptied", "--prune", "--address", "127.0.0.1:1"];
+
+    const { exitCode } = await runCli(t, command, { cwd });
+
+    assert.notEqual(exitCode, 0);
+  });
+
   it("of cron run their commands at home", async (t) => {
     const tasks = builtInTasks({ shell: { allowedCommands: ["/bin/sh"] } });
     const worker = createWorker({ address, tasks: tasks.filter(({ name }) => name === "shell") });
