@@ -113,7 +113,7 @@ import { readOptions } from "./time/time-options.ts";
 import { beginOutageWait } from "./transport/outage-wait.ts";
 import { CallGroups } from "./transport/call-groups.ts";
 import { checkMessage } from "./transport/check-message.ts";
-import { resolveConnection } from "./transport/connection.ts";
+import { CONNECTION_OPTIONS, resolveConnection } from "./transport/connection.ts";
 import { openServices, type Calls, type Services } from "./transport/services.ts";
 import { callUnary, type UnaryMethod, type UnaryOptions } from "./transport/unary.ts";
 import { makeRunTokens } from "./workflows/run-tokens.ts";
@@ -124,15 +124,7 @@ import { makeStreams } from "./streams/streams.ts";
 import { makeHomes } from "./access/homes.ts";
 
 const OPTION_NAMES = optionNames<ClientOptions>({
-  address: true,
-  namespace: true,
-  apiKey: true,
-  token: true,
-  tls: true,
-  credentials: true,
-  proxy: true,
-  gatewayHeaders: true,
-  codec: true,
+  ...CONNECTION_OPTIONS,
   timeoutMs: true,
   connectTimeoutMs: true,
   logger: true,

@@ -8,7 +8,11 @@ import { shown } from "../base/shown.ts";
 import { pause } from "../base/timeout.ts";
 import type { Durations } from "../time/duration.ts";
 import { readOptions } from "../time/time-options.ts";
-import { resolveConnection, type ConnectionOptions } from "../transport/connection.ts";
+import {
+  CONNECTION_OPTIONS,
+  resolveConnection,
+  type ConnectionOptions,
+} from "../transport/connection.ts";
 import { openServices } from "../transport/services.ts";
 import { messageOf } from "../worker/job-error.ts";
 import { whileRelaying } from "./proof.ts";
@@ -73,17 +77,6 @@ export interface Outbox {
   prune(options?: PruneOptions): Promise<number>;
 }
 
-const CONNECTION_OPTIONS = {
-  address: true,
-  namespace: true,
-  apiKey: true,
-  token: true,
-  tls: true,
-  credentials: true,
-  proxy: true,
-  gatewayHeaders: true,
-  codec: true,
-} as const;
 const PRUNE_OPTION_NAMES = optionNames<PruneOptions>({ ...CONNECTION_OPTIONS, olderThanMs: true });
 const RELAY_OPTION_NAMES = optionNames<RelayOptions>({
   ...CONNECTION_OPTIONS,

@@ -56,6 +56,19 @@ export interface ConnectionOptions {
   readonly codec?: Codec | string | undefined;
 }
 
+/** The names of {@link ConnectionOptions}, for `optionNames`. */
+export const CONNECTION_OPTIONS = {
+  address: true,
+  namespace: true,
+  apiKey: true,
+  token: true,
+  tls: true,
+  credentials: true,
+  proxy: true,
+  gatewayHeaders: true,
+  codec: true,
+} as const;
+
 /** Options with their defaults. */
 export interface Connection {
   readonly address: string;

@@ -27,6 +27,7 @@ import type { Durations } from "../time/duration.ts";
 import { readOptions } from "../time/time-options.ts";
 import { checkMessage, checkText } from "../transport/check-message.ts";
 import {
+  CONNECTION_OPTIONS,
   resolveConnection,
   type Connection,
   type ConnectionOptions,
@@ -177,15 +178,7 @@ const OPTION_NAMES = optionNames<WorkerOptions>({
   loader: true,
   middleware: true,
   fatal: true,
-  address: true,
-  namespace: true,
-  apiKey: true,
-  token: true,
-  tls: true,
-  credentials: true,
-  proxy: true,
-  gatewayHeaders: true,
-  codec: true,
+  ...CONNECTION_OPTIONS,
 });
 
 /** @throws BatonError invalid_argument that names the option and what it was */
