@@ -299,14 +299,9 @@ function requireRecent(claimedAtMs: number): void {
     throw new BatonError("deadline_exceeded", "the relay was suspended after it claimed the entry");
 }
 
-/** Servers from before the detail `isRate` tell a rate from another quota only by its text. */
-function isRateInReleasedWords(quota: unknown): boolean {
-  return typeof quota === "string" && quota.endsWith("per second");
-}
-
 /** Only the code is stored, and a rate limit or a busy server must not look like a full quota, queue or mailbox. */
 function codeOf({ code, details }: BatonError): string {
-  const isRate = "isRate" in details || isRateInReleasedWords(details["quota"]);
+  const isRate = "isRate" in details;
   const isFull = !isRate && ["quota", "queue", "runId"].some((name) => name in details);
   return code === "resource_exhausted" && !isFull ? "unavailable" : code;
 }

@@ -147,7 +147,6 @@ describe("a server that takes entries", () => {
       [new BatonError("internal", ""), ["1"]],
       [new BatonError("resource_exhausted", "", { perSecond: 1 }), ["1"]],
       [new BatonError("resource_exhausted", "", { quota: "1 job", isRate: true }), ["1"]],
-      [new BatonError("resource_exhausted", "", { quota: "1 submitted jobs per second" }), ["1"]],
       [new BatonError("resource_exhausted", "", { quota: "1 job" }), ["1", "2"]],
     ] as const) {
       await pool.query(
