@@ -111,8 +111,6 @@ class Link:
             self._pause(unbegun)
         elif self._attempts.is_paused and self._may_resume():
             self._attempts.is_paused = False
-            # Reconnect without storing definitions again: a newer worker may have replaced them.
-            self._hello.keeps_definitions = True
             self._session.end(_RENEWED)
         self._attempts.shield_neighbours()
         self._attempts.end_grace_periods()
@@ -315,7 +313,7 @@ class Link:
             case "welcome":
                 self._welcomed_at = self._active_at = now()
                 self._welcomed_route = self._route
-                self._hello.sources.is_tentative = self._hello.keeps_definitions = False
+                self._hello.sources.is_tentative = False
                 # The lease length is fixed from here on: a shorter one could end before a lease
                 # that was already granted.
                 if not self._hello.lease_ms:
