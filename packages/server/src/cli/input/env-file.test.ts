@@ -11,6 +11,10 @@ for (const [what, text, expected] of [
   ["a # in quotes, and comments", "A='a#b'#c\nB=b #c\nC= #c", { A: "a#b", B: "b", C: "" }],
   ["JSON in single quotes", String.raw`A='{"a":"\"b"}'`, { A: String.raw`{"a":"\"b"}` }],
   ["a folder of Windows", String.raw`A="\\host\data\" # or "x"`, { A: "\\\\host\\data\\" }],
+  ["a backslash before a single quote", "A='C:\\a\\'\nB='b'", { A: "C:\\a\\", B: "b" }],
+  ["a backslash before a backtick", "A=`C:\\a\\`\nB='#b'", { A: "C:\\a\\", B: "#b" }],
+  ["a backslash without quotes", "A=a\\\nB=b", { A: "a\\", B: "b" }],
+  ["a quote in a comment", "A='a'#b'", { A: "a" }],
 ] as const) {
   it(`reads ${what} in an env file`, async (t) => {
     const file = path.join(aDirectory(t), "env");
@@ -26,6 +30,7 @@ for (const [line, message] of [
   ["A=#secret", /# would end/],
   ['A="secret#1', /# would end/],
   [String.raw`A="{\"secret\":1}"`, /would keep its backslash in A\. /],
+  ["A='C:\\a\\'\nC='#c'", /env:2: \\' would not end the value of A\. /],
   ["BATON_API_KEY secret", /env:2: expected NAME=value/],
 ] as const) {
   it(`refuses ${line} in an env file`, async (t) => {

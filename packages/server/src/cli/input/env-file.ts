@@ -86,6 +86,10 @@ function problemOf(line: string, variables: NodeJS.ProcessEnv): string | undefin
     return `# would end the value of ${name}. Put the value in single quotes, or a space before a comment.`;
   if (rest.trimStart().startsWith('"') && value.includes('\\"'))
     return `\\" would keep its backslash in ${name}. Put the value in single quotes, without such backslashes.`;
+  // dotenv may take the end of 'C:\data\' for an escaped quote, and read the following lines into the value.
+  const quote = /^\s*(['`])/.exec(rest)?.[1];
+  if (quote !== undefined && value.includes(`\\${quote}`))
+    return `\\${quote} would not end the value of ${name}. Put the value in ${quote === "'" ? "backticks" : "single quotes"}.`;
   return undefined;
 }
 
