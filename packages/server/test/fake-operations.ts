@@ -55,6 +55,7 @@ export function fakeOperations(given: Partial<Operations> = {}): Operations {
     namespace: "default",
     noteDenied: () => undefined,
     refusalOf: () => undefined,
+    requestRecord: refuse("requestRecord"),
     runTokenOpen: async () => ({
       ...{ namespace: "default", runId: JOB_ID, expiresAtMs: Date.now() + 60_000 },
       ...{ streams: ["t"], messages: [], state: ["t"] },

@@ -12,6 +12,7 @@ import type { Call, Module, Provided } from "../engine/server-module.ts";
 import { namespaceFind } from "../engine/jobs/store/namespace.ts";
 import { makeNamespace } from "../engine/jobs/transactions/make-namespace.ts";
 import type { Homes } from "../homes/dispatch/homes.ts";
+import { requestRecordOf } from "./dispatch/request-record.ts";
 import type { Operations } from "./operations.ts";
 import { Pipeline, type AnyDeclaration, type Place } from "./pipeline.ts";
 
@@ -89,7 +90,7 @@ export function createEntrance({
       return named.map(([name, declared]) => [name, new Pipeline(name, declared, place)] as const);
     });
     const current = (): Scope => places[0]?.context ?? scope;
-    const operations = operationsOf(new Map(pipelines), scope, (name, pipeline) => {
+    const operations = operationsOf(db, new Map(pipelines), scope, (name, pipeline) => {
       const call: Call = (given) => pipeline.call(given);
       const isPermitted = (): boolean =>
         current().namespaceId !== NO_NAMESPACE_ID && pipeline.refusal === undefined;
@@ -153,8 +154,9 @@ function namingHome(error: unknown, elsewhere: AppError | undefined): unknown {
 }
 
 function operationsOf(
+  db: Database,
   pipelines: ReadonlyMap<string, Pipeline>,
-  { caller, namespace }: Scope,
+  scope: Scope,
   callOf: (name: string, pipeline: Pipeline) => Call,
 ): Operations {
   const calls = [...pipelines].map(([name, pipeline]) => {
@@ -170,12 +172,15 @@ function operationsOf(
   };
   const noteDenied: Operations["noteDenied"] = (name, object) =>
     pipelines.get(name)?.record("permission_denied", { object });
+  const requestRecord: Operations["requestRecord"] = (request) =>
+    requestRecordOf(db, scope, request);
   // oxlint-disable-next-line typescript/no-unsafe-return -- the keys are those of DECLARATIONS, see `startApp`
   return {
     ...Object.fromEntries(calls),
     refusalOf,
     noteDenied,
-    callerName: caller.name,
-    namespace,
+    requestRecord,
+    callerName: scope.caller.name,
+    namespace: scope.namespace,
   };
 }

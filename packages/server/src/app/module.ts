@@ -21,6 +21,7 @@ import { jobIdBefore } from "../base/job-id.ts";
 import { clockMs } from "../db/clock.ts";
 import { expiredWork } from "./dispatch/delete-expired.ts";
 import { workLinkPrune } from "./store/erasure.ts";
+import { requestRecordPrune, responsePrune } from "./store/request-record.ts";
 import { eraserOf } from "./transactions/erase.ts";
 
 export const APP_OPERATIONS = {
@@ -68,6 +69,10 @@ export function appModule(engine: Engine, workflows: Workflows, schedules: Sched
     },
     prune: (pool, { finishedDays }) => ({
       search_segment: () => searchSegmentPrune(pool, finishedDays),
+      request_record: async () => {
+        await untilDone((limit) => requestRecordPrune(pool, limit));
+        await untilDone((limit) => responsePrune(pool, limit));
+      },
       work_link: async () => {
         const beforeId = jobIdBefore((await clockMs(pool)) - finishedDays * DAY_MS);
         await untilDone((limit) => workLinkPrune(pool, beforeId, limit));

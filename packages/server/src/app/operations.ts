@@ -11,6 +11,8 @@ import { STREAMS } from "../streams/operations/streams.ts";
 import { VALUES } from "../values/operations/values.ts";
 import { WEBHOOKS } from "../webhooks/operations/webhooks.ts";
 import { WORKFLOW_OPERATIONS } from "../workflows/module.ts";
+import type { RequestRecord } from "./dispatch/request-record.ts";
+import type { RepeatableRequest } from "./domain/request-record.ts";
 import { APP_OPERATIONS } from "./module.ts";
 
 export const DECLARATIONS = {
@@ -43,4 +45,6 @@ export interface Operations extends Bound<typeof DECLARATIONS> {
   refusalOf(names: readonly OperationName[], object: string | undefined): AppError | undefined;
   /** Records in the audit log that an API has denied a call by a rule of its own. */
   noteDenied(name: OperationName, object: string): void;
+  /** The record of a request of this caller in this namespace. It needs no permission, because it holds only what the caller was told. */
+  requestRecord(request: RepeatableRequest): RequestRecord;
 }

@@ -57,6 +57,8 @@ export const ERRORS = {
   secret_key_missing: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
   idempotency_conflict: { http: 409, rpc: Rpc.ALREADY_EXISTS, isRetryable: false },
   request_id_used: { http: 409, rpc: Rpc.ALREADY_EXISTS, isRetryable: false },
+  already_done: { http: 409, rpc: Rpc.ALREADY_EXISTS, isRetryable: false },
+  outcome_unknown: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
   unique_conflict: { http: 409, rpc: Rpc.ALREADY_EXISTS, isRetryable: false },
   not_paused: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },
   job_finished: { http: 409, rpc: Rpc.FAILED_PRECONDITION, isRetryable: false },

@@ -399,6 +399,19 @@ export const NAMED_RECEIPT_KEPT_MS = 31 * 24 * 3_600_000;
 /** How long a call that its client gave up is kept from committing, as after a server was frozen. */
 export const TOMBSTONE_KEPT_MS = 7 * 24 * 3_600_000;
 
+/** How long the repeat of a REST request is recognised by its header. A form can stay open overnight after its response was lost. */
+export const REQUEST_RECORD_KEPT_MS = DAY_MS;
+// A repeat whose response has expired relies on the receipt.
+assert(REQUEST_RECORD_KEPT_MS < NAMED_RECEIPT_KEPT_MS);
+/** How long a repeat gets the body of the first response. It is short, because the body can hold the data of a job that has been deleted. */
+export const RESPONSE_KEPT_MS = HOUR_MS;
+/** A larger response is not kept for a repeat. */
+export const RESPONSE_BYTES_MAX = 256 * 1024;
+/** How many responses above 4 KiB are kept for one caller. Small requests could otherwise fill the disk with copies of a large response. */
+export const LARGE_RESPONSES_MAX = 100;
+/** Repeats wait for the first request until it has run for this long. By then, it would have given up on its database. */
+export const REQUEST_RUNNING_MS_MAX = DATABASE_WAIT_MS_MAX;
+
 /** Checking one input against its schema. An ordinary check of the largest input takes a tenth of this. */
 export const INPUT_CHECK_MS_MAX = 200;
 /** Compiling the schemas and checking the inputs of one call. */

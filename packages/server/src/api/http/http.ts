@@ -77,6 +77,7 @@ import { serveOpenApi } from "./openapi.ts";
 import { answerError, answerRouteNotFound, pathOf } from "./problem.ts";
 import { checkQueryText } from "./query-text.ts";
 import { refuseFirst } from "./refuse-first.ts";
+import { Repeats } from "./repeats.ts";
 import { chargeRequests } from "./request-memory.ts";
 import type { RouteOptions } from "./routes.ts";
 import { validatorCompiler } from "./shape.ts";
@@ -210,6 +211,7 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
     const closeMsMax = options.closeMsMax ?? HTTP_CLOSE_MS_MAX;
     setTimeout(() => app.server.closeAllConnections(), closeMsMax).unref();
   });
+  const repeats = new Repeats(app, longRequests);
   inlineValues(app);
   chargeRequests(app, options.memory ?? PROCESS_BUDGET, { payloadBytesMax, valueBytesMax });
   serveOpenApi(app, options.version, compat?.reference);
@@ -226,11 +228,12 @@ export function createHttpApp(options: HttpAppOptions): FastifyInstance {
     heartbeatMs: options.heartbeatMs ?? EVENT_STREAM_HEARTBEAT_MS,
     stallMsMax: options.stallMsMax ?? EVENT_STREAM_STALL_MS_MAX,
   };
-  addPart(app, (scope) => liveRoutes(scope, options.entrance, routeOptions), "/api/v1");
+  addPart(app, (scope) => liveRoutes(scope, options.entrance, repeats, routeOptions), "/api/v1");
   addPart(app, (scope) => {
     enterNamespaces(scope, options.entrance);
     const native = (api: HttpApp): void => {
       refuseFirst(api);
+      repeats.cover(api);
       nativeApi(api, routeOptions);
       settingsRoutes(api, options);
     };

@@ -31,7 +31,7 @@ export function serveOpenApi(app: HttpApp, version: string, others?: () => ApiRe
           "Submit, inspect, manage and watch jobs. Times are RFC 3339, durations " +
           "milliseconds, absent values null. Errors are RFC 9457 problem documents.",
       },
-      components: { parameters: NAMESPACE_PARAMETERS },
+      components: { parameters: { ...NAMESPACE_PARAMETERS, RequestId: REQUEST_ID } },
       tags: [
         { name: "jobs" },
         { name: "queues" },
@@ -87,6 +87,18 @@ const NAMESPACE_PARAMETERS = {
   NamespaceQuery: { in: "query", name: "namespace", ...NAMESPACE },
 } as const;
 
+const REQUEST_ID = {
+  in: "header",
+  name: "Baton-Request-Id",
+  description:
+    "A new UUID for each change. For a day, a repeat with the same id changes nothing. It gets the first response, or already_done " +
+    "if that is not kept, or outcome_unknown if the first request was interrupted. Another request with that id gets idempotency_conflict.",
+  schema: { type: "string", format: "uuid" },
+} as const;
+
+/** Marks the schema of a route that takes the header Baton-Request-Id. */
+export const TAKES_REQUEST_ID = "x-takes-request-id";
+
 /** Marks the schema of a route whose body is optional. The Swagger plugin would document every body as required. */
 export const OPTIONAL_BODY = "x-optional-body";
 
@@ -126,13 +138,21 @@ function withOthers<
 
 interface Operation {
   readonly [OPTIONAL_BODY]?: true;
+  readonly [TAKES_REQUEST_ID]?: true;
+  readonly parameters?: readonly object[];
   readonly requestBody?: object;
   readonly responses?: object;
 }
 
-function completed({ [OPTIONAL_BODY]: isBodyOptional, ...operation }: Operation): Operation {
+function completed({
+  [OPTIONAL_BODY]: isBodyOptional,
+  [TAKES_REQUEST_ID]: takesRequestId,
+  ...operation
+}: Operation): Operation {
+  const requestId = { $ref: "#/components/parameters/RequestId" };
   return {
     ...operation,
+    ...(takesRequestId && { parameters: [...(operation.parameters ?? []), requestId] }),
     ...(isBodyOptional && { requestBody: { ...operation.requestBody, required: false } }),
     responses: { ...operation.responses, default: ANY_PROBLEM },
   };

@@ -45,6 +45,7 @@ function keyRoutes(app: HttpApp): void {
     summary: "Creates an API key",
     description: "The key is returned only in this response.",
     calls: ["keyCreate"],
+    repeat: { lostSecretAdvice: "Revoke the key that it has created, and create another one." },
     body: closed({
       name: Type.String({ description: "Name of the key's user or service." }),
       roles: names,

@@ -27,6 +27,7 @@ import { LIST_LIMIT_DEFAULT, LIST_LIMIT_MAX } from "../../base/limits.ts";
 import type { HttpApp } from "../http/app.ts";
 import { memberOf } from "../http/json-body.ts";
 import { OPTIONAL_BODY } from "../http/openapi.ts";
+import type { RepeatConfig } from "../http/repeats.ts";
 
 type Line = `${"GET" | "POST" | "PUT" | "DELETE"} /${string}`;
 
@@ -44,6 +45,8 @@ interface Route<Params extends TSchema, Query extends TProperties, Body extends 
    * The operations that a route with a body may call. A caller who may call none of them gets a permission error, even for an invalid body.
    */
   readonly calls?: readonly OperationName[];
+  /** @default a route that is not GET takes the header Baton-Request-Id, and its response is stored for a repeat */
+  readonly repeat?: RepeatConfig;
   /** @default each parameter of the path is any text */
   readonly params?: Params;
   /** The query parameters of the route. Any other parameter is refused. */
@@ -82,7 +85,8 @@ type AddRoute = <
 
 /** @param tag groups the routes in the OpenAPI document */
 export function routesOf(app: HttpApp, tag: string): AddRoute {
-  return (line, { calls, params, query, isQueryOpen, isBodyOptional, handler, ...given }) => {
+  return (line, route) => {
+    const { calls, repeat, params, query, isQueryOpen, isBodyOptional, handler, ...given } = route;
     const [method = "", url = ""] = line.split(" ");
     const names = Array.from(
       url.matchAll(/(?<=:)\w+/g),
@@ -98,7 +102,7 @@ export function routesOf(app: HttpApp, tag: string): AddRoute {
     app.route({
       method,
       url,
-      ...(calls && { config: { calls } }),
+      config: { ...repeat, ...(calls && { calls }) },
       ...(isBodyOptional && { preValidation: acceptNoBody }),
       schema,
       handler: async (request: FastifyRequest, reply: FastifyReply): Promise<unknown> => {

@@ -98,6 +98,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     operationId: "startRun",
     summary: "Starts a run of a stored workflow or an inline definition",
     calls: ["runStart"],
+    repeat: { hasReceipt: true },
     body: closed({ ...RunBody.properties, requestId }),
     response: { 200: Started, 201: Started, ...refusals(400, 404, 409, 413, 415, 429) },
     handler: async (request, reply) => {
@@ -123,7 +124,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
       {
         bodyLimit: MESSAGE_BYTES_MAX,
         validatorCompiler: listCompiler("runs"),
-        config: { calls: ["runStartMany"], isBulk: true },
+        config: { calls: ["runStartMany"], isBulk: true, hasReceipt: true },
         schema: {
           operationId: "startRuns",
           summary: "Starts 1 to 1,000 runs atomically",
@@ -336,6 +337,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     summary: "What a retry, a rerun, a skip or a restart would run, and which decisions it needs",
     description: "It changes nothing.",
     calls: ["runRepairPlan"],
+    repeat: { isReadOnly: true },
     body: closed({
       kind: Type.Enum(REPAIR_KINDS, { type: "string" }),
       step: optional(Type.String({ description: "Of a rerun or a skip." })),
@@ -381,6 +383,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
     operationId: "signalRun",
     summary: "Sends a signal to a run; it is buffered until a step waits for it",
     calls: ["runSignal"],
+    repeat: { hasReceipt: true },
     body: closed({
       payload: Type.Optional(Type.Unknown({ description: "The output of the step." })),
       id: optional(

@@ -74,6 +74,7 @@ export function workflowRoutes(app: HttpApp): void {
     operationId: "checkWorkflow",
     summary: "Checks the text of a definition, without storing it",
     calls: ["workflowCheck"],
+    repeat: { isReadOnly: true },
     body: closed({
       text: Type.String({ maxLength: CHECKED_CHARACTERS_MAX, description: "YAML or JSON." }),
     }),

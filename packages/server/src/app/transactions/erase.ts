@@ -30,6 +30,7 @@ import { runLock } from "../../workflows/runs/store/run.ts";
 import { DELETED_MAX, deleteRun } from "../../workflows/runs/transactions/delete-run.ts";
 import type { RunDependencies } from "../../workflows/runs/transactions/run-dependencies.ts";
 import * as store from "../store/erasure.ts";
+import { responsesErase } from "../store/request-record.ts";
 import { eraseMessages } from "./erase-messages.ts";
 
 type Work = store.TaggedWork;
@@ -87,6 +88,7 @@ async function step(
     const erasedIds = steps.flatMap((one) => one.erasedIds ?? []);
     await store.keysErase(tx, erasedIds);
     await store.recordsErase(tx, tagged, erasedIds);
+    await responsesErase(tx, namespaceId, erasure.id);
   }
 
   const isPassOver = handled.length === found.length && found.length < BULK_DELETE_STEP_JOBS;

@@ -55,6 +55,7 @@ export function submitRoutes(app: HttpApp): void {
       "Responds after the commit: 201, or 200 if a key matched an existing job. The " +
       "header Idempotency-Key does the same as the property idempotencyKey.",
     calls: ["submit"],
+    repeat: { hasReceipt: true },
     body: closed({ ...JobBody.properties, requestId }),
     response: {
       200: refTo(Submitted),
@@ -81,7 +82,7 @@ export function submitRoutes(app: HttpApp): void {
       {
         bodyLimit: MESSAGE_BYTES_MAX,
         validatorCompiler: listCompiler("jobs", { minItems: 1, maxItems: BULK_JOBS_MAX }),
-        config: { calls: ["submit"], isBulk: true },
+        config: { calls: ["submit"], isBulk: true, hasReceipt: true },
         schema: {
           operationId: "submitJobs",
           summary: "Submits 1 to 10,000 jobs atomically",

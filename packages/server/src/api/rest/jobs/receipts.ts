@@ -1,7 +1,8 @@
 /**
  * Answers a repeated request from its receipt (see receipt.ts).
  *
- * The request id is a property of the body, because a proxy could drop a header. A repeat without its id would create the work twice.
+ * The id is the `requestId` of the body, which no proxy can drop and which costs no further statement. Without one, it comes from the header
+ * Baton-Request-Id (see http/repeats.ts). A route that calls these functions declares `hasReceipt`.
  */
 import { createHash, hash } from "node:crypto";
 import { Type } from "@fastify/type-provider-typebox";
@@ -11,6 +12,7 @@ import { AppError } from "../../../base/errors.ts";
 import { optional } from "../../../base/schema.ts";
 import { isUuid, type RequestId } from "../../../base/job-id.ts";
 import { show } from "../../../base/names.ts";
+import { receiptIdOfHeader } from "../../http/repeats.ts";
 import { bodyContent } from "../../values/body-payloads.ts";
 
 export const requestId = optional(
@@ -68,7 +70,7 @@ export async function changeOnce(
 async function receiptIdOf(request: Repeatable): Promise<RequestId | undefined> {
   const { url, headers, body } = request;
   const id = body.requestId;
-  if (typeof id !== "string") return undefined;
+  if (typeof id !== "string") return receiptIdOfHeader(request);
   if (!isUuid(id.toLowerCase())) {
     const message = `requestId must be a UUID, got ${show(id)}`;
     throw new AppError("invalid_argument", message, { field: "requestId" });

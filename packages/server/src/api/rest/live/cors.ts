@@ -9,7 +9,7 @@ const CORS_HEADERS = {
 const PREFLIGHT_HEADERS = {
   "access-control-allow-methods": "GET, POST",
   // The wildcard allows the headers that tracing libraries add. It does not cover `authorization`, which must be named.
-  "access-control-allow-headers": "authorization, content-type, last-event-id, *",
+  "access-control-allow-headers": "authorization, content-type, last-event-id, baton-request-id, *",
   "access-control-max-age": "7200",
 };
 

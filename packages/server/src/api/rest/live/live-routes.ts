@@ -6,9 +6,10 @@ import type { Entrance } from "../../../app/entrance.ts";
 import { AppError } from "../../../base/errors.ts";
 import { jsonText, optional } from "../../../base/schema.ts";
 import { ASK_WAIT_MS, type Message } from "../../../workflows/runs/domain/message.ts";
-import { addressOf, messageIdOf } from "../../../workflows/runs/domain/run-token.ts";
+import { addressOf, messageIdOf, scopeOf } from "../../../workflows/runs/domain/run-token.ts";
 import type { HttpApp } from "../../http/app.ts";
-import { memberText } from "../../http/json-body.ts";
+import { memberOf, memberText } from "../../http/json-body.ts";
+import type { Repeats } from "../../http/repeats.ts";
 import type { RouteOptions } from "../../http/routes.ts";
 import { viewOf } from "../../http/view-json.ts";
 import { sendStream } from "../../streams/stream-routes.ts";
@@ -30,8 +31,14 @@ const RUN_ID = Type.Optional(
 );
 
 /** @param app a Fastify scope with no other routes, because all of its routes accept only run tokens */
-export function liveRoutes(app: HttpApp, entrance: Entrance, options: RouteOptions): void {
+export function liveRoutes(
+  app: HttpApp,
+  entrance: Entrance,
+  repeats: Repeats,
+  options: RouteOptions,
+): void {
   admitHolders(app, entrance);
+  repeats.cover(app, senderOf);
   const route = routesOf(app, "live");
   const refused = refusals(400, 404, 409, 413, 415, 429);
 
@@ -135,6 +142,14 @@ export function liveRoutes(app: HttpApp, entrance: Entrance, options: RouteOptio
       return { values: own === undefined ? "{}" : `{${JSON.stringify(name)}:${own.value}}` };
     },
   });
+}
+
+/** Identifies the sender of a message by the run or key, and the subject, of its token. @throws AppError permission_denied */
+function senderOf(request: FastifyRequest): string {
+  const isAsk = request.routeOptions.config.calls?.includes("messageAsk") === true;
+  const name = String(memberOf(request.body, "name"));
+  const holder = holderOf(request, isAsk ? "messageAsk" : "messageSend", name);
+  return JSON.stringify([scopeOf(holder), holder.subject]);
 }
 
 /** Returns the latest run with the token's key, which must be `expectedId` if given. @throws AppError permission_denied, run_not_found */

@@ -18,6 +18,7 @@ const GRANT = {
     Type.Integer({ description: "Allows messages above the payload limit." }),
   ),
 };
+const repeat = { lostSecretAdvice: "Create another token with a new request id." };
 const response = {
   200: viewOf(resource({ token: Type.String(), expiresAt: instant() })),
   ...refusals(400, 404),
@@ -29,6 +30,7 @@ export function tokenRoutes(app: HttpApp): void {
     operationId: "createRunToken",
     summary: "Creates a token for named streams, messages and state of a run",
     calls: ["runTokenCreate"],
+    repeat,
     body: closed(GRANT),
     response,
     handler: ({ params, body, operations }) => {
@@ -40,6 +42,7 @@ export function tokenRoutes(app: HttpApp): void {
     operationId: "createKeyToken",
     summary: "Creates such a token for all runs of a unique key",
     calls: ["runTokenCreate"],
+    repeat,
     body: closed({
       ...GRANT,
       key: closed({

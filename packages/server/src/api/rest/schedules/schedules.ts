@@ -232,6 +232,7 @@ export function scheduleRoutes(app: HttpApp): void {
     operationId: "previewSchedule",
     summary: "The next ticks of a schedule or of a rule, with clock changes marked",
     calls: ["schedulePreview"],
+    repeat: { isReadOnly: true },
     body: closed({
       name: optional(Type.String({ description: "Schedule name. Mutually exclusive with rule." })),
       rule: Type.Optional(RuleBody),
@@ -272,6 +273,7 @@ export function scheduleRoutes(app: HttpApp): void {
     operationId: "planSchedule",
     summary: "The ticks that a new rule would remove, add and keep",
     calls: ["schedulePlan"],
+    repeat: { isReadOnly: true },
     body: closed({ rule: RuleBody, ...range }),
     response: {
       200: Type.Object({
