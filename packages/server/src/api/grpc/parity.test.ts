@@ -145,7 +145,6 @@ const FIELD_EXCEPTIONS: Exceptions = {
 
 const ONLY_REST: Exceptions = {
   "the credentials of browsers": ["sessionOpen", "runTokenOpen", "noteDenied"],
-  "the header Baton-Request-Id; gRPC has Recover": ["requestRecord"],
   "the dashboard's editors and triage": [
     "calendarGet",
     "workflowCheck",

@@ -34,8 +34,9 @@ export interface RepeatConfig {
 }
 
 declare module "fastify" {
-  // oxlint-disable-next-line typescript/no-empty-object-type -- it merges with Fastify's interface
-  interface FastifyContextConfig extends RepeatConfig {}
+  interface FastifyContextConfig {
+    readonly repeat?: RepeatConfig;
+  }
 }
 
 /** A request whose handler is running, and whose response is to be recorded. */
@@ -48,7 +49,7 @@ interface Running {
 
 const HEADER = "Baton-Request-Id";
 const COMPARED_HEADERS = ["if-match", "if-none-match", "idempotency-key"] as const;
-const STORED_HEADERS = ["content-type", "etag", "location"] as const;
+const STORED_HEADERS = ["etag", "location"] as const;
 const POLL_MS_FIRST = 10;
 const POLL_MS_MAX = 500;
 
@@ -96,7 +97,7 @@ export class Repeats {
   cover(app: HttpApp, holderOf?: (request: FastifyRequest) => string): void {
     const answer = this.#answer.bind(this);
     app.addHook("onRoute", (route) => {
-      if (route.method === "GET" || route.config?.isReadOnly) return;
+      if (route.method === "GET" || route.config?.repeat?.isReadOnly) return;
       const schema = { ...route.schema, [TAKES_REQUEST_ID]: true };
       const hasDryRuns = memberOf(memberOf(schema.body, "properties"), "isDryRun") !== undefined;
       const { handler } = route;
@@ -121,7 +122,7 @@ export class Repeats {
     const { request } = reply;
     const refusal = refusalOf(request);
     if (refusal !== undefined) throw refusal;
-    const { config } = request.routeOptions;
+    const config: RepeatConfig = request.routeOptions.config.repeat ?? {};
     // An id in the body takes the place of the header in the receipt. That receipt expires long before the record, so it cannot be relied on.
     const hasReceipt =
       config.hasReceipt === true && typeof memberOf(request.body, "requestId") !== "string";
@@ -165,23 +166,29 @@ export class Repeats {
   }
 }
 
-function recordOutcome(record: RequestRecord, reply: FastifyReply, body: unknown): Promise<void> {
+async function recordOutcome(
+  record: RequestRecord,
+  reply: FastifyReply,
+  body: unknown,
+): Promise<void> {
   const { statusCode: status, request } = reply;
   // After a failure of the server or its database, the change may have been committed all the same.
   if (status >= 500) return record.abandon();
   if (status >= 400 && !isErrorAfterEffect(body)) return record.release();
   const isText = typeof body === "string";
   const isStorable = isText || body === undefined || body === null;
-  if (!isStorable || request.routeOptions.config.lostSecretAdvice !== undefined)
+  if (!isStorable || request.routeOptions.config.repeat?.lostSecretAdvice !== undefined)
     return record.finish(undefined);
-  const headers = STORED_HEADERS.flatMap((name) => {
+  // Fastify serialises the `null` of a 204, and drops it with its content type only after this hook.
+  const hasBody = isText && status !== 204;
+  const headers = [...STORED_HEADERS, ...(hasBody ? ["content-type"] : [])].flatMap((name) => {
     const value = reply.getHeader(name);
     return typeof value === "string" ? [[name, value] as const] : [];
   });
   return record.finish({
     status,
     headers: Object.fromEntries(headers),
-    body: isText && status !== 204 ? body : undefined,
+    body: hasBody ? body : undefined,
   });
 }
 

@@ -102,7 +102,7 @@ export function routesOf(app: HttpApp, tag: string): AddRoute {
     app.route({
       method,
       url,
-      config: { ...repeat, ...(calls && { calls }) },
+      config: { ...(calls && { calls }), ...(repeat && { repeat }) },
       ...(isBodyOptional && { preValidation: acceptNoBody }),
       schema,
       handler: async (request: FastifyRequest, reply: FastifyReply): Promise<unknown> => {

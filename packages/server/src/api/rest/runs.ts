@@ -124,7 +124,7 @@ export function runRoutes(app: HttpApp, options: RouteOptions): void {
       {
         bodyLimit: MESSAGE_BYTES_MAX,
         validatorCompiler: listCompiler("runs"),
-        config: { calls: ["runStartMany"], isBulk: true, hasReceipt: true },
+        config: { calls: ["runStartMany"], isBulk: true, repeat: { hasReceipt: true } },
         schema: {
           operationId: "startRuns",
           summary: "Starts 1 to 1,000 runs atomically",

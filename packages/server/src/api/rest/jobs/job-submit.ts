@@ -82,7 +82,7 @@ export function submitRoutes(app: HttpApp): void {
       {
         bodyLimit: MESSAGE_BYTES_MAX,
         validatorCompiler: listCompiler("jobs", { minItems: 1, maxItems: BULK_JOBS_MAX }),
-        config: { calls: ["submit"], isBulk: true, hasReceipt: true },
+        config: { calls: ["submit"], isBulk: true, repeat: { hasReceipt: true } },
         schema: {
           operationId: "submitJobs",
           summary: "Submits 1 to 10,000 jobs atomically",
