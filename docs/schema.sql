@@ -1877,6 +1877,26 @@ create table baton.refusal (
 );
 alter table baton.refusal replica identity full;
 
+create table baton.request_record (
+  id uuid not null,
+  namespace text not null,
+  caller text not null,
+  rights text not null,
+  fingerprint text not null,
+  has_receipt boolean not null,
+  attempt uuid not null,
+  state text not null,
+  started_at timestamp with time zone default baton.clock() not null,
+  status smallint,
+  headers jsonb,
+  body text,
+  constraint request_record_pkey PRIMARY KEY (id),
+  constraint request_record_state_check CHECK (state = ANY (ARRAY['running'::text, 'unknown'::text, 'done'::text]))
+);
+CREATE INDEX request_record_large ON baton.request_record USING btree (caller) WHERE (octet_length(body) > 4096);
+CREATE INDEX request_record_started ON baton.request_record USING btree (started_at);
+CREATE INDEX request_record_with_body ON baton.request_record USING btree (started_at) WHERE (body IS NOT NULL);
+
 create table baton.risk_dismissal (
   namespace_id integer not null,
   kind text not null,
