@@ -1,5 +1,7 @@
 #!/usr/bin/env node
-/** The `baton` command. An old Node must get as far as `relaunch`, so this file imports by name only what all have. */
+/**
+ * The `baton` command. On a Node that is too old, it must get as far as `relaunch`. So it has no named import that an old Node lacks.
+ */
 import module from "node:module";
 
 import { compileCacheDirectory } from "./run/compile-cache.ts";

@@ -62,7 +62,7 @@ function report(
   process.stderr.write(`${isJson ? failureJson(failure) : failureText(failure)}\n`);
   const embedded = !isJson && failure.code === "connection_failed" ? embeddedAddresses() : [];
   for (const other of embedded) note(`An embedded server is at --address ${other}`);
-  // Scripts may read the last line, where that is the error itself.
+  // A script may take the last line for the error. So in a pipe, a link follows only where a hint is the last line anyway.
   const isLinked = !isJson && (process.stderr.isTTY || failure.hint !== undefined);
   const page = isLinked ? errorPage(failure.code) : undefined;
   if (page !== undefined)

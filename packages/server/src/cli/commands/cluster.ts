@@ -193,7 +193,7 @@ function startCommand(): Command {
     // Checked before the stop, or a missing program would leave the user without any cluster.
     if (plan.databases.length > 0) await requirePrograms();
     if (plan.proxy) requireProxy();
-    // What runs has other names and ports.
+    // The running processes have other names or ports than the new plan.
     if (before !== undefined && plan !== before) await stopWithSteps(directory);
     const steps = openSteps();
     try {

@@ -65,7 +65,7 @@ function exitCodeFor({ findings }: Diagnosis, failOn: string | undefined): ExitC
   if (findings.some(({ severity }) => severity === "error")) return EXIT.failed;
   if (failOn === undefined) return EXIT.ok;
   for (const [harm, code] of HARM_EXITS) {
-    // A warning without a harm is about the set-up. It must not pass for an all-clear.
+    // A finding without a harm must not pass for an all-clear. It counts as the worst harm if it is a risk, and otherwise as housekeeping.
     if (findings.some((one) => (one.harm ?? (one.kind ? "effects" : "housekeeping")) === harm))
       return code;
     if (harm === failOn) break;

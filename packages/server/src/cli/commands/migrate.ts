@@ -81,7 +81,7 @@ async function printStatus(db: Database, flags: Flags): Promise<void> {
   );
 }
 
-/** A look must not make the embedded database that it looks for. */
+/** `--status` must not create the embedded database that it is asked about. */
 async function requireDatabase({ databaseUrl, dataDirectory }: Config): Promise<void> {
   if (databaseUrl !== undefined) return;
   const directory = dataDirectory ?? (await defaultDataDirectory());

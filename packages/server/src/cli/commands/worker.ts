@@ -43,6 +43,7 @@ interface Flags extends ConnectionFlags {
 
 /** `baton worker` */
 export function createCommand(): Command {
+  // Kubernetes sets this variable to a tcp:// URL if a service is named baton-worker-metrics. Commander would refuse that value.
   if (isServiceVariable(METRICS_PORT, process.env[METRICS_PORT])) delete process.env[METRICS_PORT];
   const command = new Command("worker")
     .description("Runs a worker until Ctrl-C: with your own tasks, or else with the built-in ones.")
@@ -160,7 +161,7 @@ export function createCommand(): Command {
       if (watcher === undefined) throw error;
       return watcher.fail(error);
     });
-    // A handler that was given up may still be at work and would keep the process.
+    // An aborted handler may still be running, and would keep the process alive.
     process.exit(exitCode);
   });
 }

@@ -123,7 +123,7 @@ function validateCommand(): Command {
   });
 }
 
-/** Undefined: no server can be reached, which is none of this command's business. */
+/** @returns undefined if the lookup fails. Validation needs no server, so the connect timeout is 0 */
 async function warningsOf(
   definitions: readonly WorkflowDefinition[],
   flags: ClientFlags,

@@ -200,6 +200,7 @@ interface Environment {
 function environmentOf(variables: readonly z.output<typeof Variable>[]): Environment {
   const env = new Map<string, string>();
   const secrets: string[] = [];
+  // `$$` is an escaped `$`. A NUL behind that `$` keeps `$$(NAME)` from being expanded, and is removed afterwards.
   const expand = (text: string): string =>
     text
       .replaceAll(/\$\$/g, "$\0")

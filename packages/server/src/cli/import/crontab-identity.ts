@@ -57,12 +57,13 @@ export function identify(
   const own = present.filter((one) => one.source?.name === source && one.job.task === "shell");
   const free = Map.groupBy(own, ({ description }) => description);
   const found = new Map<ScheduleEntry, Present>();
-  // Earlier releases set no tags.
+  // This is also true for a schedule without tags, as earlier releases have imported it.
   const isOfFile = (one: Present): boolean => filesOf(one).every((tag) => tag === fileTag);
   const isEqual = (line: ScheduleEntry, one: Present): boolean =>
     hasTimes(line, one) &&
     hasVariables(line, one) &&
     (line.rule.timeZone ?? timeZone) === (one.rule.timeZone ?? "UTC");
+  // The strictest test comes first, and sees all lines before the next, so that a loose match cannot take an exact match's schedule.
   const tests: readonly ((line: ScheduleEntry, one: Present) => boolean)[] = [
     (line, one) => isEqual(line, one) && filesOf(one).includes(fileTag),
     (line, one) => isOfFile(one) && hasTimes(line, one) && hasVariables(line, one),

@@ -32,6 +32,7 @@ export async function readIcsFile(
   let read: IcsDays | undefined;
   try {
     const text = decodeText(bytes, encoding, ENCODING_ADVICE);
+    // The context is no sandbox. It is used only because its timeout can interrupt synchronous code.
     runInNewContext("read()", { read: () => (read = readIcs(text)) }, { timeout: TIMEOUT_MS });
   } catch (cause) {
     throw new CliError(

@@ -41,6 +41,7 @@ export async function importKubernetes(
   const read = await readAll(files, flags, problems);
   if (read.length + problems.length === 0)
     throw new CliError("invalid_file", `No CronJob is in ${files.join(", ")}.`);
+  // A dry run works without a server, so its connect timeout is 0.
   const owners = await useClient(
     flags,
     (client) => ownersOf(client, flags.prefix),

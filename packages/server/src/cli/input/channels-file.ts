@@ -2,7 +2,7 @@ import { z } from "zod";
 
 const texts = z.array(z.string());
 
-/** What the SDK needs to send a file of channels. The server reads their fields: it knows its plugins and the stored secrets. */
+/** Checks only what the SDK needs to send a file of channels. The server checks the rest, because it knows the plugins and secrets. */
 export const ChannelsFile = z
   .looseObject({
     channels: z.array(z.looseObject({ name: z.string(), kind: z.string() })),

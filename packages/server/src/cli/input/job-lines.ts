@@ -81,7 +81,7 @@ export async function checkJobLines(
       }
     }
   } catch (error) {
-    // A line without end: there is nothing to read behind it.
+    // A line that exceeds the size limit ends the reading. It is reported together with the wrong lines before it.
     const line = error instanceof CliError ? error.details["line"] : undefined;
     if (!(error instanceof CliError) || typeof line !== "number") throw error;
     wrong.add(line, error);

@@ -47,7 +47,10 @@ async function* readAsUtf8(path: string, encoding: string): AsyncGenerator<Buffe
   }
 }
 
-/** With line feeds, by what the first chunk shows. Another kind of file gets one error, and not one for each line. */
+/**
+ * Turns carriage returns into line feeds if the first chunk ends its lines with those alone. A file that is not JSON Lines gets one error,
+ * instead of one for each line.
+ */
 async function* asJsonLines(path: string, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let hasOnlyReturns: boolean | undefined;
   for await (const chunk of chunks) {

@@ -52,6 +52,7 @@ export async function openJobTable(
       throw asFileError(source.path, error);
     }
   }
+  // A first pass discards the jobs and only collects the wrong rows, so that nothing is submitted from a table that has one.
   const wrong = new WrongLines();
   const checked = jobs(wrong);
   while ((await checked.next()).done !== true);
@@ -132,7 +133,10 @@ function isInput(field: string): boolean {
   return field === "input" || field.startsWith(INPUT_PREFIX);
 }
 
-/** Otherwise every column is a member of the input. Data can have a column `Input` too, so it counts only beside options alone. */
+/**
+ * Whether the columns name fields of a job, such as `task` or `input.zip`. Otherwise every column is a member of the input. Plain data
+ * can have a column `Input` too, so a spelling with capitals counts only if all other columns are job options.
+ */
 function hasJobColumns(names: readonly string[], { task }: LineDefaults): boolean {
   const others = names.map(fieldOf).filter((field) => !isInput(field));
   const isBesideOptions =

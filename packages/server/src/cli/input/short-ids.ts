@@ -52,7 +52,7 @@ export async function fullId(
   const ids: string[] = [];
   let cursor: string | undefined;
   do {
-    // A single term is first tried as the start of an id, and a match there would end the search.
+    // The term is doubled on purpose. The server first tries a single term as the start of an id, and a match there would end the search.
     const page = await client.search(`${short} ${short}`, {
       kind: kind === "job|run" ? undefined : kind,
       limit: 1_000,

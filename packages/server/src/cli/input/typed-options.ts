@@ -12,7 +12,7 @@ export function acceptTypedOptions(command: Command): void {
       option.argParser((text, before) => parseArg(memberNamed(argChoices, text) ?? text, before));
     const alias = long.replace(/-ms$/, "");
     if (alias === long || command.options.some((other) => other.long === alias)) continue;
-    // Commander stores a value under this name.
+    // Commander stores a value under `attributeName()`, so the alias sets the same flag as the option with `-ms`.
     const same = Object.assign(new Option(`${alias} <duration>`), {
       attributeName: () => option.attributeName(),
     });

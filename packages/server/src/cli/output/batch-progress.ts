@@ -11,8 +11,8 @@ import { printable } from "./terminal.ts";
 import { CliError } from "../../base/shell/cli-error.ts";
 
 const LOOK_EVERY_MS = 500;
-/** Pauses are so many times as long as a count takes, so that a large one does not keep PostgreSQL busy. */
-const REST_TIMES = 10;
+/** The pause after a count is this multiple of its duration, so that a large count does not keep PostgreSQL busy. */
+const PAUSE_FACTOR = 10;
 
 /** @throws CliError job_failed when jobs are dead or cancelled at the end; BatonError job_not_found when there are none */
 export async function watchProgress(
@@ -33,7 +33,7 @@ export async function watchProgress(
       const startedAtMs = performance.now();
       await sleep(LOOK_EVERY_MS);
       ({ counts, isPartial } = await client.countJobs(filter));
-      await sleep((performance.now() - startedAtMs - LOOK_EVERY_MS) * REST_TIMES);
+      await sleep((performance.now() - startedAtMs - LOOK_EVERY_MS) * PAUSE_FACTOR);
     }
   } finally {
     progress.end();

@@ -18,13 +18,13 @@ export interface GraphLine {
   readonly text: string;
 }
 
-/** A vertical line: from nodes that the same nodes need, to these. */
+/** A vertical line. It leads from a set of nodes to the children that need exactly this set. */
 interface Lane {
   readonly from: ReadonlySet<number>;
   childrenLeft: number;
   readonly childCount: number;
   column: number | undefined;
-  /** What a first try found out: nodes that lead to it stand left of this. */
+  /** The lane must be right of the nodes that lead to it. If an earlier try has broken that rule, this is the first column that fits. */
   columnMin: number;
 }
 

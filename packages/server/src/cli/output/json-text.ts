@@ -4,7 +4,7 @@ import { findJsonFault } from "../../base/json/json-fault.ts";
 import { depthExceededAt } from "../../base/json/json-text.ts";
 import { CliError } from "../../base/shell/cli-error.ts";
 
-/** Servers take 200. */
+/** Only guards the stack of this process. The server enforces its own limit of 200 levels. */
 const DEPTH_MAX = 1_000;
 
 /**

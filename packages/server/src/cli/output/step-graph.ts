@@ -85,7 +85,7 @@ function flatNeeds(steps: readonly GraphStep[]): readonly (readonly number[])[] 
   });
 }
 
-/** Nodes by number, of which many steps between the same others are one. */
+/** Makes a node of each step. Many steps of one kind and block, with the same predecessors and successors, share one node. */
 function folded(
   steps: readonly GraphStep[],
   flat: readonly (readonly number[])[],
@@ -113,8 +113,8 @@ function folded(
 }
 
 /**
- * What is needed comes first, what follows a node alone comes right behind it, otherwise in the order of the definition. A graph
- * with several beginnings gets one before them.
+ * Sorts the nodes topologically. A node comes right after the last one that it needs if possible, and otherwise in the order of the
+ * definition. A graph with several roots gets an empty node before them.
  */
 function inOrder(nodes: readonly Node[]): readonly Node[] {
   const firstStep = (node: number): number => nodes[node]?.steps[0] ?? 0;

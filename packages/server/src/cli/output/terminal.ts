@@ -5,7 +5,8 @@ import { styleText } from "node:util";
 export type Style = Parameters<typeof styleText>[0];
 
 /**
- * Tells this process's colours from those in users' text. It is a further parameter of the escape sequence.
+ * Marks this process's colours, as a further parameter of their escape sequences. It is random, so that users' text cannot forge it.
+ * {@link forTerminal} removes the mark, and escapes all sequences without it.
  */
 const OWN = `;${randomInt(2 ** 47)}`;
 const OWN_COLOUR = new RegExp(`(\u001b\\[\\d+)${OWN}m`);
@@ -24,8 +25,9 @@ export function withOwnColours(text: string): string {
   return text.replaceAll(/\u001b\[\d+/g, `$&${OWN}`);
 }
 
-/** The last step of all human-readable output: the colours of {@link paint} stay, and all else that could steer becomes visible. */
+/** The last step of all human-readable output. The colours of {@link paint} stay, and other control characters are shown as escapes. */
 export function forTerminal(text: string): string {
+  // The pattern has a capture group, so the parts at odd indexes are the colour codes, without their mark and their final "m".
   return text
     .split(OWN_COLOUR)
     .map((part, at) => (at % 2 === 0 ? printableLines(part) : `${part}m`))

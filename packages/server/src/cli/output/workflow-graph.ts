@@ -52,7 +52,7 @@ function addSteps(
     const block = step.block === undefined ? around?.block : places[step.block];
     const kind = `${step.action.kind} ${whatCell(step)[0]}`;
     const isCompensation = around === undefined && step.compensates !== undefined;
-    // Numbers of the program until all places are known.
+    // `needs` has indexes into the program here. The loop below replaces them with indexes into `steps`.
     steps.push({ step, needs: step.needs ?? [], block, isFinally, isCompensation, kind });
     // The compensation of an `each` with steps runs those of its part, which is shown already.
     const part = step.compensates === undefined ? partOf(step.action, parts) : undefined;

@@ -1,29 +1,27 @@
-/** Bounds what V8 adds to a server's memory for its own convenience. */
+/** Limits how far V8 grows a server's heap beyond its live objects. */
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 
 /**
- * From this capacity on the young generation does not grow; each of its two halves has as much. What it reached before the
- * event loop turned for the first time stays: 32 MiB at times, when a server is busy from its first second on.
+ * The young generation stops growing when each of its two halves has this capacity. Growth before the first turn of the event loop is
+ * not undone: a server that is busy from its first second can reach 32 MiB.
  */
 const YOUNG_BYTES_MAX = 16 * 2 ** 20;
-/** Capacity is told without the headers of pages, and after some collections an eighth lower than it is. */
-const UNTOLD_SHARE = 0.2;
+/** V8 reports the capacity without page headers, and after some collections an eighth too low. */
+const UNREPORTED_SHARE = 0.2;
 /**
- * The old generation may grow by so much of what was alive in it, until it is collected. A collection begins when what is
- * left of that is less than the young generation: with half as much it took place each 15,000 jobs, and marking the 40 MiB
- * that live was a quarter of the server's CPU time.
+ * How far the old generation may grow beyond its live objects. V8 starts a full collection when the remaining room is smaller than the
+ * young generation. With 50 %, that happened every 15,000 jobs, and marking 40 MiB of live objects took a quarter of the server's CPU time.
  */
 const OLD_GROWTH_PERCENT = 100;
 
 /**
- * Keeps the heap of this process small, from now on. A server holds little and makes much: by itself V8 answers that with
- * a young generation of 128 MiB and an old one of up to four times what is alive, and gives neither back. With 1 M jobs
- * submitted in bulk that was 388 to 418 MiB; with these bounds it is some 235, for a few percent more CPU time of the server.
+ * Keeps the heap of this process small. A server allocates many objects and keeps few. By default, V8 then grows the young generation to
+ * 128 MiB and the old one to four times its live objects, and releases neither. With 1 M jobs submitted in bulk, the server used 388 to
+ * 418 MiB. With these bounds it uses about 235 MiB, and a few percent more CPU time.
  *
- * Does nothing where Node was started with a `--max-semi-space-size`: then the user has decided. That option counts
- * only at the start of a process, which is the user's, or npm's, or a service manager's; how spaces grow can be said at any
- * time.
+ * Does nothing if the user has started Node with `--max-semi-space-size`. Baton cannot set that option itself, because V8 reads it only
+ * at the start of a process. The growth factors can be changed at any time.
  */
 export function boundHeap(): void {
   if (hasUserDecided()) return;
@@ -32,10 +30,10 @@ export function boundHeap(): void {
   // kind in the old generation. After a job's end, such an object keeps the young objects that it refers to alive until
   // the next full collection.
   setFlagsFromString("--no-allocation-site-pretenuring");
-  // It doubles at a collection, and it shrinks at one when the process idles, after which it must be able to grow again.
+  // V8 doubles the young generation at a collection, and shrinks it while the process idles. After that, it must be able to grow again.
   let wasFull: boolean | undefined;
   const observer = new PerformanceObserver(() => {
-    const isFull = youngCapacity() > YOUNG_BYTES_MAX * (1 - UNTOLD_SHARE);
+    const isFull = youngCapacity() > YOUNG_BYTES_MAX * (1 - UNREPORTED_SHARE);
     if (isFull === wasFull) return;
     wasFull = isFull;
     setFlagsFromString(`--semi-space-growth-factor=${isFull ? 1 : 2}`);

@@ -2,8 +2,8 @@ import { createRequire } from "node:module";
 import path from "node:path";
 
 /**
- * Where Node keeps compiled code of this program, which halves the time of its start. Beside the packages, so that only
- * who installed them can write it.
+ * The folder of Node's compile cache, which halves the start time. It is beside the installed packages, so that only the user who
+ * installed them can write to it.
  */
 export function compileCacheDirectory(): string {
   const library = path.dirname(createRequire(import.meta.filename).resolve("pino"));

@@ -1,6 +1,6 @@
 /**
- * How a process that runs until it is told to stop gets told: Ctrl-C, SIGTERM, a closed terminal, or the loss of the
- * process that started it. The first time it stops in good order; the second time it must end at once.
+ * Stop requests for a long-running process: Ctrl-C, SIGTERM, a closed terminal, or the exit of its parent. The first request starts a
+ * graceful shutdown, and the second ends the process at once.
  */
 import { closeSync, openSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -14,8 +14,8 @@ import { onParentExit } from "./parent.ts";
 /** The last is Ctrl-Break of Windows. */
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGBREAK"] as const;
 /**
- * One request can come several times at once: from the terminal, and passed on by npm or a service manager. What comes
- * within so long is the same request.
+ * One Ctrl-C can arrive several times: from the terminal, and forwarded by npm or a service manager. Signals within this time count as
+ * one request.
  */
 const SAME_REQUEST_MS = 500;
 
@@ -27,14 +27,14 @@ export interface Lifetime {
   readonly stopping: AbortSignal;
   /** Resolves with the first request. */
   readonly stopRequested: Promise<string>;
-  /** Stops to listen: signals do again what they do by default. */
+  /** Removes the listeners, so that signals have Node's default effect again. */
   release(): void;
 }
 
 /**
  * Listens from now on.
  *
- * @param onHard called for the second request: must end the process without waiting for anybody
+ * @param onHard called for each further request. It must end the process without waiting for running work
  * @param onReload called for SIGHUP, unless it says that the terminal was closed. Absent: SIGHUP is a request to stop
  */
 export function openLifetime(onHard: () => void, onReload?: () => void): Lifetime {
@@ -59,7 +59,7 @@ export function openLifetime(onHard: () => void, onReload?: () => void): Lifetim
   };
   for (const signal of SIGNALS) process.on(signal, onSignal);
   const stopWaiting = onParentExit(() => {
-    // Never a second request: who stops the parent has asked before.
+    // A signal often ends the parent too. Its exit must not count as a second request, which would cut the shutdown short.
     if (!controller.signal.aborted) request(PARENT_GONE);
   });
   return {

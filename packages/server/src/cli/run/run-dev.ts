@@ -116,7 +116,7 @@ function withWorkerKey(options: RunDevOptions): RunDevOptions {
   };
 }
 
-/** On a terminal the steps say enough; troubles are told in any case. @returns undefined when `signal` has ended the start */
+/** On a terminal, which shows the steps, only warnings and errors are logged. @returns undefined when `signal` has ended the start */
 async function startQuietly(
   { config, logger, signal, isStarting }: Parameters<typeof startServer>[0],
   steps: Steps,
@@ -147,7 +147,7 @@ function startWorker(
   { logger, steps }: { readonly logger: Logger; readonly steps: Steps },
 ): { readonly ready: Promise<void>; readonly worker: SupervisedWorker } {
   const { config, taskFiles, slots } = options;
-  // Certificates rather name the host than its addresses.
+  // A certificate is more likely to name localhost than a loopback address.
   const isLocal = isLoopback(config.host) && config.tls !== undefined;
   const isAny = config.host === "0.0.0.0" || config.host === "::";
   const host = isAny || isLocal ? "localhost" : config.host;

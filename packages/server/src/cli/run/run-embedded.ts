@@ -1,4 +1,7 @@
-/** The process behind an application that embeds Baton (ADR 22). After a failure it exits, and the application starts another. */
+/**
+ * `baton embed`: the child process that runs the server of an application that embeds Baton (ADR 22). The application's processes, its
+ * holders, each keep a connection to it. After a failure it exits, and the application starts another.
+ */
 import { writeSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { text } from "node:stream/consumers";
@@ -38,25 +41,27 @@ interface Host extends Embedding {
   readonly onReady: (databaseUrl: string, outboxProof: string | undefined) => void;
 }
 
-/** The process must exit when this resolves: that frees its sockets and its seat. */
+/** The process must exit when this resolves. Only that frees its sockets, and the advisory lock that lets it run a server (its seat). */
 export async function runEmbedded(): Promise<ExitCode> {
   // Standard output carries one answer. Logs and plugins write to the application's standard error.
   const print = (answer: Located | Refusal): void =>
     void writeSync(1, `${JSON.stringify(answer)}\n`);
   Object.defineProperty(process, "stdout", { value: process.stderr });
   const stopping = new AbortController();
-  let refuse: (refusal: Refusal) => void = print;
+  // A failure goes to standard output until the election is won, then to the waiting holders, and to the log once the server is ready.
+  let reportFailure: (refusal: Refusal) => void = print;
   try {
     const embedding = readRequest(await text(process.stdin), process.env);
     const directory = await privateDirectory(embedding.identity, embedding.directory);
     const holders = new Holders(stopping);
-    // The event removes a port file, and would come too late.
+    // On Windows, the socket is a file that names a port, and a listener for "close" deletes that file. Node emits the event
+    // asynchronously, which never happens during an exit, so the file would stay.
     process.once("exit", () => holders.listener.close().emit("close"));
     const election = await elect(directory, holders.listener);
     print({ directory, hold: election.socket });
     if (!election.isWon) return EXIT.ok;
 
-    refuse = (refusal) => holders.tell(refusal);
+    reportFailure = (refusal) => holders.tell(refusal);
     const logger = createLogger(embedding.config.logLevel);
     const sockets = socketsIn(directory);
     const databasePassword = embedding.asksPassword
@@ -71,11 +76,13 @@ export async function runEmbedded(): Promise<ExitCode> {
         databaseUrl,
         outboxProof,
       });
-      refuse = ({ error }) => logger.fatal({ code: error.code }, error.message);
+      reportFailure = ({ error }) => logger.fatal({ code: error.code }, error.message);
     };
-    const insist = (): void =>
+    // After the first signal, the server runs until its last holder has left. A further signal starts the shutdown at once, and one
+    // during the shutdown ends the process.
+    const onRepeatedSignal = (): void =>
       stopping.signal.aborted ? process.exit(EXIT.interrupted) : stopping.abort();
-    void openLifetime(insist).stopRequested.then(() => holders.stopAfterLast());
+    void openLifetime(onRepeatedSignal).stopRequested.then(() => holders.stopAfterLast());
     await holders.arrived;
     await explainingDatabaseErrors(() =>
       lead({ ...embedding, config, sockets, logger, stopping, onReady }, election),
@@ -84,7 +91,8 @@ export async function runEmbedded(): Promise<ExitCode> {
   } catch (error) {
     if (stopping.signal.aborted) return EXIT.ok;
     const { code, message } = describeFailure(error);
-    refuse({ error: { code, message: message.replaceAll("DATABASE_URL", "the database URL") } });
+    const shown = message.replaceAll("DATABASE_URL", "the database URL");
+    reportFailure({ error: { code, message: shown } });
     return EXIT.failed;
   }
 }
@@ -97,6 +105,7 @@ async function lead(host: Host, { link, socket }: Election): Promise<void> {
   for (const file of Object.values(sockets)) await rm(file, { force: true });
   const onError = (): void => stopping.abort();
   void runEvery({ signal: stopping.signal, intervalMs: TOUCH_INTERVAL_MS, onError }, async () => {
+    // The result is ignored, because these sockets do not exist until the server listens or forwards.
     await touch(Object.values(sockets));
     if (await touch([link, socket])) return;
     logger.warn("the sockets of the embedded server were deleted; it restarts");
@@ -123,6 +132,7 @@ async function lead(host: Host, { link, socket }: Election): Promise<void> {
   try {
     await serve(host, replica);
   } catch (error) {
+    // The database was dropped or restored from a dump. The exit is delayed, or the next process would migrate during the restore.
     const isReplaced =
       error instanceof AppError && ["reset", "dump"].includes(String(error.details["restore"]));
     if (!isReplaced) throw error;
@@ -168,8 +178,8 @@ async function serve(host: Host, replica?: Replica): Promise<void> {
     if (failure !== undefined) throw failure;
   } finally {
     await systemWorker?.stop();
-    const { withinMs } = await stopServer(server, (step) => logger.debug(step));
-    if (!withinMs) await endHard(server.dataDirectory);
+    const { withinMs: isInTime } = await stopServer(server, (step) => logger.debug(step));
+    if (!isInTime) await endHard(server.dataDirectory);
   }
 }
 

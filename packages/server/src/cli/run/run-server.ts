@@ -23,7 +23,7 @@ import { withPlatformPort } from "./platform-port.ts";
 import { outliveRejections } from "./stray-errors.ts";
 import { startSystemWorker, type SystemWorker } from "./system-worker.ts";
 
-/** Above all deadlines inside of the server; what is still running then hangs. */
+/** Longer than all of the server's own shutdown deadlines. A shutdown that takes longer has hung. */
 export const SERVER_STOP_MS_MAX = 60_000;
 const RESTART_PAUSE_MS = 1_000;
 
@@ -93,7 +93,7 @@ export async function runServer(
     if (server.firstKey !== undefined) note(firstKeyText(server.firstKey));
     const { httpPort, grpcPort, metricsPort } = server;
     ports = { httpPort, grpcPort };
-    // Who started this process by fork() learns the ports, which may have been chosen by the system.
+    // A parent that used fork() learns the ports, which the system may have chosen.
     process.send?.({ kind: "ready", ...ports, metricsPort });
     failure = await Promise.race([
       server.failed,
@@ -118,12 +118,15 @@ export async function runServer(
 
 type Ports = Pick<RunningServer, "httpPort" | "grpcPort">;
 
-/** A failover must not need a supervisor. A dump may still be loading, so the operator restarts the server after it. */
+/**
+ * Whether the database went back in time, as in a failover. The server then restarts by itself, so that a failover needs no supervisor.
+ * After a restore from a dump it exits instead, because the dump may still be loading.
+ */
 function isRewind(failure: AppError | void): boolean {
   return failure?.details["restore"] === "rewind";
 }
 
-/** @param isRestart it waits for the database, as a running server does @returns undefined when it was told to stop meanwhile */
+/** @param isRestart whether to wait out an outage of the database @returns undefined if a stop request has ended the start */
 async function start(
   config: Config,
   logger: Logger,
@@ -171,7 +174,7 @@ function reload(load: () => LoadedConfig, before: LoadedConfig, logger: Logger):
   return loaded;
 }
 
-/** Stops a server and names what it was at when the time was over. */
+/** Stops a server. @returns whether it stopped within {@link SERVER_STOP_MS_MAX}, and the last step that it began */
 export async function stopServer(
   server: RunningServer,
   onStep: (step: string) => void,

@@ -49,9 +49,9 @@ const METRICS_PORT_DEFAULT = 9_091;
 /** That of the SDK. */
 const SLOTS_DEFAULT = 10;
 
-/** Nobody waits any more for a worker whose parent is gone. */
+/** The default drain timeout after the parent process has exited, since nothing is left to stop this worker. */
 const ORPHAN_DRAIN_MS_MAX = 10_000;
-/** After an uncaught exception jobs run in a process whose state is unknown: no longer than most take. */
+/** The default drain timeout after an uncaught exception. Most jobs end within it, and the process's state is unknown meanwhile. */
 const STRAY_DRAIN_MS_MAX = 30_000;
 const STRAY_EXCEPTION = "an uncaught exception";
 /** Above what the worker needs to abort its handlers and to tell the server. */
@@ -202,7 +202,7 @@ async function workflowsOf(files: readonly string[]): Promise<readonly Workflow[
   return (await Promise.all(files.map(loadWorkflows))).flat();
 }
 
-/** Where nobody has said how long: for other reasons there is no limit. */
+/** Applies if `drainTimeoutMs` is not set. A drain for any other reason then has no time limit. */
 const DRAIN_MS_BY_REASON: ReadonlyMap<string, number> = new Map([
   [PARENT_GONE, ORPHAN_DRAIN_MS_MAX],
   [STRAY_EXCEPTION, STRAY_DRAIN_MS_MAX],
@@ -238,7 +238,7 @@ function workerLogger(logger: Logger): WorkerLogger {
   };
 }
 
-/** With the command that shows more as it is typed here. */
+/** The field `show` of a log line is a command, which gets `npx` if this process was started by npm. */
 function shownFields(fields: Readonly<Record<string, unknown>> = {}): object {
   const { show } = fields;
   return typeof show === "string"

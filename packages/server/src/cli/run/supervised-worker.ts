@@ -31,7 +31,7 @@ export interface SupervisedWorkerOptions extends WorkerProgram {
 export interface SupervisedWorker {
   /** Resolves with how the worker ended when starting it again would be of no use. */
   readonly failed: Promise<string>;
-  /** Lets the worker finish its jobs, for so long. @returns whether it did */
+  /** Gives the worker `drainMs` to finish its jobs. @returns whether it did */
   stop(drainMs: number): Promise<boolean>;
   /** Ends it at once. */
   kill(): void;
@@ -39,10 +39,10 @@ export interface SupervisedWorker {
 
 /** Pauses before the first, second … restart in a row; the last one repeats. */
 const RESTART_PAUSES_MS = [100, 500, 2_000, 5_000] as const;
-/** Run time after which a worker counts as started. */
+/** After a worker has run this long, its next restart has the shortest pause again. */
 const STABLE_MS = 30_000;
-/** A worker that was told twice to stop needs this long to say goodbye. */
-const GOODBYE_MS = 3_000;
+/** How long a worker gets after the second SIGTERM, at which it aborts its jobs and tells the server. Then it is killed. */
+const KILL_DELAY_MS = 3_000;
 
 /** Starts the worker and keeps it running until `stop` or `kill`. */
 export function superviseWorker(options: SupervisedWorkerOptions): SupervisedWorker {
@@ -90,7 +90,7 @@ export async function stopWorker(
   else child?.kill("SIGTERM");
   if (await endsWithin(drainMs, ended)) return true;
   child?.kill("SIGTERM");
-  if (!(await endsWithin(GOODBYE_MS, ended))) child?.kill("SIGKILL");
+  if (!(await endsWithin(KILL_DELAY_MS, ended))) child?.kill("SIGKILL");
   await ended;
   return false;
 }

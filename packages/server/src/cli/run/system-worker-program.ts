@@ -24,7 +24,7 @@ const builtIn = builtInTasks({ ...optionsFromEnvironment(process.env), container
 const workers: Worker[] = [];
 const lifetime = openLifetime(() => process.exit(EXIT.interrupted));
 
-// It has nothing else to wait for until it is told of a namespace.
+// Until the first message names a namespace, only the channel keeps this process alive.
 process.channel?.ref();
 process.on("message", ({ namespace, address, queue, tasks }: NamespaceMessage) => {
   const worker = createWorker({
@@ -41,7 +41,7 @@ process.on("message", ({ namespace, address, queue, tasks }: NamespaceMessage) =
   worker.start().then(
     () => process.send?.({ kind: "ready" }),
     (error: unknown) => {
-      // The next process tries again.
+      // The unhandled rejection ends this process, and the server starts another.
       if (!lifetime.stopping.aborted) throw error;
     },
   );

@@ -57,7 +57,7 @@ export function startSystemWorker(
     return supervised;
   };
   const tell = (message: NamespaceMessage): void => {
-    // A process that has just died is told when it is back.
+    // If the process has just died, its successor is sent all namespaces by `onStarted`.
     if (child?.connected === true) child.send(message, () => undefined);
   };
   const take = async (namespace: string): Promise<void> => {

@@ -8,7 +8,7 @@ import { EXIT } from "../exit-codes.ts";
 import { describeFailure, failureText } from "../failure.ts";
 import { openLifetime } from "./lifetime.ts";
 
-/** The tests have tasks of their own for its queue. */
+/** For tests that run their own tasks on the queue `system`. */
 const isWithoutSystemWorker = process.argv.includes("--no-system-worker");
 const lifetime = openLifetime(() => undefined);
 const directory = await temporaryDataDirectory("baton-testing-");

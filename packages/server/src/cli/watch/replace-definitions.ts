@@ -5,8 +5,8 @@ import { reasonOf } from "../../base/error-reason.ts";
 import { note } from "../output/output.ts";
 
 /**
- * Makes these definitions the latest, and says where runs do not get the new code. A worker alone skips a definition that an earlier
- * version had, so undoing an edit would have no effect.
+ * Stores these definitions as the latest, and prints a note where runs do not get the new code. A connecting worker does not store a
+ * definition that equals an earlier version, so without this call, undoing an edit would have no effect.
  */
 export async function replaceDefinitions(
   connection: ClientOptions,

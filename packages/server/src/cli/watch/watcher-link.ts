@@ -25,7 +25,7 @@ export function openWatcherLink(): WatcherLink | undefined {
   delete process.env[WATCHED_VARIABLE];
   // Until there is a worker, there is nothing to drain.
   let retire = (): void => process.exit(EXIT.ok);
-  const outliveParent = onParentExit(retire);
+  const stopWatchingParent = onParentExit(retire);
   process.channel?.ref();
   const turn = received("load");
   void received("drain").then(() => retire());
@@ -40,7 +40,7 @@ export function openWatcherLink(): WatcherLink | undefined {
       traceImports(send);
     },
     onReplaced: (drain) => {
-      outliveParent();
+      stopWatchingParent();
       retire = () => {
         drain();
         send({ kind: "draining" });

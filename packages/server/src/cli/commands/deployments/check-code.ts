@@ -33,7 +33,7 @@ interface CheckFlags extends ClientFlags {
   readonly queues?: readonly string[];
 }
 
-/** The key may not read all kinds. */
+/** The API key may lack the right to read some kinds of declarations. The runs are then still checked. */
 const SKIPPED_FOR = ["permission_denied"];
 
 /** @throws CliError invalid_file if the code does not fit a run, or its deployment has a danger */
@@ -121,7 +121,10 @@ async function tasksOfPlugins(): Promise<readonly Task[]> {
   return tasks;
 }
 
-/** Without a source the files may be those of several workers, which cannot make one. */
+/**
+ * Whether this error only skips the check of the declarations. Without `--source`, the files may belong to several workers, and need not
+ * be valid as the code of one.
+ */
 function isSkipped(error: unknown, { source }: CheckFlags): error is Error {
   if (error instanceof TasksNotLoaded) return source === undefined;
   return (

@@ -72,7 +72,7 @@ async function cancelMany(client: Client, flags: Flags): Promise<void> {
         isPendingLeft = step.hasMore;
         return { ...step, hasMore: step.hasMore || states.includes("running") };
       }
-      // In one step: running jobs that were told to stop match until they have stopped.
+      // Running jobs get a single call. They match the filter until they have stopped, so a further call would find them again.
       const step = await cancel(["running"], Math.min(CALL_JOBS_MAX, jobsMax));
       told.hasMore = step.hasMore;
       return { ...step, hasMore: false };

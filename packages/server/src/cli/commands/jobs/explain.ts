@@ -35,7 +35,7 @@ async function explain(client: Client, name: string): Promise<Explanation> {
   }
 }
 
-/** A queue can have a name like a short id. It comes first, and so does its error if nothing has that id. */
+/** A queue's name can look like a short id. The queue is tried first, and its error is reported if no job or run has that id either. */
 async function explainNamed(client: Client, name: string): Promise<Explanation> {
   try {
     return await client.explain("queue", name);

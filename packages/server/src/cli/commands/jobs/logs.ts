@@ -12,7 +12,7 @@ type Flags = ClientFlags & { readonly follow?: true; readonly attempt?: number }
 
 const ATTEMPT_MAX = 100_000;
 const LOOK_MS = 500;
-/** The pause is so many times as long as the last look took, so that following a long log stays cheap. */
+/** The pause after a read is this multiple of its duration, so that following a long log stays cheap. */
 const LOOK_PAUSE_FACTOR = 5;
 
 /** `baton logs` */

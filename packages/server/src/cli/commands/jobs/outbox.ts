@@ -140,7 +140,7 @@ async function poolOf({ databaseUrl }: Flags): Promise<PlainPool> {
   if (!databaseUrl)
     throw usageError(`Name your application's database with --database-url or ${URL_VARIABLE}.`);
   try {
-    // This can be another database than Baton's, which must not get the password of that.
+    // The password command is that of Baton's database. A URL with its own password may name another database, which must not get it.
     const hasOwn = /\/\/[^/]*:[^/]+@|password\s*=/.test(databaseUrl);
     const command = hasOwn ? undefined : process.env["BATON_DATABASE_PASSWORD_COMMAND"];
     for (const text of await urlWarnings(databaseUrl)) note(`Warning: ${text}`);

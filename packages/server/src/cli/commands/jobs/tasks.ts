@@ -29,7 +29,7 @@ function deleteCommand(): Command {
     .action(async (name: string | undefined, _flags: unknown, command: Command) => {
       // `baton tasks` has the same options, and takes them wherever they stand.
       const flags = command.optsWithGlobals<ClientFlags>();
-      // A task can have this name.
+      // Without an argument, `baton tasks delete` shows the task that is named "delete".
       if (name === undefined) return printTask("delete", flags);
       const { wasPresent } = await useClient(flags, (client) => client.tasks.delete(name));
       if (flags.json) return writeView({ name, wasPresent });
@@ -75,7 +75,7 @@ function taskJson({ notify = [], limits = [], ...task }: TaskDefinition): object
   return { ...task, notify, limits };
 }
 
-/** The SDK gives `{}` and 0 for those that are unset. */
+/** The SDK reports an unset `requires` or `prefers` as `{}`, and unset `slots` as 0. They must not be printed as values. */
 function withoutEmptyWants(task: TaskDefinition): TaskDefinition {
   const [requires, prefers] = [task.requires, task.prefers].map((labels = {}) =>
     Object.keys(labels).length === 0 ? undefined : labels,

@@ -72,6 +72,7 @@ async function watchAll(client: Client, flags: Flags): Promise<void> {
   if (tag !== undefined && state === undefined && after === undefined && !json) {
     return watchProgress(client, filterOf(flags), tag, flags.namespace);
   }
+  // This call only checks that a server answers, as in `watchOne`.
   await client.listJobs({}, { limit: 1 });
   if (!flags.json) note("Watching; Ctrl-C ends it.");
   for await (const event of client.watch(filterOf(flags), { afterSequence: flags.after })) {

@@ -53,7 +53,7 @@ function drainCommand(): Command {
         if (workers.length === 0) {
           throw new CliError("worker_not_found", `No connected worker has the name or id ${name}.`);
         }
-        // A process that is started anew with the name must not end too.
+        // With --stop, the pause names ids. A pause by name would also stop the next process that connects under this name.
         const paused = thenStops === true ? workers.map(({ id }) => id) : [name];
         const pauses = [];
         for (const one of paused) {
@@ -123,7 +123,7 @@ const COLUMNS: readonly Column<WorkerView>[] = [
   { head: "SEEN", cell: ({ seenAt }) => agoText(seenAt) },
 ];
 
-/** With what became of it, where the state does not say so. */
+/** The worker's state, with its health where that adds something. */
 function stateText({ state, health }: WorkerView): string {
   return health === "active" || health === "left" ? state : `${state} (${health})`;
 }
