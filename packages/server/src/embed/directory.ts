@@ -40,7 +40,7 @@ export async function privateDirectory(identity: unknown, earlier?: string): Pro
   );
 }
 
-/** Keeps cleaners of temporary files away. @returns false if one of the files is gone */
+/** Updates the times of the files, so that cleaners of temporary folders keep them. @returns false if one of the files is gone */
 export async function touch(files: readonly string[]): Promise<boolean> {
   const now = new Date();
   const results = await Promise.allSettled(files.map((file) => lutimes(file, now, now)));

@@ -72,7 +72,7 @@ async function isListening(file: string): Promise<boolean> {
   try {
     await once(socket, "connect");
     if (!isPortFile(file)) return true;
-    // Another program can have the port by now. A leader that is busy or suspended only stays silent.
+    // After a crash, another program can have the port, and then fails the handshake. A busy or suspended leader only lets it time out.
     return await once(socket, "secureConnect").then(
       () => true,
       (error: unknown) => errorCode(error) === "ETIMEDOUT",

@@ -9,7 +9,7 @@ import { socketPair } from "@baton/sdk/internal";
 
 import type { Sockets } from "./protocol.ts";
 
-/** A call can learn nothing of its connection but the address and the port. */
+/** The mark is a fake `remotePort`, because a gRPC handler sees only the address and the port of its connection. */
 const FOREIGN_PORT = "foreign";
 
 type Api = keyof Sockets;

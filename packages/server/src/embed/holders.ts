@@ -1,4 +1,4 @@
-/** The processes that use an embedded server. Each keeps a connection open, which the kernel closes even after `kill -9`. */
+/** The holders: the application's processes that use this server. Each keeps a connection, which the kernel closes even after `kill -9`. */
 import { EventEmitter, once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
 import { createInterface } from "node:readline";
@@ -21,7 +21,7 @@ export class Holders {
   #answer: string | undefined;
   #lingerMs = LINGER_MS;
 
-  /** @param stopping is aborted when no holder is left. Those that come later wait for the end of this process */
+  /** @param stopping is aborted when no holder is left. A later holder gets no answer, and retries when this process exits */
   constructor(stopping: AbortController) {
     this.#stopping = stopping;
     this.#timer = setTimeout(() => stopping.abort(), FIRST_WAIT_MS);
@@ -40,13 +40,16 @@ export class Holders {
     for (const socket of this.#sockets) socket.write(this.#answer);
   }
 
-  /** Some platforms signal every process. The holders are then draining, and need their server for the outcomes. */
+  /**
+   * Stops the server as soon as no holder is left. Some platforms send SIGTERM to every process at once, and the holders, which are then
+   * draining, still need the server to store their outcomes.
+   */
   stopAfterLast(): void {
     this.#lingerMs = 0;
     if (this.#sockets.size === 0) this.#stopping.abort();
   }
 
-  /** Asks the holders in turn, since one may be frozen. The shutdown after the last one has its last answer. */
+  /** Each call asks another holder, since one may be frozen. When none is left, the shutdown uses the last password that was given. */
   async password(signal: AbortSignal): Promise<string> {
     const [socket] = this.#sockets;
     if (socket === undefined) return this.#password;
@@ -67,6 +70,7 @@ export class Holders {
     if (this.#answer !== undefined) socket.write(this.#answer);
     const lines = createInterface(socket).on("error", () => undefined);
     lines.on("line", (line) => {
+      // An empty line means that the holder leaves. The last one's connection stays open, so that it can wait for this process to exit.
       if (line !== "") return void this.#passwords.emit("line", line);
       this.#sockets.delete(socket);
       if (this.#sockets.size === 0) this.#stopping.abort();

@@ -9,7 +9,7 @@ import { Settings } from "../config/settings.ts";
 import type { ReplicaOptions } from "./replica.ts";
 import { ENGINE_CONNECTIONS_DEFAULT, SERVERS_MAX_DEFAULT } from "./room.ts";
 
-/** In an application's environment, these mean the application. */
+/** The server inherits the application's environment, where these variables configure the application. So they are cleared. */
 const FOREIGN_VARIABLES = { DATABASE_URL: "", CONFIG_PATH: "", CONDUCTOR_PROFILE: "" };
 const PEER_ADDRESS = /^(?!0\.0\.0\.0|\[::\])(?:([\w.-]+)|\[([\da-f:.]+)\])(?::(\d{1,5}))?$/i;
 
@@ -57,13 +57,13 @@ export function readRequest(json: string, environment: NodeJS.ProcessEnv): Embed
   }
   const [, name, ipv6, port = 0] = PEER_ADDRESS.exec(peerAddress ?? "") ?? [];
   const host = name ?? ipv6;
-  // Each process can have another token in its URL.
+  // With a password function, each process can have another token in its URL. It is left out, so that they still share one server.
   const values = Array.from(given, ([setting, { value }]) =>
     asksPassword && setting === "DATABASE_URL"
       ? ["asksPassword", value.replace(/(\/\/[^:/@]*):[^/]*@/, "$1@")]
       : [setting, value],
   );
-  // They complete the URL, and so can name another database or role.
+  // Variables such as PGHOST and PGUSER complete the URL. They can name another database or role, so they are part of the identity.
   const ofDriver = Object.entries(config.databaseUrl === undefined ? {} : environment)
     .filter(([key, value]) => value && /^PG(?!APPNAME$|PASSWORD$)[A-Z]+$/.test(key))
     .toSorted(([a], [b]) => a.localeCompare(b));
@@ -76,7 +76,7 @@ export function readRequest(json: string, environment: NodeJS.ProcessEnv): Embed
       }),
       metricsPort: config.metricsPort ?? "off",
       tls: undefined,
-      // The application, when it mounts the dashboard.
+      // The application is the proxy when it mounts the dashboard.
       trustedProxies: ["127.0.0.1"],
     },
     asksPassword: asksPassword && config.databaseUrl !== undefined,

@@ -1,8 +1,9 @@
 /**
- * One replica among many: it runs a server while it has a seat, and otherwise forwards to a replica that has one.
+ * One replica of an application that embeds Baton (ADR 22). At most `serversMax` replicas run a server, and each of them holds an advisory
+ * lock, its seat. A replica without a seat forwards its sockets to one that has a seat, and is that server's guest.
  *
- * Where connections are scarce, it also forwards while seats are free. That must not keep it from starting, so it counts only the
- * servers of its own release, which have all that its worker needs, and takes a seat after all if it cannot reach them.
+ * Under a low connection limit, a replica also forwards while seats are free. That must not keep it from starting. So this smaller limit
+ * counts only servers of its own release, which have all that its worker needs, and it takes a seat after all if it cannot reach them.
  */
 import { Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -41,13 +42,13 @@ import { outboxProofOf } from "../db/application/outbox-proof.ts";
 
 const RENEWAL_MS = SEAT_TIMEOUT_MS / 3;
 const SEARCH_PAUSE_MS = 250;
-/** By then a dead server has lost its seat. */
-const PATIENCE_MS = SEAT_TIMEOUT_MS + 5_000;
+/** How long a replica retries before it gives up. By then, PostgreSQL has freed the seat of a dead server. */
+const RETRY_MS_MAX = SEAT_TIMEOUT_MS + 5_000;
 /** The servers may be migrating large tables. */
 const START_WAIT_MS_MAX = 10 * 60_000;
-/** Between the creation of a database and the start of a restore into it. */
+/** A restore begins a moment after its database was created, so the database must be idle for this long. */
 const SETTLE_MS = 3_000;
-/** By its latest migration: installs from git differ in that, and not in their version. */
+/** Identifies a release by its latest migration, because installs from git can differ while they have the same version. */
 const RELEASE = lastMigration();
 
 export interface ReplicaOptions {
@@ -67,9 +68,9 @@ export interface ReplicaOptions {
   readonly stopping: AbortController;
 }
 
-/** The connections of guests end with the process, and so outlast the server's graceful shutdown. */
+/** A stop does not close the connections of guests. They end with the process, and so outlast the server's graceful shutdown. */
 export class Replica implements Seat {
-  /** Known once it has a seat, or forwards. */
+  /** See `Ready.outboxProof`. It is set once this replica has a seat, or forwards. */
   outboxProof: string | undefined;
   readonly foreignGuests = new ForeignGuests();
   readonly #options: ReplicaOptions;
@@ -142,7 +143,7 @@ export class Replica implements Seat {
       refusedCount = (await this.#takeSeat(session)) ? 0 : refusedCount + 1;
       if (refusedCount === 0) await seatTake(session, this.#room.serverCount, RELEASE);
       if (refusedCount === 0 && this.#peer) await peerPut(session, this.#peer);
-      if (refusedCount * RENEWAL_MS < PATIENCE_MS) return;
+      if (refusedCount * RENEWAL_MS < RETRY_MS_MAX) return;
       logger.warn("other replicas now run serversMax servers; this one stops and forwards to them");
       stopping.abort();
     });
@@ -190,6 +191,7 @@ export class Replica implements Seat {
     const { sockets, logger, serversMax, config, preload } = this.#options;
     const { signal } = this.#options.stopping;
     const failures = new Map<string, string>();
+    // True if no peer can serve this replica, because none is reachable or has its secrets keys. It then takes any free seat.
     let isAlone = false;
     for (let deadlineMs = performance.now() + START_WAIT_MS_MAX; performance.now() < deadlineMs;) {
       signal.throwIfAborted();
@@ -201,6 +203,7 @@ export class Replica implements Seat {
         config.databaseConnections,
       );
       const { serverCount } = this.#room;
+      // The lock of this release applies the smaller limit for scarce connections. The seat itself is taken below.
       const hasRoom = (await seatTake(session, serverCount, RELEASE)) || serverCount === serversMax;
       if ((hasRoom || isAlone) && (await this.#takeSeat(session))) {
         if (!hasRoom)
@@ -220,7 +223,7 @@ export class Replica implements Seat {
         this.#hasShared = true;
         continue;
       }
-      // One failure is no proof: that server may just have stopped.
+      // Only failures of earlier rounds count. After the first failure the list is read again, because that server may just have stopped.
       isAlone = peers.length > 0 && peers.every(({ publicKey }) => failures.has(publicKey));
       for (const peer of peers) {
         const address = `${peer.host}:${peer.port}`;
@@ -233,7 +236,7 @@ export class Replica implements Seat {
         } catch (error) {
           failures.set(peer.publicKey, `${address} (${reasonOf(error)})`);
           if (hasRoom || isAlone)
-            deadlineMs = Math.min(deadlineMs, performance.now() + PATIENCE_MS);
+            deadlineMs = Math.min(deadlineMs, performance.now() + RETRY_MS_MAX);
         }
       }
       // A starting server may need this connection.
@@ -257,7 +260,7 @@ export class Replica implements Seat {
     return (api) => Promise.resolve(connectPrivately(sockets[api]));
   }
 
-  /** To the engine, a database without an outbox is normal. */
+  /** Restarts the server if the outbox was dropped. The engine would not notice, because other servers may run without an outbox. */
   async #watchOutbox(session: pg.Client): Promise<void> {
     if (await hasOutbox(session)) this.#hadOutbox = true;
     else if (this.#hadOutbox && this.#options.config.outbox.isOn !== false) {
@@ -274,7 +277,7 @@ export class Replica implements Seat {
 
   /** Replicas that search together can use up the last connections for a moment. */
   async #whenFree<Result>(connect: () => Promise<Result>): Promise<Result> {
-    const deadlineMs = performance.now() + PATIENCE_MS;
+    const deadlineMs = performance.now() + RETRY_MS_MAX;
     for (;;) {
       try {
         return await connect();

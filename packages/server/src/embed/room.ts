@@ -4,7 +4,7 @@ import { CONNECTIONS_MIN, connectionsWanted } from "../db/connection-budget.ts";
 /** Three replicas, and one more during a deployment. */
 export const SERVERS_MAX_DEFAULT = 4;
 export const ENGINE_CONNECTIONS_DEFAULT = 4;
-/** Pools of three for those replicas, and three more for starting replicas and migrations. */
+/** Connections that stay free: an application pool of three in each of four replicas, and three for starting replicas and migrations. */
 const SPARED_COUNT = 15;
 
 export interface Room {
@@ -13,7 +13,7 @@ export interface Room {
   readonly connectionsMax: number;
 }
 
-/** At most half of the limit, but always one server. Who has raised a setting above its default gets what it says. */
+/** Takes at most half of the limit, but allows at least one server. A setting that the user has raised above its default is obeyed. */
 export function roomWithin(limit: number, serversMax: number, engineMax: number): Room {
   const wantedCount = connectionsWanted(engineMax);
   if (serversMax > SERVERS_MAX_DEFAULT || engineMax > ENGINE_CONNECTIONS_DEFAULT)

@@ -1,5 +1,5 @@
 /**
- * Forwards the sockets of a replica without a server to those of a replica that has one.
+ * Forwards the sockets of a replica without a server, the guest, to those of a replica that has one.
  *
  * Connections use TLS 1.3 with a pre-shared key, which both ends derive by X25519 from the public keys in the database. The first
  * byte of a connection names its channel. The control channel redeems the guest's ticket, and then carries heartbeats. The

@@ -8,7 +8,7 @@ export function schemaOf(databaseUrl: string): string {
   return query.get("schema") ?? path?.split(",")[0] ?? "public";
 }
 
-/** The server refuses that schema as an argument, but the application has only configured a URL. */
+/** A refusal of `databaseSchema` becomes `invalid_config`, because the application has passed no such argument, only a URL. */
 export function asConfigError(error: unknown): unknown {
   const isOwn = error instanceof BatonError && error.details["field"] === "databaseSchema";
   return isOwn ? new BatonError("invalid_config", error.message) : error;

@@ -3,10 +3,10 @@ import { PassThrough, type Readable } from "node:stream";
 
 import type { Answer } from "./proxy.ts";
 
-/** Also how long a stream lasts that is opened during a shutdown. Its client resumes it, here or at another replica. */
+/** How often a stream checks for a shutdown. Its client resumes an ended stream, here or at another replica. */
 const CHECK_MS = 1_000;
 
-/** The answer's body. That of an event stream ends when the application closes, of which Node's servers emit no event. */
+/** The answer's body. An event stream ends when the application closes, which is polled because Node's servers emit no event for it. */
 export function bodyUntil(isClosing: () => boolean, { headers, body }: Answer): Readable {
   if (!headers["content-type"]?.startsWith("text/event-stream")) return body;
   const events = new PassThrough();
@@ -14,7 +14,7 @@ export function bodyUntil(isClosing: () => boolean, { headers, body }: Answer): 
     timer.refresh();
     if (!isClosing()) return;
     body.unpipe(events);
-    // The second time, its client has stopped reading.
+    // If the stream is still open at the check after its end, the client has stopped reading.
     if (events.writableEnded) events.destroy();
     else events.end();
   }, CHECK_MS).unref();

@@ -4,13 +4,13 @@ import path from "node:path";
 
 import { BatonError } from "@baton/sdk";
 
-/** Every install has them, and no application needs both. */
+/** Their absence shows that a build has left out the server's libraries. Every install has them, and no application needs both. */
 const SERVER_LIBRARIES = ["pino", "grpc-health-check"];
 
 /**
  * The path of the `baton` command. A bundle lacks it, so the package must be installed where the bundle could import it.
  *
- * @param entry the package's main file, or a bundle. One in CommonJS does not know its name
+ * @param entry the package's main file, or a bundle. Undefined in a CommonJS bundle, which does not know its own path
  * @throws BatonError invalid_config
  */
 export function findProgram(entry: string | undefined): string {

@@ -29,11 +29,11 @@ const RESTART_MS_MAX = 5_000;
 const STABLE_MS = 10_000;
 /** Above the server's own limit for its shutdown. */
 const RELEASE_MS_MAX = 75_000;
-/** Until the new process says where the server is. */
+/** How long a new process may take to print the server's directory. */
 const LAUNCH_MS_MAX = 60_000;
-/** Above the server's own wait for the migration of another. */
+/** Longer than a server waits for another server's migration. */
 const START_MINUTES_MAX = 15;
-/** Debuggers, loaders and preloaded modules are meant for the application. */
+/** The server inherits only these from NODE_OPTIONS. Debuggers, loaders and preloaded modules are meant for the application. */
 const INHERITED_NODE_OPTIONS = /--(?:use-\w+-ca|dns-result-order=\w+)/g;
 
 export interface Hold extends Ready {
@@ -180,7 +180,7 @@ function launcherOf(program: string, request: EmbedRequest): Launch<Located> {
   };
 }
 
-/** @returns undefined when the stream closes without one @throws BatonError for a refusal */
+/** Reads one line of JSON. @returns undefined if the stream closes before it @throws BatonError for a refusal */
 async function answerOn<Answer extends object>(stream: Readable): Promise<Answer | undefined> {
   const line = await new Promise<string | undefined>((resolve) => {
     let text = "";

@@ -1,4 +1,4 @@
-/** A mount as a handler of `node:http`, and as one of the Fetch API. */
+/** Adapts a mount (see mounts.ts) to a handler of `node:http`, and to one of the Fetch API. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { Server } from "node:net";
 import { pipeline, Readable } from "node:stream";
@@ -11,7 +11,7 @@ import type { Mount } from "./mounts.ts";
 import { problem, type Answer, type Asked } from "./proxy.ts";
 
 const EMPTY_STATUSES: ReadonlySet<number> = new Set([204, 205, 304]);
-/** A server that is handed its connections never listens, and is not closing. */
+/** The servers that were seen listening. One that is handed its connections never listens, which must not be taken for a shutdown. */
 const listened = new WeakSet<Server>();
 
 export function nodeHandler<Request extends IncomingMessage>(

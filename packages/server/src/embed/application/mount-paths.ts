@@ -3,7 +3,7 @@
  * seen only the original. Python has the same rules, and test/conformance/mount-cases.json checks both.
  */
 
-/** Of letters, digits and `-._`. The server reads /%61pi as /api, and a guard may not. */
+/** An escaped letter, digit or `-._`. The server reads /%61pi as /api, and the application's guards may not. */
 const NEEDLESS_ESCAPE = /%(?:2[de]|3\d|[46][1-9a-f]|[57][\da]|5f)/i;
 /** Routers differ in what they make of these. */
 const AMBIGUOUS = [

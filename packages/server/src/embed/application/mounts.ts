@@ -1,4 +1,7 @@
-/** What the two mounts admit, and with whose rights. */
+/**
+ * A mount serves Baton's HTTP API below a path of the application. This file decides which requests the dashboard's mount and the public
+ * mount admit, and with whose rights.
+ */
 import { unescape } from "node:querystring";
 import { Readable } from "node:stream";
 
@@ -55,7 +58,7 @@ export function publicMount(
       "invalid_argument",
       'path and dashboardPath must be paths such as "/baton"',
     );
-  // An authorize that was ignored would look like a guard.
+  // A user who passes `authorize` here would believe that it guards these routes.
   const unknown = Object.keys(options).find((name) => name !== "path" && name !== "dashboardPath");
   if (unknown !== undefined)
     throw new BatonError("invalid_argument", `public routes have no option "${unknown}"`);

@@ -69,7 +69,7 @@ export async function forward(upstream: Upstream, asked: Asked, to: Destination)
   const answer = asked.body.readableDidRead
     ? problem(500, "internal", "Mount Baton before the application's body parser.")
     : await send(upstream, asked, to).catch((error: unknown) => {
-        // The reason names sockets and hosts.
+        // The reason names sockets and hosts, so visitors of public routes do not get it.
         const reason = to.route === undefined ? `: ${reasonOf(error)}` : ".";
         return problem(503, "unavailable", `Baton's server cannot be reached${reason}`);
       });

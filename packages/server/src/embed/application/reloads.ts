@@ -1,6 +1,7 @@
 /** Hot reloading evaluates the application's modules again, and the worker with their old code must take no more jobs. */
 import type { Worker, WorkerLogger } from "@baton/sdk";
 
+/** The worker of one call of `embedBaton`. */
 export interface Generation {
   /** Server, namespace, queues, labels and name. Workers that differ in one of them run side by side. */
   readonly place: string;

@@ -1,6 +1,7 @@
 /**
- * Observes the signals that the application handles, and leaves its exit to it. A listener turns off Node's default exit, so this
- * one exists only beside others. It runs first and once, because libraries such as signal-exit end the process only if they are alone.
+ * Observes the signals that the application handles, and leaves the exit to the application. Any listener turns off Node's default exit,
+ * so this listener is registered only while the application has one too. It runs first and removes itself, because libraries such as
+ * signal-exit end the process only if theirs is the last listener.
  */
 const SIGNALS = ["SIGTERM", "SIGINT"] as const;
 
@@ -27,7 +28,7 @@ function install(): Set<() => void> {
   const onChange = (event: unknown, isRemoval: boolean): void => {
     const signal = SIGNALS.find((one) => one === event);
     if (signal === undefined) return;
-    // At once: the application's next statement may send the signal again, to end by it.
+    // The listener must go synchronously: the application's next statement may send the signal again, to exit by its default action.
     if (isRemoval && !isHandled(signal)) process.off(signal, tell);
     if (isRemoval) setImmediate(join, signal);
     else queueMicrotask(() => join(signal));

@@ -26,8 +26,8 @@ export async function awaitStart(started: Promise<void>, logger: WorkerLogger): 
 }
 
 /**
- * Begins to drain, and takes that back unless the application stops its worker soon. The application may outlive the signal.
- * The pause ends early if this process waits for a result: that may be an open request, which the shutdown in turn waits for.
+ * Pauses the worker after a signal, and resumes it unless the application stops it soon, since the application may outlive the signal.
+ * The pause ends early if this process waits for a result: an open request may need that job, and the shutdown waits for the request.
  */
 export async function drainTentatively(
   worker: Pick<GuestWorker, "pause" | "resume">,
@@ -40,7 +40,7 @@ export async function drainTentatively(
   while (!isOver() || !worker.resume());
 }
 
-/** Makes its `drain` wait for handlers, which their timeouts and the lease bound, and then only briefly for their outcomes. */
+/** Replaces the worker's `drain`. It waits for handlers, which their timeouts and the lease bound, and then only briefly for a server. */
 export function boundDrain(worker: GuestWorker): void {
   const drain = worker.drain.bind(worker);
   worker.drain = async () => {

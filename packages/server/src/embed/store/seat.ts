@@ -50,7 +50,12 @@ export async function isRestoring(session: pg.Client): Promise<boolean> {
   return rows.length > 0;
 }
 
-/** @param release counts only the servers of this one, by locks of their own @returns false when all are taken */
+/**
+ * Takes one of `count` advisory locks for this session, and sets its idle timeout.
+ *
+ * @param release 0 for the seats. Any other number selects separate locks, which count only the servers of that release
+ * @returns false when all are taken
+ */
 export async function seatTake(session: pg.Client, count: number, release = 0): Promise<boolean> {
   const rows = await run(
     session,
@@ -63,7 +68,7 @@ export async function seatTake(session: pg.Client, count: number, release = 0): 
   return rows.length > 0;
 }
 
-/** Like any statement, it renews the seat. */
+/** Like any statement, it also resets the session's idle timeout, and so renews the seat. */
 export async function hasOutbox(session: pg.Client): Promise<boolean> {
   return (
     (await run(session, sql`select where to_regnamespace('baton_outbox') is not null`)).length > 0
@@ -106,7 +111,7 @@ export function peerList(
   });
 }
 
-/** Proves to a server that the owner of this key can write to the database. */
+/** Writes a ticket: a row by which a replica proves to a server that it can write to the database, and so may forward to it. */
 export async function ticketPut(session: pg.Client, publicKey: string): Promise<void> {
   await run(
     session,
