@@ -34,7 +34,8 @@ export async function joinInstallation(
   const settings = await atStart({ db }, () =>
     SharedSettings.open({ ...config, db, logger, secretKeys, proposed }),
   );
-  // Whatever is stored: one script that has a relay must not stop the jobs of an application that has none.
+  // An embedded server ignores the stored BATON_OUTBOX. Otherwise a script that turns it off, because it has a relay, would stop the
+  // jobs of an application that has none.
   const takesOwn = sockets !== undefined && config.outbox.isOn !== false;
   if (takesOwn) {
     await installOutbox(db).catch((error: unknown) => {

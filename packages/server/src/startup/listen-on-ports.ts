@@ -1,4 +1,4 @@
-/** Opens the ports of HTTP and gRPC, which can be one. */
+/** Opens the ports of HTTP and gRPC. Both can share one port. */
 import { once } from "node:events";
 import { createServer, type Socket } from "node:net";
 

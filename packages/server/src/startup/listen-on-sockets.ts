@@ -20,6 +20,7 @@ import type { Startup } from "./startup.ts";
 /** Callers on a socket have no address, and count as local ones. */
 const LOOPBACK = "127.0.0.1";
 
+/** Treats all callers as local, and refuses encryption to replicas with other secrets keys (see embed/foreign-guests.ts). */
 export function localEntrance(entrance: Entrance): Entrance {
   return {
     ...entrance,

@@ -1,4 +1,7 @@
-/** A replica that forwards runs no server. Its settings still count, or another's default would delete its history. */
+/**
+ * Stores the shared settings of a replica that runs no server and forwards to another. Otherwise that server's defaults would apply, and
+ * its shorter retention could delete this application's history.
+ */
 import type { Logger } from "pino";
 
 import { DATABASE_ANSWER_MS_MAX } from "../base/limits.ts";

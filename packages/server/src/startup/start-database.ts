@@ -122,7 +122,7 @@ async function startPostgres(config: Config, logger: Logger): Promise<ServerData
 }
 
 /**
- * Brings the schema up to date, on a connection of its own: that may take its time.
+ * Checks the database and migrates its schema. It uses a connection of its own, because a migration can take long.
  *
  * @returns how many connections the server may use
  * @throws AppError invalid_config, schema_too_new, clock_wrong
