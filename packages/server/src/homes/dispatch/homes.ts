@@ -1,7 +1,9 @@
 /**
- * Knows the home of each namespace (ADR 31). It is asked only about namespaces that do not exist here, so no job waits for it.
+ * Knows the home of each namespace: the installation that stores its work (ADR 31). It is asked only about namespaces that do not exist
+ * here, so no job waits for it.
  *
- * A home never changes, so every copy of one is right. Only "it has no home yet" needs the first installation.
+ * The first installation stores all homes, and the others keep copies. A home never changes, so a copy is never stale. Only a namespace
+ * that is missing from the copy needs a query to the first installation.
  */
 import { AppError } from "../../base/errors.ts";
 import { NAMESPACES_MAX } from "../../base/limits.ts";
@@ -35,11 +37,11 @@ export class Homes {
   #own: Membership | undefined;
   readonly #known = new Map<string, string>();
   #knownDigest = "";
-  /** Calls then fail at once, until a sync has reached it. */
+  /** While this is true, calls do not wait for the first installation. The next successful sync resets it. */
   #isFirstDown = false;
   #hasToldUrl = false;
 
-  /** After the server has its lease, which keeps this database from giving up "default". */
+  /** Call it after the server has its lease. From then on, this database cannot join as a further installation and rename "default". */
   static async open(options: HomeOptions): Promise<Homes> {
     const homes = new Homes(options);
     if (await homes.#membership()) await homes.#load();
@@ -94,7 +96,7 @@ export class Homes {
     throw new AppError("change_refused", message, { namespace, home });
   }
 
-  /** From the copy while the first installation is unavailable. */
+  /** While the first installation is unavailable, this installation's copy answers. */
   async list(): Promise<readonly HomeView[]> {
     const { db } = this.#options;
     const own = await this.#membership();
@@ -207,7 +209,7 @@ export class Homes {
     return id === firstId ? this.#options.db : this.#options.firstDb;
   }
 
-  /** Read until there is one: a single installation becomes the first while its servers run. */
+  /** Only a membership is cached, not its absence, because a single installation can become the first while its servers run. */
   async #membership(): Promise<Membership | undefined> {
     const { db } = this.#options;
     const own = this.#own ?? (await withRetry(db, () => membershipGet(db)));

@@ -20,7 +20,7 @@ export async function membershipPrepare(db: Db): Promise<void> {
   await db.query(sql`insert into baton.membership default values on conflict do nothing`);
 }
 
-/** Also before the join. */
+/** Unlike {@link membershipGet}, it also finds the row of a database that has not joined yet. */
 export async function membershipId(db: Db): Promise<string | undefined> {
   return (await db.query<{ id: string }>(sql`select id from baton.membership`))[0]?.id;
 }

@@ -11,7 +11,7 @@ import { homeAdd, homeFind, homeList } from "../store/home.ts";
 import * as store from "../store/membership.ts";
 import { reportHomes, requireFirst } from "./report-homes.ts";
 
-/** Before the server takes its lease. Only the start that joins needs the first installation. @throws AppError invalid_config */
+/** Call it before the server takes its lease. Only the start that joins needs the first installation. @throws AppError invalid_config */
 export async function joinInstallations(
   db: Database,
   first: Database,
@@ -48,7 +48,7 @@ async function joinFirst(tx: Db, first: Database, own: store.Membership): Promis
   const all = await first.transaction(async (firstTx) => {
     const before = await homeList(firstTx);
     const stored = await reportHomes(firstTx, own, homes);
-    // Those installations may be the homes of its namespaces.
+    // After a restore, the first installation awaits reports. Until then it takes no new homes, since another installation may have them.
     const { awaited } = await homeFind(firstTx, own.name);
     if (awaited.length > 0 && stored.length > before.length)
       throw refusal(own.name, awaitedText(awaited));
@@ -60,7 +60,10 @@ async function joinFirst(tx: Db, first: Database, own: store.Membership): Promis
   await homeAdd(tx, all);
 }
 
-/** The first installation is the home of "default". The row stays under another name: its channels hear of this installation's risks. */
+/**
+ * The first installation is the home of "default", so a further one renames its own. It is not deleted, because its channels get the
+ * notifications about this installation's risks.
+ */
 async function giveUpDefault(tx: Db, name: string): Promise<void> {
   await store.serversLock(tx);
   const running = await store.serversRunning(tx);
