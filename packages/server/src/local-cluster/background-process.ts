@@ -1,6 +1,6 @@
 /**
- * Processes that outlive the command that starts them. Their numbers are kept in files; a number is believed only while a process
- * has it that was started with the same words.
+ * Processes that outlive the command that starts them. Their pids are kept in files. The system reuses pids, so a stored one counts only
+ * while the command line of that process contains the program's name.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -62,12 +62,12 @@ export async function startInBackground(
       { name, logFile },
     );
   });
-  // Who waits for its start hears of it.
+  // Only a caller that waits for the start handles this rejection. It must not be an unhandled one otherwise.
   ended.catch(() => undefined);
   return { pid, logFile, ended };
 }
 
-/** The number of a process that was started before. Undefined: it does not run. */
+/** The pid of a process that was started before. Undefined: it does not run. */
 export async function pidInBackground(
   directory: string,
   name: string,
@@ -90,7 +90,7 @@ export async function stopInBackground(
   const pid = await pidInBackground(directory, name, platform);
   if (pid !== undefined) {
     process.kill(pid, "SIGTERM");
-    // One that was halted acts on a signal only when it continues.
+    // A process that was suspended handles SIGTERM only after SIGCONT.
     if (platform.hasSignals) process.kill(pid, "SIGCONT");
     if (!(await waitUntilGone(pid, { deadlineMs: waitMsMax }))) process.kill(pid, "SIGKILL");
   }

@@ -72,7 +72,7 @@ export async function startDatabaseCluster(
     await makeDirectory(path.join(home, node.name), account);
     await start(etcdProgram(path.join(home, node.name), node, nodes, account));
   }
-  // Patroni would look only every 5 s.
+  // Patroni starts after etcd is ready, because it would retry only every 5 s.
   await until("etcd has no majority", directory, ends, () => isHealthy(nodes));
   const scriptFile = path.join(home, "create-database.sh");
   await writeFile(scriptFile, createDatabaseScript(binaries));

@@ -4,8 +4,8 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 
 /**
- * Below the ports that systems give to connections that go out (from 32768 on Linux, from 49152 elsewhere): otherwise one of
- * those may sit on the port of a server that was killed when it starts again.
+ * Below the ephemeral ports (from 32768 on Linux, from 49152 elsewhere). Otherwise an outgoing connection could take the port of a killed
+ * server before it restarts.
  */
 const FIRST = 20_000;
 const COUNT = 12_000;

@@ -54,7 +54,7 @@ export interface StartClusterOptions {
   readonly onStep: (step: string) => void;
 }
 
-/** Workers finish their jobs, for so long. */
+/** How long workers get to finish their jobs before they are killed. */
 const DRAIN_MS_MAX = 15_000;
 /** Above all deadlines inside of a server. */
 const SERVER_STOP_MS_MAX = 60_000;
@@ -177,11 +177,11 @@ async function startServer(
   const logFile = logFileOf(directory, name);
   const before = await pidInBackground(directory, name);
   if (before !== undefined) {
-    // It may be starting still. One that was drained is not ready, and runs all the same.
+    // The server may still be starting. `/ready` cannot tell, because it also fails for a running server that was drained.
     const running = { pid: before, logFile, ended: new Promise<never>(() => undefined) };
     // The front page: `/health` answers already while the server migrates.
     await untilReady(running, name, async () => {
-      // It is no child of this call, so its end is no event.
+      // The server is not a child of this process, so its exit must be polled.
       if ((await pidInBackground(directory, name)) === undefined)
         throw new CliError("start_failed", `${name} has ended. Its log is ${logFile}.`, {
           name,

@@ -25,7 +25,7 @@ export async function startInstallationDatabases(
   directory: string,
   plan: ClusterPlan,
 ): Promise<DatabaseCluster> {
-  // Before anything runs that the user would have to stop.
+  // A missing proxy must fail the start before any database runs, which the user would have to stop.
   requireProxy();
   const optionsOf = (name: string) => ({
     dataDirectory: path.join(directory, name),
