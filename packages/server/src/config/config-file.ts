@@ -22,7 +22,7 @@ export interface FileSettings {
 }
 
 const OWN_KEYS: readonly string[] = [
-  // For this setting the file would have to be read before.
+  // BATON_CONFIG_FILE selects the file, so the file cannot set it.
   ...settingDocs().flatMap(({ name }) => (name === "BATON_CONFIG_FILE" ? [] : keyOf(name))),
   "worker_slots",
   "worker_drain_timeout_ms",

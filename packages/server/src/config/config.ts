@@ -343,7 +343,7 @@ function tokenRulesOf(settings: Values): TokenRules | undefined {
   };
 }
 
-/** Without access control, an address that other machines can reach needs a word of consent, and production takes none. */
+/** Without access control, an address that other machines can reach needs BATON_ALLOW_UNAUTHENTICATED. Production refuses it even then. */
 function refuseOpenHost(settings: Values): void {
   const host = settings.BATON_HOST;
   if (settings.BATON_PROFILE === "production") {
@@ -407,7 +407,7 @@ export function nearestText(name: string, known: readonly string[]): string {
 const OTHERS =
   /^BATON_(ADDRESS$|URL$|NAMESPACE$|API_KEY$|CODE_VERSION$|CODEC_KEYS$|TLS$|CA_FILE$|CERT_FILE$|KEY_FILE$|PROXY$|GATEWAY_HEADERS$|OUTBOX_DATABASE_URL$|WORKER_|TASKS_|TEST_|TORTURE_)/;
 
-/** A name alone is not taken to mean the first: a second one that lacks the URL would become another first, for good. */
+/** The first installation needs the URL too. Otherwise a further one that lacks it by mistake would become a second first, for good. */
 function installationOf(settings: Values): Pick<Config, "installation"> {
   const { BATON_INSTALLATION: name, BATON_HOMES_DATABASE_URL: homesUrl } = settings;
   if (name !== undefined && homesUrl !== undefined) return { installation: { name, homesUrl } };

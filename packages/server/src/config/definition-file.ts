@@ -90,7 +90,7 @@ export function readDefinitions(
       lineCounter,
       merge: true,
       prettyErrors: false,
-      // Its own check compares each key with all others.
+      // The library's check for repeated keys takes quadratic time, so `repeatedKeys` replaces it.
       uniqueKeys: false,
       ...(options.isAllText === true && { schema: "failsafe" }),
     });

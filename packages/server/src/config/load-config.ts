@@ -133,7 +133,7 @@ class GivenSettings implements SettingSink {
     this.warnings.push(message);
   }
 
-  /** @returns apart, the settings of access control that name an unset variable: they may be of no consequence */
+  /** Access settings that name an unset variable are returned as `unreadable`, because they are an error only if access control is on. */
   readAll(): { given: Map<string, Given>; unreadable: ReadonlyMap<string, unknown> } {
     const given = new Map<string, Given>();
     const unreadable = new Map<string, unknown>();
@@ -150,7 +150,10 @@ class GivenSettings implements SettingSink {
   }
 }
 
-/** @param address of the orchestrator, whose files have 0.0.0.0 and no access control: that becomes loopback in `given` */
+/**
+ * @param address the key `scheduler.host`. distributed-orchestrator's files set it to 0.0.0.0 without access control, which Baton refuses.
+ *   The host is then removed from `given`, so that the server starts on loopback with a warning
+ */
 function configOf(
   given: Map<string, Given>,
   environment: Environment,

@@ -12,7 +12,7 @@ export interface Entry {
   readonly from: string;
   readonly line?: number | undefined;
   readonly isOfFile: boolean;
-  /** Only values that count are read, so a file may name an unset variable in the others. @throws AppError invalid_config */
+  /** Expands variables. Only values that are used are read, so others may name an unset variable. @throws AppError invalid_config */
   readonly read: () => string;
 }
 

@@ -114,7 +114,7 @@ function translateTls(values: OtherValues, sink: SettingSink): readonly string[]
     );
   }
   const skip = "security.tls.skip_verify";
-  // Without a CA among these keys, it stays untaken.
+  // Without a CA, `skip_verify` is not read, so that it is listed among the settings without effect.
   if (values.peek("security.tls.ca_file") === undefined || values.flag(skip) !== true) return [];
   const entry = values.peek(skip);
   if (isProduction(sink) || sink.textOf("BATON_TLS_CLIENT_CERTIFICATES") === "required") {
@@ -199,7 +199,7 @@ function translateAddress(values: OtherValues, sink: SettingSink): number | unde
   derive(sink, "BATON_HOST", values.peek(key), host.replace(/^\[(.*)\]$/, "$1"));
   if (!portText) return undefined;
   const port = whole(0, 65_535).safeParse(portText).data ?? values.refuse(key, "must be host:port");
-  // A file that tells clients a gRPC address leaves HTTP where it is. In the others, this is the address of both.
+  // In a file with `client.scheduler_addr`, the port is only that of gRPC. In other files, it is the HTTP port too.
   if (values.take("client.scheduler_addr") === undefined) {
     derive(sink, "BATON_HTTP_PORT", values.peek(key), portText);
   }

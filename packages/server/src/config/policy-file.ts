@@ -18,8 +18,8 @@ import { readSettingsFile } from "./definition-file.ts";
 const PROBLEMS_SHOWN_MAX = 5;
 
 /**
- * What policies may ask of callers of a method. Baton has its own rule for each call, which no file changes: a policy that asks for
- * something else would be believed and not hold, so it is refused.
+ * The permissions that a file's `policies` may name for each method. Baton's own rule for a call cannot be changed. So a policy that names
+ * another permission is refused, or the operator would believe that it is enforced.
  */
 const METHODS: Readonly<Record<string, readonly string[]>> = {
   "/proto.MasterService/SubmitJob": ["job:submit"],

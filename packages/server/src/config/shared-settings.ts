@@ -54,7 +54,7 @@ export function statedOf(settings: Values, given: object): Stated {
   );
 }
 
-/** Leaves out what only a later release can read. */
+/** Skips stored settings and values that this release does not know, which a later release may have written. */
 export function readShared(texts: Stated): SharedConfig {
   const known = SHARED_SETTINGS.filter(
     (name) => texts[name] && Settings.shape[name].safeParse(texts[name]).success,
