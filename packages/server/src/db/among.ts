@@ -1,4 +1,4 @@
-/** Narrows a statement that takes whatever is due, so that a loop can leave items out or take them alone. */
+/** Restricts a loop's statement for due items to some ids, or excludes some. So a loop can try a failing item alone, or skip it. */
 import { textArray } from "./array-parameter.ts";
 import { sql, type Statement } from "./sql.ts";
 

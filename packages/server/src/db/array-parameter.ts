@@ -41,6 +41,7 @@ export function uuidArray(ids: readonly string[]): Buffer {
       at += 1;
     }
   }
+  // A character that is no hexadecimal digit has set the high bits.
   if (all >= 16) throw new TypeError("expected UUIDs");
   return bytes;
 }
@@ -92,7 +93,7 @@ export function textArray(values: readonly (string | undefined)[]): Buffer {
   return array;
 }
 
-/** The words that begin an array, and room for so many more an element. */
+/** The header of an array as 32-bit words, followed by room for `wordsPerElement` words for each element. */
 function head(type: number, count: number, wordsPerElement = 0): Int32Array {
   // From Node's pool, which is aligned: memory of its own costs more than filling a small array.
   const bytes = Buffer.allocUnsafe(HEAD_BYTES + 4 * count * wordsPerElement);

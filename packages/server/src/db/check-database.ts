@@ -18,7 +18,7 @@ export interface CheckOptions {
   readonly databaseConnections?: number | undefined;
   /** The server that is about to start, which needs connections too. */
   readonly startingServer?: string;
-  /** Of an embedded server's seat. */
+  /** The most that an embedded server may use: see `Seat` in server-pools.ts. */
   readonly connectionsMax?: number | undefined;
   /** What the server has, if that is known. Otherwise the check opens connections to find out how many are free. */
   readonly connectionCount?: number | undefined;
@@ -59,7 +59,7 @@ async function examine(
   const names = facts.may_read_servers ? await runningServers(db) : [];
   const serverCount = new Set([...names, startingServer ?? names[0]]).size;
   const wantedCount = Math.min(connectionsMax, connectionsWanted(databaseConnections));
-  // With the connection that asks.
+  // The 1 is the connection that runs this check.
   const allowedCount = Math.min(wantedCount, Math.max(0, facts.free_count) + 1);
   const freeCount = knownCount ?? (await db.poolerRoom(allowedCount - 1)) + 1;
   const connectionCount = knownCount ?? connectionsTaken(wantedCount, freeCount);
@@ -134,7 +134,7 @@ function checkSettings(facts: Facts, url: string | undefined): readonly Finding[
       message: "default_transaction_read_only is on, so Baton cannot write.",
       remedy: "Turn it off for Baton's role. Some providers turn it on when the disk is full.",
     }),
-    // No error: during a failover it is about to be promoted.
+    // Only a warning: during a failover, this standby may be about to be promoted.
     ...warning(facts.is_standby, {
       check: "read_only",
       message: "The server is a standby, so Baton cannot write.",
@@ -185,7 +185,7 @@ function checkStandbys(facts: Facts): readonly Finding[] {
         "synchronous_commit is local: commits do not wait for the standby, and a failover can lose accepted jobs.",
       remedy: "Set synchronous_commit = on for Baton's role.",
     }),
-    // No error: servers that start now work as soon as it is back.
+    // Only a warning: servers that start now work as soon as the standby is back.
     ...warning(!isLocal && facts.standby_count < neededCount, {
       check: "synchronous_standby",
       message: `${facts.standby_count} of ${neededCount} synchronous standbys are connected, so all writes wait.`,
@@ -298,7 +298,7 @@ async function factsOf(db: Db): Promise<Facts> {
     sql`
     select pid::text as name from pg_stat_replication where coalesce(sync_state, 'sync') in ('sync', 'quorum')`,
   );
-  // A transaction manager that works ends them at once.
+  // A working transaction manager ends its prepared transactions at once, so one second already counts as old.
   const prepared = await namesIfAllowed(
     db,
     sql`

@@ -1,7 +1,7 @@
 import type { Database, Db } from "./db.ts";
 import { sql, type Statement } from "./sql.ts";
 
-/** An instant in Unix time. */
+/** An instant as Unix milliseconds. Half a microsecond is added, or a floating-point error could round an exact millisecond down. */
 export const ms = (instant: Statement): Statement =>
   sql`floor(date_part('epoch', ${instant}) * 1000 + 0.0005)::bigint`;
 

@@ -8,9 +8,9 @@ import { READ_CONNECTIONS_MAX } from "../base/limits.ts";
 
 /** Two for the engine, and one each for lists, leases and notifications. Vacuum borrows one of the engine's. */
 export const CONNECTIONS_MIN = 5;
-/** A budget that has shrunk is restored after this time, */
+/** A budget that has shrunk is restored after this time at the earliest. */
 const SHRUNK_MS_MIN = 60_000;
-/** or this many times as long as the refusal took: behind PgBouncer, finding the limit again stalls a call. */
+/** It also stays small for this many times as long as the refusal took: behind PgBouncer, finding the limit again stalls a call. */
 const SHRUNK_TIMES = 120;
 
 export type Share = "engine" | "reads" | "leases";
@@ -57,7 +57,7 @@ export class ConnectionBudget {
 
   add(share: Share, pool: pg.Pool): void {
     this.#pools.set(share, pool);
-    // Others could take the place of a last connection that is closed while idle.
+    // If the pool closed its last idle connection, another client of a full database could take the free slot.
     pool.options.min = 1;
     void this.#resize();
   }
@@ -90,6 +90,7 @@ export class ConnectionBudget {
   }
 
   async #resize(): Promise<void> {
+    // One connection is for leases, and at least one stays reserved for use outside the pools.
     const rest = this.#count - 1 - Math.max(1, this.#singleCount);
     const spare = Math.max(1, Math.floor(rest / 3), rest - this.#engineMax);
     const reads = Math.min(READ_CONNECTIONS_MAX, spare);
@@ -103,6 +104,7 @@ async function resize(pool: pg.Pool, size: number): Promise<void> {
   pool.options.max = size;
   const isTooLarge = (): boolean => pool.totalCount > pool.options.max && !pool.ending;
   while (isTooLarge()) {
+    // The pool has no call to close a connection. It closes one that is taken out and released with `true`.
     const client = await pool.connect().catch(() => undefined);
     client?.release(isTooLarge());
   }

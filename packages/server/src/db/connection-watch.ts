@@ -26,7 +26,7 @@ type Client = Pick<pg.Client, "connection">;
 /** For the answer to one statement. */
 interface Wait {
   isOver: boolean;
-  /** By the connection, before the statement. */
+  /** What the connection had written before the statement. */
   readonly writtenBytes: number;
 }
 
@@ -134,7 +134,7 @@ export class ConnectionWatch {
       );
       return new Set(rows.map((row) => row.pid));
     } finally {
-      // Not awaited: the goodbye may go unheard.
+      // Not awaited: on a dead connection, closing could hang.
       void client.end().catch(() => undefined);
     }
   }

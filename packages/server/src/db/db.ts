@@ -194,7 +194,7 @@ export function openDatabase(options: DatabaseOptions): Database {
       : new Primary(hosts, config, (connectionString) => {
           config.connectionString = connectionString;
           pool.options.connectionString = connectionString;
-          // They lead to a server that was the primary, or never was.
+          // The open connections lead to a server that is not the primary.
           breakAll();
         });
   const abandonment = new AbortController();
@@ -293,14 +293,14 @@ export function openDatabase(options: DatabaseOptions): Database {
       breakAll();
     },
     close: async () => {
-      // A server that stops in the same moment may be faster than the goodbye; that is of no interest any more.
+      // PostgreSQL may stop at the same moment, and break the connections before they are closed. That is no error worth reporting.
       pool.off("error", options.onError).on("error", () => undefined);
       await pool.end();
     },
   };
 }
 
-/** A connection of the pool, and who finds out when it is dead. */
+/** A connection of the pool, with the watches that notice when it or the database stops answering. */
 interface Connection {
   readonly client: pg.Client;
   readonly watch: ConnectionWatch | undefined;
@@ -353,7 +353,7 @@ async function send<Row extends object>(
     if (unreplicated.delete(client)) await run(connection, REQUIRE_REPLICATED);
     return result;
   } catch (error) {
-    // Its own stack begins at the socket.
+    // The driver's stack trace begins at the socket, and would not show which code sent the statement.
     if (error instanceof Error) Error.captureStackTrace(error);
     throw codedError(client, error);
   } finally {

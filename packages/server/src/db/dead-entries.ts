@@ -15,7 +15,7 @@ const ENTRIES_PER_SECOND = 4_000;
 /** The floor of a search that skips nothing: the lowest `bigint`, which is below every queue position. */
 export const NO_FLOOR = sql`'-9223372036854775808'::bigint`;
 
-/** The rest that a read from the start of an index earns by reading this many entries. See head-reads.ts. */
+/** The pause until the next read from the start of an index, after one that has read this many entries. See head-reads.ts. */
 export function restMsAfter(entryCount: number): number {
   return (entryCount / ENTRIES_PER_SECOND) * 1_000;
 }

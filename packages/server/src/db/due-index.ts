@@ -1,8 +1,8 @@
 /**
  * The indexes by time from which loops take their due items, and the conditions that keep those loops away from dead entries.
  *
- * Behind a snapshot, such an index has dead entries on both sides of the present. Those in the past belong to items that were processed.
- * Those in the future belong to items that ended early, such as the timeout of a run that has succeeded.
+ * While a long transaction holds a snapshot, such an index has dead entries on both sides of the present (see dead-entries.ts). Those in
+ * the past belong to items that were processed. Those in the future belong to items that ended early, such as a finished run's timeout.
  */
 import assert from "node:assert/strict";
 

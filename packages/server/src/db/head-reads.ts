@@ -2,8 +2,8 @@
  * Decides when a reader skips the dead entries at the start of an index (its head), and when it reads from the head again. Leases, timed
  * loops and the poll for ready jobs all follow this rule. They differ only in how they remember where their live entries are.
  *
- * Each read from the head earns a rest in proportion to its cost. The reader may skip during that rest, and never beyond it. So a row that
- * it has wrongly skipped is found after at most REST_MS_MAX. ADR 10 has the measurements.
+ * After a read from the head, the next one is due after a pause (its rest) that grows with the read's cost. The reader skips only during
+ * that pause. So a row that it has wrongly skipped is found after at most REST_MS_MAX. ADR 10 has the measurements.
  */
 import { REST_MS_MAX } from "./dead-entries.ts";
 

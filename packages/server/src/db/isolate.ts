@@ -1,4 +1,4 @@
-/** One bad item never stops the others: every batch finds its bad items this way. */
+/** Splits a failed batch to find the items that cause the failure, so that one bad item does not fail the others. */
 import { isDatabaseTrouble, isOutage } from "./errors.ts";
 
 /**
@@ -36,7 +36,7 @@ export async function isolate<Item, Result>(
  * Writes the calls of several callers together. A call that fails alone gets its error; trouble of the database goes to all that
  * have no answer yet.
  *
- * @param write returns what answers its calls, which is apart because nothing may be written twice if that throws
+ * @param write returns a function that answers its calls. An error of that function must not split the batch, which is already written
  */
 export async function isolateCalls<Call extends { readonly reject: (error: unknown) => void }>(
   calls: readonly Call[],

@@ -1,6 +1,6 @@
 /**
- * Statements that run in the transaction of a migration, before it. They keep the meaning of what an earlier release has stored,
- * which only this moment can tell from what later releases store. A released migration cannot be edited to do that.
+ * Statements that run just before a migration, in its transaction. They mark or escape stored data that a later release would misread.
+ * After the migration, old rows cannot be told from new ones, and a released migration cannot be edited to do this itself.
  */
 import { OPAQUE, OPAQUE_MARKER } from "@baton/sdk/internal";
 

@@ -150,9 +150,9 @@ async function isAnswering({ connection, askElsewhere }: OutageWatchOptions): Pr
     const [startMs, bytes] = [performance.now(), bytesOf(client).read];
     const silence = sleep(PROBE_MS, undefined, { ref: false }).then(() => nextTurn());
     const isUp = await Promise.race([answer, silence]);
-    // It has asked for the password. A command that fails or hangs must close no open connection.
+    // A server that asks for the password is up. If the password command fails or hangs, that must not close the open connections.
     if (isUp === true || client.lacksPassword) {
-      // Not awaited: the goodbye may go unheard.
+      // Not awaited: on a dead connection, closing could hang.
       void client.end().catch(() => undefined);
       return true;
     }

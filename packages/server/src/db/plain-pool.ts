@@ -24,6 +24,7 @@ export function openPlainPool(url: string, currentPassword?: CurrentPassword): P
       for (const [index, pool] of pools.entries()) {
         try {
           const result = await pool.query(text, values);
+          // The next statement begins with the host that has answered.
           pools.unshift(...pools.splice(index, 1));
           return result;
         } catch (error) {

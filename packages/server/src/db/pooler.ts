@@ -15,7 +15,7 @@ import { CONNECT_MS_MAX } from "./session.ts";
 
 /** A full PgBouncer accepts a connection, and lets its first statement wait. */
 const STALL_MS = 2_000;
-/** RDS Proxy shares sessions until a client changes one, or sends a statement of over 16 KB. */
+/** Pads a statement to over 16 KB, which makes RDS Proxy pin the session. Until a client is pinned, RDS Proxy shares sessions. */
 const PINNING = " ".repeat(17_000);
 
 const SHARED_SESSIONS =

@@ -42,7 +42,7 @@ export class Primary {
 
   async #findOnce(): Promise<void> {
     const { currentPassword } = this.#login;
-    // Before the looks, which have less time than a command may take.
+    // The password is fetched first, because its command may take longer than LOOK_MS_MAX.
     await currentPassword?.get().catch(() => undefined);
     const looks = await Promise.all(this.#hosts.map(({ url }) => lookAt(this.#login, url)));
     const latest = Math.max(...looks.map(({ timeline }) => timeline));
@@ -75,7 +75,7 @@ async function lookAt(login: Login, url: string): Promise<Look> {
   } catch {
     return { url, timeline: 0 };
   } finally {
-    // Not awaited: the goodbye may go unheard.
+    // Not awaited: on a dead connection, closing could hang.
     void client?.end().catch(() => undefined);
   }
 }

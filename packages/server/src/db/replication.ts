@@ -1,6 +1,6 @@
 /**
  * A commit waits for synchronous standbys. If that wait is cancelled or its session ends, the commit still counts on the primary,
- * and a failover would lose it. So nothing is confirmed because it was merely found.
+ * and a failover would lose it. So a call that finds its row already there, as a repeated submit does, must wait for the standbys too.
  */
 import { DEFAULT_NAMESPACE } from "../base/scope.ts";
 import { sql, type Db } from "./sql.ts";

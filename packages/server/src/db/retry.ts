@@ -24,7 +24,7 @@ interface Abandonable {
 }
 
 /**
- * Runs work that may be repeated, again and again while the database is unavailable or broke a deadlock at its cost.
+ * Runs work, and retries it while the database is unavailable or has rolled it back to resolve a deadlock.
  *
  * @param work must be safe to repeat even when an earlier run was committed; it is told whether there was one
  * @param patienceMs absent: a caller waits, so it gives up as soon as the database is down or keeps refusing
@@ -66,8 +66,8 @@ export function withPatientRetry<Result>(
 }
 
 /**
- * Runs work that must not be repeated when it may have been committed: only a transaction that stood in another one's way
- * is tried again.
+ * Runs work that must not be repeated when it may have been committed. It is retried only after a deadlock or a serialization
+ * failure.
  *
  * @throws AppError unavailable when the database is unavailable, or after DATABASE_WAIT_MS_MAX: the work was done, or it
  *   was not
@@ -112,7 +112,7 @@ export async function withEndlessRetry<Result>(
 
 const unfinished = new WeakMap<AppError, Promise<unknown>>();
 
-/** For the error of a wait that was given up: waits on, and returns why the work has failed in the end. Otherwise the same error. */
+/** If `failure` is a timeout of {@link withinMs}, waits for the work and returns its own error, if it has one. Otherwise `failure`. */
 export async function lateFailure(failure: unknown): Promise<unknown> {
   const work = failure instanceof AppError ? unfinished.get(failure) : undefined;
   return work === undefined ? failure : work.then(() => failure, lateFailure);

@@ -45,11 +45,11 @@ export function openServerPools(
   };
 }
 
-/** What an embedded server has among those of other replicas. */
+/** Only a limited number of an application's replicas run an embedded server. Each of these holds a seat: see embed/store/seat.ts. */
 export interface Seat {
-  /** Including its session. */
+  /** The connections that the server may use, including that of `session`. */
   readonly connectionsMax: number;
-  /** The connection that holds it. It is opened again after its end. */
+  /** The connection that holds the seat's lock. It is opened again after its end. */
   session(): Promise<pg.Client>;
 }
 
@@ -60,6 +60,7 @@ export async function shareSeat(
   budget: ConnectionBudget,
 ): Promise<Pick<Database, "connect">> {
   budget.limitTo(seat.connectionsMax);
+  // The seat's connection counts against the budget for as long as the server runs, so it is never given back.
   await budget.borrow();
   let session: pg.Client | undefined;
   db.abandoned.addEventListener("abort", () => session && breakOff(session));

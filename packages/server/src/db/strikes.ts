@@ -1,6 +1,6 @@
 /**
- * A timeout or an internal error of PostgreSQL may pass, so an item that cannot be retried later is not given up for one. But one
- * that always fails so must not stop those behind it for ever.
+ * Decides when to give up an item, such as a broker's message, whose statement times out or causes an internal error of PostgreSQL. The
+ * database may be at fault, so one failure must not drop the item. But an item that always fails must not block those behind it for ever.
  */
 import { AppError, ERRORS } from "../base/errors.ts";
 import { isDatabaseTrouble, isOutage } from "./errors.ts";
@@ -8,9 +8,9 @@ import { isolate } from "./isolate.ts";
 import { lateFailure } from "./retry.ts";
 
 const STRIKES_MIN = 3;
-/** How long an item must have failed while others went through, */
+/** How long an item must keep failing before it is given up, if other items succeed meanwhile. */
 const BESIDE_OTHERS_MS = 10_000;
-/** or without that evidence. */
+/** The same if no other item succeeds, which points to the database as the cause. */
 const ALONE_MS = 120_000;
 /** A failure counts for this long. */
 const KEPT_MS = 30 * 60_000;
@@ -46,7 +46,10 @@ export class FailureCount {
     return count + 1 >= STRIKES_MIN && lastMs - firstMs >= patienceMs;
   }
 
-  /** Whether a broker's message waits for another try. A full limit or an unknown home concerns one message, and would hold up all behind it. */
+  /**
+   * Whether a broker's message is retried after this error. `job_limit_reached` and `home_unknown` are retryable, but concern only this
+   * message, so a retry would block all messages behind it.
+   */
   async isMessageRetried(item: string, error: unknown, haveOthersPassed = false): Promise<boolean> {
     if (isAmbiguous(await lateFailure(error))) return !this.isOut(item, haveOthersPassed);
     if (!(error instanceof AppError)) return isOutage(error);
@@ -63,7 +66,7 @@ export class FailureCount {
   async isolate<Item, Result>(
     items: readonly Item[],
     work: (some: readonly Item[]) => Promise<readonly Result[]>,
-    /** Undefined: the item is retried later, so it needs no patience. */
+    /** Undefined for an item that is retried after it was set aside. Such an item is set aside at its first failure. */
     nameOf: (item: Item) => string | undefined,
     setAside: (item: Item, error: unknown) => Promise<unknown>,
   ): Promise<readonly Result[]> {

@@ -36,7 +36,7 @@ export async function inTransaction<Result>(
   work: (tx: Transaction) => Promise<Result>,
 ): Promise<Result> {
   const begun = connection.query(sql`begin`);
-  // The sender of a statement behind it hears of its failure.
+  // If `begin` fails, the statements after it throw its error, because each awaits `begun`.
   begun.catch(() => undefined);
   let reason: unknown;
   const reasonFor = (error: unknown): unknown => (isAftermath(error) ? (reason ?? error) : error);
@@ -115,7 +115,7 @@ class Part implements Transaction {
   readonly #undos: (() => void)[] = [];
   readonly #acts: (() => void)[] = [];
   #isOver = false;
-  /** To the statements that were not awaited. */
+  /** The answers to the statements that were not awaited. */
   readonly answers: Promise<void>[] = [];
 
   constructor(reasonFor: (error: unknown) => unknown, send: Db["query"]) {
@@ -128,7 +128,7 @@ class Part implements Transaction {
   }
 
   #ask<Row extends object>(...statement: Parameters<Db["query"]>): Promise<readonly Row[]> {
-    // One of several statements failed, and who sent the others goes on: that must not write behind the rollback.
+    // When one of several parallel statements fails, the code that sent the others may go on. It must not write after the rollback.
     if (this.#isOver) throw new Error("the transaction is over");
     return this.#send<Row>(...statement);
   }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 
 import { Statement, type Db } from "../sql.ts";
 
-/** Building the indexes scans the table a few times. A relay does so ten times a second. */
+/** More scans than this show that something reads the outbox: its installation scans it a few times, and a relay ten times a second. */
 const INSTALL_SCANS_MAX = 20;
 
 /**
@@ -80,7 +80,7 @@ export async function outboxProofOf(
       from (select exists (select from pg_class where relnamespace = to_regnamespace('baton_outbox') and relname = 'entry') as has_outbox) as outbox`;
 }
 
-/** Each library takes other characters for its placeholders, also inside quotes. */
+/** A text as an SQL expression, in hexadecimal. Applications' drivers take `?`, `%` or `:` for placeholders, even inside quotes. */
 function literal(text: string): string {
   return `convert_from(decode('${Buffer.from(text).toString("hex")}', 'hex'), 'utf8')`;
 }

@@ -20,8 +20,8 @@ export function copyParents(): readonly string[] {
  * Copies the programs once to a place below `parent` that the account can reach, and finds the copy there the next
  * time.
  *
- * The copy is named by what it holds, so an upgrade makes a new one, and one that a cleaner of temporary files has
- * gnawed at is seen and replaced.
+ * The copy is named after a hash of its files. So an upgrade makes a new copy, and a copy that has lost files to a cleaner of temporary
+ * directories is replaced.
  *
  * @throws Error when `parent` cannot be made, trusted or passed
  */

@@ -91,6 +91,7 @@ export async function startEmbeddedPostgres(
  * one that was killed hold its memory for a moment. On Windows they hold its log too, and another program can take a port that was free.
  */
 function isPassing(log: string, platform: Platform): boolean {
+  // The log is empty if it was locked.
   if (!platform.hasUnixSockets && /could not bind|^$/.test(log)) return true;
   return /lock file .* already exists|pre-existing shared memory block/.test(log);
 }

@@ -31,7 +31,7 @@ export interface LaunchOptions {
 }
 
 export interface Launched extends Postmaster {
-  /** A stop resolves it at once, before the system tells. */
+  /** `stop` resolves it too, so that callers need not wait for the next poll of the process. */
   readonly exited: PromiseWithResolvers<void>;
 }
 
@@ -41,7 +41,7 @@ export async function findLaunched(directory: DataDirectory): Promise<Launched |
   const pid = await runningPostmaster(pgdata, platform);
   if (pid === undefined) return undefined;
   const port = platform.hasUnixSockets ? undefined : (await readPidFile(pgdata)).port;
-  // It has just removed its file. The driver would take the usual port, which is another database's.
+  // The server has just exited and removed its pid file. With port 0 the driver would use 5432, which is another database's.
   if (port === 0) return undefined;
   const exited = Promise.withResolvers<void>();
   void waitUntilGone(pid, { isBackground: true }).then(() => exited.resolve());
@@ -67,7 +67,7 @@ async function onSocket(
 ): Promise<Launched> {
   const { pgdata, socketDirectory } = directory;
   await disownPidFile(pgdata, directory.platform);
-  // Like the pid file it names a process, whose number may belong to a stranger by now.
+  // The socket's lock file has a pid too. After a crash, an unrelated process may have that pid, and PostgreSQL would refuse to start.
   await rm(path.join(socketDirectory, ".s.PGSQL.5432.lock"), { force: true });
   await boundLogFile(directory.logFile);
   const log = await open(directory.logFile, "a", 0o600);
@@ -111,7 +111,7 @@ async function onPort(
   const child = spawn(binaries.pgCtl, ["start", "-D", pgdata, "-l", logFile, "-o", flags], {
     ...directory.account,
     ...surroundings(options.environment),
-    // Its shell ends after the server, and until then its working directory cannot be removed.
+    // The shell of `pg_ctl` outlives the server, and Windows cannot remove its working directory until then. So that is not `pgdata`.
     cwd: path.dirname(binaries.pgCtl),
     // The server would inherit a pipe, which would then never close.
     stdio: "ignore",

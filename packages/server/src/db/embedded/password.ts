@@ -42,7 +42,7 @@ function parsePassword(text: string, file: string): string {
   return value.password;
 }
 
-/** Writes the file whole, and only if it is not there: a link is refused where a file is. */
+/** Creates the file atomically, unless it exists. Unlike a rename, a hard link never replaces an existing file. */
 export async function writeOnce(file: string, text: string): Promise<void> {
   const draft = `${file}.${process.pid}.${randomBytes(4).toString("hex")}`;
   await writeFile(draft, text, { mode: 0o600, flush: true });

@@ -153,7 +153,8 @@ async function pidOfFile(pgdata: string): Promise<number | undefined> {
  * Whether a process is the PostgreSQL server of this data directory, told by its command line. Its executable and
  * working directory would say the same, but root in a container may not look at those of another account.
  *
- * Windows tells command lines only through PowerShell, which is slow. There the file counts while its port is open, since a stranger hardly gets both of its numbers.
+ * Windows tells command lines only through PowerShell, which is slow. There the pid file is trusted if its process is alive and its port
+ * is open: an unrelated process is unlikely to have both.
  */
 async function isPostmasterOf(pid: number, pgdata: string, platform: Platform): Promise<boolean> {
   if (!(await isAlive(pid))) return false;

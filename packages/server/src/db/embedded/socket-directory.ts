@@ -43,7 +43,7 @@ async function linkedDirectory(
 
   if (await exists(link)) {
     const present = await readlink(link).catch(() => "");
-    // In any parent: a process with another TMPDIR must find the server that runs, or would stop it as hung.
+    // The link counts whatever its parent is. Otherwise a process with another TMPDIR would miss the running server, and stop it as hung.
     if (path.basename(present).startsWith(prefix) && (await isPrivate(present, account)))
       return present;
     await rm(link, { recursive: true, force: true });

@@ -35,10 +35,10 @@ export interface SupervisedPostgres {
 
 /** Pauses before the first, second … restart in a row; the last one repeats. */
 const RESTART_PAUSES_MS = [0, 100, 500, 2_000, 5_000] as const;
-/** A server that ran for so long had started well. */
+/** After a server has run for this long, the pauses between restarts begin with the shortest again. */
 const STABLE_MS = 30_000;
 const LOG_CHECK_MS = 30_000;
-/** A server that is being stopped by its former owner takes our connection with it. */
+/** The previous Baton may still be stopping the server, which breaks the connection that waits for the lock. The start is then retried. */
 const LOCK_ATTEMPTS_MAX = 10;
 
 /**

@@ -48,7 +48,7 @@ function urlOf(
   const hosts = addresses || names ? hostsOf(addresses || names, take("port")) : given.hosts;
   // The driver decodes a path with decodeURI.
   const database = encodeURI(take("dbname")) || given.database;
-  // That is asyncpg's name.
+  // asyncpg calls the parameter `ssl` instead of `sslmode`.
   const ssl = take("ssl").toLowerCase();
   if (ssl) parameters.set("sslmode", { true: "verify-full", false: "disable" }[ssl] ?? ssl);
   // Baton connects to the address, and the certificate must still have the name. Applications get this URL too, and libpq refuses an unknown

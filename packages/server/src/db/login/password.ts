@@ -26,7 +26,7 @@ export class CurrentPassword {
     this.#ask = ask;
   }
 
-  /** Concurrent calls share one question. @throws a connection error */
+  /** Concurrent calls share one request for the password. @throws a connection error */
   get(): Promise<string> {
     if (this.#answer === undefined || performance.now() >= this.#keptUntilMs) {
       this.#keptUntilMs = Infinity;

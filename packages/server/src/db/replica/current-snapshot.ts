@@ -1,6 +1,6 @@
 /**
- * A read on a standby is one transaction: its settings, the look for the mark, and its queries. So it holds behind a balancer, and
- * behind a pooler in transaction mode, where the next transaction may reach another server.
+ * A read on a standby is one transaction: its settings, the check for the mark (marks.ts), and its queries. So it works behind a balancer,
+ * and behind a pooler in transaction mode, where the next transaction may reach another server.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -59,7 +59,7 @@ async function requireMark(tx: Transaction, mark: Mark): Promise<void> {
   if (seen === undefined) throw new Fault("behind");
   const { isStandby, ageMs } = seen;
   if (ageMs === null) throw new Fault(isStandby ? "behind" : "promoted");
-  // Its own pool keeps within the budget of connections, and needs no marks.
+  // The primary is read through the server's own pool, which keeps within the budget of connections and needs no marks.
   if (!isStandby) throw new Fault("primary");
   const aheadMs = ageMs - (performance.now() - mark.sentAtMs);
   if (Math.max(-ageMs, aheadMs) > CLOCK_DIFFERENCE_MS_MAX) throw new Fault("clock_wrong");
@@ -77,7 +77,8 @@ export function statementsOn(
       throw codedError(client, error);
     });
     const settled = answer.catch(() => undefined);
-    // Statements travel together. Timed from now, several slow ones would pass for a dead connection, and go to the primary.
+    // Statements are pipelined, so each one's time limit begins when the one before has its answer. Otherwise several slow statements
+    // would look like a dead connection, and the read would go to the primary.
     earlier = earlier.then(() => answerWithin(client, answerMsMax, () => settled));
     return answer;
   };

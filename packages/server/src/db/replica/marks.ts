@@ -9,7 +9,7 @@ import { sql, type Db } from "../sql.ts";
 
 /** Bounds the commits that reads cost the primary. A lone read does not wait. */
 const INTERVAL_MS_MIN = 10;
-/** Then another row is used. A long snapshot keeps all versions of a row, and each look would walk through them. */
+/** After this many marks, a new row is used. A long snapshot keeps all versions of a row, and each lookup would walk through them. */
 const SERIES_LENGTH = 1_000;
 
 export interface Mark {
@@ -80,7 +80,7 @@ export interface Sighting {
   readonly ageMs: number | null;
 }
 
-/** A logical copy has no origin. It could have the mark, and lack other tables. */
+/** In a logical replica `origin_id()` is null, so the mark does not count there: such a replica could have it and lack other tables. */
 export async function markFind(tx: Db, { series, number }: Mark): Promise<Sighting | undefined> {
   const [row] = await tx.query<Sighting>(sql`
     select pg_is_in_recovery() as "isStandby",

@@ -44,7 +44,7 @@ export class Standby {
   readonly #primary: AskPrimary;
   readonly #logger: StandbyOptions["logger"];
   readonly #reads: StandbyPool;
-  /** Apart, so that they do not wait behind slow reads. */
+  /** Probes have their own pool, so that they do not wait behind slow reads. */
   readonly #probes: StandbyPool;
   #state: "new" | "in_use" | "closed" | Fault = "new";
   #warnings: readonly Warning[] = [];
