@@ -21,7 +21,7 @@ import { ROLES } from "./operations/roles.ts";
 import { credentialPrune } from "./store/credential.ts";
 import { tokenNamePrune } from "./store/token-name.ts";
 
-/** What a server that is killed may not have written of its audit log. */
+/** Interval between writes of the audit log. A server that is killed loses the records since the last write. */
 const AUDIT_WRITE_MS = 500;
 
 /** A revoked key is refused, and its streams end, at most this much later on all servers. */

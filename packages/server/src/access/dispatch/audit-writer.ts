@@ -1,4 +1,4 @@
-/** Where the links of the audit log go. */
+/** Writes the audit log. A link is one batch of records in a server's hash chain: see domain/audit.ts. */
 import { appendFile } from "node:fs/promises";
 
 import type { Database } from "../../db/db.ts";

@@ -1,6 +1,6 @@
 /**
  * Finds out who calls: from an API key, a session, a token or a client certificate. What was found is kept, so that a call
- * costs one look into a map; passes every two seconds end what was revoked or has expired, with its open streams.
+ * costs one lookup in a map. Every two seconds, a loop drops the identities that were revoked or have expired, and ends their streams.
  */
 import { setMaxListeners } from "node:events";
 
@@ -22,7 +22,7 @@ import { roleList } from "../store/role.ts";
 import { claimName } from "../transactions/claim-name.ts";
 import { renewSession, type Provider } from "./renew-session.ts";
 
-/** What a connection tells of its caller. Doors gather it; {@link Identities.identify} decides. */
+/** What a connection tells of its caller. Each API gathers it, and {@link Identities.identify} decides. */
 export interface ConnectionFacts {
   /** `Bearer` and an API key, a session or a token; or one of these alone. */
   readonly authorization?: string | undefined;
@@ -63,7 +63,7 @@ export interface IdentitiesOptions {
   readonly onStranger?: ((facts: ConnectionFacts, reason: string) => void) | undefined;
 }
 
-/** Of this process; the oldest one has to identify itself again. */
+/** Identities that this process caches. Beyond that, the oldest is dropped, and its caller has to connect again. */
 const KNOWN_MAX = 10_000;
 /** Addresses of one identity. */
 const ADDRESSES_MAX = 1_000;
@@ -90,7 +90,7 @@ interface Known {
 
 export class Identities {
   readonly #options: IdentitiesOptions;
-  /** By what they show. */
+  /** By the credential that the caller presents, see {@link shownBy}. */
   readonly #known = new Map<string, Known>();
   readonly #asked = new Map<string, Promise<Known>>();
   /** By the id of a credential, see {@link Identities.endOf}. */
@@ -194,7 +194,7 @@ export class Identities {
     while (due.length > 0) await Promise.all(due.splice(0, RECHECK_BATCH).map(recheck));
   }
 
-  /** Writes when keys were last used. A server that stops has up to a minute of it. */
+  /** Writes when keys were last used. It is also called at shutdown, when up to a minute of uses is unwritten. */
   async flushUses(): Promise<void> {
     const used = [...this.#known.values()].filter(({ isUsed }) => isUsed);
     for (const known of used) known.isUsed = false;
@@ -250,7 +250,7 @@ export class Identities {
     this.#roles = rolesByName(own, fromFile);
     this.#rolesChange.abort(changed());
     this.#rolesChange = new AbortController();
-    // Connected callers keep their earlier permissions.
+    // A `Caller` has the permissions that its roles had when it was identified, so all callers must be identified again.
     for (const known of this.#known.values()) this.#forget(known, changed());
   }
 
@@ -364,7 +364,7 @@ function knownAs(
   { credentialId, expiresAtMs }: Partial<Pick<Known, "credentialId" | "expiresAtMs">> = {},
 ): Known {
   const ending = new AbortController();
-  // One for each open stream.
+  // Each open stream adds a listener, and Node would warn of a leak.
   setMaxListeners(0, ending.signal);
   return { identity, credentialId, expiresAtMs, ending, callers: new Map(), isUsed: true };
 }

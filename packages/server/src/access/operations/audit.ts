@@ -72,7 +72,7 @@ export const AUDIT = {
       const [chain = START.chain, number = "0"] = positionOf(list, cursor)?.split(" ") ?? [];
       const after = { chain, number: Number(number) };
       const keptSince = await read(reads, () => auditKeptSince(reads));
-      // With the last link of the part before, which the next one builds on.
+      // The page begins with the last link of the previous page, whose hash is needed to check the next link.
       const links = await read(reads, () =>
         auditLinks(reads, after, AUDIT_LINKS_PER_CHECK_MAX + 1),
       );

@@ -55,7 +55,7 @@ export async function credentialInsert(db: Db, given: NewCredential): Promise<bo
 
 /**
  * Defines `line`, these credentials and all that opened them, and `revoked`, those of it that are revoked and all below them.
- * The row of a session does not tell: it may have been opened during a revocation, and schema 0075 revoked only one level.
+ * A session's own `revoked_at` is not enough: it may have been opened during a revocation, and schema 0075 revoked only one level.
  */
 function withLineOf(ids: readonly string[]): Statement {
   return sql`
