@@ -26,6 +26,7 @@ export const COMPATIBILITY_APIS: CompatibilityApis = {
     clusterDoor(app, serverId);
     orchestratorDoor(app, fallbackOf(settings));
   },
+  // A service's name is taken from the path of one of its methods, `/package.Service/Method`.
   grpcServices: [MasterServiceService, OrchestratorService].map(({ listJobs: { path } }) =>
     path.slice(1, path.lastIndexOf("/")),
   ),

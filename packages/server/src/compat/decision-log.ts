@@ -78,6 +78,7 @@ function writerOf(target: string, logger: MethodContext["logger"]): Write {
       process.stdout.write(line);
     }
   };
+  // Creates the file, so that a target that cannot be written is reported at the start.
   write("");
   return write;
 }

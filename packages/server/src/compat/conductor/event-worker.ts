@@ -125,7 +125,7 @@ export class EventWorker {
       }
     } catch (error) {
       const { message } = error instanceof Error ? error : new Error(String(error));
-      // What comes by itself, such as the worker for scripts, costs no attempt.
+      // A retryable error, such as a worker for scripts that has not started yet, snoozes the job and costs no attempt.
       const known = error instanceof AppError ? ERRORS[error.code] : undefined;
       const kind = known === undefined ? "retry" : "failed";
       outcome =

@@ -25,7 +25,8 @@ export function handlerSource(entrance: Pick<Entrance, "enterAs">): MessageSourc
     submitsOf: ({ topic, value }, key) =>
       (byTopic.get(topic) ?? []).map((subscriber, _index, all) => {
         const { namespace, event } = subscriber;
-        // Several events can name one topic. 7599a007 handles the last one, with the plain key.
+        // Several events can name one topic, and each needs its own idempotency key. Schema 0075 handled only the last event, under the
+        // plain key. That event keeps the plain key, so that a message that is read again after the upgrade starts nothing twice.
         const isLast = subscriber === all.findLast((one) => one.namespace === namespace);
         return {
           namespace,

@@ -1,6 +1,6 @@
 /**
- * A worker in the place of clients that poll one type of task: each waiting poll is free slots of it, so that jobs reach polls
- * as they reach streams, the next step of a workflow with the commit that ended the last one.
+ * A worker that the server connects on behalf of the clients that poll for one type of task. Each waiting poll counts as free slots of
+ * this worker. So the engine hands jobs to polls as it does to streams, in the same commit that ends a workflow's previous step.
  */
 import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
@@ -57,7 +57,7 @@ export class PolledWorker {
   /** Of its caller. */
   readonly operations: Operations;
   readonly #onClosed: () => void;
-  /** Who has which attempt, by its fence; shared by all these workers. */
+  /** The worker that has each attempt, by `fenceOf(jobId, attempt)`. All these workers share the map. */
   readonly #holders: Map<string, PolledWorker>;
   #connection: WorkerConnection | undefined;
   readonly #polls = new Set<Poll>();
@@ -194,7 +194,7 @@ export class PolledWorker {
         return isOver();
       },
       jobs: (jobs) => this.#deliver(jobs),
-      // Clients that poll cannot be told: the attempt ends, and what they say of it later meets its fence.
+      // A polling client cannot be told to stop. The attempt is ended here, and the client's later update is ignored as stale.
       stop: (refs, reason, _graceMs, message) =>
         setImmediate(() => this.end(refs, reason, message)),
       goodbye: () => this.#close(false),
@@ -266,5 +266,5 @@ export class PolledWorker {
   }
 }
 
-/** The attempt stays as it is, and ends with its lease. */
+/** If an outcome or a close cannot be recorded, the attempt stays as it is, and ends with its lease. */
 function ignore(): void {}

@@ -1,4 +1,4 @@
-/** The workers that stand for polling clients: one for each caller, namespace, type of task, domain and name. */
+/** Polling clients have no connection, so the server connects a worker for each caller, namespace, type of task, domain and name. */
 import assert from "node:assert/strict";
 
 import type { Operations } from "../../app/operations.ts";
@@ -27,12 +27,12 @@ const TASK_IDS_MAX = 100_000;
 export class PolledWorkers {
   /** The entrance gives a caller the same operations each time. */
   readonly #workers = new WeakMap<Operations, Map<string, Promise<PolledWorker>>>();
-  /** Who has which attempt, by its fence. */
+  /** The worker that has each attempt, by `fenceOf(jobId, attempt)`. */
   readonly #holders = new Map<string, PolledWorker>();
   /** The attempts that were given out here under the id of a task, the oldest first. */
   readonly #byTaskId = new Map<string, AttemptRef>();
   readonly #options: PolledOptions;
-  /** Of the database's lineage, as the first connection has told it. */
+  /** Changes with each restore of the database, and is 0 without one. Undefined until a worker has connected. */
   #epoch: number | undefined;
 
   constructor(options: PolledOptions = {}) {
@@ -128,8 +128,8 @@ export class PolledWorkers {
   }
 
   /**
-   * The attempt that a task's id names now. A task that was put off keeps its id, and its job goes on with the
-   * next attempt; one that no worker has is taken.
+   * The attempt that a task's id names now. When a worker postpones a task with IN_PROGRESS, the task keeps its id, but its job goes on
+   * with the next attempt. If that attempt is still waiting, it is leased here, so that the update can end it.
    *
    * @returns the same attempt when it is over
    * @throws AppError job_not_found

@@ -4,7 +4,7 @@ import type { Operations } from "../../app/operations.ts";
 
 /** `scheduler.max_pending_jobs` of the scheduler that Baton replaces; also where `jobCounts` stops counting. */
 const PENDING_JOBS_MAX = 10_000;
-/** So long an open door is believed open, plus what this server accepted meanwhile: counting costs more than a submit. */
+/** A verdict of `open` is reused for this long, because counting costs more than a submit. Jobs accepted meanwhile are added. */
 const FRESH_MS = 1_000;
 
 export type Verdict =

@@ -88,7 +88,7 @@ async function skip(
   return { count: skippedCount, cursor };
 }
 
-/** Jobs are counted so far, whatever there are: a client learns "at least 10,000". */
+/** Counting stops here, so a client learns only "at least 10,000". */
 const COUNT_MAX = 10_000;
 /** How long a count of finished jobs is reused, since counting reads all of them. */
 const FRESH_MS = 10_000;

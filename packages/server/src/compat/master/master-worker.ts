@@ -7,7 +7,7 @@ import type { WorkerInfo } from "../gen/conductor/master.ts";
 /** In place of the SDK of a worker that has registered with this service. Its name is the id that it gave. */
 export const PUSHED_WORKER_SDK = "proto.WorkerService";
 
-/** What its workers can do with any payload. They say more by capabilities with the value "true". */
+/** The tasks that every registered worker runs, with any payload. A capability with the value "true" names a further task. */
 export const WORKER_TASKS: readonly string[] = [
   "image_processing",
   "web_scraping",

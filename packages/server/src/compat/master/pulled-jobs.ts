@@ -47,7 +47,7 @@ export class PulledJobs {
     const polls = tasks.map(async (task) => {
       const request = { task, queue, name: worker, count, waitMs };
       const jobs = await this.#workers.poll(operations, request, either);
-      // What the others get now goes back to the queue.
+      // One task has jobs, so the polls for the other tasks end. A job that reaches them after this goes back to its queue.
       if (jobs.length > 0) enough.abort();
       return jobs;
     });

@@ -40,9 +40,9 @@ export interface PushedWorkerOptions {
   readonly registration: Registration;
   /** It came back with a heartbeat. */
   readonly isRecovered: boolean;
-  /** Of the worker's own key. */
+  /** Operations with the rights of the worker's own key. */
   readonly operations: Operations;
-  /** Of this server, in the same namespace. */
+  /** Operations with all permissions, in the same namespace. */
   readonly keeper: Operations;
   readonly context: MethodContext;
   readonly onClosed: () => void;
@@ -190,7 +190,7 @@ export class PushedWorker {
 
   async #giveBack(ref: AttemptRef, { mayHaveBegun = false } = {}): Promise<void> {
     this.#isRefusing = true;
-    // Counts its free slots anew: none.
+    // `relieved` makes the engine count the free slots again. It finds none while the worker is refusing, and sends no further job.
     (await this.connected).relieved();
     if (this.runs(ref)) await this.finish({ ...ref, ...GIVEN_BACK, mayHaveBegun });
   }

@@ -28,7 +28,7 @@ import { PushedWorker, Registration } from "./pushed-worker.ts";
 
 const SLOTS_MAX = 1_000;
 const WORKERS_MAX = 1_000;
-/** Keeps the registrations, which a worker's own key may not. */
+/** The caller that stores and reads the registrations, because a worker's own key lacks the permission. */
 const KEEPER: Caller = { name: "registered workers", permissions: "all" };
 
 export class PushedWorkers {
@@ -127,12 +127,12 @@ export class PushedWorkers {
     return { success: isTaken, message: answer };
   }
 
-  /** What follows uses the rights of this server. */
+  /** Throws unless the caller may be a worker in this namespace. It must come first, because what follows uses the rights of KEEPER. */
   async #requireWorker(operations: Operations): Promise<void> {
     if (this.#allowed.has(operations)) return;
     const refusal = operations.refusalOf(["workerConnect"], undefined);
     if (refusal !== undefined) throw refusal;
-    // Refused in a namespace that is not the caller's.
+    // This reads nothing. It is called because it throws in a namespace that the caller may not use.
     await operations.polledSteps([]);
     this.#allowed.add(operations);
   }
@@ -167,7 +167,7 @@ export class PushedWorkers {
   ): Promise<PushedWorker | undefined> {
     const registration = await this.#kept(call, workerId);
     if (registration === undefined) return undefined;
-    // An earlier release may have stored fewer.
+    // A registration that an earlier release has stored may lack some of the usual tasks.
     const tasks = [...new Set([...registration.tasks, ...(await usualTasks(operations))])];
     return this.#start(call, operations, workerId, { ...registration, tasks }, "recovered");
   }
@@ -206,7 +206,7 @@ export class PushedWorkers {
       onClosed: () => void this.#workers.delete(key),
     });
     this.#workers.set(key, worker);
-    // Who submits a job next must not hear that there is no worker.
+    // The registration is answered only when the worker is connected, or the next submit could be refused for lack of workers.
     await worker.connected;
     return worker;
   }

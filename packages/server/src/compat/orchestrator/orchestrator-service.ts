@@ -37,7 +37,7 @@ import { plainJobId, PulledJobs } from "../master/pulled-jobs.ts";
 import { decode, unaryMethods } from "../unary-methods.ts";
 import { jobOrUndefined, statusOf, submitOrchestratorJob } from "./http-orchestrator.ts";
 
-/** Workers pull every few seconds: a job that comes meanwhile is there at once the next time. */
+/** How long a pull waits for a job. It can be short, because these workers pull again after a few seconds. */
 const PULL_MS = 200;
 const LIST_MAX = 1_000;
 const TASK_STATUSES = {
@@ -75,7 +75,7 @@ export function orchestratorMethods(
       service.registerWorker,
       RegisterWorkerRequest,
       async ({ workerId }, operations, call) => {
-        // Its first pull makes it known.
+        // Nothing is stored: Baton learns of a worker by its first pull. A registration only means that the worker has started anew.
         requireName(workerId);
         await jobs.restarted(operations, {
           namespace: requestOf(call).namespace,

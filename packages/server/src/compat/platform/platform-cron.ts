@@ -96,7 +96,7 @@ export function withHash(name: string, content: unknown): string {
       : value,
   );
   const suffix = `-${createHash("sha256").update(text).digest("hex").slice(0, 12)}`;
-  // A schedule names a workflow with a prefix.
+  // A schedule starts a workflow by the task `workflow:NAME`, which must also fit into the limit for names.
   return name.slice(0, NAME_CHARACTERS_MAX - suffix.length - "workflow:".length) + suffix;
 }
 

@@ -1,4 +1,7 @@
-/** Runs without a journal as Conductor shows them. `legacy/execution-reader.ts` adds what translated ones need. */
+/**
+ * Shows runs that the interpreter does not run, and that so have no journal of tasks, as Conductor's executions. These are Baton's own
+ * runs, and those that schema 0075 has translated into steps, for which `legacy/execution-reader.ts` adds the rest.
+ */
 import { readJson } from "../../../base/json/exact-json.ts";
 import type { JobState } from "../../../engine/jobs/domain/job.ts";
 import { DEFAULT_QUEUE, SYSTEM_QUEUE } from "../../../engine/jobs/domain/new-job.ts";

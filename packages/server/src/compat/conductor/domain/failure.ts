@@ -85,7 +85,7 @@ export function followerName(name: string, input: object): string {
   return member === undefined ? name : looseText(memberOf(input, member.split(".")));
 }
 
-/** With the usual pauses between them, these take days. */
+/** With the default backoff, the start of a failure workflow is retried for days. */
 const FAILURE_ATTEMPTS_MAX = 100;
 
 /** For an execution that ends without the interpreter. */

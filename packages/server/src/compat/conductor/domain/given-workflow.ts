@@ -4,7 +4,7 @@ import { knownDefinition } from "./known-definition.ts";
 import { outlineWorkflow, type OutlinedWorkflow } from "./outline.ts";
 import { memberOf } from "./references.ts";
 
-/** They are compiled while a run is locked. */
+/** Such a workflow is compiled while the parent run is locked, so its size is bounded. */
 const TASKS_MAX = 1_000;
 
 export function translateGiven(value: unknown): OutlinedWorkflow {

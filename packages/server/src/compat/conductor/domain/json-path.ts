@@ -79,7 +79,7 @@ class Search {
       if (found.includes(undefined)) return undefined;
       isMany ||= findsMany(selector, isLast);
     }
-    // A list can have one large value many times.
+    // The matches can contain one large value many times, so their size counts against the limit too.
     return isMany ? this.#weighed(found) : (found[0] ?? null);
   }
 

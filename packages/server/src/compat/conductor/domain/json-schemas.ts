@@ -19,7 +19,7 @@ function asFlag(value: unknown): unknown {
   return /^(false|off|no|0)$/i.test(value) ? false : value;
 }
 
-/** For parameters that a release took for false whatever other text they had. */
+/** Takes an invalid value for false. It is for parameters where an earlier release did so, and whose clients must not get an error. */
 export const looseFlag = flag.catch(false);
 
 /** An input or an output. An exact number is no object. */

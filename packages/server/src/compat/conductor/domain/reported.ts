@@ -1,4 +1,7 @@
-/** What workers have done and said, as the attempts of jobs keep it. The output of one that failed is in place of its stack. */
+/**
+ * How the updates of Conductor's workers are stored in the attempts of jobs. Only a success has a result, so a failed or postponed
+ * (IN_PROGRESS) task is stored as an error: the status is its `code`, the reason its `message`, and the output its `stack`.
+ */
 import type { JobError } from "../../../engine/jobs/domain/job.ts";
 import type { JobProgress } from "../../../workflows/interpreters/domain/interpreter.ts";
 import { asObject, parseJson } from "./system-output.ts";

@@ -43,7 +43,7 @@ export function asObject(value: unknown): object {
   return value === null || value === undefined ? {} : { result: value };
 }
 
-/** Beside their errors, other workers keep the places in their code where these arose. */
+/** Undefined for text that is no JSON. An error's `stack` has the output of a Conductor worker, but a real stack trace from any other. */
 export function parseJson(text: string | undefined): unknown {
   if (text === undefined) return undefined;
   try {

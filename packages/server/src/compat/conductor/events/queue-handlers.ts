@@ -45,7 +45,7 @@ export function queueHandlers(entrance: Pick<Entrance, "enterAs">): Handlers {
           const { event = "", active } = EventHandler.safeParse(value).data ?? {};
           if (!active) continue;
           const sinceMs = Math.min(updatedAt.getTime(), since.get(event) ?? Infinity);
-          // In the order of their last handlers.
+          // Deleting first moves the event to the end of the map. kafka-events.ts relies on this order, by each event's last handler.
           since.delete(event);
           since.set(event, sinceMs);
         }

@@ -20,7 +20,7 @@ export interface Ending {
   readonly failure?: { readonly task: Task | undefined };
 }
 
-/** They are kept in the state of the run. */
+/** The names of failed tasks and the reason are kept in the state of the run, so both are bounded. */
 const FAILED_NAMES_MAX = 200;
 const REASON_CHARACTERS_MAX = 20_000;
 /** What the input of a failure workflow has besides the execution and its input. */
@@ -31,7 +31,7 @@ export async function finish(
   { status, reason, failure }: Ending,
 ): Promise<void> {
   const { memo, tasks, host } = execution;
-  // The output of an execution that completes is made while it runs.
+  // COMPLETED is set only after the output is made, so that `${workflow.status}` in `outputParameters` still gives RUNNING.
   if (status !== "COMPLETED") memo.status = status;
   await keepProgress(execution);
   const made = await outputOf(execution);

@@ -8,7 +8,7 @@ import { asPayload } from "./resolve.ts";
 import type { Payload } from "./task-list.ts";
 
 interface Forking {
-  /** The execution has no dynamic fork yet. */
+  /** The execution has no dynamic fork yet. Later forks put their own reference into the generated names of their branches. */
   readonly isFirst: boolean;
   readonly forkId: string;
   readonly isSystemType: (type: string) => boolean;

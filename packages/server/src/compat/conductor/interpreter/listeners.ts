@@ -11,10 +11,10 @@ import { asPayload } from "./resolve.ts";
 import { showExecution, showTasks, type Shown } from "./show.ts";
 import { hasFailed, isOperator, isScript, type Status, type Task } from "./task.ts";
 
-/** With the usual pauses between them, these take days. */
+/** With the default backoff, a delivery to a listener is retried for days. */
 const DELIVERY_ATTEMPTS_MAX = 100;
 const ERROR_CHARACTERS_MAX = 1_000;
-/** Of an execution that a failure workflow gets. */
+/** A failure workflow gets at most this many tasks of the failed execution, the latest ones. */
 const SHOWN_TASKS_MAX = 2_000;
 
 const STEP_STATES = {

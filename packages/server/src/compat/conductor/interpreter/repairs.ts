@@ -281,7 +281,7 @@ export async function reopen(execution: Execution): Promise<void> {
   const { memo } = execution;
   const hadCompleted = memo.status === "COMPLETED";
   Object.assign(memo, { status: undefined, reason: undefined });
-  // That of any other end is kept already.
+  // `finish` has already kept the output of every end other than COMPLETED.
   const output = hadCompleted ? await outputOf(execution) : undefined;
   if (typeof output === "object") keepOutput(execution, output);
 }

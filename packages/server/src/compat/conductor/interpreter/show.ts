@@ -52,7 +52,7 @@ export async function readShown(view: JournalView, taskDefs?: TaskDefs): Promise
   );
   const [memo, given]: readonly [Memo, Given] = [readMemo(view.memo), view.given ?? {}];
   const isOver = view.state !== "running";
-  // Baton may have given the run up without its interpreter.
+  // If Baton has ended the run without the interpreter, its open tasks were never marked as cancelled.
   for (const task of isOver ? tasks.open : []) if (!hasEnded(task)) task.status = "CANCELED";
   return {
     ...{

@@ -260,7 +260,7 @@ export class TaskList {
     tasks: readonly Task[],
     around: readonly Task[],
   ): Promise<readonly (readonly [Task, Payload])[]> {
-    // By one statement.
+    // Loads all outputs with one statement. The loop below would otherwise send one for each task.
     await this.#stored(tasks, "output");
     const outputs: (readonly [Task, Payload])[] = [];
     for (const task of tasks) outputs.push([task, await this.output(task, around)]);

@@ -53,7 +53,7 @@ export interface Task extends EntryHeader {
   scheduledMs: number;
   /** When its first attempt was scheduled, if this is a later one. */
   readonly firstMs?: number | undefined;
-  /** Of a task with a job, the job tells it. */
+  /** A polled task normally has none: its start is the first lease of its job. */
   startMs?: number | undefined;
   endMs?: number | undefined;
   /** It starts no earlier. */

@@ -204,7 +204,7 @@ function mock(execution: Execution, task: Task): boolean {
   const { given, memo, host } = execution;
   if (given.test === undefined || task.type === "SUB_WORKFLOW") return false;
   const mocks = new Map(Object.entries(given.test.taskRefToMockOutput ?? {}));
-  // One without the number of an iteration is for all of them.
+  // A mock whose name has no iteration number applies to all iterations of a loop.
   const name = mocks.has(shownReference(task)) ? shownReference(task) : task.reference;
   const used = new Map(Object.entries(memo.mocked ?? {}));
   const list = mocks.get(name) ?? [];

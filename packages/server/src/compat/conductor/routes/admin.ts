@@ -40,7 +40,7 @@ export function adminRoutes(app: HttpApp, workers: PolledWorkers): void {
   });
   for (const path of ["sweep/requeue", "consistency/verifyAndRepair"]) {
     app.post(`/admin/${path}/:workflowId`, async ({ operations, params }, reply) => {
-      // A workflow and its queue are one: there is nothing to repair.
+      // Baton has no separate queue that could disagree with an execution, so there is nothing to repair. An unknown id still gets 404.
       await operations.runGet(read(WorkflowId, params).workflowId);
       return reply.type("text/plain").send("true");
     });

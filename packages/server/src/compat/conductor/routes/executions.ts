@@ -97,7 +97,7 @@ export function executionRoutes(app: HttpApp, workers: PolledWorkers): void {
     return reply.send();
   });
   app.put("/workflow/decide/:id", async (request, reply) => {
-    // Every change is followed by its decision at once.
+    // Baton decides after every change by itself, so there is nothing to do. The read only answers 404 for an unknown execution.
     await request.operations.runGet(runOf(request));
     return reply.send();
   });

@@ -1,5 +1,5 @@
 /**
- * The door of Conductor: its REST API, so that its clients and workers run against Baton by another URL. docs/conductor.md lists
+ * Serves Conductor's REST API, so that its clients and workers run against Baton with only another URL. docs/conductor.md lists
  * what is served and what is different on purpose.
  */
 import { z } from "zod";

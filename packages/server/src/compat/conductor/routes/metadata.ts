@@ -131,7 +131,7 @@ export function metadataRoutes(app: HttpApp): void {
   app.delete("/metadata/taskdefs/:name", async ({ operations, params }, reply) => {
     const { name } = read(Named, params);
     await requireOrigin(operations, name);
-    // Jobs name their task as long as they are kept.
+    // Stored jobs refer to the task, so it is not deleted. It only loses its definition.
     await operations.taskPut({ name, ...WITHOUT_DEFINITION });
     return reply.send();
   });
@@ -139,7 +139,7 @@ export function metadataRoutes(app: HttpApp): void {
 
 type Tasks = Awaited<ReturnType<Operations["taskList"]>>;
 
-/** A check needs no permission. */
+/** Undefined if the caller may not list tasks. A definition is then validated without their input templates. */
 async function tasksIfPermitted(operations: Operations): Promise<Tasks | undefined> {
   return operations.taskList().catch(ignoring("permission_denied"));
 }

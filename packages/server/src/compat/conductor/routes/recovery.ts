@@ -37,7 +37,7 @@ export const SkipRequest = z.object({
   taskOutput: Payload.nullish(),
 });
 
-/** Otherwise it is one of Baton's own runs, or 0.1.0 has started it. @throws AppError run_not_found */
+/** Whether the interpreter runs it. Otherwise it is one of Baton's own runs, or 0.1.0 has started it. @throws AppError run_not_found */
 export async function hasJournal(operations: Operations, id: string): Promise<boolean> {
   return (await operations.journalGet(id, "none")) !== undefined;
 }

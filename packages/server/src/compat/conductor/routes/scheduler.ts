@@ -162,7 +162,7 @@ async function saveSchedule(
   if (old && !isSameWorkflow && (!scheduleJson(old) || isOfExtension)) throw nameTaken(name);
   const body = asObject(request.body);
   const wanted = asObject(memberOf(body, "startWorkflowRequest"));
-  // What such a caller was shown as empty stays.
+  // A caller who may not read payloads sees these fields as empty. Saving the schedule as it was shown must not erase them.
   const kept = isHidden && isSameWorkflow ? startRequestOf(old) : {};
   const unseen = ["input", "taskToDomain", "priority"]
     .filter((field) => field in kept && isEmpty(memberOf(wanted, field)))

@@ -1,4 +1,4 @@
-/** What workers and others say of tasks. */
+/** Applies the updates and log lines that workers, event handlers and operators send for tasks. */
 import { z } from "zod";
 
 import type { Operations } from "../../../app/operations.ts";
@@ -45,7 +45,7 @@ export const TaskResult = z.object({
   status: z.enum(STATUSES).nullish(),
   outputData: Payload.nullish(),
   reasonForIncompletion: z.string().nullish(),
-  // Clients send back that of a WAIT, which can be longer than any delay of a job.
+  // Clients send back the value that a WAIT without an end shows, which is longer than any delay of a job.
   callbackAfterSeconds: option(z.number().min(0).max(Number.MAX_SAFE_INTEGER)).nullish(),
   workerId: z.string().nullish(),
   extendLease: flag,
@@ -140,7 +140,7 @@ async function updateEntry(
     callbackSeconds: result.callbackAfterSeconds ?? 0,
     isAdded,
   };
-  // The end of a SUB_WORKFLOW can leave out approvals in its child.
+  // Ending a SUB_WORKFLOW from outside can bypass approvals in its child, so the permission to signal is not enough for that.
   const send = place.by === "child" ? operations.runCommand : operations.runTell;
   await send(place.runId, command).catch(ignoring("run_finished"));
 }
@@ -359,6 +359,7 @@ export async function keepLogs(
       ? undefined
       : await attemptOf(operations, task.jobId);
   if (attempt?.isRunning === true) return keepJobLogs(operations, workers, attempt, logs);
+  // Nothing takes secrets out of notes, so late lines of a task that has got secrets are dropped.
   if (task?.hasSecrets === true) return;
   const notes = logs.map(({ log, createdTime }) =>
     JSON.stringify({

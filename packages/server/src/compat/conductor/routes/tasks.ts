@@ -76,7 +76,7 @@ export function taskRoutes(app: HttpApp, { longRequests, workers }: TaskRoutesOp
     const [place] = await operations.polledSteps(steps);
     const task = { ...polledTask(job, place, definition, workerId), taskId: workers.idOf(job) };
     if (job.attempt - 1 <= job.failureCount + job.lostCount) return task;
-    // It was put off.
+    // Attempts that were neither failures nor lost show that a worker has postponed the task. Its timeout counts across those attempts.
     const timeoutMs = job.options?.attemptTimeoutMs ?? definition.timeoutMs;
     if (timeoutMs > 0 && (await timeSoFarMs(operations, job)) >= timeoutMs) {
       workers.timeOut(job);
