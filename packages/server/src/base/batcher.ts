@@ -23,7 +23,7 @@ export interface BatcherOptions<Item> extends BatcherBounds {
   readonly write: (items: readonly Item[]) => Promise<void>;
   /** Statements under way at the same time, at least 1. */
   readonly writesMax: number;
-  /** With no statement under way, it writes before the other sockets of this turn are read: the database works meanwhile. */
+  /** With no statement under way, a batch starts before the event loop reads its other sockets, so the database works meanwhile. */
   readonly isEager?: true;
   readonly onError: (error: unknown) => void;
 }
@@ -66,8 +66,8 @@ export class Batcher<Item> {
   /**
    * Adds one item to the next batch.
    *
-   * @param rows that it makes, at least 1
-   * @param bytes of its payloads, or about as many
+   * @param rows the number of rows that the item writes, at least 1
+   * @param bytes the approximate size of its payloads
    * @param lingerMs how long it may wait for further items, when these are known to follow
    * @throws AppError resource_exhausted
    */

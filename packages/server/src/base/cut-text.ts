@@ -1,6 +1,6 @@
 /** Text that came from outside, for messages and columns of bounded length. */
 
-/** At most so many UTF-16 units of a text; where something is missing it ends in "…". No character is cut in two. */
+/** Cuts a text to `charactersMax` UTF-16 units, the last of which is then "…". No character is cut in two. */
 export function cutText(text: string, charactersMax: number): string {
   if (text.length <= charactersMax) return text;
   const end = charactersMax - 1;

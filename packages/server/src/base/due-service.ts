@@ -4,9 +4,9 @@
  */
 import { SLOW_POLL_MS } from "./limits.ts";
 
-/** Behind a failed pass. */
+/** The wait after a pass has failed. */
 const ERROR_WAIT_MS = 500;
-/** What is due and does not move is in another server's hands: time for it to commit. */
+/** The wait when items are due, but another server has locked them. Without it, a loop would spin until that server commits. */
 export const ELSEWHERE_MS = 20;
 
 /** Handles what is due. @returns milliseconds until more is due */
@@ -24,7 +24,7 @@ export class DueService {
     for (const [name, pass] of Object.entries(passes)) this.add(name, pass);
   }
 
-  /** Before the start. */
+  /** Call it before `start`: a loop that is added later does not run. */
   add(name: string, pass: DuePass): void {
     this.#loops.set(name, new DueLoop(pass, (error) => this.#onError(error, name)));
   }
@@ -33,7 +33,7 @@ export class DueService {
     for (const loop of this.#loops.values()) loop.start();
   }
 
-  /** Looks again when something is due that was just written; 0: now. @param only its kind, where that is known */
+  /** Has the loops run within `dueInMs`, for an item that was just written. @param only the name of its loop. Absent: all loops */
   wake(dueInMs: number, only?: string): void {
     for (const [kind, loop] of this.#loops)
       if (only === undefined || only === kind) loop.wake(dueInMs);
@@ -50,7 +50,7 @@ class DueLoop {
   #wakeAtMs = 0;
   #timer: NodeJS.Timeout | undefined;
   #running: Promise<void> | undefined;
-  /** Woken during a pass that may have looked too early. */
+  /** The timer fired during a pass. That pass may have missed the new item, so another one follows at once. */
   #isWokenAgain = false;
   #isStopped = true;
 

@@ -4,7 +4,7 @@ export interface Finding {
   readonly severity: "error" | "warning";
   /** What was checked, such as `fsync`. */
   readonly check: string;
-  /** Of the risks that it reports. */
+  /** The kind of the risks that this finding reports. */
   readonly kind?: string;
   /** The harm of the risks that this finding reports: `effects`, `stalled`, `failures` or `housekeeping`. */
   readonly harm?: string;

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
-/** However slow passes are, nothing rests for longer. */
+/** The longest wait that `restTimes` can cause. */
 const REST_MS_MAX = 60_000;
 
 export interface LoopOptions {
@@ -10,8 +10,8 @@ export interface LoopOptions {
   /** Before the first pass. @default 0 */
   readonly delayMs?: number;
   /**
-   * Passes that take long again and again are followed by rests of so many times their duration, at most a minute. One that
-   * took long once, because it waited for a lock, is not. @default 0
+   * Backs off when passes are slow: the wait is at least this multiple of the shorter of the last two passes, up to a minute.
+   * So a single slow pass, such as one that waited for a lock, does not delay the next. @default 0
    */
   readonly restTimes?: number | undefined;
   /** Replaces the sleep between passes, for a loop that is woken. It must end within the interval, and with the signal. */

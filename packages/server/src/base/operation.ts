@@ -56,7 +56,11 @@ export interface Policy<Context, Given extends readonly unknown[], Answer> {
   readonly auditResult?: (answer: Answer) => "ok" | "partial" | "failed";
   /** For a call that stands for several: their audit records, in place of its own when it succeeds. */
   readonly auditedEach?: (first: Given[0], answer: Answer) => readonly Audited[];
-  /** Whether the audit log records it unless refused, too. @default it needs a permission that does not end in `:read` */
+  /**
+   * The audit log records each call of a change, and not only its refusals. Its answer waits for synchronous standbys.
+   *
+   * @default true if it needs a permission that does not end in `:read`
+   */
   readonly isChange?: boolean;
   /** For hot paths whose handler confirms only what synchronous standbys have: saves the pipeline's statement for that. */
   readonly confirmsOnlyReplicated?: true;

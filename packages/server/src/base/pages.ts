@@ -69,7 +69,10 @@ export function memberOf<Kind extends string>(
   );
 }
 
-/** A filter as the name of its list. The instants of ages move on from page to page; a position in the list stays right. */
+/**
+ * A filter without its times, to identify a list in a cursor. An age such as `15m` gives another instant on each page, so a cursor that
+ * covered the times would be refused on the second page.
+ */
 export function withoutInstants(filter: object): object {
   return {
     ...filter,

@@ -1,8 +1,8 @@
 import { BATCH_BYTES_MAX } from "./limits.ts";
 
 /**
- * Splits items, in their order, so that each part makes one statement or message of bounded size. Their number is bounded,
- * too, because each weighs more than its payload.
+ * Splits items, in their order, so that each part makes one statement or message of bounded size. The number of items in a part
+ * is bounded too, because an item takes more bytes than its payload.
  *
  * @param bytesOf size of an item's payload; one that is larger than a part makes a part of its own
  */

@@ -55,9 +55,9 @@ export interface Caller {
   /** The claims `iss` and `sub` of the token or the single sign-on that it stems from. */
   readonly issuer?: string | undefined;
   readonly subject?: string | undefined;
-  /** Id of the API key or session that it shows. */
+  /** Id of the API key or session that the caller has presented. */
   readonly credentialId?: string | undefined;
-  /** When its token expires, in Unix time. Absent: its key knows, or it does not expire. */
+  /** When the caller's token expires, in Unix time. Absent: it never expires, or the expiry is stored with its API key. */
   readonly expiresAtMs?: number | undefined;
   /** Where it calls from. */
   readonly address?: string | undefined;
@@ -89,7 +89,7 @@ export function isPermitted({ permissions }: Caller, permission: Permission): bo
   return permissions === "all" || permissions.has(permission);
 }
 
-/** For what can affect any task. */
+/** Whether the caller has the permission and is not restricted to some tasks. */
 export function isPermittedForAll(caller: Caller, permission: Permission): boolean {
   return caller.tasks === undefined && isPermitted(caller, permission);
 }

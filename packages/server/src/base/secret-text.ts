@@ -31,7 +31,7 @@ function mayUse({ tasks }: SecretValue, user: SecretUser): boolean {
 export const LINK_PLACEHOLDER_BEGIN = "[approval-";
 
 export const SECRET_BEGIN = "${secret.";
-/** With a second dollar it is text, and loses that dollar. */
+/** Matches `${secret.name}`, and its escape `$${secret.name}`, which a handler gets as the text `${secret.name}`. */
 const REFERENCE = /\$?\$\{secret\.([^{}"\\\s]+)\}/g;
 
 /** A JSON value from elsewhere as part of an input, in which it must not name secrets. @param text the value as JSON */
@@ -110,7 +110,7 @@ export function fillSecrets(
   let characters = input.length;
   for (const [whole, name = ""] of input.matchAll(REFERENCE)) {
     characters += whole.startsWith("$$") ? 0 : inJson(given.get(name) ?? "").length;
-    // Before it is made: a small input can name a large value very often.
+    // The size is checked before the text is built, because a small input can name a large secret many times.
     if (characters > SECRET_INPUT_CHARACTERS_MAX) {
       return refused("payload_too_large", "The input is too large with the values of its secrets.");
     }

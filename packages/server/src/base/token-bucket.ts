@@ -36,7 +36,7 @@ export class TokenBuckets {
     this.#keysMax = keysMax;
   }
 
-  /** Takes all of so many tokens or none. @returns whether there were enough */
+  /** Takes `count` tokens, or none if there are fewer. @returns whether there were enough */
   take(key: string, { perSecond, burst }: CallRate, nowMs: number, count = 1): boolean {
     let bucket = this.#buckets.get(key);
     if (bucket === undefined) {

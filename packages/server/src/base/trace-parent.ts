@@ -10,14 +10,14 @@ export interface TraceParent {
 
 const FORM = /^(?!ff)[0-9a-f]{2}-(?!0{32})([0-9a-f]{32})-(?!0{16})([0-9a-f]{16})-([0-9a-f]{2})$/;
 
-/** Undefined for text that is none: the standard asks to ignore it. */
+/** Returns undefined for an invalid header, which the standard says to ignore. */
 export function readTraceParent(text: string): TraceParent | undefined {
   const [, traceId, spanId, flags = "0"] = FORM.exec(text) ?? [];
   if (traceId === undefined || spanId === undefined) return undefined;
   return { traceId, spanId, traceFlags: Number.parseInt(flags, 16) };
 }
 
-/** The same text, or undefined when it is none. */
+/** The same text, or undefined if it is no valid header. */
 export function validTraceParent(text: string | undefined): string | undefined {
   return text !== undefined && FORM.test(text) ? text : undefined;
 }

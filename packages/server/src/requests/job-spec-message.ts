@@ -27,7 +27,7 @@ export function jobSpecFromMessage(message: JobSpecMessage, payloadBytesMax: num
     input: inputFromBytes(input, isJson, payloadBytesMax),
     ...readOptions(JOB_OPTIONS, withoutSuffixes(message), "message"),
   };
-  // Only what is set: the checks visit every field.
+  // Absent options are not added as undefined, because later checks visit every field of every job.
   if (isJson && inputContentType !== "") spec.inputContentType = undefined;
   if (waitedMs !== undefined) spec.waitedMs = waitedMs;
   if (message.isInOrder === true) spec.isInOrder = true;
@@ -56,7 +56,7 @@ export function jobSpecsFromMessages(
   return readEach(messages, (message) => jobSpecFromMessage(message, payloadBytesMax));
 }
 
-/** For the job of an SDK, which has escaped the text of the input already. */
+/** An SDK has escaped the text in its input that looks like `${secret.…}`. `fillSecrets` keeps the server from escaping it again. */
 export function inStoredForm(spec: JobSpec): JobSpec {
   return mayNameSecrets(spec.input) ? { ...spec, fillSecrets: spec.fillSecrets ?? true } : spec;
 }

@@ -1,14 +1,14 @@
 import { AppError, type BadJob } from "../base/errors.ts";
 
-/** What a door could read of a bulk call, in order, and what is wrong with the others. */
+/** The items of a bulk call that an API could read, in order, and what is wrong with the others. */
 export interface ReadSpecs<Item> {
   readonly specs: readonly Item[];
   readonly unread: readonly BadJob[];
 }
 
 /**
- * Reads the items of a bulk call one by one. Those that cannot be read stand aside, so that the operation tells of them and of every
- * other bad one.
+ * Reads the items of a bulk call one by one. An unreadable item does not stop the others, so that the operation can report
+ * all bad items at once.
  *
  * @param read throws an AppError for a bad item
  */

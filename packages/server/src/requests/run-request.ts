@@ -38,7 +38,7 @@ export function signalOf(
 
 /** @throws AppError malformed_json, payload_too_large */
 export function definitionOf(given: string): unknown {
-  // Its constants become parts of payloads.
+  // The constants of a definition end up in payloads, so they are escaped like other data of users.
   return readJson(asData(checkedJson("definition", given, MESSAGE_BYTES_MAX).text));
 }
 

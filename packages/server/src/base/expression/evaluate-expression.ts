@@ -73,6 +73,7 @@ export function evaluateExpression(
           (one) => one.kind === "literal" && one.value === null,
         );
       const required = isNullTest ? undefined : requireField;
+      // A null test asks whether a field exists, so it must not throw. The copy lacks STRICT, because `Object.entries` omits symbols.
       const own =
         isNullTest && STRICT in context ? Object.fromEntries(Object.entries(context)) : context;
       const left = evaluateExpression(expression.left, own, required);

@@ -30,7 +30,7 @@ export type TemplatedInput =
   | { readonly kind: "problem"; readonly problem: SpecProblem; readonly isTooLarge?: true };
 
 export interface TemplateOptions {
-  /** Of all that references insert: few references can name one large value many times. */
+  /** A limit on the total that references insert. Without it, a short template could insert one large value many times. */
   readonly charactersMax?: number;
   /** The result is no job's input, so inserted text that looks like a reference to a secret needs no escape. */
   readonly isPlainData?: boolean;
@@ -127,7 +127,7 @@ export function checkTemplate(
   names: readonly string[],
   properties: Readonly<Record<string, readonly string[]>> = {},
 ): SpecProblem | undefined {
-  // Below a name that is null everything is null, which no operator but the comparisons of order refuses.
+  // With each name set to null, every path gives null, so evaluating a reference fails only if its name is unknown.
   const context = Object.fromEntries(names.map((name) => [name, null]));
   const check = (expression: Expression): void => {
     for (const reference of referencesIn(expression)) {

@@ -22,7 +22,7 @@ import {
 export interface TemplateNames {
   /** A reference, such as `body.id`. */
   readonly example: string;
-  /** In words that follow the name of the field. */
+  /** What is wrong with a reference, in words that follow the name of the field. */
   readonly problemOf: (reference: Reference) => string | undefined;
 }
 
@@ -120,7 +120,7 @@ function inputTooLarge(bytesMax: number, bytes?: number): AppError {
 export function fillKey(field: string, template: string, values: ExpressionContext): string {
   const evaluate: Parameters<typeof fillText>[1] = (expression) => {
     const value = evaluateExpression(expression, values);
-    // The stored keys of webhooks have numbers as they were spelt.
+    // App events (STRICT) treat `1.0` and `1` as one key. Webhooks keep the spelling, or a delivery would not match its stored key.
     if (isJsonNumber(value)) return STRICT in values ? canonicalNumber(value) : value;
     if (typeof value === "string" && value !== "") return value;
     throw invalid(field, `${field}: the delivery has no text or number for ${template}`);

@@ -10,7 +10,7 @@ export function outputTo(descriptor: number): number | "pipe" {
   return PLATFORM.sharesTerminal || !isatty(descriptor) ? descriptor : "pipe";
 }
 
-/** It keeps no process alive. */
+/** Copies a child's piped output to `to`. The pipe does not keep this process alive. */
 export function relayOutput(from: Readable | null, to: Writable): void {
   if (from instanceof Socket) from.unref().on("data", (chunk) => to.write(chunk));
 }

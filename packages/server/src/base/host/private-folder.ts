@@ -24,7 +24,7 @@ export async function makePrivateFolder(folder: string): Promise<boolean> {
 /** Mode 0700 for Windows, where a folder outside a profile inherits access for every user. It applies to the folder's files too. */
 export async function restrictAccessList(folder: string): Promise<void> {
   const id = /S-1-[\d-]+(?="\s*$)/.exec(await run("whoami", "/user", "/fo", "csv", "/nh"))?.[0];
-  // An administrator is named too, because PostgreSQL gives up that group.
+  // The user is named even if they are an administrator, because PostgreSQL drops that group from its own processes.
   const owners = [id === undefined ? userInfo().username : `*${id}`, ...PRIVILEGED];
   const grants = owners.flatMap((owner) => ["/grant:r", `${owner}:(OI)(CI)F`]);
   await run("icacls", folder, "/inheritance:r", ...grants);

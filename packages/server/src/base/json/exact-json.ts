@@ -118,6 +118,7 @@ export function canonicalJson(value: unknown): string {
 
 /** A compact JSON text with {@link canonicalJson}'s numbers, for fingerprints; any other text as it is. */
 export function withCanonicalNumbers(text: string): string {
+  // If no number has an unusual spelling, the text is not parsed: `value` is undefined, and the text is returned as it is.
   const value = exactJson(undefined, text);
   return JSON.stringify(value) === text ? canonicalJson(value) : text;
 }

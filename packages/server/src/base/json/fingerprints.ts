@@ -17,7 +17,7 @@ export interface Fingerprints {
   readonly unordered: string;
 }
 
-/** @param around the request with this text as its input @param given JSON text; undefined for bytes */
+/** Hashes a request. `around` builds the request from a normalised input text. @param given the input as JSON; undefined for bytes */
 export function fingerprintsOf(
   around: (input: string | undefined) => unknown,
   given: string | undefined,
@@ -39,7 +39,7 @@ export function fingerprintOf(given: string): string {
 
 /** Each upload or encryption of one value gives another text, but the same fingerprint. */
 function comparable(given: string): string {
-  // The fingerprints that releases before 0.4 have stored are of data without that tilde.
+  // A user's member named `$batonq` gets a tilde in a payload. Releases before 0.4 stored fingerprints without it, so it is removed.
   const payload = given.includes(NOTE_NAME)
     ? withoutHints(given.replaceAll(/(?<=[{,]"\$batonq)~(?=~*":)/g, ""))
     : given;

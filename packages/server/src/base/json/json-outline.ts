@@ -17,7 +17,7 @@ export interface PayloadPlace {
 
 const PAYLOAD_PATH = /^(?:payload|(?:(?:jobs|runs)\/\*\/|to\/start\/)?input)$/;
 const PATH_DEPTH_MAX = 3;
-/** With an escape for each letter. */
+/** The longest name of interest, `"payload"`, with its quotes and each letter written as a `\u` escape. */
 const NAME_BYTES_MAX = 44;
 /** No valid request has more. They bound the time and the memory of a search. */
 const NAMES_MAX = 1_000_000;

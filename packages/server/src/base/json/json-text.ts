@@ -1,8 +1,8 @@
 /**
- * The one check of JSON that comes from outside. It guarantees: at most so many bytes, valid UTF-8,
- * at most so many levels of nesting (recursive readers fail on deep ones), JSON by RFC 8259, and no
- * keys that poison prototypes when a handler merges objects carelessly. It stands on the submit path
- * of every door: 100 bytes cost about one microsecond, most of it `JSON.parse`.
+ * The one check of JSON that comes from outside. It guarantees a bounded size, valid UTF-8,
+ * bounded nesting (recursive readers fail on deep ones), JSON by RFC 8259, and no
+ * keys that poison prototypes when a handler merges objects carelessly. Every submit of every API
+ * passes here: 100 bytes cost about one microsecond, most of it `JSON.parse`.
  */
 import { isUtf8 } from "node:buffer";
 import { TextDecoder } from "node:util";
@@ -189,7 +189,7 @@ function forbiddenKeyAt(text: string): number {
   return 0;
 }
 
-/** White space that may stand between a key and its value; where there is more, the place is that of the text's begin. */
+/** How far after a key its value is looked for. With more white space than that, the error names the start of the text. */
 const KEY_LOOKAHEAD = 100;
 
 function isObjectWithPrototype(value: unknown): boolean {

@@ -1,4 +1,4 @@
-/** Opaque values in parsed JSON: the server can pass them on, but not look into them. */
+/** An opaque value, `{"$baton":"…"}`, stands for encrypted or separately stored data. The server can pass it on, but not read it. */
 import {
   escapeOpaque,
   hasMarker,
@@ -27,16 +27,16 @@ export function containsOpaque(value: unknown): boolean {
   return false;
 }
 
-/** An object that has got the form of an opaque value only by the filling of its template is data. */
+/** Filling a template can give an object the form of an opaque value. It is users' data, so a tilde escapes it. */
 export function filledAsData(template: object, filled: Readonly<Record<string, unknown>>): unknown {
   if (typeof filled["$baton"] !== "string") return filled;
   const isNew = hasOpaqueForm(JSON.stringify(filled)) && !hasOpaqueForm(JSON.stringify(template));
   return isNew ? { $baton: `~${filled["$baton"]}` } : filled;
 }
 
-/** JSON from a sender that knows no opaque values, as a payload. */
+/** Escapes JSON from a sender such as a webhook, so that nothing in it is taken for an opaque value or a type note. */
 export function asData(text: string): string {
-  // An escape can hide a letter.
+  // A letter of `$baton` may be written as a `\u` escape, which only parsing reveals.
   if (!hasMarker(text) && !/\\u00[2-7]/.test(text)) return text;
   const plain = JSON.stringify(readJson(text));
   const escaped = escapeOpaque(plain);

@@ -1,4 +1,7 @@
-/** What the server does with the type notes of Python's SDK. The SDK's type-notes.ts keeps users' data from having their name. */
+/**
+ * Python's SDK records the class and the unset fields of an object in a type note, a member named `$batonq`. This file has what the server
+ * does with those notes. The SDK's type-notes.ts adds a tilde to users' members of that name.
+ */
 import { MESSAGE_NOTE, NOTE_NAME, unescapeNames, withoutClosedNotes } from "@baton/sdk/internal";
 
 import { isJsonObject, readJson } from "./exact-json.ts";
@@ -12,13 +15,18 @@ export function storedName<Name>(name: Name): Name | string {
 }
 
 export function withoutHints(payload: string): string {
-  // A first member leaves its comma behind, so it stays.
+  // Removing the first of several members would leave its comma behind and break the JSON, so such a note is kept.
   return payload.replaceAll(HINT, (note, at: number) =>
     note.startsWith(",") || payload[at + note.length] === "}" ? "" : note,
   );
 }
 
-/** A payload with the name of notes, as a worker can read it. @param sdk as in its `Hello` */
+/**
+ * Python's SDK reads a payload as it is stored. Other workers get users' `$batonq` members back, and no notes that a strict schema would
+ * refuse.
+ *
+ * @param sdk as in the worker's `Hello`
+ */
 export function readableBy(sdk: string, payload: string): string {
   return sdk.startsWith("batonq/") ? payload : unescapeNames(withoutClosedNotes(payload));
 }

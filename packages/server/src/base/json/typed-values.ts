@@ -32,7 +32,7 @@ export function readTyped(
   for (const choice of schema.anyOf ?? [])
     if (isJsonObject(value)) readTyped(choice, value, problems, path);
   if (schema.enum !== undefined) return memberNamed(schema.enum, value) ?? value;
-  // Still text, which only a query may give for a boolean.
+  // Only the letter case changes. The value stays text, which the validator accepts as a boolean only in a query string.
   if (Reflect.get(schema, "type") === "boolean")
     return memberNamed(["true", "false"], value) ?? value;
   if (items !== undefined) {

@@ -10,15 +10,18 @@ import { AppError } from "../errors.ts";
 import { INTAKE_PENDING_BYTES_MAX } from "../limits.ts";
 import { BulkQueue } from "./bulk-queue.ts";
 
-/** Of each call. Ordinary calls stay below it, and so are never refused. */
+/** The first bytes of each call are not counted. Ordinary calls stay below this, and so are never refused. */
 export const UNCOUNTED_BYTES = 16 * 1024;
 /** A character takes up to two bytes in a string. */
 export const TEXT_FACTOR = 2;
 const SHARE = 3 / 4;
-/** Of each intake. All together leave room for calls. */
+/** The share of the budget that each intake may use. All intakes together must leave room for calls. */
 const INTAKE_SHARE = 1 / 8;
 
-/** The work of one may wait only for those after it. */
+/**
+ * A source of work that waits for memory instead of being refused. While work holds memory of one intake, it may wait only for an intake
+ * later in this list. Otherwise two could wait for each other forever.
+ */
 type Intake = "outbox" | "brokers" | "event handlers" | "app events" | "messages";
 
 /** What one call holds. Disposing gives it back. */
@@ -26,7 +29,7 @@ export interface Claim extends Disposable {
   /**
    * Sets its size, or leaves it as it is and throws.
    *
-   * @param textBytes of buffers and strings. They have limits of their own, so any size can get its turn
+   * @param textBytes of buffers and strings. Other limits bound them, so they count as at most half the budget and fit an idle server
    * @param parsedBytes of objects
    * @throws AppError of the claim's code; payload_too_large if the whole budget would not do
    */
@@ -57,7 +60,8 @@ export class MemoryBudget {
 
   /** Runs work when the share of its intake has room for it, or else alone. @param bytes that it holds until it ends */
   inTurn<Result>(intake: Intake, bytes: number, work: () => Promise<Result>): Promise<Result> {
-    // A small message must not overtake a large one of its partition: of debounced jobs, the last wins.
+    // Small work usually skips the queue. A broker's small message must not overtake a large one of its partition, because of two debounced
+    // jobs the later one wins.
     const uncountedBytes = intake === "brokers" ? 0 : UNCOUNTED_BYTES;
     const own =
       this.#intakes.get(intake) ?? new Semaphore(this.#bytesMax * INTAKE_SHARE, uncountedBytes);

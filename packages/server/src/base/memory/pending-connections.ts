@@ -12,7 +12,7 @@ import { subscribe } from "node:diagnostics_channel";
  */
 const ITERATIONS_MAX = 512;
 
-/** Since the last look. More connections may then be queued. */
+/** Whether a connection was accepted since the last check. More may then be queued. */
 let hasAccepted = false;
 subscribe("net.server.socket", () => (hasAccepted = true));
 

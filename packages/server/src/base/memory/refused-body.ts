@@ -7,7 +7,7 @@ import { HEAP_BYTES } from "@baton/sdk/internal";
 const ENCODABLE_BYTES_MAX = 383 * 1024 * 1024;
 /** Storing a message takes several times its size on the heap. If that ended the server, the broker would deliver it again. */
 const KEPT_BYTES_MAX = Math.min(ENCODABLE_BYTES_MAX, Math.floor(HEAP_BYTES / 10));
-/** More than any record shows. */
+/** The length of a preview, which is more than any record of a refusal shows. */
 const SHOWN_BYTES_MAX = 256 * 1024;
 
 /** @returns undefined if it can be kept for a resend */

@@ -39,7 +39,7 @@ export function readShape<Value extends object>(
 ): Shaped<Value> {
   const { data } = schema.safeParse(given);
   if (data !== undefined) return { value: data, readable: data, problems: [] };
-  // Only a refinement sees the result of a parse that fails.
+  // zod returns no value when a parse fails. So the value is parsed again, with a refinement that captures what could be read.
   const seen: Value[] = [];
   const { error } = schema
     .superRefine((value) => void seen.push(value), ALWAYS)
@@ -70,7 +70,7 @@ function shown(value: unknown): string {
   return JSON.stringify(value) ?? "nothing";
 }
 
-/** For a schema without a message of its own. That of unknown fields is the list of the known ones. */
+/** Words an issue whose schema has no message. For unknown fields it lists the known ones, which `problemsOf` splits again. */
 function defaultMessage(issue: z.core.$ZodRawIssue): string {
   if (issue.code === "unrecognized_keys" && issue.inst instanceof z.ZodObject)
     return Object.keys(issue.inst.shape).join(", ");

@@ -15,7 +15,7 @@ import { checkName, type SpecProblem } from "../names.ts";
 import { rangeText } from "../option-text.ts";
 import { ALWAYS, isEmptyList, mustBe } from "./read-shape.ts";
 
-/** Of one object or list. zod passes issues on as arguments, which must fit on the stack. */
+/** The most issues that one object or list reports. zod passes them on as arguments, so too many would overflow the stack. */
 const ISSUES_MAX = 1_000;
 
 /** Lets a refinement run after the issues of members. */
@@ -206,6 +206,7 @@ export function refuseAt(context: z.RefinementCtx, path: PropertyKey[], message:
   context.addIssue({ code: "custom", path, message });
 }
 
+/** Replaces refused members with `blank`, and marks their issues as `continue`, so that zod still runs later refinements. */
 function blanking(blank?: unknown): FieldRule {
   return (value, { issues }) => {
     for (const issue of issues) {

@@ -57,7 +57,7 @@ function quoted(word: string): string {
       /[\p{Cc}\p{Bidi_Control}]+/gu,
       (hidden) => `'$'${Buffer.from(hidden).toString("hex").replaceAll(/../g, "\\x$&")}''`,
     )
-    // The CLI puts npx before what looks like a command.
+    // When it prints text, the CLI may put `npx` before "baton ". Empty quotes keep that from changing a user's name.
     .replaceAll("baton ", "baton'' ");
   return `'${inner}'`;
 }

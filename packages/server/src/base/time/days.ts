@@ -44,7 +44,7 @@ export function weekdayOf(day: number): number {
   return (day + 4) % 7;
 }
 
-/** The days of a month that fall on a set of weekdays: bit 0 is Sunday there, the first of the month here. */
+/** The days of a month that fall on some weekdays, as a bit mask with bit 0 for the first. @param weekdays bit 0 is Sunday */
 export function weekdaysOf(month: number, weekdays: number): number {
   const first = weekdayOf(firstDayOf(month));
   // The week as it begins on the first of the month, five times.

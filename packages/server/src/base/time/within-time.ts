@@ -4,7 +4,10 @@ import { createContext, Script } from "node:vm";
 const limited = createContext({});
 const callWork = new Script("work()");
 
-/** Runs a function, and stops it after this time. The limit costs 0.1 ms. */
+/**
+ * Runs `work`, and interrupts it after `timeoutMs` without throwing: callers notice by what it has left undone. Below 1 ms it does not
+ * start. The limit costs 0.1 ms.
+ */
 export function withinTime(timeoutMs: number, work: () => unknown): void {
   if (timeoutMs < 1) return;
   limited["work"] = work;
