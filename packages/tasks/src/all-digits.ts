@@ -40,14 +40,14 @@ export function exactInput(ctx: TaskContext, value: unknown, ...path: readonly s
     readJson(inputText),
   );
   if (exact === undefined) return value;
-  // Another handler may call the task with its own context and a different input.
+  // Another handler may call this task with its own context. `inputText` is then that handler's input, and must not replace `value`.
   const rounded: unknown = JSON.parse(JSON.stringify(exact));
   return JSON.stringify(rounded) === stringifyValue(value) ? exact : value;
 }
 
 export type ReadJson = (text: string) => unknown;
 
-/** How a task reads JSON for its result: with all digits for the server. A handler that calls it gets a large integer as a `bigint`. */
+/** How a task parses JSON for its result. As a job of its own it keeps all digits. Called by another handler, it gives `bigint`s. */
 export function resultReader(ctx: TaskContext, task: string): ReadJson {
   return ctx.job.task === task && ctx.inputText !== undefined ? readJson : readValue;
 }

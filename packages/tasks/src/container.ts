@@ -12,9 +12,9 @@ import { refuseLeftOut } from "./require-library.ts";
 
 const LEASE_MS_DEFAULT = 60_000;
 const REQUEST_TIMEOUT_MS_DEFAULT = 30_000;
-/** The job's own timeouts end the container; the attempt's, which would say less, comes after them. */
+/** The attempt's timeout is this much longer than the job's own timeouts, whose errors say more and so must come first. */
 const OVERHEAD_MS = 10 * 60_000;
-/** SIGTERM, SIGKILL and the removal, on a busy host. */
+/** Enough time to send SIGTERM and SIGKILL and to remove the container, on a busy host. */
 const CANCEL_GRACE_MS = 30_000;
 
 /**
@@ -68,7 +68,7 @@ function parseResult(bytes: Buffer, read: ReadJson): unknown {
   try {
     return read(new TextDecoder("utf-8", { fatal: true }).decode(bytes));
   } catch {
-    // The parser's message would quote the result, with too little of a secret to be redacted.
+    // The parser's error is dropped. It quotes a piece of the result, and a piece of a secret would not be recognised and redacted.
     throw fatal(
       "result_unreadable",
       `The container exited with 0, but its result of ${bytes.length} bytes is not JSON in UTF-8.`,

@@ -28,10 +28,10 @@ const ROWS_MAX = 100_000;
 const ROWS_CHARACTERS_MAX = 700 * 1024;
 const TIMEOUT_MS_DEFAULT = 60_000;
 const TIMEOUT_MS_MAX = 60 * 60_000;
-/** The job's own timeout ends the analysis; the attempt's, which would say less, comes after it. */
+/** The attempt's timeout is this much longer than the job's own, whose error says more and so must come first. */
 const OVERHEAD_MS = 60_000;
 export const ANALYSIS_MEGABYTES_MAX_DEFAULT = 512;
-/** At the same time; each may use all of its memory. */
+/** Analyses that run at the same time. Each may use the whole of `memoryMegabytesMax`. */
 const ANALYSES_MAX = 2;
 
 const source = z
@@ -124,9 +124,9 @@ export function dataAnalysisTask(options: DataAnalysisOptions) {
       const deadline = AbortSignal.timeout(request.timeoutMs);
       const signal = AbortSignal.any([ctx.signal, deadline]);
       try {
-        // DuckDB is interrupted too; it may need a moment, which the job does not wait for.
         const onStart = () => ctx.progress({ step: "running" });
         const work = places.use(signal, () => analyse(options, request, signal, onStart));
+        // The signal also interrupts DuckDB. That may take a moment, which the job does not wait for.
         const result = await untilAborted(work, signal);
         for (const warning of result.warnings) ctx.log.warn(warning);
         return result;
@@ -239,7 +239,7 @@ function formatOfName(file: string): DataFormat | undefined {
   return EXTENSIONS[/\.([a-z]+)(\.gz|\.zst)?$/.exec(file.toLowerCase())?.[1] ?? ""];
 }
 
-/** What DuckDB says of the data or the SQL will not change, so it is Fatal; trouble with the disk may pass. */
+/** What DuckDB says of the data or the SQL will not change, so it is Fatal. Errors of the disk are retried. */
 function classified(error: unknown, request: Input, options: DataAnalysisOptions): unknown {
   if (error instanceof Fatal || !(error instanceof Error)) return error;
   if (error instanceof TableError) return fatal("analysis_failed", error.message, { cause: error });

@@ -17,6 +17,7 @@ export function echoTask() {
     input: z.unknown().meta({ description: "Any JSON." }),
     run: (input, ctx): unknown => {
       if (Buffer.isBuffer(input)) return echoOfBytes(input);
+      // Exact numbers are only fit for serialising, so another handler that calls this task gets its plain value back.
       return ctx.job.task === "echo" ? exactInput(ctx, input) : input;
     },
   });

@@ -30,7 +30,7 @@ const RESPONSE_BYTES_MAX_DEFAULT = 512 * 1024;
 const RESPONSE_BYTES_MAX = 16 * 1024 * 1024;
 const REDIRECTS_MAX_DEFAULT = 5;
 const REDIRECTS_MAX = 20;
-// Set by the connection itself; from outside they would break it or lead to another virtual host than the one judged.
+// The connection sets these. A job's own values would break the request, or reach another virtual host than the URL names.
 const HEADERS_REFUSED: ReadonlySet<string> = new Set([
   "connection",
   "content-length",
@@ -223,11 +223,11 @@ function requestHeaders(request: Input, ctx: TaskContext): Headers {
         typeof value === "number" ? JSON.stringify(exactInput(ctx, value, "headers", name)) : value;
       return [name.toLowerCase(), Array.isArray(exact) ? exact : String(exact)] as const;
     });
-  // A job may run more than once; a server that knows this header does the work only once.
   const isIdempotent = request.method !== "POST" && request.method !== "PATCH";
   return {
     "user-agent": USER_AGENT,
     accept: "*/*",
+    // A job may run more than once; a server that knows this header does the work only once.
     ...(!isIdempotent && { "idempotency-key": ctx.idempotencyKey ?? ctx.job.id }),
     ...(request.body !== undefined && {
       "content-type":
@@ -305,7 +305,7 @@ function jsonBody(response: BoundedResponse, read: ReadJson): ResponseBody {
     const body = read(response.body.toString("utf8"));
     return { bodyType: "json", body };
   } catch (cause) {
-    // A proxy's error page in place of JSON is a matter of now.
+    // This is retried, because the body may be a proxy's error page during an outage.
     throw new Error(`Expected JSON from ${shown(response.url)}: ${String(cause)}`, { cause });
   }
 }

@@ -27,7 +27,7 @@ const TIMEOUT_MS_DEFAULT = 60_000;
 const TIMEOUT_MS_MAX = 15 * 60_000;
 const THUMBNAIL_SIDE_DEFAULT = 256;
 const PROCESSES_MAX = Math.min(4, availableParallelism());
-/** Pixels are not in it; libvips keeps them outside of the JavaScript heap. */
+/** The JavaScript heap of each process. It does not limit pixels, which libvips keeps outside of that heap. */
 const PROCESS_MEGABYTES_MAX = 128;
 
 const side = z.int().min(1).max(SIDE_PIXELS_MAX);

@@ -1,6 +1,6 @@
 import { untilAborted } from "./until-aborted.ts";
 
-/** Bounds how much of one kind of work goes on at a time. Who came first goes first. */
+/** A first-in, first-out semaphore whose waits can be aborted. Each piece of running work takes one of `countMax` places. */
 export class Places {
   readonly #countMax: number;
   readonly #waiting: (() => void)[] = [];
@@ -34,7 +34,7 @@ export class Places {
       await untilAborted(handedOver.promise, signal);
     } catch (error) {
       const index = this.#waiting.indexOf(handedOver.resolve);
-      // Handed over and aborted at the same moment.
+      // The signal aborted just as this waiter was given a place. It must pass the place on, or the place would be lost.
       if (index === -1) this.#giveBack();
       else this.#waiting.splice(index, 1);
       throw error;

@@ -3,8 +3,8 @@
 /// <reference path="./robots-parser.d.ts" />
 
 /**
- * What a site lets robots fetch: the Robots Exclusion Protocol, RFC 9309. A site without rules allows everything; one
- * whose rules cannot be fetched now is not fetched from now.
+ * What a site lets robots fetch: the Robots Exclusion Protocol, RFC 9309. A site without rules allows everything. If its
+ * rules cannot be fetched, the attempt fails without fetching the page.
  */
 
 import { fatal } from "./faults.ts";

@@ -14,7 +14,7 @@ const ARGUMENT_CHARACTERS_MAX = 128 * 1024;
 const ENVIRONMENT_MAX = 64;
 const TIMEOUT_MS_DEFAULT = 60_000;
 const TIMEOUT_MS_MAX = 24 * 60 * 60_000;
-/** The job's own timeout ends the command; the attempt's, which would say less, comes after it. */
+/** The attempt's timeout is this much longer than the job's own, whose error says more and so must come first. */
 const OVERHEAD_MS = 60_000;
 const OUTPUT_BYTES_MAX_DEFAULT = 64 * 1024;
 /** Two streams of it fit into a result of the default size, 1 MiB. */

@@ -1,6 +1,6 @@
 /**
- * Payloads of the Raft-backed scheduler's client. Its own tasks only imitate work and take any payload. Here they do the work that
- * a request describes: `test data`, its default, describes none and succeeds as a test run that says so, and a URL is fetched.
+ * The client of the Raft scheduler (docs/compatibility.md) sends any payload, because its tasks only imitate work. Ours do the work that
+ * a request describes: `test data`, the default, describes none and succeeds as a test run that says so, and a URL is fetched.
  * Every other payload has to fit the task's schema.
  */
 import { z } from "zod";

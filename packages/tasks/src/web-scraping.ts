@@ -156,7 +156,7 @@ export function webScrapingTask(network: Network) {
   });
 }
 
-/** A page is the same tomorrow: what takes too long or too much memory today is not tried again. */
+/** A retry would parse the same page, so running out of time or memory is Fatal too. */
 function refuse(error: unknown): never {
   if (!(error instanceof IsolationError)) throw error;
   throw error.fault === undefined

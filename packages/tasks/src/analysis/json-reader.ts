@@ -96,6 +96,7 @@ function typeText(
 
 /** DuckDB reads only UTF-8, and no byte order mark. */
 async function asUtf8(source: SourceFile, encoding: string | undefined): Promise<string> {
+  // Only the first two bytes are read. A byte order mark starts with 0xEF or above, and ASCII in UTF-16 has a zero byte.
   for await (const [first = 1, second = 1] of source.bytes()) {
     if (encoding === undefined && first < 0xef && first !== 0 && second !== 0) return source.path;
     break;

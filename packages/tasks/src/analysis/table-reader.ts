@@ -32,7 +32,7 @@ export async function tableReader(
     );
   }
   const sample = await profileTable(file, SAMPLE_ROWS);
-  // Later rows can settle what the sample leaves open.
+  // An ambiguous sample needs the full profile below, because later rows can settle the ambiguity.
   const isSettled = ambiguitiesOf(sample).length === 0;
   const rowCount =
     sample.isComplete || !isSettled ? undefined : await countIfClean(session, source, sample);

@@ -104,7 +104,7 @@ function forbidden(options: ContainerOptions, request: ContainerRequest): string
   if (network !== undefined && !["none", ...allowedNetworks].includes(network)) {
     return `the network ${network}`;
   }
-  // Only whole entries: below one, a container could swap a folder for a link after the check.
+  // A source must equal an allowed path. With a path below one, a container could swap a folder for a link after this check.
   const mount = request.mounts.find(
     ({ source, readOnly }) =>
       source.includes(":") ||

@@ -49,7 +49,7 @@ export async function runContainer(
     mayRun = true;
     await container.start().catch((error: unknown) => {
       if (!(error instanceof RunnerError) || error.status !== undefined) throw error;
-      // Its status will show whether it has started.
+      // The request got no answer, so the container may have started. `waitForExit` finds that out from its status.
       output.warn(error.message);
     });
     const exit = await waitForExit(run);
@@ -60,7 +60,7 @@ export async function runContainer(
     const bytes = await readResult(run, output);
     return { bytes, durationMs: Math.round(performance.now() - startedAtMs) };
   } finally {
-    // Another attempt may be running already, or the process is about to exit.
+    // After these two, the container is killed without a grace period: another attempt may be running, or the process is about to exit.
     const isUrgent =
       ctx.signal.reason instanceof LeaseLost || ctx.signal.reason instanceof WorkerStopped;
     if (mayRun && !isUrgent) await container.stop().catch(warn("The container did not stop"));
@@ -133,6 +133,7 @@ async function waitForExit(run: Run): Promise<Exit> {
     }
     const pollMs = backoffMs(polls, runner.pollMsMin, POLL_MS_MAX);
     await pause(pollMs, AbortSignal.any([ctx.signal, deadline ?? startDeadline, ...hint]));
+    // The end of the output suggests an exit. It cuts one pause short, and the backoff starts again from its shortest pause.
     if (hint.length > 0 && outputEnded.signal.aborted) [hint, polls] = [[], -1];
   }
 }

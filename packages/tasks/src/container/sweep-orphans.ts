@@ -34,7 +34,7 @@ export async function sweepOrphans(
       if (failure !== undefined) warn(failure);
       else hasWarned = false;
     } catch (error) {
-      // Live workers could not renew either.
+      // While the daemon or the cluster is unreachable, live workers cannot renew either, so all ages start again from zero.
       sightings = new Map();
       warn(messageOf(error));
     }

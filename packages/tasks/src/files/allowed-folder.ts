@@ -159,7 +159,7 @@ function relativePath(folder: AllowedFolder, path: string): string {
     path.length <= PATH_CHARACTERS_MAX &&
     !path.includes("\0") &&
     !isAbsolute(path) &&
-    // Elsewhere a colon is an ordinary character.
+    // On Windows a colon names a drive or an alternate data stream.
     !(IS_WINDOWS && path.includes(":")) &&
     !path.split(/[\\/]/).includes("..");
   if (isUsable) return path;
@@ -191,7 +191,7 @@ const FAULTS_OF_THE_PATH: Readonly<Record<string, string>> = {
   ENAMETOOLONG: "the name is too long",
 };
 
-/** Tells what is wrong with the path from what may pass, a full disk for example. */
+/** Makes an error Fatal if the path is its cause. Other errors, such as a full disk, are left to be retried. */
 function refuseUnusable(folder: AllowedFolder, path: string): (error: unknown) => never {
   return (error) => {
     const code = error instanceof Error && "code" in error ? String(error.code) : "";

@@ -4,7 +4,7 @@ import { Refused } from "../isolation/serve.ts";
 import { IMAGE_FORMATS } from "./formats.ts";
 
 /**
- * Of a source and of a result. A small file can declare a huge image; decoded, one pixel takes four bytes, and four
+ * The limit for a source and a result. A small file can declare a huge image; decoded, one pixel takes four bytes, and four
  * images are worked on at a time, so this keeps a worker's images near one gigabyte.
  */
 export const PIXELS_MAX = 64_000_000;

@@ -27,7 +27,7 @@ export interface ChangedImage {
   readonly bytes: Uint8Array;
 }
 
-// Every image is another one.
+// Each job has a different image, so the cache of libvips would only take memory.
 sharp.cache(false);
 
 /** @throws Refused for whatever libvips says of the image: it will say the same again */

@@ -62,7 +62,7 @@ type Isolated = Worker | ChildProcess;
 /** For a thread or process to load its modules on a busy machine. */
 const START_MS_MAX = 120_000;
 
-/** Places for one kind of work. They are started when needed; idle ones keep no process alive. */
+/** The threads or processes for one kind of work. They are started when needed; idle ones do not keep the worker alive. */
 export class IsolatedPool<Request extends object, Result> {
   readonly #options: IsolatedPoolOptions;
   readonly #idle: Isolated[] = [];
@@ -124,7 +124,7 @@ function start(options: IsolatedPoolOptions): Isolated {
           ...{ windowsHide: true },
           stdio: ["ignore", "ignore", "ignore", "ipc"],
         });
-  // Seen by the call that waits for an answer; one in between must not end the worker.
+  // `ask` sees the errors during a request. Without this listener, an error of an idle thread or process would crash the worker.
   isolated.on("error", () => {});
   return isolated;
 }

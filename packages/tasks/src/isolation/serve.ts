@@ -48,9 +48,9 @@ export function serve<Request>(handle: (request: Request) => unknown): void {
   process.on("message", (request: Request) => {
     void answer(handle, request).then((message) => process.send?.(message));
   });
-  // The worker is gone, whatever became of it.
+  // The channel closes when the worker ends, even by SIGKILL. This process must not outlive it.
   process.on("disconnect", () => process.exit(0));
-  // A terminal interrupts all processes at once; the worker still finishes what it has.
+  // Ctrl-C signals the whole process group. The worker then finishes its running jobs, and needs this process for them.
   process.on("SIGINT", () => {});
   process.on("SIGTERM", () => {});
 }

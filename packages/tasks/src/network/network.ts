@@ -87,7 +87,7 @@ export interface Network {
    *
    * @throws Fatal when trying again cannot help: the URL is not usable, the address is refused, there are too many
    *   redirects, the body is too large
-   * @throws Error for what may pass: no connection, a timeout, a response that breaks off
+   * @throws Error for transient faults: no connection, a timeout, a response that breaks off
    * @throws the signal's reason when it aborts
    */
   request(request: BoundedRequest): Promise<BoundedResponse>;

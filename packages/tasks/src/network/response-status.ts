@@ -7,7 +7,7 @@ import { joined, shown, type BoundedResponse } from "./network.ts";
 import { retryAfterMs } from "./retry-after.ts";
 
 const BODY_SHOWN_CHARACTERS = 200;
-/** Refusals of now, not of the request. All of 5xx are too. */
+/** Statuses that a retry of the same request can get past, as with all of 5xx. */
 const STATUSES_TRANSIENT: ReadonlySet<number> = new Set([408, 425, 429]);
 
 /** The response, when its status says success. @throws as {@link errorOfStatus} otherwise */

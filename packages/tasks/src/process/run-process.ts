@@ -46,7 +46,7 @@ export interface ProcessOutcome {
 
 /** A descendant may hold the output open after the command has ended; it is not waited for longer than this. */
 const OUTPUT_GRACE_MS = 500;
-/** A process that the kernel holds does not end at SIGKILL; the job is not held by it. */
+/** A process that is stuck in a system call can survive SIGKILL. The job waits no longer than this for its exit. */
 const KILL_GRACE_MS = 2_000;
 const SPAWN_FAULTS: Readonly<Record<string, string>> = {
   ENOENT: "there is no such command on this worker",
@@ -154,7 +154,7 @@ function refuseToStart(command: string): (error: unknown) => never {
   return (error) => {
     const code = error instanceof Error && "code" in error ? String(error.code) : "";
     const fault = SPAWN_FAULTS[code];
-    // Too many processes or open files: that may pass.
+    // Other errors, such as too many processes or open files, are transient and are retried.
     if (fault === undefined) throw error;
     throw fatal("command_unusable", `${JSON.stringify(command)} cannot be started: ${fault}.`, {
       cause: error,

@@ -1,4 +1,4 @@
-/** The program of a thread that runs scripts and jq filters; script.ts and jq.ts start it. */
+/** The program of a thread that runs scripts and jq filters; script.ts starts it. */
 import { raw } from "jq-wasm";
 import { newQuickJSWASMModuleFromVariant, type QuickJSWASMModule } from "quickjs-emscripten-core";
 

@@ -23,7 +23,7 @@ export interface Column {
   readonly hasGaps: boolean;
   /** Absent for text. */
   readonly reading?: Reading;
-  /** That of the reading, if another would not give the same values. */
+  /** The decimal separator or date order of `reading`. Absent if the other convention would give the same values. */
   readonly convention?: string | undefined;
   /** What was read as a missing value, beside empty cells. */
   readonly nullValues: readonly string[];

@@ -1,4 +1,4 @@
-/** Sees every cell of a column, and notes which readings fit all of them. */
+/** Notes which readings fit all cells of a column. A reading is one way to parse a cell, such as a number with a decimal comma. */
 import { readSerial } from "./date-serial.ts";
 import { DECORATED_NUMBER, type Form, type Reading } from "./values.ts";
 
@@ -21,7 +21,7 @@ export interface Fit {
   fractionDigitsMax: number;
 }
 
-/** After so many misses, and more misses than hits, a reading is no longer tried. */
+/** A reading is dropped once it has more misses than this, and more misses than hits. Also the number of values "near the top". */
 const MISSES_MAX = 20;
 const MISSING_KINDS_MAX = 10;
 /** How a spreadsheet saves an id of 12 to 20 digits: it keeps six. RE2 reads this pattern too. */

@@ -1,7 +1,7 @@
 /** Spreadsheets store a date as the days since 1899-12-30, and export that number when a cell has lost its format. */
 import type { Value } from "./values.ts";
 
-/** From 1927 to 2119. A shorter number may be a year. */
+/** Five digits, which are the dates from 1927 to 2119. A shorter number may be a year. */
 const SERIAL = /^[1-7]\d{4}(?:[.,]\d+)?$/;
 const EPOCH_MS = Date.UTC(1899, 11, 30);
 

@@ -29,7 +29,7 @@ export interface Head {
 
 /** Splits nothing: the table has one column. */
 export const NO_DELIMITER = "\u001F";
-/** Of equally good ones the first wins: decimal commas can look like delimiters, and semicolons are no decimals. */
+/** Of delimiters that fit equally well, the first wins. `;` precedes `,` because a file with semicolons may have decimal commas. */
 const DELIMITERS = ["\t", ";", ",", "|", "; ", ", "];
 const SAMPLE_ROWS = 200;
 /** As in Excel. */

@@ -67,7 +67,7 @@ async function sheetAsCsv(request: TableRequest): Promise<Omit<TableFile, "text"
       "The workbook has formulas without saved values. Save it with a spreadsheet program.";
     warnings.push({ message, isAmbiguity: true });
   }
-  // Not detected as in CSV: a comma would then make thousands of the cell with the number 1.234.
+  // The separator is not detected as in CSV: if a text cell made it a comma, a cell with the number 1.234 would be read as 1234.
   if (request.options.decimal === undefined && read.ambiguousCell !== undefined) {
     const message = `The workbook has the text ${shown(read.ambiguousCell)}, whose comma can separate decimals or thousands. Set ${request.nameOf("decimal")} to "," or ".".`;
     warnings.push({ message, isAmbiguity: true });
@@ -79,7 +79,7 @@ async function sheetAsCsv(request: TableRequest): Promise<Omit<TableFile, "text"
   const dialect = { delimiter: ",", quote: '"', escape: '"', encoding: "utf-8", decimal };
   async function* bytes(): AsyncGenerator<Uint8Array> {
     for (let at = 0; at < csv.length; at += CHUNK_BYTES) {
-      // Heartbeats go on meanwhile.
+      // Yields to the event loop, so that a large sheet does not hold up the worker's heartbeats.
       await new Promise(setImmediate);
       yield csv.subarray(at, at + CHUNK_BYTES);
     }

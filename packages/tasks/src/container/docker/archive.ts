@@ -25,7 +25,7 @@ export async function resultOf(archive: NodeJS.ReadableStream): Promise<Buffer |
   for await (const entry of entries) {
     if (entry.header.type !== "file") break;
     if (entry.header.size > RESULT_BYTES_MAX) return "too_large";
-    // Before the loop ends, which destroys the entry.
+    // The bytes are awaited before the return, because leaving the loop destroys the entry.
     const bytes = await buffer(Readable.from(entry));
     return bytes;
   }

@@ -51,7 +51,7 @@ export function dockerRunner(socket: string, requestTimeoutMs: number): Runner {
     },
     async remove(id) {
       const container = docker.getContainer(id);
-      // Podman's forced removal begins with SIGTERM and waits. This fails if the container does not run.
+      // Podman's forced removal sends SIGTERM and waits, so the container is killed first. The ignored errors mean that it does not run.
       await ask("kill the container", (abortSignal) => container.kill({ abortSignal })).catch(
         ignoring(404, 409, 500),
       );
@@ -157,7 +157,7 @@ class DockerContainer implements Container {
       docker.getImage(this.#spec.image).inspect(),
     ).catch(ignoring(404));
     const signal = imageSignal.safeParse(image).data?.Config.StopSignal ?? "SIGTERM";
-    // These fail if the container does not run, and the wait ends with the grace period.
+    // The ignored errors mean that the container does not run. If it outlasts the grace period, `stop` kills it.
     await ask("signal the container", (abortSignal) =>
       this.#handle.kill({ signal, abortSignal }),
     ).catch(ignoring(404, 409, 500));

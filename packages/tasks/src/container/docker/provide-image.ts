@@ -22,7 +22,7 @@ export async function provideImage(
   spec: ContainerSpec,
   signal: AbortSignal,
 ): Promise<void> {
-  // Also for "always", to tell an unreachable daemon from an unreachable registry.
+  // This is asked even if the policy is "always", so that an unreachable daemon is not reported as a failed pull.
   const isThere = await hasImage(daemon, spec.image);
   if (isThere && spec.pull !== "always") return;
   if (spec.pull === "never") throw notPulledError(spec.image);
@@ -50,7 +50,7 @@ async function pull(
 ): Promise<void> {
   const authconfig = registry && { ...registry, serveraddress: image.split("/")[0] };
   const input = await docker.pull(image, { authconfig, abortSignal });
-  // A failure after the first byte is a line of the answer.
+  // Once the response has begun, the daemon reports a failed pull in a line of the body, not in the status.
   for await (const line of createInterface({ input })) {
     const { errorDetail, error } = progress.parse(JSON.parse(line || "{}"));
     if (errorDetail || error) throw new Error(errorDetail?.message ?? error ?? line);

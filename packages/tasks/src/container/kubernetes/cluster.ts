@@ -85,7 +85,7 @@ function loadConfig(file: string | undefined): KubeConfig {
     if (file === undefined) config.loadFromCluster();
     else config.loadFromFile(file);
   } catch (error) {
-    // Further lines quote the file.
+    // Only the first line is shown: the others quote the file, which holds credentials.
     throw new RunnerError(`Cannot read the kubeconfig: ${messageOf(error).split("\n")[0]}`);
   }
   return config;

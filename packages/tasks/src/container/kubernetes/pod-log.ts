@@ -80,7 +80,7 @@ export class PodLog {
   }
 
   async #copy(chunks: AsyncIterable<Buffer>): Promise<void> {
-    // Lines up to this one come again.
+    // A resumed stream starts early, so its lines are skipped until the last one that was logged has come again.
     const repeated = { ...this.#last };
     let line: { readonly stamp: string; readonly isNew: boolean } | undefined;
     let rest: Buffer = Buffer.alloc(0);
@@ -93,7 +93,7 @@ export class PodLog {
           if (line === undefined) {
             const stamp = STAMP.exec(rest.toString("latin1", 0, STAMP_BYTES_MAX))?.[0] ?? "";
             if (stamp === "" && end === 0 && rest.length < STAMP_BYTES_MAX) break;
-            // After a rotation, the last line never comes.
+            // If the log was rotated, that last line never comes. A line that is newer than all logged ones also ends the skipping.
             if (stamp > this.#newestStamp) repeated.count = 0;
             line = { stamp, isNew: repeated.count === 0 || stamp === "" };
             if (!line.isNew && stamp === repeated.stamp) repeated.count -= 1;

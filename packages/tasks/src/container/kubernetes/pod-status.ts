@@ -9,14 +9,15 @@ import { CONTAINER_NAME } from "./manifests.ts";
 export function podStatus(pod: V1Pod, image: string): ContainerStatus {
   const { phase, reason, message, conditions = [], containerStatuses = [] } = pod.status ?? {};
   const { waiting, running, terminated } = stateOf(pod);
-  // Whatever its exit code: a program that handles SIGTERM may exit with 0 in the middle of its work.
+  // A disrupted pod is lost whatever its exit code: a program that handles SIGTERM may exit with 0 in the middle of its work.
   const disruption = conditions.find((c) => c.type === "DisruptionTarget" && c.status === "True");
   if (disruption) throw lostError(said(disruption));
   if (pod.metadata?.deletionTimestamp) throw lostError("its pod was deleted");
   if (phase === "Failed" && (reason || !terminated)) throw lostError(said({ reason, message }));
 
   if (terminated) {
-    // An eviction is reported only with the pod's end, which an injected sidecar can prevent.
+    // Kubernetes reports an eviction only when the pod has ended, so the exit is not trusted before that. A pod with a running sidecar may
+    // never end, and is not waited for.
     const hasSidecar = containerStatuses.some(({ state }) => state?.running);
     if (!hasEnded(pod) && !hasSidecar) return { kind: "running" };
     const { exitCode, reason: cause = "" } = terminated;
