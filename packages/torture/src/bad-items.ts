@@ -1,4 +1,7 @@
-/** The fault that plants bad items: the good ones behind them must go through, and the bad ones too once they are repaired. */
+/**
+ * A fault that plants bad items: jobs, runs and schedules whose rows cannot be changed. They must not hold up good items, and must finish
+ * once their rows are repaired.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Client } from "@baton/sdk";
@@ -18,7 +21,7 @@ const POLL_MS = 250;
 
 export interface BadItemsOptions {
   readonly client: Client;
-  /** Absent: only their text is bad. */
+  /** Absent: no rows are damaged, and the bad items only have an awkward text as their input. */
   readonly database: DatabaseVictim | undefined;
   readonly failures: Failures;
   /** Of the load's jobs. */

@@ -1,8 +1,8 @@
 import type { JournalEntry } from "./journal.ts";
 
 /**
- * A worker's lease may be over when it was out of contact for so long less than its lease: it was heard of for the last
- * time a heartbeat (a quarter of the lease) before, and its server may have renewed its own lease a second before that.
+ * A worker can lose its lease in a gap that is this much shorter than the lease. Its last heartbeat can be a quarter of the lease
+ * older than the gap, and its server may have renewed its own lease a second before that heartbeat.
  */
 const CONTACT_SLACK_MS = 3_000;
 

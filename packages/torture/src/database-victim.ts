@@ -35,11 +35,11 @@ export interface DatabaseVictim {
   switchOver(): Promise<void>;
   /** Halts it with all its processes. @returns lets them go on */
   halt(): Promise<() => void>;
-  /** To one of the processes that serve connections. @returns lets that process go on */
+  /** Sends a signal to one of the processes that serve connections. @returns a function that sends SIGCONT to that process */
   signalBackend(index: number, signal: NodeJS.Signals): Promise<() => void>;
   /** Makes every change of these jobs, runs and schedules fail. @returns what repairs them */
   damage(ids: readonly string[]): Promise<() => Promise<void>>;
-  /** As an application that shares it would make one. It has the outbox. */
+  /** Runs a transaction as an application that shares this database would. The database has the outbox. */
   transaction<Result>(
     end: "commit" | "rollback",
     work: (tx: pg.Client) => Promise<Result>,
@@ -81,7 +81,7 @@ export async function aDatabaseVictim(
   stage.after(async () => {
     await postgres.stop();
     await (await standby?.catch(() => undefined))?.stop();
-    // Its disk goes; what it said may be needed.
+    // The log is saved, because the disk of the database is unmounted next.
     await copyFile(postgres.logFile, path.join(directory, "logs", "postgres.log"));
   });
   await applicationTransaction(postgres, "commit", (tx) => tx.query(OUTBOX_SQL));

@@ -1,4 +1,4 @@
-/** What is done to a system under torture: from a seed alone. */
+/** The faults of processes, networks, clocks and disks, and the plan of their order, which follows from the seed alone. */
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { PLATFORM } from "@baton/sdk/internal";
@@ -49,7 +49,7 @@ export interface OwnCluster {
 
 export interface Fault {
   readonly kind: string;
-  /** Of the victim; counted again from the first when there are fewer. */
+  /** Chooses the victim, modulo the number of candidates. */
   readonly index: number;
   readonly lastsMs: number;
   /** Before it begins. */
@@ -84,7 +84,7 @@ type End = () => unknown;
 
 /** Above the leases of workers (7 s) and of servers. */
 const LONG_HALT_MS = 10_000;
-/** Below both. */
+/** Below the leases of workers and of servers. */
 const SHORT_HALT_MS_MAX = 2_000;
 const DELAY_MS = 100;
 /** Just above a worker's lease, a usual failover of a managed database, and the longest stall that must repeat no job. */

@@ -82,7 +82,7 @@ function checkAccepted({ acknowledged, listed }: History): Violation[] {
   const byId = grouped(listed, (job) => job.id);
   const accepted = new Set(acknowledged.map((ack) => ack.jobId));
   const lost = [...accepted].filter((jobId) => !byId.has(jobId));
-  // Those that nobody was told of count, too: they exist, so they must end.
+  // A job whose submit got no answer counts too: it exists, so it must end.
   const bad = [...byId].filter(([, jobs]) => jobs.length > 1 || !jobs.every(hasGoodEnd));
   return [
     ...lost.map((jobId) => ({ rule, jobId, what: "accepted, but not listed" }) as const),
@@ -147,12 +147,12 @@ function checkOrder({ journal }: History): Violation[] {
     return inTime.flatMap((entry, index) => {
       const before = inTime[index - 1];
       if (before === undefined) return [];
-      // The rule about fences says enough.
+      // `checkFences` reports an attempt that started twice.
       if (entry.attempt === before.attempt) return [];
       if (entry.attempt < before.attempt) {
         return [{ rule, jobId, what: `${entry.attempt} started after ${before.attempt}` }];
       }
-      // Without an end the process was killed, when is not written here.
+      // A handler without an end was killed with its process. The journal does not say when, so no overlap can be shown.
       const end = ends.get(fenceOf(before));
       if (end === undefined || end.atMs <= entry.atMs) return [];
       const byMs = end.atMs - entry.atMs;

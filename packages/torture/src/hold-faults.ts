@@ -39,7 +39,7 @@ export interface GivenAttempt {
 }
 
 /**
- * An attempt may begin in a pause when it was given out before it: both clocks must say that it was not.
+ * An attempt that was leased before a pause may begin during it. So a violation needs both a later lease and a start within the pause.
  *
  * @param attempts of jobs of the queue that was paused
  */

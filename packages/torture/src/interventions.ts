@@ -27,14 +27,14 @@ export interface Pause {
   readonly toMs: number;
 }
 
-/** Far from the numbers of the load, from which these jobs are told apart by them. */
+/** Each job has a number in its input. These start far above those of the load, so that no two jobs share one. */
 const NUMBERS_FROM = 1_000_000_000;
 const KEYS = 3;
 const CANCEL_AFTER_MS_MAX = 1_500;
 const PAUSE_MS_MAX = 1_500;
 const BETWEEN_PAUSES_MS = 2_000;
 const BETWEEN_REDRIVES_MS = 5_000;
-/** Calls for dead jobs at a time. */
+/** The most jobs that one call redrives or cancels. */
 const LIMIT = 1_000;
 
 export class Interventions {

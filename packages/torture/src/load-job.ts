@@ -31,7 +31,7 @@ export interface LoadJob {
   readonly isRepeated: boolean;
 }
 
-/** Of 1,000 jobs so many are … */
+/** The number of such jobs in 1,000. */
 const LONG = 20;
 const FAILING_ONCE = 50;
 const DELAYED = 50;

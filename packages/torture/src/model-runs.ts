@@ -339,7 +339,7 @@ class ModelRun {
   }
 }
 
-/** A job in doubt runs again under its id. */
+/** A retried step can run again under the same job id, so only the attempt tells its executions apart. */
 function fenceOf({ id, attempt }: Job): string {
   return `${id} ${attempt}`;
 }

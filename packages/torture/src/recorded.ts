@@ -13,10 +13,10 @@ export interface RecordedJob extends ListedJob {
   readonly limitKey: string | undefined;
 }
 
-/** Which worker had an attempt is not told by its process id. */
+/** The API does not name the process of an attempt, so every recorded attempt gets this pid. */
 export const ANY_PID = 0;
 const PAGE = 1_000;
-/** Calls for jobs at a time. */
+/** How many jobs are read at the same time. */
 const READERS = 20;
 const POLL_MS = 250;
 

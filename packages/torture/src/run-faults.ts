@@ -109,7 +109,7 @@ function orderFaults(
   });
 }
 
-/** Runs with one key beyond the limit: each runs at least from its first job to its last. */
+/** Finds keys with more than `LIMIT` runs at once. A run counts as active from the start of its first job to the end of its last. */
 function limitFaults(
   runs: readonly RecordedRun[],
   jobs: ReadonlyMap<string, readonly RecordedStepJob[]>,

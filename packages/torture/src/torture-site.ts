@@ -39,7 +39,7 @@ export interface TortureSite {
 
 const SERVER_COUNT = 3;
 const WORKER_COUNT = 3;
-/** Jobs that sleep until they are cancelled hold many. */
+/** The slots of each worker. Many are taken by jobs that sleep until they are cancelled. */
 export const SLOTS = 200;
 export const TASK_FILE = path.join(
   import.meta.dirname,
@@ -63,7 +63,7 @@ export async function inTemporaryPlace<Site>(
   openIn: (place: Place) => Promise<Site>,
 ): Promise<Site & Pick<TortureSite, "stop" | "journals">> {
   const directory = await mkdtemp(path.join(tmpdir(), "baton-torture-"));
-  // As root, PostgreSQL's account must be able to pass.
+  // Under root, PostgreSQL runs as another user, who must be able to enter this directory.
   await chmod(directory, 0o711);
   const journals = path.join(directory, "journals");
   await mkdir(journals);

@@ -101,7 +101,7 @@ export async function torture(options: TortureOptions): Promise<Verdict> {
       ...possibleFaults(victims, options.durationMs),
       // Bad items get a time limit, which must not be spent on an outage of everything.
       [BAD_ITEMS, { parts: ["database", "network of the database", "servers"], inflict: plant }],
-      // They go only to servers that the torture has started itself.
+      // These faults need servers that the torture has started itself.
       ...(herds ? [...herdFaults(herds), ...busyFaults(herds, onViolation)] : []),
     ]),
     options,

@@ -15,7 +15,7 @@ export interface TorturedRunsOptions {
   readonly ratePerSecond: number;
 }
 
-/** Sent as often as it may be lost: with one id it counts once. */
+/** The signal is sent again until its run has ended. All copies have one id, so it counts once. */
 const GO = { name: "go", id: "once" };
 const CANCEL_AFTER_MS_MAX = 500;
 
@@ -86,7 +86,7 @@ export class TorturedRuns {
       client.runs.start(workflow, number, {
         ...options,
         tags: [tag],
-        // Later runs of this command on the same cluster are others.
+        // With the tag in the key, a later torture of the same cluster does not get the runs of this one as duplicates.
         ...(key !== undefined && { idempotencyKey: `${tag} ${key}` }),
       }),
     );

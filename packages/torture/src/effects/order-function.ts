@@ -169,7 +169,7 @@ function isMessage(signal: unknown): signal is ReceivedMessage {
   return Reflect.get(Object(signal), "reply") !== undefined;
 }
 
-/** A second message would start a second clerk, who charges again. */
+/** Has another run, the clerk, make the payment. If Baton sent the message twice, a second clerk would charge again. */
 async function payByClerk(
   { ctx, order, plan, beliefs }: Place,
   kind: string,

@@ -133,6 +133,7 @@ class Order {
     };
   }
 
+  /** Repeats a call until it succeeds, or the time is up. */
   async #insist<Result>(call: () => Promise<Result>): Promise<Result> {
     const { failures, signal } = this.#options;
     for (;;) {

@@ -11,7 +11,7 @@ import { Herd, until, withHerd, type HerdSite } from "./herd.ts";
 
 /** Longer than a lease, and than HAProxy's slow checks need to drop a server. */
 const DOWN_MS = 11_000;
-/** Each stall counts as an outage, and the good periods between them are shorter. Five of those add up to a lease and its grace. */
+/** Servers take each stall for an outage. The good periods in between are shorter, and five add up to a lease and its grace. */
 const STALLS = { stallMs: 8_000, goodMs: 7_000, countMax: 8 };
 /** A draining server sends its workers away several times in this period. */
 const DRAIN_MS = 15_000;

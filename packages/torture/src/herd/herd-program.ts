@@ -7,7 +7,7 @@ import { createWorker, task, type Worker } from "@baton/sdk";
 import { JournalWriter } from "../journal.ts";
 import { BLOCK_MS, HERD_TASK, HerdPlan, type HerdState } from "./herd-messages.ts";
 
-/** The herd is to arrive gently: its return is what the fault tests. */
+/** Workers start in groups of this size. The faults test how a whole herd reconnects, so its first connect must not be a stampede. */
 const STARTING_COUNT = 20;
 const REPORT_MS = 100;
 

@@ -41,7 +41,7 @@ const FINISH_MS_MAX = 300_000;
 const EXIT_MS_MAX = 20_000;
 const POLL_MS = 100;
 
-/** Apart from those of the load, whose checker would miss these jobs in its list. */
+/** A herd's journals have their own folder. The checker of the load would report their jobs as missing from its list. */
 export function herdJournalsIn(journals: string): string {
   return path.join(journals, "herd");
 }

@@ -14,7 +14,7 @@ export interface HurtOptions {
   readonly say: (text: string) => void;
 }
 
-/** A fault can last a minute. Later ones overtake those that must wait for it, or nothing would overlap it. */
+/** The next fault is chosen among this many planned ones. If the first must wait for a long fault, a later one can overlap that fault. */
 const LOOK_AHEAD = 8;
 
 /**

@@ -67,7 +67,7 @@ export function judgeJobs(history: JobHistory): readonly Check[] {
   return judges.flatMap((judge) => [...judge(history, all)]);
 }
 
-/** The places in the order: one for each job, and a last one for each that was redriven after a skip. */
+/** The turns in which jobs must run: one for each job, and another at the end for each job that was redriven after a skip. */
 function turnsOf({ jobs, facts }: JobHistory, all: readonly Execution[]) {
   const turns = jobs.map((job) => {
     const executions = all.filter(({ jobId }) => jobId === job.id);

@@ -38,7 +38,7 @@ export interface Command {
 export type Fact =
   | Call
   | Command
-  /** With the id of a call, a job, a run and a run. */
+  /** `id` is that of the call for `return`, of the job for `audit`, and of the run for `reserve` and `release`. */
   | { readonly kind: "return" | "audit" | "reserve" | "release"; readonly id: string };
 
 export class Trace {

@@ -301,7 +301,7 @@ export class ReferenceWorld implements World {
     return member;
   }
 
-  /** What a restart has left behind belongs to no member. */
+  /** A run that a restart has replaced has no member any more. It gets a stand-in that refuses every repair. */
   #memberOf(run: ReferenceRun): Member {
     const gone = { run, work: undefined, isAwaited: false, isItem: false, mailbox: [] };
     return this.#members.find((one) => one.run === run) ?? { ...gone, deferred: "restart" };
