@@ -18,7 +18,7 @@ const DISPLAYED = [
   ...(["taskHealth", "workflowHealth", "queueHealth", "redrivePreview"] as const),
 ] satisfies readonly OperationName[];
 
-/** After the arguments of a call. The pipeline takes it off. */
+/** Appended to the arguments of a call to say that a standby may answer it. The pipeline removes it before the handler runs. */
 export const FOR_DISPLAY = Symbol("for display");
 
 const displayed = new WeakMap<Operations, Operations>();

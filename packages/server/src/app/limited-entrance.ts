@@ -1,4 +1,4 @@
-/** Bounds how often callers enter: each identity, each address, and above all those who cannot say who they are. */
+/** Rate limits on calls: for each identity, for each address, and for the failed authentications of an address. */
 import { AppError } from "../base/errors.ts";
 import {
   CALLERS_COUNTED_MAX,
@@ -51,7 +51,7 @@ export function limitedEntrance(
       try {
         count("address", address, address, calls);
       } catch (error) {
-        // The calls of a refused group come again alone, and count then.
+        // The client resends the calls of a refused group one by one, and they count then. So the negative count refunds all but one.
         count("identity", identity, address, 1 - calls);
         throw error;
       }
@@ -68,7 +68,7 @@ export function limitedEntrance(
   };
 }
 
-/** IPv4 addresses look like IPv6 ones on sockets for both. */
+/** A dual-stack socket reports an IPv4 peer as `::ffff:127.0.0.1`. */
 function isOnThisMachine(address: string): boolean {
   return isLoopback(address.replace(/^::ffff:/, ""));
 }

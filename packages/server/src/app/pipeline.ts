@@ -28,7 +28,10 @@ export type AnyDeclaration = Declaration<Scope, Given, unknown, unknown>;
 export interface Place {
   /** With the parts of the operation's module. */
   readonly context: Scope;
-  /** A namespace that the caller may not use is `foreign`, whether it exists or not. An error says why this is not its home. */
+  /**
+   * A namespace that the caller may not use is `foreign`, whether it exists or not. An error says why this installation is not the
+   * namespace's home.
+   */
   readonly namespace: "existing" | "absent" | "foreign" | AppError;
   /** Creates the absent namespace. @returns the context in it */
   readonly create: () => Promise<Scope>;
@@ -80,7 +83,10 @@ export class Pipeline {
     });
   }
 
-  /** A change may answer from what it finds, such as "cancelled already" or "not found", which a failover must not undo. */
+  /**
+   * Answers only when the standbys have all commits. Even a change that writes nothing may report "cancelled already" or "not found", and a
+   * failover must not undo that.
+   */
   async #answerReplicated(asked: Given): Promise<unknown> {
     const { replicated } = this.#place;
     const answer = await this.#answer(asked).catch(async (error: unknown) => {

@@ -14,7 +14,7 @@ import { keptIsListed } from "../../engine/retention/store/kept.ts";
 import { runTreeIds } from "../../workflows/runs/store/run-remove.ts";
 import { DELETED_MAX, deleteRun } from "../../workflows/runs/transactions/delete-run.ts";
 
-/** Listed runs can pile up, and frequent looks at them would delay the runs that are due. */
+/** A run that is listed as a risk is kept. Such runs can pile up, so checking them often would delay the runs that are due. */
 const LISTED_RECHECK_MS = 86_400_000;
 
 export function expiredWork(db: Database, kind: "run" | "event"): DueWork {
@@ -35,7 +35,7 @@ export function expiredWork(db: Database, kind: "run" | "event"): DueWork {
 }
 
 interface Expired {
-  /** Each with the time until the next look, if it had to be kept. The others stay due. */
+  /** An item that had to be kept has the time until its next check as `retentionMs`. Items that are not listed here stay due. */
   readonly handled: readonly ExpiringWork[];
   readonly deletedIds: readonly string[];
 }

@@ -1,4 +1,4 @@
-/** Gathers the facts for order-keys.ts. */
+/** Reads the limits, subscriptions and runs from which domain/order-keys.ts works out which outbox entries must wait for each other. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 
 import type { OrderKeys, VersionedKeys } from "@baton/sdk/internal";
@@ -34,7 +34,7 @@ interface OrderRequest {
 
 /** Reading many large inputs without a break could outlast the server's lease. */
 const TURN_MS = 20;
-/** Of a task and a queue. No valid ones are that long. */
+/** The length of a task's name and a queue's name together. No valid names are that long. */
 const NAMES_CHARACTERS_MAX = 1_000;
 const JSON_TYPE = /^(application\/json\s*(;.*)?)?$/i;
 
@@ -101,10 +101,12 @@ export async function readOrder(
     entries[index] = orderKeysOf(intent, { ...facts, findsRun });
     if (performance.now() >= turnAtMs) await rest();
   }
-  // Jobs under a new order would not wait for those that have got their keys already.
+  // If a limit has changed meanwhile, these keys mix the old order with the new one, and jobs that must take turns could overtake each
+  // other.
   if (limitsVersion(lanes, namespaceId) !== ofLimits)
     throw new AppError("unavailable", "The limits have just changed. Try again.");
-  // A relay's cache of keys outlasts the restart by which a server gets middleware.
+  // A relay caches keys while this version stays the same, also across a restart that gives the server middleware. So the version covers
+  // that too.
   const version = `${namespaceId} ${ofEvents.version} ${ofLimits} ${facts.hasMiddleware}`;
   return { entries, version: hashText(version).slice(0, 12) };
 }
@@ -121,7 +123,9 @@ export function isIndependent(lanes: Lanes, namespaceId: number, intent: Intent)
     );
 }
 
-/** Of a task that this server does not know yet, it does not know the queue either. */
+/**
+ * Whether an ordered limit may apply to a job. If this server does not know the task yet, the queue is unknown too, so any such limit may.
+ */
 export function mayBeOrdered(
   lanes: Lanes,
   namespaceId: number,
@@ -141,7 +145,7 @@ export function permitsOf(
 ): ReturnType<OrderFacts["permitsOf"]> {
   const { task, tags, input, inputContentType: type = "" } = job;
   const queue = queueOf({ queue: job.queue || undefined }, lanes.task(namespaceId, task));
-  // The names become a key of a cache.
+  // `limits.of` caches by these names, which nothing has validated yet, so very long ones would fill the memory.
   if (task.length + queue.length > NAMES_CHARACTERS_MAX) return {};
   const limited = lanes.limits.of(namespaceId, queue, task);
   const inputContentType = JSON_TYPE.test(type) ? undefined : type;

@@ -9,7 +9,9 @@ export const INDEX_INTERVAL_MS = 5_000;
 const BUSY_MS_MAX = 150;
 /** A quiet cluster catches up with passes of this length. */
 const QUIET_MS_MAX = 10_000;
-/** Since the last pass, a quiet cluster has had fewer ends and outdated segments, and this server less work. */
+/**
+ * A cluster is quiet if, since the last pass, the finished jobs and runs, the deleted segments and this server's load are all below these.
+ */
 const QUIET = { ends: 1_000, deleted: 5, utilization: 0.1 };
 const EVENTS_MAX = 2_000;
 
@@ -55,7 +57,10 @@ export class SearchIndexer {
     });
   }
 
-  /** Writes last, because a transaction that has written holds back events. @returns whether the time ran out */
+  /**
+   * Inserts the segments only at the end, because readers of events wait for every open transaction that has written.
+   * @returns whether gaps are left
+   */
   async #fillGaps(tx: Db, untilMs: number): Promise<boolean> {
     const built: store.Segment[] = [];
     const gaps = [...(await store.searchGaps(tx))];

@@ -25,7 +25,7 @@ export class SearchScan {
   readonly #tx: Transaction;
   readonly #scope: SearchScope;
   readonly #terms: readonly [SearchTerm, ...SearchTerm[]];
-  /** Of each term, by the ids of their jobs and runs. */
+  /** For each term, the idempotency keys that match it, by the id of their job or run. */
   #keys: readonly ReadonlyMap<string, string>[] = [];
   /** Below this id, `#keys` and `#spans` are incomplete. */
   #keysDownTo: string | undefined;

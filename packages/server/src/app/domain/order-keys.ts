@@ -55,12 +55,15 @@ export interface OrderFacts {
 /** A way to name runs or jobs, and a name. Without one, it can be any. */
 type Address = readonly [scope: string, value: string | undefined];
 
-/** Of one entry. Lists as keys of many subscribers could make tens of thousands. */
+/**
+ * Beyond this many keys, an entry's further values count as unknown. Many subscribers with lists as keys could otherwise make tens of
+ * thousands.
+ */
 const EXACT_KEYS_MAX = 1_000;
 
 export function orderKeysOf(intent: Intent, facts: OrderFacts): OrderKeys {
   const keys = new Keys();
-  // Claims keep this order. The key tells that the entries behind a refused one are stuck too.
+  // The outbox's claims already keep debounced entries in order. This key only shows that the entries behind a refused one are stuck too.
   if (intent.debounceId !== undefined) keys.takeTurns(intent.debounceId);
   switch (intent.kind) {
     case "job":
@@ -77,14 +80,14 @@ export function orderKeysOf(intent: Intent, facts: OrderFacts): OrderKeys {
       break;
     case "jobs":
     case "runs":
-      // Loose, because a cancel is how one makes room for entries that are refused.
+      // The key is loose: an operator cancels work to make room for a refused entry, so the cancel must not wait for that entry.
       keys.awaits.add(`~${intent.kind} ${intent.name ?? ""}`);
       break;
     case "invalid":
       break;
   }
   const { holds, awaits, isOrdered } = keys;
-  // Relays give this key to its holders, so it must keep its name.
+  // This key is not hashed, because relays assign it by this name to the entries whose ordered keys a plugin has changed.
   const changed = isOrdered && facts.hasMiddleware ? [CHANGED_ORDER] : [];
   return {
     holds: [...holds].map(opaque),
@@ -100,7 +103,8 @@ function addJob(keys: Keys, job: IntentOf<"job">, facts: OrderFacts): void {
   const permits = facts.permitsOf(job);
   for (const { key, whenFull } of permits?.caps ?? [])
     if (picksByArrival(whenFull)) keys.takeTurns(`~job limit ${key}`);
-  // The job of an unknown or forbidden task gives up the first role. A quarantined entry keeps only the keys that begin like these two.
+  // If its task is unknown or forbidden, a job gives up the first role, and blocks only jobs of that task. A quarantined entry keeps only
+  // the keys that begin like these two.
   const roles = [ACROSS_TASKS, `j ${job.task}`];
   // Middleware can give the job of an entry any ordered key, so ordered jobs wait until it has been tried. The key is loose, because a
   // refused entry has been tried, and holds `CHANGED_ORDER` if need be. The job of an event passes no middleware.
@@ -128,7 +132,7 @@ function addStart(keys: Keys, run: IntentOf<"run">, { rules, runLimits }: OrderF
   const values = own.length > 0 && input !== undefined ? attempt(() => readJson(input)) : null;
   for (const { definition } of own) {
     const key = input === undefined ? undefined : attempt(() => runKeyOf(definition, values));
-    // It also waits, because an event must not reach a later run.
+    // The start also waits for earlier events with this key, because an event must not reach a run that was started after it.
     if (key !== undefined || input === undefined)
       keys.at(ruleAddress(workflow, definition.runKey, key), ["start", "~start"], ["event"]);
   }
@@ -152,7 +156,7 @@ function addMessage(keys: Keys, message: IntentOf<"message">, facts: OrderFacts)
   const given: Address = typeof to === "string" ? ["id", to] : keyAddress(to.workflow, to.key);
   // A message that has found no run would be quarantined while the one that starts the run waits for it.
   const messages = isCancel || (start !== undefined && run === undefined) ? "~message" : "message";
-  // A cancel is how one makes room for entries that are refused.
+  // An operator cancels a run to make room for a refused entry, so a cancel awaits only loose keys, which that entry gives up.
   const [starts, events] = isCancel ? ["~start", "~event"] : ["start", "event"];
   for (const address of [given, ...(run === undefined ? [] : addressesOf(run))])
     keys.at(address, ["message", "~message"], [starts, messages]);
@@ -176,7 +180,7 @@ function addEvent(keys: Keys, event: IntentOf<"event">, facts: OrderFacts): void
   const { name, id, payload, entryId } = event;
   const rules = facts.rules.filter(({ definition }) => definition.event === name);
   const values = payload === undefined ? undefined : attempt(() => valuesOf({ ...event, payload }));
-  // Undefined: it fails. A start that is quarantined for that keeps its turn.
+  // Returns undefined if the filter throws. The start is then quarantined and keeps its place in the order, so it counts like a match.
   const passes = (filter: string | undefined): boolean | undefined =>
     values === undefined || attempt(() => passesFilter(filter, values));
   if (entryId !== undefined) keys.takeTurns(`~emit ${name} ${id}`);
@@ -235,7 +239,7 @@ function addSubscriber(
   }
   const own = attempt(() => fillStartOptions(START_OPTIONS.task, options, values ?? {}));
   if (own?.debounce) keys.takeTurns(debounceIdOf("job", task, own.debounce.key));
-  // It is no template, so it is known without the payload.
+  // The queue cannot be a template, so it is known even when the payload is not.
   const { queue } = fillStartOptions({ queue: START_OPTIONS.task.queue }, options, {});
   addJob(keys, { ...own, kind: "job", task, queue, input, tags: startTags(event, own) }, facts);
 }
@@ -257,7 +261,10 @@ function ruleAddress(workflow: string, runKey: string, value: string | undefined
   return [`rule ${workflow} ${runKey}`, value];
 }
 
-/** Short, and without the values of inputs. A collision only makes an entry wait. */
+/**
+ * Hashes a key, so that it is short and reveals no input. Its first two characters stay, because relays read the `~` and the `j`. A
+ * collision only makes an entry wait.
+ */
 function opaque(key: string): string {
   return key.slice(0, 2) + hash("sha256", key, "base64url").slice(0, 10);
 }

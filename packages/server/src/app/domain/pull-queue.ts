@@ -1,4 +1,4 @@
-/** The queue from which the orchestrator's workers pull, and the tag of the jobs that they may get. */
+/** Workers of the compatibility API `orchestrator` pull from this queue. It is also the tag of the jobs that they may get. */
 export const PULL_QUEUE = "orchestrator";
 
 /** Its workers send a heartbeat every 10 seconds. */

@@ -106,7 +106,7 @@ export const HOLDS = {
       if (target.kind === "run") return RUN_CHANGES.runResume.run(context, target.name);
       // PostgreSQL takes no NUL in a text, not even to find nothing.
       if (!isPlain(target.name)) throw notPaused(target, context.namespace);
-      // A repeat whose first answer was lost finds nothing, and that is what was wanted.
+      // If the answer to the commit was lost, the retry finds no pause. That counts as a success.
       const { wasPaused, effects } = await withRetry(db, async (isRepeat) => {
         const ended = await endPause(db, namespaceId, target);
         return { ...ended, wasPaused: ended.wasPaused || isRepeat };
@@ -165,7 +165,7 @@ async function requireTarget(context: HoldContext, { kind, name }: Pausable): Pr
   }
 }
 
-/** Jobs carry the keys of limits that count something. */
+/** Jobs carry a limit's key only if the limit has a count or a rate. Pausing a key of another limit would stop nothing. */
 function checkKeyName(limit: JobLimit, name: string): SpecProblem | undefined {
   const example = `${limit.name}=<value>`;
   if (limit.count === undefined && limit.rate === undefined) {

@@ -6,7 +6,7 @@ import { isPermittedForAll, type Scope } from "../../base/scope.ts";
 import { readOrder, type OrderParts } from "../dispatch/read-order.ts";
 import { intentOfEntry } from "../domain/order-intent.ts";
 
-/** A claim ends with the entry that exceeds 8 MiB. */
+/** Twice the 8 MiB at which a relay's claim ends, because the claim includes the entry that exceeds that size. */
 const CHARACTERS_MAX = 16 * 1024 * 1024;
 
 export const OUTBOX_ORDER = {
@@ -15,7 +15,7 @@ export const OUTBOX_ORDER = {
     permission: "jobs:submit",
     isChange: false,
     namespace: "existing",
-    // Its own jobs can share an order with those of other tasks. The keys are hashes.
+    // A caller's jobs can share an order with those of tasks that it may not use. The keys are hashes, so they reveal nothing of those.
     tasks: "unrestricted",
     object: "none",
     payloads: "none",

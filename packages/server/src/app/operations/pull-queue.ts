@@ -23,14 +23,14 @@ import {
 } from "../../engine/queues/store/job-move.ts";
 import { PULL_QUEUE, PULL_SILENT_MS_MAX, PULLED_TASK } from "../domain/pull-queue.ts";
 
-/** Of each task. Few are taken, because a worker of the task may come; all go back. */
+/** Jobs of one task that move at once. Few move to the pull queue, because a worker for the task may yet connect. */
 const TAKEN_MAX = 10;
 const RETURNED_MAX = 1_000;
 
 export const PULL_QUEUE_OPERATIONS = {
   /** The tasks that have ready jobs in the pull queue. When there are none, it takes in jobs that have no worker. */
   pullQueueFill: operation({
-    // It looks only at the caller's.
+    // The handler itself leaves out the tasks that the caller may not use.
     ...OF_WORKER,
     run: async (context: EngineContext): Promise<readonly string[]> => {
       const { db, namespaceId, caller } = context;

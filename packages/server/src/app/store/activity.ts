@@ -1,4 +1,7 @@
-/** The one poll of an idle server. A loop may rest only if all of its work shows here. */
+/**
+ * The only statement that an idle server polls with, while its loops skip their passes. A loop may skip them only if all its work shows
+ * here.
+ */
 import assert from "node:assert/strict";
 
 import { isCatchingUp } from "../../app-events/store/gap.ts";

@@ -292,7 +292,7 @@ function has(text: Statement, term: SearchTerm): Statement {
   return sql`(${isTrue(mayHave(text, term))} and ${text} ~ ${term.pattern})`;
 }
 
-/** Null would not short-circuit an `and`. */
+/** Turns null into false. After a null, `and` would still evaluate its other side, which is the expensive pattern. */
 function isTrue(condition: Statement): Statement {
   return sql`(${condition}) is true`;
 }

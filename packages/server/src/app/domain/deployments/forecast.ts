@@ -1,4 +1,4 @@
-/** The elections that a manifest would win, and the dangers that show without a look at any job. */
+/** Predicts what deploying a manifest would do, without reading any job. engine/deployments/README.md explains manifests and elections. */
 import { show } from "../../../base/names.ts";
 import { elect, newestFirst, type Election } from "../../../engine/deployments/domain/elect.ts";
 import {
@@ -30,7 +30,7 @@ export function electionsWon(
   );
 }
 
-/** A check without a source may be of any application. */
+/** Only two named sources can differ: a manifest without a source may belong to any application. */
 export function isOtherApplication(own: Manifest, other: Pick<Manifest, "source">): boolean {
   return isNamed(own) && isNamed(other) && own.source !== other.source;
 }
@@ -69,7 +69,7 @@ export function olderNotices(rollout: ElectionInput, own: Manifest): readonly st
   ];
 }
 
-/** Not those whose value the code has adopted. */
+/** The operators' overrides that the deployment would end. One whose value the new code declares too loses nothing, and is left out. */
 export function endingOverrides(
   elections: readonly Election[],
   differences: readonly Difference[],
@@ -98,7 +98,7 @@ export function endingOverrides(
 
 export interface Rename {
   readonly message: string;
-  /** Otherwise the old one may only be in a file that the check was not given. */
+  /** False if the old declaration may still be in the code, in a file that the check was not given. */
   readonly isProbable: boolean;
 }
 
@@ -136,7 +136,7 @@ export function renames(
     if (heir === undefined) return [];
     const last = lastOf.get(old.target);
     const source = old.source === UNNAMED ? last?.source : old.source;
-    // Files that lack more of the former worker than they add are only a part of it.
+    // If the checked files omit more targets of the former worker than they add, they are probably only a part of the application.
     const isWhole =
       (last?.targets.filter((target) => missing.has(target)).length ?? missing.size) <= newCount;
     const message = `The ${titleOf(old)} would stay beside the new ${titleOf(heir)}. If that is a rename, the work is done twice: deploy with prune. Otherwise check all files of the application together.`;

@@ -1,4 +1,7 @@
-/** What would change once workers with a hello have replaced the others of their application. It stores nothing. */
+/**
+ * Tells what would change once new workers have replaced those of their application. The input is the hello with which they would connect.
+ * Nothing is stored.
+ */
 import { AppError } from "../../../base/errors.ts";
 import { show } from "../../../base/names.ts";
 import { refuse } from "../../../base/pages.ts";
@@ -120,7 +123,7 @@ async function admit(context: ScheduleContext, hello: WorkerHello): Promise<Chec
   const { namespaceId, namespace, caller, manifests } = context;
   refuse(checkHello(hello));
   await requireTaskRoom(context, namespaceId, hello.tasks);
-  // The worker will have another key than the check, which only reads.
+  // The check's API key may only read, and the worker will connect with another one. So permissions are not checked here.
   const scope = {
     namespaceId,
     namespace,

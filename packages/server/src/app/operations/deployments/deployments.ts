@@ -48,7 +48,7 @@ export const DEPLOYMENTS = {
   deploymentCheck: operation({
     ...IN_NAMESPACE,
     permission: "workers:read",
-    // A check of only some kinds would pass in spite of a danger.
+    // A check that left out the kinds which its caller may not read could pass in spite of a danger, so it needs all these permissions.
     alsoNeeds: () => [...Object.values(NEEDS).map((needs) => needs.read), "runs:read"],
     object: "none",
     payloads: { changes: CHANGE_PAYLOADS },
@@ -115,7 +115,8 @@ async function reset(
       });
     if (!rows.some(({ problems }) => problems.some((one) => isIt(one) && isForeign(one))))
       return { isPending: false };
-    // Only the end of an override lets code replace what it does not own.
+    // The code declares something that another source owns. Code replaces such a thing only when an override of it ends, so one is created
+    // here, and reset below.
     await withRetry(db, () => overridePut(db, context, { kind, name, hash: "", by: caller.name }));
   }
   await withRetry(db, () => overrideReset(db, context, named));
@@ -144,7 +145,7 @@ async function removeTask(
   const stored = await withRetry(db, () => taskList(db, namespaceId, 1, [name]));
   const use = await withRetry(db, () => useOf(context, name));
   if (use !== undefined) throw refusal(use);
-  // Also for one that is gone: an earlier call may have ended before its limits were deleted.
+  // This runs even if the task is gone: an earlier call may have deleted the task, and failed before it deleted the limits.
   if (!(await deleteTask(context, context, name))) {
     const jobCount = await withRetry(db, () => openJobCount(db, namespaceId, name));
     throw refusal(
