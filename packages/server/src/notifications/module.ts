@@ -14,7 +14,7 @@ import { NOTIFICATION_LOOP, type Send } from "./domain/notification.ts";
 import { CHANNELS } from "./operations/channels.ts";
 import { channelListInClear } from "./store/channel.ts";
 
-/** Earlier releases stored them on a server without a key. */
+/** Finds channels whose credentials an earlier release has stored in clear, because its server had no key. */
 const UNENCRYPTED_CHANNELS: RiskSource = {
   kinds: ["channel_unencrypted"],
   find: async (db, { namespaceId }) =>
@@ -63,7 +63,7 @@ export function notificationModule(
     onLag: (lagMs) => core.loops.lags(NOTIFICATION_LOOP, lagMs),
   });
   const pass = heartbeat ? service.passOnce : core.idleness.restingDue(service.passOnce);
-  // Not among the passes that every write of a delayed job wakes.
+  // A loop of its own, because the engine's shared loops are woken by every write of a delayed job.
   const loop = new DueService(
     { [NOTIFICATION_LOOP]: core.loops.measured(NOTIFICATION_LOOP, pass) },
     (error, name) => logFailure(core.logger, error, name),

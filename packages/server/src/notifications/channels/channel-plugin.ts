@@ -16,7 +16,7 @@ import { resultOf } from "./send-error.ts";
 import { sendSms } from "./sms.ts";
 import { sendWebhook } from "./webhook.ts";
 
-/** Discord accepts no more; Slack and Mattermost do. A longer message is cut when it is refused. */
+/** Discord accepts no longer messages, but Slack and Mattermost do. So a longer one is sent whole, and cut only if it is refused. */
 const CHAT_CHARACTERS_MAX = 2_000;
 /** Above the time after which each kind gives up with a reason of its own. */
 const TIMEOUT_MS = EMAIL_MS_MAX + 2_000;
@@ -55,7 +55,7 @@ export function channelPlugin(addresses: ChannelAddresses, maySendUnencrypted: H
     description: "The built-in notification channels.",
     setup: () => ({ channels }),
   });
-  // More than `definePlugin` allows. This plugin only sends messages, whose leases are longer.
+  // This is more than `definePlugin` allows. It is safe because this plugin only sends notifications, whose leases are longer.
   return { ...plugin, timeoutMs: TIMEOUT_MS };
 }
 

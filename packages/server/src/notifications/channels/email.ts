@@ -16,7 +16,7 @@ import { networkOptions, sendErrorOf } from "./addresses.ts";
 import { greetingName } from "./greeting-name.ts";
 import { SendError } from "./send-error.ts";
 
-/** Until the message itself has been sent. The rest of EMAIL_MS_MAX is for the server's answer to it. */
+/** The time in which the whole message must have been written to the mail server. The rest of EMAIL_MS_MAX is for the server's answer. */
 const HANDOVER_MS_MAX = 2 * SEND_MS_MAX;
 const UNCONFIRMED =
   "The mail server has received the whole message, but has not confirmed it in time. It may have been delivered, so it is not sent again.";
@@ -46,7 +46,7 @@ export function createSendEmail(addresses: ChannelAddresses): SendEmail {
     let isHandedOver = false;
     const transport = createTransport({
       connection: socket,
-      // Only its log tells that the end of the message was written.
+      // Nodemailer tells only through its log that it has written the end of the message. From then on, a retry could deliver it twice.
       logger: {
         info: (entry: unknown) => {
           if (memberOf(entry, "outByteCount") !== undefined) isHandedOver = true;
@@ -72,7 +72,7 @@ export function createSendEmail(addresses: ChannelAddresses): SendEmail {
       setTimeout(giveUp, EMAIL_MS_MAX),
     ];
     signal.addEventListener("abort", giveUp);
-    // Nodemailer reports the errors of a connected socket, with the reply that preceded them.
+    // This only keeps an error from crashing the process. Nodemailer reports it too, with the reply that preceded it.
     socket.on("error", () => undefined);
     try {
       await Promise.race([once(socket, "connect"), end.promise]);
@@ -120,6 +120,6 @@ function listOf(report: unknown, name: string): readonly unknown[] {
 function mayPass(error: unknown): boolean {
   if (error instanceof SendError) return error.isRetryable;
   const code = Number(memberOf(error, "responseCode") ?? 0);
-  // RFC 5321 section 4.2.1: a reply of 5xx is final. Credentials can be corrected, though.
+  // RFC 5321 section 4.2.1: a reply of 5xx is final. 530 and 535 are about credentials, which an operator can correct, so they are retried.
   return code < 500 || code === 530 || code === 535;
 }

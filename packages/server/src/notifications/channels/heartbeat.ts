@@ -1,4 +1,4 @@
-/** A sign of life for a service that raises an alarm when none comes: what has stopped cannot say so itself. */
+/** Posts to a monitoring service that raises an alarm when the posts stop, since a server that is down cannot send a notification. */
 import type { ChannelAddresses } from "../domain/channel-addresses.ts";
 import { createPost } from "./post.ts";
 

@@ -32,12 +32,12 @@ import { sendStored, type SendParts } from "./send-stored.ts";
 
 /** Messages that one server sends at a time. */
 const SENDING_MAX = 32;
-/** A channel that sends this many gets no more, so that a receiver that hangs leaves room for the others. */
+/** A channel with this many messages in flight gets no more, so that a receiver that hangs leaves room for the other channels. */
 const CHANNEL_BUSY_COUNT = 8;
 const HEARTBEAT_INTERVAL_MS = 60_000;
 /** A channel that was stored without a key is encrypted within this time after the server has got one. */
 const RESEAL_INTERVAL_MS = 10_000;
-/** Behind the time limit of an attempt and of the note about its end. */
+/** Outlasts an attempt and the recording of its result, so that no other server sends the message meanwhile. */
 const LEASE_MS = SEND_MS_MAX * 2 + 30_000;
 
 export interface NotificationServiceOptions extends SendParts {
@@ -54,7 +54,7 @@ export interface NotificationServiceOptions extends SendParts {
 
 export class NotificationService {
   readonly #options: NotificationServiceOptions;
-  /** With the channel of each. */
+  /** The sends in flight, each with its channel as "namespace id/name". */
   readonly #sending = new Map<Promise<void>, string>();
   readonly #stopping = new AbortController();
   readonly #strikes = new FailureCount();
@@ -129,7 +129,7 @@ export class NotificationService {
     await resealChannels(this.#options.db, await this.#options.secretKeys());
   }
 
-  /** Only behind a pass that found the database well. */
+  /** Called only after a pass without failures, so the heartbeat stops while the database is unreachable. */
   #beat(): void {
     const { heartbeat, onError } = this.#options;
     const nowMs = performance.now();
@@ -204,7 +204,7 @@ export class NotificationService {
       .filter((other) => !givenUp.some(({ recipient }) => recipient === other));
     const unsent = {
       ...notification,
-      // Receivers deduplicate by the id, but it is taken while other recipients are retried.
+      // A resend should keep the id, by which receivers deduplicate. But while other recipients are retried, their row still has that id.
       id: retryMs === undefined ? notification.id : randomUUID(),
       settled_recipients: [...notification.settled_recipients, ...others],
     };
@@ -215,7 +215,10 @@ export class NotificationService {
     );
   }
 
-  /** Its lease brings it back, until it has used up its attempts. */
+  /**
+   * Records an unexpected error in sending a message. The message is tried again when its lease expires, and given up after its last
+   * attempt.
+   */
   async #setAside(notification: LeasedNotification, error: unknown): Promise<void> {
     const { db } = this.#options;
     const { id, namespace_id: namespaceId, channel, message, attempt } = notification;

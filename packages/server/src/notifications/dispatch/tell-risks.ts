@@ -43,12 +43,12 @@ async function tell(
   rules: readonly NotificationRule[],
   found: readonly Found[],
 ): Promise<void> {
-  // Or a leader and its successor could both count a subject as new.
+  // Without this lock, a leader and its successor could both count a risk as new, and report it twice.
   await channelLock(db, namespaceId);
   const keyOf = ({ rule, channel, subject }: GroupKey): string =>
     JSON.stringify([rule, channel, subject]);
   const open = new Map((await groupOfRisks(db, namespaceId)).map((one) => [keyOf(one), one]));
-  // Other tenants do not hear of the installation.
+  // A risk of the whole installation has no namespace. Only the default namespace is told of it, and no other tenant.
   const told = found.filter(
     ({ kind, namespace }) =>
       !RISKS[kind].isRoutine &&
@@ -83,7 +83,10 @@ async function tell(
   if (over.length > 0) await groupRecoverLate(db, over);
 }
 
-/** A subject that stays unrepaired must not silence the next one of its kind. */
+/**
+ * Counts what is new since a group's last addition, by time as well as by number: if one subject is repaired and another appears, the total
+ * stays the same.
+ */
 function newsOf(
   all: readonly Found[],
   known: RiskGroup | undefined,

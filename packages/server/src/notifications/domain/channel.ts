@@ -169,7 +169,7 @@ function readChannel(
 ): Shaped<Channel> {
   const { name, kind: named, quietHours, ...own } = given;
   const all = [...new Set([...CHANNEL_KINDS, ...kinds.keys()])];
-  // Releases have taken `kind: [slack]`.
+  // Earlier releases accepted a list of one word, such as `kind: [slack]`, and such files must keep working.
   const words = [named].flat(Infinity);
   const kind = memberNamed(all, words.length === 1 ? words[0] : named) ?? "";
   const builtIn = CHANNEL_KINDS.find((one) => one === kind);
@@ -200,7 +200,7 @@ function completed(kind: BuiltInKind, given: Fields, before: Channel | undefined
   if (DESTINATION_FIELDS[kind].every(isSame))
     for (const name of SECRET_FIELDS[kind]) channel[name] ??= stored[name];
   if (kind === "email" && memberNamed(["tls"], given["security"]) !== undefined) {
-    // 7599a007 gave every channel 587, and applying the same file again must not change that.
+    // Release 0.1 gave every channel port 587, even with TLS. Applying the same file again must not move such a channel to port 465.
     const keepsPort =
       isSame("host") && stored["security"] === "tls" && stored["port"] === SMTP_PORT;
     channel["port"] ??= keepsPort ? SMTP_PORT : SMTP_TLS_PORT;
@@ -216,7 +216,8 @@ function pluginChannel(
 ): Omit<PluginChannel, keyof ChannelBase> {
   const shown = Object.fromEntries(given.filter(([name]) => !secretFields.includes(name)));
   const secrets = Object.fromEntries(given.filter(([name]) => secretFields.includes(name)));
-  // Any other field may say where the secrets go.
+  // Omitted secrets are kept only if no other field has changed. Any field of a plugin may be the destination, and a new one must not get
+  // the old secrets.
   const isSame =
     before?.kind === kind && "shown" in before && isDeepStrictEqual(before.shown, shown);
   return { kind, shown, secrets: { ...(isSame && before.secrets), ...secrets } };

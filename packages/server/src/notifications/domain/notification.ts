@@ -39,7 +39,7 @@ export interface NotificationMessage {
   readonly lastAt: string;
   readonly resolvedAt?: string | undefined;
   readonly jobs: readonly NotificationItem[];
-  /** Absent in messages that 7599a007 wrote. */
+  /** Absent in messages that release 0.1 has stored. */
   readonly runs?: readonly NotificationItem[] | undefined;
 }
 
@@ -85,7 +85,7 @@ export type Send = (
 ) => Promise<readonly SendResult[]>;
 
 const ERROR_CHARACTERS_MAX = 500;
-/** Five of them fit into one chat message with their links. */
+/** Five errors of this length fit into one chat message, with their links. */
 const CHAT_ERROR_CHARACTERS_MAX = 200;
 
 /** Whether the event is about runs. */

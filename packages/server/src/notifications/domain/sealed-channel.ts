@@ -53,7 +53,9 @@ function isPluginChannel(value: unknown): value is PluginChannel {
   return memberOf(value, "shown") !== undefined;
 }
 
-/** No secret has a space in its name, so a channel cannot be copied into one. */
+/**
+ * The identity to which the encryption is bound. No secret has a space in its name, so a channel's data cannot be decrypted as a secret.
+ */
 function placeOf(namespaceId: number, name: string): SecretIdentity {
   return { namespaceId, name: `channel ${name}` };
 }

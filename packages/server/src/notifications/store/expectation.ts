@@ -27,7 +27,7 @@ const OLDEST_MAX = 10_000;
 export const COLLECTOR = "notifications";
 /** Events that one look reads beyond that reader. */
 const UNREAD_MAX = 20_000;
-/** An expectation that is absent: nothing is so old. */
+/** Stands for an expectation that a rule does not have: nothing is 100 years late. */
 const NEVER_MS = 100 * 365 * 86_400_000;
 
 const before = (ms: number | undefined): Statement =>
@@ -38,7 +38,10 @@ function patterns(names: readonly string[]): readonly string[] {
   return names.map((name) => name.replace(/[\\%_]/g, "\\$&").replace(/\*$/, "%"));
 }
 
-/** Notes which place in the queue is given now, and forgets marks that no rule needs. */
+/**
+ * Records the latest queue position with the time, by which `taskLate` tells how long a job has been ready. Deletes the marks that no rule
+ * needs.
+ */
 export async function queueMark(tx: Db, keptMs: number): Promise<void> {
   await tx.query(sql`
     with gone as (

@@ -110,9 +110,9 @@ export function groupLockDue(tx: Db, limit: number, from?: Date): Promise<readon
 export type GroupChange = GroupKey &
   (
     | { readonly next: "delete" }
-    /** Has told of its first items, and stays due. */
+    /** Messages were written for the group's first items. It stays due for the others. */
     | { readonly next: "more"; readonly sentCount: number }
-    /** Has told everything, and is looked at again then. */
+    /** The group is due again at `dueAt`. `sent` also empties it, and `wait` leaves its items. */
     | { readonly next: "sent" | "wait"; readonly dueAt: Date }
   );
 

@@ -139,7 +139,7 @@ async function pageOf(db: Db, reader: ReaderRow, rules: readonly RuleRow[]): Pro
         : tasks.map((pattern) => ({ namespaceId, pattern: storableText(pattern) })),
   );
   return {
-    // A database that was restored from a dump counts anew.
+    // After a restore from a dump, sequences start lower, so the stored position can be beyond the horizon.
     afterSequence: Math.min(reader.sequence, reader.horizon),
     upToSequence: reader.horizon,
     kinds: [...wanted]
@@ -216,7 +216,7 @@ async function factsOf(
   });
 }
 
-/** A callback must not hear twice that an order has succeeded. */
+/** A finished run that is revived only to resolve a step ends a second time. This drops that end, so that a receiver is not told twice. */
 async function withoutRepeats(tx: Db, facts: readonly Fact[]): Promise<readonly Fact[]> {
   const ends = facts.filter(
     ({ event, id = "" }) => isRunEvent(event) && event !== "run_unresolved" && isUuid(id),
@@ -247,7 +247,7 @@ function eventOf(kind: string): Fact["event"] | undefined {
   }
 }
 
-/** Successes end what groups have told of, and are what rules expect. */
+/** Records the latest success of each task, which resolves its `job_dead` groups and meets a rule's `runEveryMs`. */
 async function noteSuccesses(tx: Db, facts: readonly Fact[]): Promise<void> {
   const latest = new Map<string, { namespaceId: number; task: string; at: Date }>();
   for (const { event, namespaceId, task, at } of facts) {

@@ -27,6 +27,7 @@ export async function judgeExpectations(db: Database, strikes: FailureCount): Pr
   await db.transaction(async (tx) => {
     const [locked] = await readerLock(tx, READER);
     if (locked === undefined || locked.seconds_since < LOOK_INTERVAL_S) return;
+    // This reader reads no events, so its position is 0. Its row only records when a server last looked.
     await readerAdvance(tx, READER, 0);
     const present = expecting(await notificationRuleAll(tx));
     const waitsMs = present.map(({ definition }) => definition.expect?.startWithinMs ?? 0);
@@ -42,7 +43,7 @@ export async function judgeExpectations(db: Database, strikes: FailureCount): Pr
         return { ...describeRule(id, name), isRetried: true };
       },
     );
-    // What could not be judged is not resolved.
+    // The groups of a rule whose check has failed are left out, or they would be reported as resolved.
     const open = (await groupLate(tx)).filter(
       ({ namespaceId, rule }) => !unjudged.has(`${namespaceId}/${rule}`),
     );

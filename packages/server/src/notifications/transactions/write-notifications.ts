@@ -27,11 +27,11 @@ import { deliveryNote, notificationInsert } from "../store/notification.ts";
 import { describeGroup } from "./isolate-in.ts";
 
 const GROUPS_MAX = 100;
-/** Of one group in one transaction. */
+/** How many runs of one group get a message of their own in one transaction. */
 const CALLBACKS_MAX = 200;
 /** Least time until a message that it is over. */
 const REPEAT_MS_MIN = 1_000;
-/** After this time without news, the end is not announced any more. */
+/** If a task first succeeds this long after its last dead job, no recovery is announced. */
 const RECOVERY_MS_MAX = 7 * 86_400_000;
 
 type DueGroup = GroupRow & GroupKey & NotificationGroup;
