@@ -16,7 +16,7 @@ export function aroundSubmit(plugins: readonly RunningPlugin[]): AroundSubmit | 
   const layers = plugins.flatMap(layersOf);
   if (layers.length === 0) return undefined;
   return (namespace, specs, submit) => {
-    // The submit refuses all jobs for one such input, and says why.
+    // Middleware cannot be given an input that is not JSON. It is skipped, which is safe because the submit then refuses all the jobs.
     if (specs.some(isMalformed)) return submit(specs);
     const jobs = specs.map(toPendingJob);
     // Taken now, because middleware may change jobs in place.

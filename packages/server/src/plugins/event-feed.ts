@@ -54,7 +54,7 @@ export interface EventFeedOptions<Fed extends Item> {
 const PAGE = { rowsMax: 200, jobsMax: 5_000 };
 /** A quarter of what a Kafka broker takes by default. */
 const BATCH_BYTES_MAX = 256 * 1024;
-/** The hold outlasts a call by this much, less RENEW_MS. */
+/** A server holds the cursor for a call's timeout plus this margin. It renews the hold before a call once RENEW_MS have passed. */
 const HOLD_MARGIN_MS = 10_000;
 const RENEW_MS = 1_000;
 /** Interval between looks for new events. */
@@ -186,7 +186,7 @@ export class EventFeed<Fed extends Item> {
     }
   }
 
-  /** All items before these are done. */
+  /** Items are delivered in order, so all events before the first of these are done, and the cursor may move up to it. */
   async #deliver(items: readonly Fed[]): Promise<void> {
     this.#doneSequence = Math.max(this.#doneSequence, Number.parseInt(items[0]?.id ?? "0", 10) - 1);
     this.#options.stopping.throwIfAborted();

@@ -119,7 +119,8 @@ export class QueueConsumers {
     const receive = (body: Uint8Array, id?: string): Promise<void> =>
       this.#receive(event, Buffer.from(body), id ?? randomUUID(), signal);
     while (!signal.aborted) {
-      // The only built-in queue whose broker stores nothing.
+      // Core NATS stores nothing, so what was published before this subscription is lost. Each new subscription is therefore reported as a
+      // gap.
       if (part === "nats")
         void incidentNote(db, { kind: "subscription_gap", subjects: [event] }).catch(onError);
       const healthy = setTimeout(() => void clear(), HEALTHY_MS).unref();
@@ -173,7 +174,7 @@ export class QueueConsumers {
         }
         return true;
       };
-      // Here, because not every broker delivers a message again.
+      // The submit is retried here, because not every broker would deliver the message again.
       while (!(await submit())) await sleep(RETRY_MS, undefined, { signal });
     }
   }

@@ -76,7 +76,7 @@ export async function tickEndsOf(
       return row === undefined ? [] : endedTick(event.id, event, outcome, row);
     }
     if (event.event !== "tick_skipped") return [];
-    // An event names a schedule once for each of its entries.
+    // A row names a schedule once for each of its skips. The first of these events takes all the skips, so that none is reported twice.
     const key = `${event.scheduleId} ${event.at}`;
     const rows = skipped.get(key) ?? [];
     skipped.delete(key);

@@ -94,7 +94,8 @@ function sourceLoop(place: Place, source: EventSource): PluginLoop {
     reportLag: (lagMs) => loops.lags(name, lagMs),
   };
   return {
-    // A pass comes every few seconds at least, whatever the one before has asked for.
+    // The service calls a pass every few seconds at least, even if the source has asked for a longer wait. So the pass checks the time
+    // itself.
     passOnce: async () => {
       if (dueAtMs > performance.now()) return dueAtMs - performance.now();
       const wakeCountBefore = wakeCount;

@@ -11,7 +11,7 @@ import { reasonOf } from "../base/error-reason.ts";
 import { AppError } from "../base/errors.ts";
 import { sdkLogger } from "../base/sdk-logger.ts";
 
-/** For loading settings from elsewhere in `setup`. */
+/** Longer than other calls may take, because `setup` may load settings from another service. */
 const SETUP_MS_MAX = 30_000;
 /** How long a call may go on after it was aborted for a shutdown. */
 const STOP_GRACE_MS = 2_000;
@@ -43,7 +43,7 @@ export class RunningPlugin {
   readonly logger: Logger;
   extensions: Extensions = {};
   readonly #redactor: Redactor;
-  /** Before the first synchronous call of this turn. */
+  /** The CPU usage before the first synchronous call in this turn of the event loop. */
   #turnStart: NodeJS.CpuUsage | undefined;
 
   private constructor(definition: Plugin, settings: unknown, logger: Logger) {

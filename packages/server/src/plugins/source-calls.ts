@@ -41,7 +41,8 @@ export function sourceCalls(
   return {
     isRefusal: (error) =>
       error instanceof AppError &&
-      // Otherwise one message for an unknown namespace would bring the first installation's outage to this one.
+      // `home_unknown` is retryable, but counts as a refusal. Otherwise, while the first installation is down, one message for an unknown
+      // namespace would block the source here.
       (error.code === "home_unknown" ||
         (!ERRORS[error.code].isRetryable && ERRORS[error.code].http < 500)),
     enqueue: async (job, message) =>

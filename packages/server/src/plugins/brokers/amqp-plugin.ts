@@ -65,7 +65,7 @@ export function amqpPlugin(url: string, onUnroutable?: (address: string) => Prom
     },
     consume: async (queue, context) => {
       const address = addressOf(queue);
-      // Of its own: a broker that is short of memory stops reading from connections that publish.
+      // A consumer has its own connection, because a broker that is short of memory stops reading from connections that publish.
       const connection = await connect();
       try {
         const { name, options } = address;
@@ -112,7 +112,7 @@ async function open(
   const first = (await connection.createConfirmChannel()).on("error", ignore);
   const check = isExchange ? first.checkExchange(name) : first.checkQueue(name);
   if (await check.then(Boolean, ignore)) return first;
-  // The broker has closed the first one.
+  // A failed check makes the broker close its channel, so the declaration needs a new one.
   const channel = (await connection.createConfirmChannel()).on("error", ignore);
   const is = (option: string, usual: string): boolean =>
     (options.get(option) ?? usual).toLowerCase() === "true";

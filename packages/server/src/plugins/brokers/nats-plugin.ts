@@ -69,7 +69,8 @@ function publisherOn(connection: NatsConnection): Publisher {
       using _ = { [Symbol.dispose]: () => open.delete(sent) };
       connection.publish(subject, body);
       await connection.flush();
-      // A status takes more microtasks to arrive than the answer.
+      // The status with a refusal takes more microtasks to arrive than the answer to the flush. Without this wait, the publish would look
+      // successful.
       await setImmediate();
       if (sent.error !== undefined) throw sent.error;
     },

@@ -8,7 +8,7 @@ const PENDING_MAX = 10_000;
 const MEMORY_BYTES = Math.min(totalmem(), process.constrainedMemory() || Infinity);
 /** Of all subjects. Buffers are outside the heap, so a small heap is no reason to drop them. */
 const PENDING_BYTES_MAX = Math.max(HEAP_BYTES, MEMORY_BYTES - HEAP_BYTES) / 2;
-/** A subject with less loses nothing because of the others. */
+/** A subject that buffers less than this drops no message, even when the other subjects have used up the memory. */
 const OWN_BYTES = 1024 * 1024;
 
 let processBytes = 0;
