@@ -31,7 +31,7 @@ import { heldBack, type HeldBack } from "../engine/diagnosis/store/held-back.ts"
 const JOBS_COUNTED_MAX = 100_000;
 const QUEUES_READ_MAX = 10_000;
 
-/** Queues that come when there are too many have the same name. */
+/** Queues beyond QUEUES_COUNTED_MAX are all named `other`, so several readings can have that name. */
 export interface QueueReading extends QueueMetrics {
   /** How long its first job has been in line, in seconds; 0 without one. */
   readonly waitSeconds: number;

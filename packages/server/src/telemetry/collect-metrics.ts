@@ -4,7 +4,7 @@ import type { FinalState } from "../engine/jobs/domain/job.ts";
 import type { ClusterFigures } from "./cluster-figures.ts";
 import { METRICS, type MetricReading, type MetricSources } from "./metric-table.ts";
 
-/** The scheduler whose metrics have this prefix calls final states otherwise. */
+/** Conductor has other names for the final states, so the metrics with its prefix use those. */
 const CONDUCTOR_PREFIX = "conductor";
 const CONDUCTOR_STATES = {
   succeeded: "completed",
@@ -25,7 +25,7 @@ export async function collectMetrics(options: CollectOptions): Promise<string> {
   const { prefixes, sources, cluster, now } = options;
   const reading = {
     ...sources,
-    // One server answers, so that sums over all servers are right.
+    // Only the leader reports the figures of the whole cluster. Otherwise a sum over all servers would count them several times.
     cluster: sources.lease.isLeader ? await cluster.read() : undefined,
     nowMs: now(),
   };

@@ -12,7 +12,7 @@ export interface LoopLag {
   readonly max: number;
 }
 
-/** How late the event loop was in the last seconds: what else this process could do meanwhile was nothing. */
+/** Measures how long the event loop was blocked in the last seconds. */
 export class ProcessMeasure {
   readonly #delays = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   readonly startedAtSeconds = Date.now() / 1_000 - process.uptime();

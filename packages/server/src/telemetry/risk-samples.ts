@@ -11,7 +11,10 @@ export function kindSamples(found: readonly Found[], kind: RiskKind): Samples {
   return isUnknown && value === 0 ? [] : [{ value }];
 }
 
-/** Never add one: users' rules alert on every kind of `work_at_risk` that they do not know, so an upgrade would page them. */
+/**
+ * The kinds of the metric `work_at_risk`. Never add one: users' rules alert on every kind that they do not know, so an upgrade would page
+ * them.
+ */
 const WORK_AT_RISK: readonly RiskKind[] = [
   "undelivered",
   "undelivered_dropped",
@@ -37,7 +40,7 @@ const WORK_AT_RISK: readonly RiskKind[] = [
   "runs_paused",
 ];
 
-/** With the failed checks of its kinds, whose alerts would otherwise end in silence. */
+/** Includes `check_failed` for these kinds. A kind whose check fails has no sample, so its alert would otherwise end in silence. */
 export function workAtRiskSamples(found: readonly Found[]): Samples {
   const own = found.filter(
     ({ kind, name }) => kind !== "check_failed" || WORK_AT_RISK.some((one) => one === name),
