@@ -16,7 +16,7 @@ import { errorCode } from "../db/error-code.ts";
 const BATCH_BYTES_MAX = Math.floor(HEAP_BYTES / 3);
 /** While more than this is in memory, no further batch is decompressed. */
 export const HELD_BYTES_MAX: number = HEAP_BYTES / 10;
-/** Of the library's objects. */
+/** The memory that the library's objects take for each record and each header, besides their content. */
 const [RECORD_BYTES, HEADER_BYTES] = [1_024, 512];
 const XERIAL_MAGIC = Buffer.from("\x82SNAPPY\0", "latin1");
 const LZ4_MAGIC = 0x184d2204;
@@ -50,7 +50,7 @@ export function boundCodecs(heldBytes: () => number): void {
   ] as const) {
     const decompressSync: typeof codec.decompressSync = (data) => {
       if (heldBytes() + responseBytes > HELD_BYTES_MAX) throw new NoRoom();
-      // A response is parsed synchronously.
+      // The library parses all batches of a response synchronously, so the count of this response can be reset in the next microtask.
       if (responseBytes === 0) queueMicrotask(() => (responseBytes = 0));
       try {
         const records = decompress(Buffer.isBuffer(data) ? data : data.buffer);

@@ -31,7 +31,7 @@ export interface StoppedPartition {
 const OWN_BYTES_MAX = HELD_BYTES_MAX / 4;
 const ONE_BY_ONE_MS = 10_000;
 const REST_MS = 100;
-/** Retention or an operator may have deleted the batch by then. */
+/** How long a partition with an oversized batch is left out. By then, retention or an operator may have deleted the batch. */
 const STOPPED_MS = 5 * 60_000;
 const NOTHING: Response = {
   throttleTimeMs: 0,
@@ -41,7 +41,7 @@ const NOTHING: Response = {
   responses: [],
 };
 
-/** Of the messages that wait in each consumer's stream. */
+/** The bytes of the messages that wait in each consumer's stream. */
 const held = new Map<Consumer, number>();
 boundCodecs(() => held.values().reduce((sum, bytes) => sum + bytes, 0));
 
@@ -84,7 +84,7 @@ export class BoundedConsumer extends Consumer {
     const first = randomInt(open.length);
     for (const { topicId, from } of [...open.slice(first), ...open.slice(0, first)]) {
       const topics = [{ topicId, partitions: [from] }];
-      // A broker always sends the first batch whole.
+      // A broker always sends the first batch whole, so `maxBytes: 1` fetches exactly one batch.
       const found = await this.#fetchCounted({ ...options, topics, maxBytes: 1, maxWaitTime: 0 });
       if (found instanceof BatchTooLarge) {
         const { partition, fetchOffset } = from;

@@ -21,7 +21,7 @@ export interface KafkaRecord {
     | undefined;
 }
 
-/** The partitions of a server that died rest this long. Brokers allow 6 s and more by default. */
+/** After a server dies, its partitions go unread for this long. By default, brokers allow 6 s and more. */
 const SESSION_MS = 10_000;
 const HEARTBEAT_MS = 2_000;
 /**
@@ -29,7 +29,7 @@ const HEARTBEAT_MS = 2_000;
  * still sends a first batch that is larger.
  */
 const FETCH_BYTES_MAX = 256 * 1024;
-/** The library fetches while fewer wait, whatever their size. */
+/** The library keeps fetching while fewer messages than this wait in its stream, whatever their size. */
 const WAITING_MESSAGES = 4;
 
 function connectionOf({
@@ -113,7 +113,7 @@ export async function openConsumer(
     maxBytes: FETCH_BYTES_MAX,
     maxWaitTime: 1_000,
     highWaterMark: WAITING_MESSAGES,
-    // The default assigner ignores what members subscribe to. Its protocol stays, because 7599a007 knows no other. In that
+    // The default assigner ignores what members subscribe to. Its protocol stays, because release 0.1 knows no other. In that
     // protocol members give up all partitions before they join.
     partitionAssigner: (current, members, _ownTopics, metadata) =>
       library.cooperativeStickyAssigner(

@@ -29,7 +29,7 @@ import {
 import { committedOffsets, type Topic } from "./subscription.ts";
 import { TopicConsumer, type MessageSource } from "./topic-consumer.ts";
 
-/** The group of every installation that 7599a007 has run on. */
+/** The consumer group that release 0.1 used everywhere. An installation that has run that release keeps it, with its offsets. */
 const SHARED_GROUP = "baton";
 /** Above the session timeout, which joining a group can take. */
 const TIMEOUT_MS = 20_000;
@@ -89,7 +89,7 @@ export function kafkaPlugin(config: KafkaSettings, parts: () => KafkaParts): Plu
       return {
         listeners: eventsTopic === undefined ? {} : { export: exporter(eventsTopic, sender) },
         sources: {
-          // By topic: a new database must not run the jobs of a topic again.
+          // The group is named after the topic, so that an installation with a new database does not run the topic's jobs again.
           ...(jobsTopic !== undefined && {
             intake: consume(
               "intake",
@@ -97,7 +97,7 @@ export function kafkaPlugin(config: KafkaSettings, parts: () => KafkaParts): Plu
               (context) => jobsOf(jobsTopic, context),
             ),
           }),
-          // By installation: each one has its own handlers, which get every message.
+          // The group is named after the installation, because each installation has its own handlers, which must get every message.
           handlers: consume(
             "handlers",
             (id) => `${group ?? (id === undefined ? SHARED_GROUP : `baton-${id}`)}-conductor`,
@@ -108,7 +108,7 @@ export function kafkaPlugin(config: KafkaSettings, parts: () => KafkaParts): Plu
         eventQueues: {
           kafka: {
             publish: (queue, { key, body, headers = {} }) => {
-              // Some write the name of a connection before that of the topic.
+              // A queue may be written as `connection:topic`. The name of the connection is ignored.
               const topic = queue.split(":").at(-1) ?? "";
               return sender.send([
                 { topic, key: Buffer.from(key), value: body, headers: Object.entries(headers) },
@@ -199,7 +199,7 @@ function turns(): <Result>(work: () => Promise<Result>, signal?: AbortSignal) =>
   };
 }
 
-/** A new group continues where the previous one has stopped. */
+/** Reads the offsets of another consumer group, so that a new group can continue where that one has stopped. */
 async function offsetsOf(
   config: KafkaSettings,
   group: string,

@@ -63,7 +63,7 @@ export interface TopicConsumerOptions {
 
 /** Interval between looks at which topics are wanted and usable. */
 const LOOK_MS = 2_000;
-/** Of a pass that repeats submits: in an outage, all would fail in turn. */
+/** A pass that retries submits one by one stops after this many failures. In an outage, all would fail in turn. */
 const FAILURES_MAX = 3;
 const IDLE_MS = 1_000;
 const REASON_CHARACTERS_MAX = 1_000;
@@ -95,7 +95,7 @@ export class TopicConsumer {
   #subscription: Subscription | undefined;
   /** By topic: what its idempotency keys begin with. */
   readonly #keyPrefixes = new Map<string, string>();
-  /** Stays through an outage. */
+  /** The batch whose submits are not all done. It is kept when a pass fails, and the next pass retries the open ones. */
   #batch: Batch | undefined;
 
   constructor(options: TopicConsumerOptions) {
@@ -240,7 +240,7 @@ export class TopicConsumer {
     const { db, loop, open, source, wake } = this.#options;
     await this.#leave();
     for (const { name, id } of topics) {
-      // The keys that schema 0075 has stored have no id. A record that is read again must get the same key, or it would start a second job.
+      // Stored keys name the topic, not its id. Only a topic that was created again uses its id: see `topicFirstId`.
       const isFirst = (await topicFirstId(db, name, id)) === id;
       await quarantineClear(db, loop, `topic ${name}`);
       this.#keyPrefixes.set(name, `kafka/${isFirst ? name : id}`);
