@@ -28,7 +28,7 @@ export async function valueModule(
       "the bucket fails: large inputs are refused, and results go to PostgreSQL",
     );
   const bucket = valueBucket && (await openGuardedBucket(core, valueBucket));
-  // Jobs without large values do not wait for it.
+  // The probe of the bucket is not awaited, so that a slow bucket does not delay jobs that have no large values.
   bucket?.ownership
     .mayWrite()
     .then((mayWrite) => (mayWrite ? bucket.check() : undefined))

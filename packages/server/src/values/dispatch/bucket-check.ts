@@ -58,7 +58,7 @@ async function listedKeys(
   if (bucket === undefined) return keys;
   for (const [namespaceId, own] of Map.groupBy(values, (value) => value.namespaceId)) {
     const end = `${namespaceId}/${own.at(-1)?.id}~`;
-    // Not the whole id: SeaweedFS would start behind that folder.
+    // The last character of the id is cut off. With the whole id, SeaweedFS would skip the objects in that id's folder.
     let after: string | undefined = `${namespaceId}/${own[0]?.id.slice(0, -1)}`;
     while (after !== undefined && after < end) {
       const page: readonly string[] = await bucket.list(`${namespaceId}/`, after);
@@ -82,7 +82,7 @@ async function revive(
     if (data === undefined) return false;
     if (mayWrite) await bucket.put(key, data);
   }
-  // Another server's sweep may have deleted them on purpose.
+  // Another server's sweep may have deleted the value meanwhile. The objects that were just written again would then stay for ever.
   if (!(await store.bucketValueIsKept(db, id)) && (await bucket.ownership.mayDelete()))
     await bucket.delete(keys);
   return true;

@@ -45,7 +45,11 @@ export class BucketOwnership {
     return this.#options.isStated || (await store.ownershipGet(this.#db)).wasOwner;
   }
 
-  /** Takes, defends or requests the ownership, and records the result for `baton doctor`. @throws AppError unavailable */
+  /**
+   * Compares the bucket's owner mark with this database, writes what `decideSuccession` asks for, and records the result for `baton
+   * doctor`.
+   * @throws AppError unavailable
+   */
   async checkOnce(): Promise<void> {
     const facts = await store.ownershipGet(this.#db);
     const mark = await this.#readMark();

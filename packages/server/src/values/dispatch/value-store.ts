@@ -11,7 +11,7 @@ import type { GuardedBucket } from "./bucket-ownership.ts";
 
 /** Leaves the other connections to jobs. */
 const STATEMENTS_MAX = 2;
-/** Parts in work, and those that wait for that. Each takes up to a few MiB. */
+/** How many parts are read or written at once, and how many more may wait. Each takes up to a few MiB. */
 const PARTS_MAX = 16;
 const WAITING_PARTS_MAX = 112;
 const SWEEP_VALUES = 200;
@@ -95,7 +95,10 @@ export class ValueStore {
     if (bucketError instanceof Error) throw bucketError;
   }
 
-  /** The first parts of a refused upload would fill the quota for an hour. */
+  /**
+   * Deletes the parts that a refused upload has stored already. Otherwise they would count against the quota until the sweep, an hour
+   * later.
+   */
   async #discard(key: store.PartKey): Promise<void> {
     const length = await this.#query((db) => db.transaction((tx) => store.valueDiscard(tx, key)));
     const keys = Array.from({ length }, (_, index) => objectKey({ ...key, index }));

@@ -47,7 +47,7 @@ export const VALUES = {
     ...OF_PART,
     permission: "none",
     alsoNeeds: (scope) =>
-      // In a namespace that does not exist yet.
+      // The id 0 means that the namespace does not exist yet, so this call would create it.
       scope.namespaceId === 0
         ? anyOf(scope, "tasks:change", "runs:start")
         : anyOf(scope, "jobs:submit", "runs:start", "runs:signal", "workers:connect"),
@@ -63,7 +63,8 @@ export const VALUES = {
         const message = `A stored value has at most ${bytesMax} bytes. The setting is BATON_VALUE_BYTES_MAX.`;
         throw new AppError("payload_too_large", message, { bytesMax });
       }
-      // Such a caller has no other use for a value than a submit, which would be refused.
+      // A caller without these permissions can use a value only in a submit. If the quota would refuse that submit, the upload is refused
+      // too.
       if (anyOf(context, "runs:start", "runs:signal", "workers:connect").length > 0)
         await quotas.requireRoom(namespaceId);
       const isWorker = isPermitted(caller, "workers:connect");
