@@ -20,7 +20,7 @@ export const ENTRY_RISKS: RiskSource = {
   },
 };
 
-/** The entries of such an outbox cannot even be counted. */
+/** An outbox that the server may not use. It is a risk of its own, because its entries cannot even be counted. */
 export const CLOSED_RISK: RiskSource = {
   kinds: ["outbox_closed"],
   find: async (db) => {
@@ -31,7 +31,7 @@ export const CLOSED_RISK: RiskSource = {
   },
 };
 
-/** Such an outbox delivers its entries, so nothing else shows that it writes some of them wrongly. */
+/** An outbox with outdated SQL functions. Its entries are delivered, so nothing else shows that it writes some of them wrongly. */
 export const OUTDATED_RISK: RiskSource = {
   kinds: ["outbox_outdated"],
   find: async (db) => {

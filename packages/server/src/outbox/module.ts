@@ -118,7 +118,7 @@ export async function outboxModule(
       outbox_alias: () =>
         untilDone((limit) => aliasPrune(pool, Date.now() - historyDays(retention) * DAY_MS, limit)),
     }),
-    // The loop reports its error.
+    // Waits for the current pass. Its error is ignored here, because the loop reports it.
     stop: () => pass.catch(() => undefined),
   };
 }

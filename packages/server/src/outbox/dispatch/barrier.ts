@@ -34,7 +34,7 @@ interface HeldCall extends PromiseWithResolvers<Blocker | undefined> {
   readonly intents: readonly Intent[];
   /** Asked after each look that finds a blocker. It must not throw. */
   readonly waitsFor: (blocker: Blocker) => boolean;
-  /** Its place in the line. It stays, or a steady stream of entries would starve the call. */
+  /** The call waits only for entries before this position. It is set once, or a steady stream of new entries would starve the call. */
   position?: number;
 }
 
@@ -73,7 +73,7 @@ export class Barrier {
   async #serve(scope: Scope, arrivals: Arrivals): Promise<void> {
     const { db, taker, signal } = this.#options;
     this.#arrivals.set(scope.namespaceId, arrivals);
-    // The calls of one network read share the first statement too.
+    // Waits for the other calls that have arrived in the same network read, so that they share the first statement.
     await nextTurn();
     let held: HeldCall[] = [];
     let pollMs = POLL_MS.min;

@@ -1,4 +1,4 @@
-/** The calls that must not overtake the entries which were committed before them. */
+/** Makes API calls wait for the outbox entries that were committed before them, where overtaking those would change the result. */
 import { mayBeOrdered, permitsOf } from "../../app/dispatch/read-order.ts";
 import { debounceIdOf, messageTo, type Intent } from "../../app/domain/order-intent.ts";
 import { picksByArrival, type OrderFacts } from "../../app/domain/order-keys.ts";
@@ -67,7 +67,8 @@ export function behindEntries(
   // oxlint-disable-next-line typescript/no-unsafe-assignment -- each reader gets the arguments of the operation that names it
   const read: Reader<readonly unknown[]> | undefined = Reflect.get(INTENTS, name);
   if (read === undefined) return call;
-  // A group declines, and its calls come again one by one. Otherwise one blocked key would delay the others.
+  // A blocked group of calls answers with an empty list, and the client resends its calls one by one. If the group waited, one blocked key
+  // would delay all its calls.
   const isGroup = name.endsWith("Group");
   return (given) => {
     if (!barrier.isNeeded) return call(given);
@@ -121,12 +122,12 @@ async function requireWrittenOrder(
   throw new AppError("order_required", message);
 }
 
-/** An entry would wait for itself. */
+/** Whether a call delivers an outbox entry. Such a call is not held back, because it would wait for its own entry. */
 function isRelayed(requestId: RequestId | undefined): boolean {
   return typeof requestId === "string" && isDeferred(requestId);
 }
 
-/** Also those that an older entry would replace if it came after them. */
+/** The jobs that must wait for earlier entries: ordered and debounced ones, and those of a limit that drops or replaces by arrival. */
 function orderedJobs(
   specs: readonly JobSpec[],
   { lanes, scope }: Pick<Place, "lanes" | "scope">,
@@ -151,7 +152,7 @@ function orderedJobs(
   }));
 }
 
-/** Those that an older entry would replace, or be dropped for, if it came after them. */
+/** The starts that must wait for earlier entries: debounced ones, and those whose limit may drop or replace by arrival. */
 function competingStarts(
   requests: readonly First<"runStart">[],
   { recallProgram, scope }: Place,

@@ -9,14 +9,14 @@ import { Hint } from "../../engine/background/dispatch/hint-listeners.ts";
 import type { Call } from "../../engine/server-module.ts";
 import type { Location } from "../store/outbox.ts";
 
-/** Every call waits so long for an entry. A watch goes on while the entry is expected. */
+/** How long a call waits for its entry to be taken. A watch waits longer, for as long as the entry is expected. */
 const WAIT_MS = 2_000;
 const POLL_MS = { min: 2, max: 1_000 };
-/** From then on, the transaction probably waits for this call. */
+/** An entry that is uncommitted for longer is not expected any more: its transaction probably waits for this very call. */
 const UNCOMMITTED_MS_MAX = 10_000;
-/** From then on, there is probably no relay. */
+/** If this server takes no entries, one that waits for longer is not expected any more: there is probably no relay. */
 const UNTAKEN_MS_MAX = 60_000;
-/** Where a first argument that is no id itself has one. */
+/** If a call's first argument is an object, the id is in one of these fields. */
 const ID_FIELDS = ["jobId", "runId", "to"];
 
 export interface Entries {

@@ -1,9 +1,11 @@
-/** Entries of a namespace with another home are left to its relay. Claims and backoffs of this server would hide them from it. */
+/**
+ * Leaves the entries of a namespace that another installation serves to a relay. If this server claimed them, the relay would not see them.
+ */
 import type { AppError } from "../../base/errors.ts";
 import type { Db } from "../../db/db.ts";
 import { entriesNoteRefusal } from "../store/stuck-entry.ts";
 
-/** Each look finds these namespaces again. */
+/** Every poll finds these entries again, so the reason is noted on them at most this often. */
 const NOTE_INTERVAL_MS = 2_000;
 
 export function foreignEntries(

@@ -9,7 +9,7 @@ import type { Barrier, Blocker } from "./barrier.ts";
 const BACKLOG_WAIT_MS = 25_000;
 /** Enough for the first retries of the entry. */
 const REFUSAL_WAIT_MS = 5_000;
-/** More than a small call takes, so that the budget also bounds how many calls each look has to go through. */
+/** Charged to the memory budget for each waiting call. It is more than a small call takes, so that the budget also bounds their number. */
 const CALL_BYTES = 80 * 1024;
 const VALUE_BYTES = 16;
 /** Payloads are text, so the arguments of operations are no deeper. */

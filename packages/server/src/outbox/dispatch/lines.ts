@@ -1,4 +1,7 @@
-/** The server's own lines get their keys without a call. Reading the order needs no permission, whatever the role of the outbox is. */
+/**
+ * Makes the `Line` that keeps a namespace's entries in order. Unlike a relay's, it reads the order keys directly, so the outbox's role
+ * needs no permission for that.
+ */
 import { Line } from "@baton/sdk/internal";
 
 import { isIndependent, readOrder, type OrderParts } from "../../app/dispatch/read-order.ts";

@@ -1,4 +1,6 @@
-/** What a relay does over gRPC, as calls of operations. */
+/**
+ * Lets the server deliver outbox entries with the relay's code. Where a relay would call gRPC, this route calls the operations directly.
+ */
 import {
   BatonError,
   CLAIM_ENTRIES_MAX,
@@ -22,11 +24,14 @@ import { outboxClaim, poolOf, type TakenEntry } from "../store/outbox.ts";
 import { runRequest, signalOf } from "../../requests/run-request.ts";
 import { eventOf } from "../../requests/event-request.ts";
 
-/** How long a killed server hides entries. A slower delivery may be repeated, without a second effect. */
+/**
+ * A claim hides entries from other servers for this long, even if its server is killed. A slower delivery may be repeated, without a second
+ * effect.
+ */
 const CLAIM_MS = 3_000;
 
 export interface OwnRoute extends Route<TakenEntry> {
-  /** Whether its claim may have left due entries. A needless one would compete with the start of the handler. */
+  /** Whether another claim should follow at once. A needless claim would compete with the start of the handler. */
   mayHaveMore(isPolled: boolean): boolean;
   /** Of the entries that it has claimed for the first time. */
   newCount(): number;
@@ -96,7 +101,8 @@ export function routeOf(
         enterToRecover,
       );
     },
-    // New receipts have deleted their entries. A repeated entry or signal can be accepted without a new one.
+    // Writing a new receipt deletes its entry. A repeated entry or a signal can be accepted without a new receipt, so these are deleted
+    // here.
     finish: async (ids) => {
       if (claimed.some(({ kind, attempts }) => kind === "signal" || attempts > 1))
         await entryDelete(pool, ids);

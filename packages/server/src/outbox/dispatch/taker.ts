@@ -20,7 +20,7 @@ const BUSY_ENTRIES_MIN = POLL_MS_MIN / BUSY_POLL_MS;
 /** How long a namespace counts as having just had entries. */
 const ACTIVE_MS = 500;
 const FAILURE_REST_MS = 1_000;
-/** A look finds the others. */
+/** How many namespaces are remembered as due. The next look at the whole outbox finds any others. */
 const WOKEN_MAX = 1_000;
 
 interface TakerOptions {
@@ -102,7 +102,7 @@ export class Taker {
   async #take(name: string, { role, is_muted: isMuted }: Look): Promise<void> {
     const { routeOf, lineOf } = this.#options;
     const { line = lineOf(name), activeUntilMs: before = 0 } = this.#revisits.get(name) ?? {};
-    // For retries, and for the claims of a server that dies.
+    // Another look follows soon. It finds when refused entries are due again, and when the claims of a server that died expire.
     this.#lookWithin(POLL_MS_MIN);
     const route = routeOf(name, role, line);
     let restMs = FAILURE_REST_MS;

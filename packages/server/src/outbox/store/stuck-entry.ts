@@ -29,7 +29,9 @@ export function entriesStuck(db: Db, { namespaceId }: RiskQuery): Promise<readon
               limit ${FOUND_MAX}) as entry`);
 }
 
-/** Says why on the first entries that no relay has taken for a second. They stay due. */
+/**
+ * Writes a refusal into the first entries that no relay has taken for a second, so that operators see why they wait. The entries stay due.
+ */
 export async function entriesNoteRefusal(
   db: Db,
   namespace: string,
