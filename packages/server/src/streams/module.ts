@@ -40,7 +40,7 @@ export async function pruneStreams(db: Db): Promise<void> {
     const ids = owners.filter((owner) => owner.is_gone).map(({ id }) => id);
     afterId = owners.at(-1)?.id;
     if (ids.length === 0) continue;
-    // Writers last: they lead the next pass to what this one leaves.
+    // Owners are found by their writers, so those are deleted last. After a failure, the next pass then finds what is left.
     for (const table of ["stream_entry", "stream", "stream_writer"] as const)
       await untilDone((limit) => streamPrune(db, table, ids, limit));
   }

@@ -30,7 +30,7 @@ export class Appends {
 
   constructor(options: AppendsOptions) {
     this.#options = options;
-    // A worker's stream is not read while too many of its bytes wait.
+    // The batchers need no bounds of their own: the server stops reading from a worker while too many of its bytes wait.
     const bounds = { pendingRowsMax: Infinity, pendingBytesMax: Infinity, writesMax: 2 };
     const shared = { ...bounds, ...options, batchBytesMax: BATCH_BYTES_MAX, what: "chunks" };
     this.#together = new Batcher({
@@ -61,12 +61,13 @@ export class Appends {
   async #writeTogether(calls: readonly Call[]): Promise<void> {
     const { db, onError, onAppended } = this.#options;
     const left = new Set(calls);
-    // After a reconnect, an append can meet its own copy.
+    // After a reconnect, a batch can have an append twice. The statement gets one append of each writer, and the others are written alone.
     const distinct = [
       ...new Map(calls.map((one) => [one.append.jobId + one.append.writer, one])).values(),
     ];
     const appends = distinct.map(({ append }) => append);
-    // After any failure the transactions find out what was committed, and which append is bad.
+    // If the statement fails, each append is tried in a transaction of its own, which finds out whether it was committed, or is the bad
+    // one.
     const rows = await streamAppend(db, appends).catch((error: unknown) => {
       if (!isDatabaseTrouble(error)) onError(error);
       return [];

@@ -23,7 +23,7 @@ const POLL_MS = 80;
 const IDLE_POLL_MS = 240;
 /** A stream counts as idle after this time without an entry. */
 const IDLE_MS = 3_000;
-/** In one statement. Fewer of those that are behind, because each gets a full page. */
+/** How many readers one statement polls for. Those that are behind have a lower limit, because each gets a full page. */
 const POLLED_MAX = 250;
 const BEHIND_MAX = 25;
 
@@ -149,7 +149,7 @@ export class Readers {
     } catch (error) {
       for (const reader of polled) reader.failure = { error };
     }
-    // Each waits again behind the others.
+    // A reader that wakes leaves `#waiting` and rejoins at its end, so the next poll takes first those that this one had no room for.
     for (const reader of polled) reader.wake?.();
     this.#pollAt = Infinity;
     for (const { dueAt } of this.#waiting) this.#plan(dueAt);
