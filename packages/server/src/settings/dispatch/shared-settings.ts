@@ -1,4 +1,4 @@
-/** Stores what this server states for the installation, and adopts the rest. */
+/** Stores the installation's settings that this server was given ("states"), and adopts the others from the database. */
 import { isDeepStrictEqual } from "node:util";
 
 import type { Logger } from "pino";
@@ -36,7 +36,7 @@ interface SharedSettingsOptions extends Pick<Config, "serverName" | "stated" | "
   readonly proposed?: Stated;
 }
 
-/** Sizes and stores are read once, by many parts. */
+/** Many parts of the server read these settings only at their start, so a change needs a restart. */
 const NEEDS_RESTART = /_BYTES_MAX$|^BATON_(VALUE_STORE|S3_|CHANNEL_)/;
 
 export class SharedSettings {
@@ -122,7 +122,11 @@ export class SharedSettings {
     this.#texts = texts;
   }
 
-  /** It waits while another server has its name, for which it may yet be refused. @returns all that it states */
+  /**
+   * Stores nothing while another running server has the same name, because this server may yet be refused for that.
+   * @param ownLeaseCount 0 before this server has its lease, then 1
+   * @returns all that it states
+   */
   async #store(ownLeaseCount: number): Promise<Stated> {
     const { db, logger, serverName, secretKeys, proposed = {} } = this.#options;
     const ids = (await secretKeys()).map(({ id }) => id).join(",");
@@ -148,7 +152,7 @@ export class SharedSettings {
     return stated;
   }
 
-  /** Also without an audit log of its own: a script has none, and changes the settings of servers that have. */
+  /** Writes audit records even if this server keeps no audit log: a script keeps none, but changes the settings of servers that do. */
   async #audit(tx: Db, changes: readonly string[]): Promise<void> {
     const { db, serverName: server, audit: target = "database" } = this.#options;
     const log = new AuditLog({

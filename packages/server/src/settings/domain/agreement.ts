@@ -1,4 +1,4 @@
-/** Whose word counts for a setting of the installation (ADR 28). */
+/** Decides which value of a shared setting applies when servers and the database disagree (ADR 28). */
 import { RETENTION_DAYS_MAX } from "../../base/limits.ts";
 
 type Texts = Readonly<Record<string, string>>;
@@ -10,7 +10,7 @@ interface Stored {
 
 /** Its stored value is the fingerprints of the keys, with commas. */
 export const KEYS = "BATON_SECRETS_KEY";
-/** Any server deletes the history of all, and that cannot be undone. */
+/** For these, the longest value applies, because any server deletes the history of all, and that cannot be undone. */
 const RETENTIONS = [
   "BATON_RETENTION_FINISHED_DAYS",
   "BATON_RETENTION_DEAD_DAYS",
