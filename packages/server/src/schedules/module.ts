@@ -41,7 +41,7 @@ export function scheduleModule(
   { ruleKinds: kinds = NO_KINDS, tickHook }: ScheduleOptions,
 ): Schedules {
   const { owners, announce } = engine;
-  // Not among the passes that every write of a delayed job wakes.
+  // A loop of its own, because the engine's shared loops are woken by every write of a delayed job.
   const gateLoop = new DueService({}, (error, name) => logFailure(core.logger, error, name));
   const wake = (): void => {
     core.idleness.wake();

@@ -20,7 +20,7 @@ export const GATE_LOOP = "before_tick";
 /** Ticks that one server asks about at the same time, and the size of their jobs. */
 const ASKING_MAX = 1_000;
 const ASKING_BYTES_MAX = 8 * BATCH_BYTES_MAX;
-/** For the transaction behind the hooks. */
+/** A server holds a tick for the hooks' timeouts plus this margin, in which it commits their verdict. */
 export const HOLD_MARGIN_MS = 10_000;
 
 /** The hooks of all plugins. */
@@ -129,7 +129,8 @@ export class TickGate {
     const due = { id, namespace, schedule, nominalAt: new Date(nominalAt), cause };
     const spec = await hook.ask(due, job.spec, this.#stopping.signal);
     const { payloadBytesMax } = this.#parts;
-    // Mapping it again would undo what a hook has changed.
+    // With a mapping, the input can later be made again from its template. That would undo a hook's change, so a changed input loses its
+    // mapping.
     const mapping =
       job.spec.mapping && contentOf(spec.input) === contentOf(job.spec.input)
         ? job.spec.mapping

@@ -25,7 +25,7 @@ import { replayOnce } from "../transactions/missed-ticks.ts";
  * instead of 3.
  */
 const GAP_MS = 5;
-/** Then the service can stop, even when schedules are due faster than they can be fired. */
+/** A pass ends after this many batches, so that the service can stop even when schedules come due faster than they are fired. */
 const BATCHES_MAX = 100;
 /** Backfills that take turns. Later ones wait until one of these is done. */
 const BACKFILLS_MAX = 100;

@@ -38,7 +38,10 @@ export const SchedulesFile = shape.fields({
   schedules: shape.anyList(ScheduleEntry).superRefine(shape.uniqueNames("schedules")),
 });
 
-/** Protobuf cannot tell these two from absent, so releases have taken them for the default. */
+/**
+ * Treats `queue: ""` and `slots: 0` as absent. Earlier releases did, because Protobuf cannot tell them apart, and such files must keep
+ * working.
+ */
 function withoutZeroValues(job: unknown): unknown {
   if (!isJsonObject(job)) return job;
   return {

@@ -21,7 +21,7 @@ export interface DueSchedule {
   readonly id: string;
   readonly namespace_id: number;
   readonly revision: number;
-  /** Another number when the two tables were read on both sides of a change. */
+  /** Differs from `revision` if a change was committed between the reads of `schedule` and `schedule_due`. */
   readonly due_revision: number;
   /** As JSON text: most rules are compiled already. */
   readonly rule_text: string;
@@ -281,7 +281,7 @@ export async function scheduleResume(tx: Db, ids: readonly string[]): Promise<vo
 
 export interface AdvancedSchedule {
   readonly id: string;
-  /** Of the wide row after this transaction. */
+  /** The revision that its row in `baton.schedule` has after this transaction. */
   readonly revision: number;
   readonly state: ScheduleState;
   readonly dueMs: number | undefined;

@@ -257,7 +257,7 @@ export async function writeSchedules(
   if (replacedIds.length === 0) return inserted;
   const reason = "A newer tick of its schedule is due.";
   const cancelled = await cancelJobsIn(tx, parts.owners, replacedIds, reason);
-  // Those of them that are runs hear of it by a timer: they are locked before schedules.
+  // Replaced runs are cancelled through a timer. Runs must be locked before schedules, so locking them here could deadlock.
   const runIds = written.flatMap(({ row, advance }) =>
     workflowOf(row.target.job) === undefined ? [] : advance.cancelledIds,
   );
@@ -362,7 +362,7 @@ export function makeJob(
   const run = own?.boundVersion
     ? { ...target.run, version: target.run?.version ?? own.boundVersion }
     : target.run;
-  // All of them, because the template of another version can name others than this one.
+  // The mapping stores all values of the tick, because the template of another version may refer to others than this one does.
   const values =
     own &&
     orRuleFailure(() =>

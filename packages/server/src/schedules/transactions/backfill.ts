@@ -34,7 +34,7 @@ export function backfillOnce(
     if (backfill === undefined) return undefined;
     const [row] = await store.scheduleRead(tx, [backfill.schedule_id]);
     if (row === undefined) return undefined;
-    // One part at a time, so that the gate's table stays small.
+    // With `beforeTick` hooks, the next part waits until they have decided about the previous one, so that `pending_tick` stays small.
     if (parts.gate !== undefined && (await pendingTickHasBackfill(tx, row.id))) return undefined;
     const rules = await rulesInForce(tx, parts, row);
     const fitting = Math.ceil(BATCH_BYTES_MAX / Buffer.byteLength(row.target.job.input));

@@ -26,7 +26,10 @@ export interface ScheduleProgram {
   readonly version: string;
 }
 
-/** Only these are checked: a schedule that an earlier release stored may break a later rule. */
+/**
+ * The requests that differ from what is stored. Only these are validated, because a schedule that an earlier release stored may break a
+ * later rule.
+ */
 async function changedAmong(
   scope: ScheduleScope,
   program: ScheduleProgram,
@@ -176,7 +179,7 @@ async function applyOne(
   const { effects } = await replace(tx, scope, locked, {
     ...written,
     spec: result === "unchanged" ? specOf(row) : spec,
-    // Unnamed code must still own it after a rollback.
+    // A schedule of code without a source keeps that owner, so that such code still owns it after a rollback.
     source: row.source === UNNAMED ? { ...source, name: UNNAMED } : source,
   });
   return { result, effects };

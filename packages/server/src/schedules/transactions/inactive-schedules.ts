@@ -37,7 +37,7 @@ export function deactivateSchedule(
   });
 }
 
-/** Also of a schedule that release 0.4 has stored, which has only the pause. */
+/** Whether a schedule has left the code. Release 0.4 has marked that only by the reason of a pause. */
 export function isUndeclared({ inactivity, pause_reason: reason }: store.ScheduleRow): boolean {
   return inactivity !== null || reason === UNDECLARED_PAUSE.reason;
 }

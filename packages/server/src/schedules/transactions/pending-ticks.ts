@@ -34,7 +34,8 @@ export function endPendingTick(
     const { row } = locked;
     const schedule = advancing(locked);
     const nominalMs = pending.nominal_at.getTime();
-    // A newer tick has found no job to cancel.
+    // Under `cancel_running`, a newer tick has found no job to cancel, because this tick still waited for the hooks. So this tick is
+    // skipped.
     const isReplaced =
       cause === "rule" &&
       row.policy.overlap === "cancel_running" &&

@@ -36,7 +36,7 @@ export interface SpecToWrite extends CheckedSpec {
   readonly source?: store.ScheduleSource;
 }
 
-/** An inactive schedule gives way. @returns undefined when there is an active schedule of this name */
+/** An inactive schedule of the same name is deleted first. @returns undefined when there is an active schedule of this name */
 export async function insert(
   tx: Transaction,
   scope: ScheduleScope,
