@@ -85,7 +85,7 @@ export function appEventModule(
     operations: provide(APP_EVENT_OPERATIONS, { ...dependencies, emits }),
     declares: { subscription: subscriptionPart(engine, payloadBytesMax, runs.wakeDeliveries) },
     stop: () => emits.idle(),
-    // Not among the passes that every write of a delayed job wakes.
+    // A loop of its own, because the engine's shared loops are woken by every write of a delayed job.
     loops: {
       app_events: {
         ...unlessIdle(SLOW_POLL_MS, async () => (restMs = await passOnce()) < SLOW_POLL_MS),

@@ -30,7 +30,7 @@ import {
 import type { Manifests } from "../../engine/deployments/dispatch/manifests.ts";
 import { stateRead } from "../../engine/deployments/store/state.ts";
 
-/** Of an event that is refused while its subscriptions keep changing. */
+/** How often an event is planned while its subscriptions keep changing. The last plan is committed, with its refused starts quarantined. */
 const PLANS_MAX = 5;
 
 export interface EmitParts extends PlanParts, StartParts<CheckedJob> {
@@ -95,7 +95,10 @@ export class Emits {
     }
   }
 
-  /** It writes schemas and limits before templates, and other servers hear of them later. Meanwhile they can refuse a good event. */
+  /**
+   * Waits for a deployment in progress. It writes schemas and limits before templates, and other servers hear of them later. Meanwhile, the
+   * old template and the new schema can refuse a good event.
+   */
   #awaitDeployment({ namespaceId }: NamedEvent): Promise<void> {
     const { db, manifests, lanes } = this.#parts;
     return this.#deployments.read(String(namespaceId), async () => {
@@ -221,7 +224,8 @@ export class Emits {
 
   #write(batch: readonly EmitCall[]): Promise<void> {
     const { db } = this.#parts;
-    // Also for the halves of a batch that fails after a try whose answer was lost.
+    // Once a try may have committed without an answer, all later tries count as repeats, also those of the halves into which a failed batch
+    // is split.
     let wasRepeated = false;
     return isolateCalls(batch, async (calls) => {
       const answers = await withRetry(db, (isRepeat) =>
@@ -236,7 +240,10 @@ function isWanted({ delivery }: Start<CheckedJob>): boolean {
   return delivery.state !== "skipped";
 }
 
-/** Starts with keys are created in rounds, and so out of order. Those that can be refused need savepoints. */
+/**
+ * Whether a start can share a transaction with other events and keep its order. Starts with keys are created in rounds, and so out of
+ * order. Those that can be refused need savepoints.
+ */
 function isCertain({ job, run }: Start<CheckedJob>): boolean {
   if (job !== undefined) return (job.keyed ?? job.extra?.caps) === undefined;
   return run !== undefined && (run.start.limit ?? run.keys.idempotency) === undefined;

@@ -204,7 +204,7 @@ function orderedKeysOf(
     lanes.task(namespaceId, task),
   );
   if (!lanes.limits.isOrdered(namespaceId, queue, task)) return undefined;
-  // In these, a missing field is null.
+  // The copy drops the symbol `STRICT`, so a missing field is null instead of an error.
   const values = Object.fromEntries(Object.entries(strict));
   const bytesMax = TEXT_FACTOR * (Buffer.byteLength(event.payload) + template.length);
   const input =
@@ -218,7 +218,7 @@ function orderedKeysOf(
     ),
   };
   const { orderedKeys, problem } = lanes.limits.of(namespaceId, queue, task).permitsOf(spec, queue);
-  // The stand-in for a missing key is shared by unrelated jobs.
+  // A missing key gets a stand-in that unrelated jobs share. Blocking that key would stop them all, so none is blocked.
   return problem === undefined ? orderedKeys : undefined;
 }
 

@@ -107,7 +107,7 @@ function filledValue(option: Option, value: unknown, fill: Fill, field: string):
   if (option.kind === "group") return filled(option.fields, value, fill, `${field}.`);
   if (option.kind === "key" || option.kind === "text") return textOf(value);
   if (Array.isArray(value)) return value.map(textOf);
-  // As the value of a label, it would match no worker.
+  // A template in any other option is refused. It would not be filled in, so in a label, for example, it would match no worker.
   if (option.kind !== "instant")
     return JSON.stringify(value).includes("${")
       ? refuse(problemAt(field, "cannot be a template"))

@@ -82,7 +82,10 @@ export function declaredTemplate({
   return declared === hashOf(definition) || hashes[0] === `${declared} ${hash}` ? hash : undefined;
 }
 
-/** For an operator's change. They begin with the template of the code, which is still the code's if only the filter changes. */
+/**
+ * The `hashes` to store with an operator's edit. The first one records the code's template, so `declaredTemplate` still recognises it if
+ * only the filter changes.
+ */
 export function hashesBeforeEdit(old: Subscription | undefined): readonly string[] {
   const { hashes = [] } = old ?? {};
   const template = old && declaredTemplate(old);
@@ -129,7 +132,7 @@ export function withDeclared(
 ): Subscription {
   const hash = hashOf(definition);
   const hashes = [...(old?.hashes ?? []).filter((one) => one !== hash), hash].slice(-HASHES_MAX);
-  // Unnamed code must still own it after a rollback.
+  // A subscription of code without a source keeps that owner, so that such code still owns it after a rollback.
   return {
     id,
     definition,
@@ -160,7 +163,8 @@ export function applyDeclarations(
     const hash = hashOf(definition);
     // A manual edit stays until the code changes.
     if (hash === old.hashes.at(-1)) return { ...old, version, isUndeclared: false };
-    // Old code that restarts cannot be told from a rollback.
+    // The same version declares what it had declared earlier. That may be a rollback, or only an old worker that restarts, so the
+    // subscription is marked and not changed.
     if (order === 0 && old.hashes.includes(hash) && hash !== hashOf(old.definition))
       return { ...old, isUndeclared: true };
     return withDeclared(old, old.id, definition, code);

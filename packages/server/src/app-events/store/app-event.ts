@@ -33,7 +33,10 @@ export async function eventInsert(
   return new Map(rows.map(({ uuid, number }) => [uuid, number]));
 }
 
-/** Places an event among the entries of an outbox. A direct one has a place only where these have the same clock. */
+/**
+ * Records when an event was written, to order it among the entries of an outbox. An event from a direct call gets the database's time, and
+ * only if the outbox is in this database.
+ */
 export async function eventPlace(
   tx: Db,
   number: number,
@@ -155,7 +158,7 @@ export function eventList(
      limit ${limit}`);
 }
 
-/** Of the delivery `sent` of the event `old`. A mapping names its event. */
+/** Whether the delivery `sent` has started work that has not succeeded, and whose input may have to be made again from the event `old`. */
 const mayBeMappedAgain = sql`exists (
   select from (select options::text from baton.job where id = sent.job_id
                 union all

@@ -1,4 +1,7 @@
-/** The turns of quarantined starts. Each is that of a dead job, under an id that only its delivery has. The trigger `pass_turn` ends it. */
+/**
+ * Lets a quarantined start block its ordered keys. It gets a row in `job_turn` as a dead job would, under a made-up job id that only its
+ * delivery has. The trigger `pass_turn` ends that turn.
+ */
 import { textArray } from "../../db/array-parameter.ts";
 import { sql, type Db } from "../../db/sql.ts";
 import { whenDeadOf } from "../../engine/ordering/store/ticket.ts";

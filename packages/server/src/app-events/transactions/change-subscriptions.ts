@@ -20,7 +20,7 @@ import {
 export const SUBSCRIPTIONS_MAX = 1_000;
 /** Of an event, which starts them in one transaction. */
 const STARTS_MAX = 100;
-/** No event has this name. */
+/** Locking this name serialises changes of subscriptions. No event can have it, so emits do not wait. */
 const LOCK = ["*"];
 
 export interface SubscriptionChanges {

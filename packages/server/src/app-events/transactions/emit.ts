@@ -90,6 +90,7 @@ export async function emitEvents<Job>(
     }
   }
   const refused = deliveries.filter(({ state }) => state === "quarantined");
+  // This error and the one in `lockRules` roll a batch back, so that its events are committed separately.
   if (emits.length > 1 && refused.some(({ jobId }) => jobId !== undefined))
     throw new Error("a held turn would stand behind the jobs of later events");
   await deliveryInsert(tx.unawaited(), deliveries);
@@ -135,7 +136,7 @@ async function storeEvents<Job>(
   const receipts = all.flatMap(({ event: { namespaceId }, requestId, uuid }) =>
     requestId === undefined ? [] : { namespaceId, requestId, items: [{ id: uuid }] },
   );
-  // Awaited, or its failure would look like that of a start.
+  // If this were not awaited, its error would surface in a later statement, and be blamed on a start.
   await receiptInsert(tx, receipts, isRepeat);
   await valuesOwn(
     tx,

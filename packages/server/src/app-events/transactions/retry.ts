@@ -31,7 +31,7 @@ import { matchRuns } from "./emit.ts";
 
 /** Payloads in memory at once. */
 const READ_EVENTS_MAX = 10;
-/** Far longer than a pending cancel takes. */
+/** The delay of a late run that is about to be cancelled. It is far longer than the delivery of that cancel takes. */
 const HELD_MS = 86_400_000;
 
 /** Safe to repeat. @param starts of the event's subscriptions as they are now */
@@ -153,10 +153,13 @@ async function wakeHeldKeys(
   tx.onCommit(() => announce(effects));
 }
 
-/** Rolls a held start back. */
+/** Rolls back the delayed start of a run that no later event cancels. */
 class NotCancelled extends Error {}
 
-/** A run that a later event cancels is held, or its first job would reach a worker before the cancel. Its keys show only once it exists. */
+/**
+ * If a later event cancels the run, its first job must not reach a worker before that cancel. But the run's keys are known only once it
+ * exists. So it is first started with a delay, and if nothing cancels it, that is rolled back and it starts normally.
+ */
 async function startLate<Job>(
   tx: Transaction,
   parts: StartParts<Job>,
