@@ -101,7 +101,7 @@ export async function startModules(options: ModuleOptions): Promise<App> {
   const schedules = scheduleModule(engine, workflows.work, options);
   const notifications = notificationModule(engine, options);
   const settings = settingModule(options.settings);
-  // Last, so that it prunes after the owners of its values.
+  // It comes last among the modules, so that it prunes values after the jobs, runs and events that own them.
   const values = await valueModule(engine, options);
   const others = [workflows, schedules, notifications, appModule(engine, workflows, schedules)];
   const app: App = startApp(
@@ -112,7 +112,7 @@ export async function startModules(options: ModuleOptions): Promise<App> {
   return app;
 }
 
-/** Before the server has a lease, which it could not renew while they load. */
+/** Called before the server takes its lease, because it could not renew the lease while these modules load. */
 async function importNetworkApis() {
   const [{ listenDuringStartup }, { COMPATIBILITY_APIS }] = await Promise.all([
     import("./api/http/startup-listener.ts"),
