@@ -27,7 +27,7 @@ import { DECLARATIONS } from "./operations.ts";
 import { activityRead } from "./store/activity.ts";
 
 /** The parts that count what they do. */
-type Counting = Pick<Dispatch, "submissions" | "outcomes" | "leaser" | "workers"> &
+type Counting = Pick<Dispatch, "submissions" | "outcomes" | "leaser" | "workers" | "flowWriter"> &
   Pick<Core, "lease" | "counts" | "loops" | "idleness"> &
   Pick<Announcer, "tally"> &
   Pick<Engine["dependencies"], "risks">;

@@ -22,6 +22,7 @@ import { errorCode } from "../db/error-code.ts";
 import { asConnectionError, isLockTimeout, isUnavailable } from "../db/errors.ts";
 import { withRetry } from "../db/retry.ts";
 import { Announcer } from "./watching/dispatch/announcer.ts";
+import { FlowWriter } from "./diagnosis/dispatch/flow-writer.ts";
 import { WaitReasonReader } from "./diagnosis/dispatch/wait-reason-reader.ts";
 import type { JobSpans } from "./workers/dispatch/job-spans.ts";
 import { Lanes } from "./queues/dispatch/lanes.ts";
@@ -300,6 +301,7 @@ export function wireDispatch(core: Core) {
       insertJobs,
     },
     sealedStreams,
+    flowWriter: new FlowWriter(db, announcer.tally, serverId),
     leaseRenewals: new LeaseRenewals({
       ...core,
       onSealed: (workerId, sealed) => {

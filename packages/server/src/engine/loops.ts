@@ -25,7 +25,6 @@ import { Ageing } from "./queues/dispatch/ageing.ts";
 import { BacklogSampler } from "./diagnosis/dispatch/backlog-sampler.ts";
 import { changeBulkOnce, type FailedSteps } from "./changes/dispatch/bulk-changer.ts";
 import { expiredDeletions } from "./changes/dispatch/delete-expired.ts";
-import { writeFlowsOnce } from "./diagnosis/dispatch/flow-writer.ts";
 import { DueBatches, type DueWork } from "./background/dispatch/due-batches.ts";
 import { expiry, keyOpening, pauseEnding, promotion } from "./due-work.ts";
 import { hookStarts } from "./failure-hooks/dispatch/start-hooks.ts";
@@ -280,7 +279,7 @@ async function pollJobsOnce({ db }: Core, dispatch: Dispatch): Promise<void> {
 }
 
 /** Keeps the tables of jobs and leases small, and writes the counts for charts. */
-function maintenanceLoops(core: Core, { announcer }: Dispatch): Loops {
+function maintenanceLoops(core: Core, { flowWriter }: Dispatch): Loops {
   const { db, logger, now, stopping } = core;
   const sampler = new BacklogSampler();
   const marks = new TicketMarks();
@@ -306,7 +305,7 @@ function maintenanceLoops(core: Core, { announcer }: Dispatch): Loops {
       () => sampler.passOnce(db, core.lease.isLeader),
       SAMPLE_REST_TIMES,
     ),
-    write_job_counts: every(FLOWS_INTERVAL_MS, () => writeFlowsOnce(db, announcer.tally)),
+    write_job_counts: every(FLOWS_INTERVAL_MS, () => flowWriter.passOnce()),
   };
 }
 

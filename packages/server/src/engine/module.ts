@@ -102,10 +102,11 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
     holds: waitReasons,
     workerEndpoint,
     announce,
+    flowWriter,
   } = dispatch;
   const quotas = new Quotas(reads);
   await atStart(core, () =>
-    Promise.all([quotas.refreshOnce(), lanes.load(), workers.loadPaused()]),
+    Promise.all([quotas.refreshOnce(), lanes.load(), workers.loadPaused(), flowWriter.passOnce()]),
   );
   let isRetired = false;
   const turnUnready = (): void => {
@@ -178,7 +179,11 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
       }, DATABASE_STOP_WAIT_MS).unref();
     },
     stop: () => stopDispatch(dispatch),
-    close: () => lease.giveUp(dispatch.departure.extraLeaseMs),
+    close: async () => {
+      // A failed write must not keep the server from giving up its lease. The statistics then say that they are incomplete.
+      await withRetry(db, () => flowWriter.close()).catch(core.onError);
+      await lease.giveUp(dispatch.departure.extraLeaseMs);
+    },
   };
 }
 

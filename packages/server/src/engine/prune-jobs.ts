@@ -13,7 +13,8 @@ import { bulkChangePrune } from "./changes/store/bulk-change.ts";
 import { deletedPrune, deletedSweep } from "./changes/store/job-delete.ts";
 import { debouncePrune } from "./submit/store/debounce.ts";
 import { idempotencyPrune } from "./submit/store/job-enqueue.ts";
-import { jobMinutePrune } from "./diagnosis/store/job-minute.ts";
+import { countWriterPrune } from "./diagnosis/store/count-writer.ts";
+import { jobMinutePrune, taskSuccessPrune } from "./diagnosis/store/job-minute.ts";
 import { checkpointPrune } from "./jobs/store/job-checkpoint.ts";
 import { receiptPrune } from "./jobs/store/receipt.ts";
 import { inactivePrune } from "./limits/store/inactive-limit.ts";
@@ -57,6 +58,8 @@ export const pruneJobs: Prune = (db, retention) => {
     pause: () => workerPausePrune(db),
     server: () => untilDone((limit) => serverPrune(db, days, limit)),
     job_minute: () => untilDone((limit) => jobMinutePrune(db, days, limit)),
+    task_success: () => taskSuccessPrune(db, days),
+    count_writer: () => countWriterPrune(db),
     limit_member: () => untilDone((limit) => memberPrune(db, limit)),
     job_turn: () => untilDone((limit) => ticketPrune(db, limit)),
     inactive_limit_state: () => untilDone((limit) => inactivePrune(db, limit)),

@@ -6,7 +6,6 @@ import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
 import { BacklogSampler } from "../../src/engine/diagnosis/dispatch/backlog-sampler.ts";
-import { writeFlowsOnce } from "../../src/engine/diagnosis/dispatch/flow-writer.ts";
 import type { WorkHealth } from "../../src/engine/diagnosis/domain/work-health.ts";
 import { queueHealthList, taskHealthList } from "../../src/engine/diagnosis/store/work-health.ts";
 import { namespaceFind } from "../../src/engine/jobs/store/namespace.ts";
@@ -76,7 +75,7 @@ describe("the figures of tasks, workflows and queues", () => {
     await until(async () => (await operations.runCount({})).counts.running === 1);
     await engine.skipTime(120_000);
     await new BacklogSampler().passOnce(db, true);
-    await writeFlowsOnce(db, engine.counting.tally);
+    await engine.counting.flowWriter.passOnce();
   });
 
   it("count what became of each task's jobs, and put the most troubled task first", async () => {
@@ -153,6 +152,23 @@ describe("the figures of tasks, workflows and queues", () => {
       ],
     );
     assert.equal(isDeadExact, true);
+  });
+
+  it("name the tasks whose jobs have no worker, or wait for the end of a pause", async () => {
+    const stalls = async (name?: string) =>
+      (await engine.operations.taskHealth({ ...DAY, name })).stalls?.map(
+        ({ task, queue, kind, count }) => `${count} of ${task} in ${queue}: ${kind}`,
+      );
+    const [stalled, ofOther] = [await stalls(), await stalls("hook")];
+
+    await engine.operations.queuePause("misspelt", undefined);
+    const paused = await stalls("mail");
+    await engine.operations.queueResume("misspelt");
+
+    assert.deepEqual(
+      [stalled, ofOther, paused],
+      [["1 of mail in misspelt: worker_missing"], [], ["1 of mail in misspelt: paused"]],
+    );
   });
 
   it("say where counting has stopped, and still show the retries of every task", async () => {

@@ -38,10 +38,6 @@ describe("the list of risks", () => {
     await place.deploy({
       tasks: [
         task({ name: "snoozes", run: (_input: unknown) => Promise.reject(new Snooze(WEEK_MS)) }),
-        task({
-          name: "backs-off",
-          run: (_input: unknown) => Promise.reject(new RetryAfter(WEEK_MS)),
-        }),
         task({ name: "counted", limits: [{ count: 1 }], run: waits }),
         task({ name: "in-order", limits: [{ key: "${input}", ordered: true }], run: waits }),
         aTask("rated", { limits: [{ rate: { count: 1, perMs: 86_400_000 } }] }),
@@ -51,14 +47,14 @@ describe("the list of risks", () => {
     await client.holds.pause("task", "paused");
     await client.enqueue("in-order", "behind a delay", { delayMs: WEEK_MS });
     await client.enqueue("in-order", "behind a delay");
-    for (const name of ["snoozes", "backs-off", "counted", "in-order", "rated", "paused"])
+    for (const name of ["snoozes", "counted", "in-order", "rated", "paused"])
       for (const _ of [1, 2]) await client.enqueue(name, "key");
     await until(async () => {
       const { rows } = await place.query(`
         select state::text, count(*)::integer from baton.job where lane_id in (select id from baton.lane where namespace_id = OWN) group by 1 order by 1`);
       return (
         rows.map(({ state, count }) => `${count} ${state}`).join() ===
-        "2 queued,2 running,5 scheduled,4 waiting"
+        "2 queued,2 running,3 scheduled,4 waiting"
       );
     });
 

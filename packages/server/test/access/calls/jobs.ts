@@ -19,7 +19,6 @@ import {
   WatchRequest,
 } from "@baton/sdk/contract";
 
-import { writeFlowsOnce } from "../../../src/engine/diagnosis/dispatch/flow-writer.ts";
 import { MasterServiceService } from "../../../src/compat/gen/conductor/master.ts";
 import { OrchestratorService } from "../../../src/compat/gen/orchestrator/orchestrator.ts";
 import { marker, markerJson } from "../markers.ts";
@@ -63,7 +62,7 @@ const statistics = (route: string): Call => ({
   ...rest(route),
   ask: async (as, theirs, doors) => {
     // Servers write it within seconds.
-    await writeFlowsOnce(doors.db, doors.engine.counting.tally);
+    await doors.engine.counting.flowWriter.passOnce();
     return rest(route).ask(as, theirs, doors);
   },
 });

@@ -13,6 +13,9 @@ export const RETURNS = {
 const OUTAGE_FAILURES_MIN = 10;
 /** Servers write their counts of successes with a delay. Before this time, a task that has just started may only seem to have none. */
 const OUTAGE_MS_MIN = 30_000;
+/** A task with few jobs and slow retries needs hours for that many failures. If it has had no success for this long, two are enough. */
+const QUIET_OUTAGE_MS_MIN = 5 * 60_000;
+const QUIET_OUTAGE_FAILURES_MIN = 2;
 /** A single job that has failed for this long is listed, although other jobs of its task succeed. */
 const FAILING_MS_MIN = 3_600_000;
 const SNOOZING_MS_MIN = 24 * 3_600_000;
@@ -27,11 +30,25 @@ export interface ReturnedJobs {
   readonly snoozingMs: number;
   /** Whether a job of the task has succeeded lately, and not before the oldest failing job first came back. */
   readonly hasSuccess: boolean;
+  /** Whether the statistics know of any success of the task. */
+  readonly hasEverSucceeded: boolean;
+  /** The task's streak: the failed attempts of the jobs that first came back after its latest success, in all its lanes. */
+  readonly streakCount: number;
+  /** How long ago the first job of the streak came back; 0 if this lane has no part in it. */
+  readonly streakMs: number;
 }
 
-export function keepsFailing({ failureCount, failingMs, hasSuccess }: ReturnedJobs): boolean {
-  const isOutage = !hasSuccess && failureCount >= OUTAGE_FAILURES_MIN && failingMs >= OUTAGE_MS_MIN;
-  return isOutage || failingMs >= FAILING_MS_MIN;
+export function keepsFailing(jobs: ReturnedJobs): boolean {
+  const { failureCount, failingMs, hasSuccess, hasEverSucceeded, streakCount, streakMs } = jobs;
+  // The streak leaves out the jobs that were already failing when the task last succeeded, so those have a test of their own.
+  const isOutage =
+    (streakCount >= OUTAGE_FAILURES_MIN && streakMs >= OUTAGE_MS_MIN) ||
+    (!hasSuccess && failureCount >= OUTAGE_FAILURES_MIN && failingMs >= OUTAGE_MS_MIN);
+  // One failed attempt of a task that has worked before is no outage. Of a task that has never worked, it is all that is known.
+  const isQuietOutage =
+    streakMs >= QUIET_OUTAGE_MS_MIN &&
+    (streakCount >= QUIET_OUTAGE_FAILURES_MIN || !hasEverSucceeded);
+  return isOutage || isQuietOutage || failingMs >= FAILING_MS_MIN;
 }
 
 export function keepsSnoozing({ snoozingMs }: ReturnedJobs): boolean {

@@ -2,6 +2,7 @@
 import { Type } from "typebox";
 
 import { optional, resource, type View } from "../../../base/schema.ts";
+import { COUNTS_LOST_AT } from "../../jobs/domain/job-statistics.ts";
 
 const MINUTE_MS = 60_000;
 
@@ -56,6 +57,16 @@ const WorkHealthSchema = resource({
 });
 export type WorkHealth = View<typeof WorkHealthSchema>;
 
+const StallSchema = resource({
+  task: Type.String(),
+  queue: optional(Type.String()),
+  kind: Type.String({ description: "A kind of risk whose harm is `stalled`, or `paused`." }),
+  cause: Type.String(),
+  count: Type.Integer({ description: "The jobs that do not move." }),
+  isCountExact: Type.Boolean({ description: "Otherwise count is a lower bound." }),
+});
+export type Stall = View<typeof StallSchema>;
+
 export const WorkHealthListSchema = resource(
   {
     stepMs: Type.Integer({ description: "Bucket width." }),
@@ -65,6 +76,13 @@ export const WorkHealthListSchema = resource(
     isPartial: Type.Boolean({
       description: "A bound was reached, so items may be missing and counts may be too low.",
     }),
+    countsLostAt: COUNTS_LOST_AT,
+    stalls: optional(
+      Type.Array(StallSchema, {
+        description:
+          "The tasks whose jobs do not move now, whatever the period. Null for workflows, and if the check has failed.",
+      }),
+    ),
   },
   { $id: "WorkHealthList", description: "The figures of each task, or of each workflow." },
 );

@@ -7,6 +7,7 @@ import { MINUTE_QUEUES_MAX } from "../../../base/limits.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import type { JobFlow } from "../../jobs/domain/job-statistics.ts";
+import { countWriteInsert, type CountWrite } from "./count-writer.ts";
 
 /** What was counted or sampled of one lane since the last time. Absent: 0. */
 export interface LaneFlow {
@@ -20,20 +21,39 @@ export interface LaneFlow {
   readonly durationMsMax?: number;
   readonly backlog?: number;
   readonly waitMs?: number;
+  /** How long ago a job last succeeded. Absent: none has. */
+  readonly succeededAgoMs?: number | undefined;
 }
 
 /**
  * Adds to the metrics of the current minute, by queue and by task. If one write has more than `MINUTE_QUEUES_MAX` names in a namespace,
- * the rest share a row with an empty name, which bounds the table's growth.
+ * the rest share a row with an empty name, which bounds the table's growth. It also records each task's latest success.
+ *
+ * @param write with it, a repeated call adds nothing
  */
-export async function jobMinuteAdd(db: Db, flows: readonly LaneFlow[]): Promise<void> {
+export async function jobMinuteAdd(
+  db: Db,
+  flows: readonly LaneFlow[],
+  write?: CountWrite,
+): Promise<void> {
   await db.query(sql`
-    with flow as materialized (
+    with new_write as (${write === undefined ? sql`select` : countWriteInsert(write)}),
+    flow as materialized (
       select lane.namespace_id, lane.queue, lane.task, flow.*
         from json_to_recordset(${JSON.stringify(flows)}::json)
              as flow("laneId" integer, submitted bigint, succeeded bigint, dead bigint, cancelled bigint, "attemptCount" bigint,
-                     "durationMsSum" numeric, "durationMsMax" numeric, backlog bigint, "waitMs" numeric)
+                     "durationMsSum" numeric, "durationMsMax" numeric, backlog bigint, "waitMs" numeric, "succeededAgoMs" float8)
         join baton.lane on lane.id = flow."laneId"
+       where exists (select from new_write)
+    ),
+    successes as (
+      insert into baton.task_success as known (namespace_id, task, at)
+      select namespace_id, task, baton.clock() - min("succeededAgoMs") * interval '1 ms'
+        from flow
+       where "succeededAgoMs" is not null
+       group by namespace_id, task
+       order by namespace_id, task
+      on conflict (namespace_id, task) do update set at = greatest(known.at, excluded.at)
     ),
     of_tasks as (${minuteAdd(sql`baton.task_minute`, sql`task`)})
     ${minuteAdd(sql`baton.job_minute`, sql`queue`)}`);
@@ -164,4 +184,10 @@ export async function jobMinutePrune(db: Db, keptDays: number, limit: number): P
     }),
   );
   return Math.max(...counts);
+}
+
+/** Forgets the successes that are older than the statistics. The table has one row for each task. */
+export async function taskSuccessPrune(db: Db, keptDays: number): Promise<void> {
+  await db.query(sql`
+    delete from baton.task_success where at < baton.clock() - ${keptDays}::integer * interval '1 day'`);
 }

@@ -15,6 +15,7 @@ import {
   type QueueHealthList,
   type WorkHealthList,
 } from "../domain/work-health.ts";
+import { countsLostAt } from "./count-writer.ts";
 
 /** The most rows that one statement reads of each table. */
 export interface HealthBounds {
@@ -125,7 +126,10 @@ export async function taskHealthList(
      limit ${HEALTH_ITEMS_MAX + 1}`);
   const tasks = rows.filter((row) => row.name !== "").map(({ minuteCount: _count, ...row }) => row);
   const isCutOff = tasks.length < rows.length || rows[0]?.minuteCount === bounds.minutes;
-  return healthListOf(period, tasks, isCutOff);
+  return {
+    ...healthListOf(period, tasks, isCutOff),
+    countsLostAt: await countsLostAt(db, periodStart(period)),
+  };
 }
 
 /** The queues that have retrying jobs, dead jobs, or queued jobs whose task no connected worker takes from them. */

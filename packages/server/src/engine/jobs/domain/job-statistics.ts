@@ -80,9 +80,17 @@ export interface ErrorGroups {
   readonly isPartial: boolean;
 }
 
+/** Of the statistics that servers count in memory. */
+export const COUNTS_LOST_AT = optional(
+  instant(
+    "When a server last stopped in this period without writing its counts, as in a crash. The counts of jobs may then be too low.",
+  ),
+);
+
 export const JobHistorySchema = resource(
   {
     stepMs: Type.Integer({ description: "Bucket width." }),
+    countsLostAt: COUNTS_LOST_AT,
     items: Type.Array(
       resource({
         at: instant(),

@@ -24,24 +24,16 @@ export class TaskTally {
 }
 
 /** The counts of one lane since the last `takeFlows`. */
-interface Flow extends Record<FinalState, number> {
+export interface Flow extends Record<FinalState, number> {
   readonly laneId: number;
   submitted: number;
   attemptCount: number;
   lostCount: number;
   durationMsSum: number;
   durationMsMax: number;
+  /** When a job last succeeded, by `performance.now()`. */
+  succeededAtMs: number | undefined;
 }
-
-const SUMS = [
-  "submitted",
-  "succeeded",
-  "dead",
-  "cancelled",
-  "attemptCount",
-  "lostCount",
-  "durationMsSum",
-] as const;
 
 export class JobTally {
   readonly #lanes: Lanes;
@@ -78,10 +70,12 @@ export class JobTally {
       tally.submitted += 1;
       flow.submitted += 1;
     }
+    const nowMs = performance.now();
     for (const ending of endings) {
       const { tally, flow } = countsOf(ending.laneId);
       this.#countEnding(tally, ending);
       if (ending.state !== undefined) flow[ending.state] += 1;
+      if (ending.state === "succeeded") flow.succeededAtMs = nowMs;
       if (ending.outcome === "lost") flow.lostCount += 1;
       if (ending.durationMs === undefined) continue;
       flow.attemptCount += 1;
@@ -97,15 +91,6 @@ export class JobTally {
     return flows;
   }
 
-  /** Adds flows back whose write has failed, so that the next write includes them. */
-  returnFlows(flows: readonly Readonly<Flow>[]): void {
-    for (const returned of flows) {
-      const flow = this.#flow(returned.laneId);
-      for (const name of SUMS) flow[name] += returned[name];
-      flow.durationMsMax = Math.max(flow.durationMsMax, returned.durationMsMax);
-    }
-  }
-
   #flow(laneId: number): Flow {
     const known = this.#flows.get(laneId);
     if (known !== undefined) return known;
@@ -119,6 +104,7 @@ export class JobTally {
       lostCount: 0,
       durationMsSum: 0,
       durationMsMax: 0,
+      succeededAtMs: undefined,
     };
     this.#flows.set(laneId, flow);
     return flow;

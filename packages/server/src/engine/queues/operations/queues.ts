@@ -11,6 +11,7 @@ import { checkReason } from "../../jobs/domain/check-spec.ts";
 import { historyStepMs } from "../../diagnosis/domain/history-step.ts";
 import type { JobHistory } from "../../jobs/domain/job-statistics.ts";
 import type { QueueView } from "../domain/queue-view.ts";
+import { countsLostAt } from "../../diagnosis/store/count-writer.ts";
 import { jobMinuteList, type MinutesOf } from "../../diagnosis/store/job-minute.ts";
 import { queueList } from "../store/lane.ts";
 import { beginPause, endPause } from "../../changes/transactions/change-pauses.ts";
@@ -50,10 +51,11 @@ export const QUEUES = {
       of?: MinutesOf,
     ): Promise<JobHistory> => {
       const stepMs = historyStepMs(Date.now() - after.getTime());
-      const items = await read(reads, () =>
-        jobMinuteList(reads, namespaceId, { after, stepMs, of }),
-      );
-      return { stepMs, items };
+      return read(reads, async () => ({
+        stepMs,
+        items: await jobMinuteList(reads, namespaceId, { after, stepMs, of }),
+        countsLostAt: await countsLostAt(reads, after),
+      }));
     },
   }),
   /** Creates the queue when it is new. @throws AppError invalid_argument */

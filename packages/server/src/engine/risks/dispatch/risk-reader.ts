@@ -32,6 +32,8 @@ export interface RiskSource {
 interface FindOptions {
   /** Only the risks of this job or run. */
   readonly of?: { readonly kind: "job" | "run"; readonly id: string };
+  /** Only these kinds. */
+  readonly kinds?: readonly RiskKind[];
   readonly hasNotices?: true;
   /** Asks a source again that has timed out, while time is left. Otherwise a short lock would fail `doctor` in a pipeline. */
   readonly shouldRetry?: true;
@@ -58,7 +60,7 @@ export class RiskReader {
    */
   async find(
     scope?: Scope,
-    { of, hasNotices, shouldRetry }: FindOptions = {},
+    { of, kinds: asked, hasNotices, shouldRetry }: FindOptions = {},
   ): Promise<readonly Found[]> {
     const caller = scope?.caller ?? LOCAL_ADMINISTRATOR;
     const query = {
@@ -67,9 +69,13 @@ export class RiskReader {
       workId: of?.id,
       isThorough: shouldRetry,
     };
+    const isAsked = (kind: RiskKind): boolean => asked?.includes(kind) ?? true;
     const wantedOf = ({ kinds }: RiskSource) =>
       kinds.filter(
-        (kind) => maySeeKind(caller, kind) && (hasNotices ?? severityOf(kind) !== "notice"),
+        (kind) =>
+          isAsked(kind) &&
+          maySeeKind(caller, kind) &&
+          (hasNotices ?? severityOf(kind) !== "notice"),
       );
     const sources = this.sources.filter(
       (one) => wantedOf(one).length > 0 && (of === undefined || one.explains?.includes(of.kind)),
@@ -77,7 +83,8 @@ export class RiskReader {
     const answers = await this.#ask(sources, query, shouldRetry);
     return sources.flatMap((source): readonly Found[] => {
       const answer = answers.get(source) ?? `No answer within ${LIST_MS_MAX} ms.`;
-      if (typeof answer !== "string") return answer.filter((one) => maySee(caller, one));
+      if (typeof answer !== "string")
+        return answer.filter((one) => isAsked(one.kind) && maySee(caller, one));
       return wantedOf(source).map((name) => ({
         kind: "check_failed",
         namespace: scope?.namespace ?? null,

@@ -84,6 +84,11 @@ export function countOf(found: readonly Found[]): number {
   return found.reduce((sum, { count = 1 }) => sum + count, 0);
 }
 
+/** How much work a subject affects: its own jobs or runs, or the jobs that wait for it if they are more. */
+export function sizeOf({ count = 1, blockedCount = 0 }: Found): number {
+  return Math.max(count, blockedCount);
+}
+
 /** One entry for each kind and namespace, the most harmful first. */
 export function riskViews(found: readonly Found[]): readonly RiskView[] {
   return byKind(found).flatMap(([kind, ofKind]) =>
@@ -99,8 +104,9 @@ export function riskViews(found: readonly Found[]): readonly RiskView[] {
           ...{ kind, harm, namespace, blocks, remedy },
           severity: severityOf(kind),
           cause: what,
-          // Subjects are sorted with the latest first, so this is the oldest.
-          since: all.findLast(({ since }) => since)?.since ?? undefined,
+          since: all
+            .flatMap(({ since }) => since ?? [])
+            .toSorted((a, b) => a.getTime() - b.getTime())[0],
           count: countOf(all),
           isCountExact: all.length < GROUPS_MAX && all.every(isCountExact),
           subjects: all.slice(0, SUBJECTS_MAX).map(subjectView),
@@ -138,8 +144,8 @@ function subjectView(found: Found): SubjectView {
 }
 
 /** Sources stop counting at 1,000. One that stops earlier says so itself. */
-function isCountExact({ count = 1, blockedCount = 0, isCountExact: isExact }: Found): boolean {
-  return isExact !== false && Math.max(count, blockedCount) < FOUND_MAX;
+export function isCountExact(found: Found): boolean {
+  return found.isCountExact !== false && sizeOf(found) < FOUND_MAX;
 }
 
 function dismissalOf(kind: RiskKind, name: string, before: Date | undefined): SuggestedCommand {
@@ -197,13 +203,20 @@ export function byHarm(a: Finding, b: Finding): number {
   return RANKS[a.severity] - RANKS[b.severity] || rankOf(a) - rankOf(b);
 }
 
-/** Groups subjects by kind, the most harmful kind first. Within a kind, the latest subject comes first. */
+/**
+ * Groups subjects by kind, the most harmful kind first. Among kinds of equal harm, and within a kind, what affects the most work comes
+ * first. Otherwise one dead job would stand above an outage of a hundred. Of equal subjects, the latest comes first.
+ */
 function byKind(found: readonly Found[]): readonly (readonly [RiskKind, readonly Found[]])[] {
+  const sizes = new Map<RiskKind, number>();
+  for (const one of found) sizes.set(one.kind, (sizes.get(one.kind) ?? 0) + sizeOf(one));
   const sorted = found.toSorted(
     (a, b) =>
       HARMS.indexOf(RISKS[a.kind].harm) - HARMS.indexOf(RISKS[b.kind].harm) ||
       RANKS[severityOf(a.kind)] - RANKS[severityOf(b.kind)] ||
+      (sizes.get(b.kind) ?? 0) - (sizes.get(a.kind) ?? 0) ||
       a.kind.localeCompare(b.kind) ||
+      sizeOf(b) - sizeOf(a) ||
       (b.since?.getTime() ?? 0) - (a.since?.getTime() ?? 0),
   );
   return [...Map.groupBy(sorted, ({ kind }) => kind)];

@@ -71,7 +71,7 @@ export const RiskSchema = resource(
       description: "The sum of all its subjects' counts. Counting is bounded.",
     }),
     isCountExact: optional(Type.Boolean({ description: "Otherwise count is a lower bound." })),
-    subjects: Type.Array(Subject, { description: "The latest 10." }),
+    subjects: Type.Array(Subject, { description: "The 10 that affect the most work." }),
     repairs: Type.Array(SuggestedCommandSchema, { description: "For many subjects at once." }),
   },
   { $id: "Risk", description: "Work of one kind that needs a person." },
