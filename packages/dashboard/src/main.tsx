@@ -4,17 +4,18 @@ import { RouterProvider } from "@tanstack/react-router";
 import { StrictMode } from "react";
 import { createRoot } from "react-dom/client";
 import { followServer } from "./live/follow.ts";
+import { ignoreDoublePresses } from "./parts/double-press.ts";
 import { applyLook } from "./preferences.ts";
 import { router } from "./router.tsx";
 import { SignedIn } from "./shell/signed-in.tsx";
 
 applyLook();
+ignoreDoublePresses();
 
 const queryClient = new QueryClient({
   defaultOptions: {
     // Lists are asked again anyway; what was there before stays on the screen meanwhile.
     queries: { retry: false, networkMode: "always", staleTime: 500 },
-    mutations: { networkMode: "always" },
   },
 });
 

@@ -267,6 +267,8 @@ export const router = createRouter({
   parseSearch,
   stringifySearch: searchText,
   scrollRestoration: true,
+  // The screen of another job or schedule must not keep the forms and request ids of the previous one.
+  defaultRemountDeps: ({ params }) => params,
   // The screen behind a link is there before the pointer is up.
   defaultPreload: "intent",
 });

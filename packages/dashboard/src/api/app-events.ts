@@ -2,10 +2,11 @@
 import { queryOptions } from "@tanstack/react-query";
 
 import type { AppEvent, AppEventDeletions, AppSubscription } from "../gen/api.ts";
-import { serverNow, call, get, isGone, parse } from "./client.ts";
+import { call, get, isGone, parse } from "./client.ts";
 import { pagesOf, SLOW_POLL_MS, type ItemPage } from "./pages.ts";
 import { list, OFTEN } from "./queries.ts";
 import { rawMembers } from "./raw-members.ts";
+import type { Send } from "./use-change.ts";
 
 /** Few, because each row reads its own deliveries. */
 const PAGE_ROWS = 20;
@@ -43,24 +44,27 @@ export const appEvent = (address: EventAddress) =>
     refetchInterval: ({ state }) => !isGone(state.error) && SLOW_POLL_MS,
   });
 
-export const retryAppEvent = (event: EventAddress) => call("POST", `${pathOf(event)}/retry`);
-export const replayAppEvent = (event: EventAddress) =>
-  call("POST", `${pathOf(event)}/retry`, { query: { untaken: "true" } });
-export const dismissAppEvent = (event: EventAddress) => call("POST", `${pathOf(event)}/dismiss`);
+export const retryAppEvent = (send: Send, event: EventAddress) =>
+  send("POST", `${pathOf(event)}/retry`);
+export const replayAppEvent = (send: Send, event: EventAddress) =>
+  send("POST", `${pathOf(event)}/retry`, { query: { untaken: "true" } });
+export const dismissAppEvent = (send: Send, event: EventAddress) =>
+  send("POST", `${pathOf(event)}/dismiss`);
 
 export const appSubscriptions = { ...list<AppSubscription>("app-subscriptions"), ...OFTEN };
-export const deleteAppSubscription = (id: string) => call("DELETE", `app-subscriptions/${id}`);
+export const deleteAppSubscription = (send: Send, id: string) =>
+  send("DELETE", `app-subscriptions/${id}`);
 
-export const deleteAppEvent = (event: EventAddress) => call("DELETE", pathOf(event));
+export const deleteAppEvent = (send: Send, event: EventAddress) => send("DELETE", pathOf(event));
 
 /** Deletes the events of a name that nothing needs any more. Those that are emitted meanwhile stay. */
-export async function deleteAppEvents(name: string): Promise<void> {
-  const before = new Date(serverNow()).toISOString();
+export async function deleteAppEvents(send: Send, name: string): Promise<void> {
+  const before = new Date(send.startedAtMs).toISOString();
   let cursor: string | null = null;
   do {
     const body: string = JSON.stringify({ name, before, cursor });
     cursor = parse<AppEventDeletions>(
-      await call("POST", "app-events/deletions", { body }),
+      await send("POST", "app-events/deletions", { body }),
     ).nextCursor;
   } while (cursor !== null);
 }

@@ -12,6 +12,7 @@ import type {
 import type { JobFilter } from "../job-filter.ts";
 import { call, get, parse } from "./client.ts";
 import { items, type JobChange } from "./queries.ts";
+import type { Send } from "./use-change.ts";
 
 const SAMPLE_JOBS = 4;
 
@@ -59,13 +60,14 @@ export async function redriveDryRun(filter: JobFilter, signal: AbortSignal): Pro
  * @param filter frozen
  */
 export async function beginBulkChange(
+  send: Send,
   kind: BulkKind,
   { state: states, jobId: jobIds, ...others }: JobFilter,
   reason: string | undefined,
   change?: JobChange,
 ): Promise<BulkChange> {
   const body = JSON.stringify({ kind, filter: { ...others, states, jobIds }, reason, change });
-  return parse<BulkChange>(await call("POST", "bulk-changes", { body }));
+  return parse<BulkChange>(await send("POST", "bulk-changes", { body }));
 }
 
 const RUNNING_MS = 500;
@@ -88,8 +90,8 @@ export const bulkChange = (id: string) =>
     refetchInterval: ({ state }) => state.data?.state === "running" && RUNNING_MS,
   });
 
-export const stopBulkChange = (id: string) =>
-  call("POST", `bulk-changes/${encodeURIComponent(id)}/stop`, { body: "{}" });
+export const stopBulkChange = (send: Send, id: string) =>
+  send("POST", `bulk-changes/${encodeURIComponent(id)}/stop`, { body: "{}" });
 
 /** The filter of a change as it stands in addresses. */
 export function jobFilterOf({ filter }: Pick<BulkChange, "filter">): JobFilter {
@@ -104,6 +106,7 @@ export function jobFilterOf({ filter }: Pick<BulkChange, "filter">): JobFilter {
 
 /** Begins to erase all work that has a tag, or only to report what an erasure would do. */
 export async function beginErasure(
+  send: Send,
   tag: string,
   options: {
     readonly isDryRun: boolean;
@@ -112,5 +115,5 @@ export async function beginErasure(
   },
 ): Promise<BulkChange> {
   const body = JSON.stringify({ kind: "erase", filter: { tag }, ...options });
-  return parse<BulkChange>(await call("POST", "bulk-changes", { body }));
+  return parse<BulkChange>(await send("POST", "bulk-changes", { body }));
 }

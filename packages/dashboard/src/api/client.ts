@@ -66,12 +66,38 @@ function hasJustWritten(): boolean {
   return performance.now() - wroteAtMs < 2 * SHARED_MS;
 }
 
-/** @returns the body, as text @throws Refusal, Unreachable */
-export async function call(
-  method: "GET" | "POST" | "DELETE" | "PUT",
+export type Method = "GET" | "POST" | "DELETE" | "PUT";
+
+/** Routes that take a POST, and change nothing. */
+type Question =
+  | "schedules/preview"
+  | "workflow-checks"
+  | `schedules/${string}/plan`
+  | `runs/${string}/repair-plan`;
+
+/** Reads something. Changes go through `useChange`. @returns the body, as text @throws Refusal, Unreachable */
+export function call(
+  ...[method, path, options]:
+    | readonly [method: "GET", path: string, options?: CallOptions]
+    | readonly [method: "POST", path: Question, options: CallOptions]
+): Promise<string> {
+  return request(method, path, options);
+}
+
+/** What a change of many runs would do. @throws Refusal, Unreachable */
+export async function dryRunOfRuns<Answer>(fields: object): Promise<Answer> {
+  const body = JSON.stringify({ ...fields, isDryRun: true });
+  return parse<Answer>(await request("POST", "runs/changes", { body }));
+}
+
+/** Only for `useChange`. @param requestId the server carries out a change with this id only once */
+export async function request(
+  method: Method,
   path: string,
   { query = {}, body, signal, isShared = false, replaces, onTag }: CallOptions = {},
+  requestId?: string,
 ): Promise<string> {
+  const isChange = requestId !== undefined && method !== "GET";
   const url = addressOf(path, query);
   const isPreloaded = method === "GET" && PRELOADED.includes(path);
   if (isPreloaded) url.searchParams.set("batonValues", "references");
@@ -85,17 +111,20 @@ export async function call(
       // A value can have 100 MiB. A reference that is sent back stays a reference.
       ...(!isPreloaded && { "baton-values": "references" }),
       ...(body !== undefined && { "content-type": "application/json" }),
+      ...(isChange && { "baton-request-id": requestId }),
       ...(isShared && !hasJustWritten() && { "cache-control": `max-age=${SHARED_MS / 1_000}` }),
       ...(replaces === null ? { "if-none-match": "*" } : replaces && { "if-match": replaces }),
     },
     ...(signal !== undefined && { signal }),
   }).catch((error: unknown) => {
-    if (signal?.aborted === true) throw error;
+    if (isChange) wroteAtMs = performance.now();
+    // The signal of a change is its time limit.
+    if (signal?.aborted === true && requestId === undefined) throw error;
     lostAtMs = performance.now();
     setConnection({ ...connection, isLost: true });
     throw new Unreachable("The server does not answer.");
   });
-  if (method !== "GET") wroteAtMs = performance.now();
+  if (isChange) wroteAtMs = performance.now();
   heard(response, askedAtMs);
   if (!response.ok) throw refusalOf(response, text);
   onTag?.(response.headers.get("etag"));
@@ -112,8 +141,8 @@ export function tagOf(version: string | number | undefined): string | null {
   return version === undefined ? null : `"${version}"`;
 }
 
-async function answerTo(url: URL, request: RequestInit) {
-  const response = await fetch(url, request);
+async function answerTo(url: URL, init: RequestInit) {
+  const response = await fetch(url, init);
   return { response, text: await response.text() };
 }
 

@@ -1,18 +1,37 @@
 /** Definitions that are read whole, edited and written back. */
+import { useState } from "react";
 import { call } from "./client.ts";
+import type { Send } from "./use-change.ts";
 
 /** A definition as JSON text, and what a PUT must name to replace it. */
-export interface Tagged {
+interface Tagged {
   readonly json: string;
   readonly tag: string | null;
 }
 
-export async function readTagged(path: string): Promise<Tagged> {
-  let tag: string | null = null;
-  const json = await call("GET", path, { onTag: (given) => (tag = given) });
-  return { json, tag };
+interface Opened {
+  readonly edited?: Tagged & { readonly name: string };
+  readonly error?: Error;
 }
 
-export function putTagged(path: string, value: object, replaces: string | null): Promise<string> {
-  return call("PUT", path, { body: JSON.stringify(value), replaces });
+/** Reads a definition when the user opens it for editing. It is not read again, so saving notices a newer one. */
+export function useOpened(pathOf: (name: string) => string) {
+  const [opened, setOpened] = useState<Opened>({});
+  const open = (name: string) => {
+    let tag: string | null = null;
+    call("GET", pathOf(name), { onTag: (given) => (tag = given) }).then(
+      (json) => setOpened((before) => (before.edited ? before : { edited: { name, json, tag } })),
+      (error: Error) => setOpened((before) => ({ ...before, error })),
+    );
+  };
+  return { ...opened, open, close: () => setOpened({}) };
+}
+
+export function putTagged(
+  send: Send,
+  path: string,
+  value: object,
+  replaces: string | null,
+): Promise<string> {
+  return send("PUT", path, { body: JSON.stringify(value), replaces });
 }

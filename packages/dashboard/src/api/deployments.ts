@@ -2,8 +2,9 @@
 import { queryOptions } from "@tanstack/react-query";
 
 import type { DeclarationOverride, DeploymentList, RunChanges } from "../gen/api.ts";
-import { call, get, parse } from "./client.ts";
+import { get, parse } from "./client.ts";
 import { list } from "./queries.ts";
+import type { Send } from "./use-change.ts";
 
 /** Each read compares all running code with what is stored. */
 const POLL_MS = 10_000;
@@ -18,18 +19,18 @@ export const deployments = queryOptions({
 
 export const overrides = list<DeclarationOverride>("overrides");
 
-export function resetOverride({ kind, name }: DeclarationOverride): Promise<string> {
-  return call("DELETE", `overrides/${kind}/${encodeURIComponent(name)}`);
+export function resetOverride(send: Send, { kind, name }: DeclarationOverride): Promise<string> {
+  return send("DELETE", `overrides/${kind}/${encodeURIComponent(name)}`);
 }
 
-export function setCurrentVersion(source: string, version: string): Promise<string> {
-  return call("PUT", `current-versions/${encodeURIComponent(source)}`, {
+export function setCurrentVersion(send: Send, source: string, version: string): Promise<string> {
+  return send("PUT", `current-versions/${encodeURIComponent(source)}`, {
     body: JSON.stringify({ version }),
   });
 }
 
-export function unsetCurrentVersion(source: string): Promise<string> {
-  return call("DELETE", `current-versions/${encodeURIComponent(source)}`);
+export function unsetCurrentVersion(send: Send, source: string): Promise<string> {
+  return send("DELETE", `current-versions/${encodeURIComponent(source)}`);
 }
 
 interface Move {
@@ -40,9 +41,10 @@ interface Move {
 
 /** One page of the runs that are pinned to a version. */
 export async function moveRuns(
+  send: Send,
   { workflow, codeVersion }: FunctionVersion,
   move: Move,
 ): Promise<RunChanges> {
   const body = JSON.stringify({ filter: { workflow, pinnedVersion: codeVersion }, ...move });
-  return parse<RunChanges>(await call("POST", "runs/moves", { body }));
+  return parse<RunChanges>(await send("POST", "runs/moves", { body }));
 }

@@ -5,7 +5,8 @@ import type { ErrorGroups } from "../gen/api.ts";
 import type { JobFilter } from "../job-filter.ts";
 import { refreshMs } from "../live/follow.ts";
 import { measured, restMs } from "../live/rest.ts";
-import { call, get } from "./client.ts";
+import { get } from "./client.ts";
+import type { Send } from "./use-change.ts";
 
 export type ErrorGroup = ErrorGroups["items"][number];
 
@@ -32,7 +33,8 @@ export function isOpen({ known }: ErrorGroup): boolean {
 
 const knownPath = (fingerprint: string) => `jobs/errors/${encodeURIComponent(fingerprint)}/known`;
 
-export const markKnown = (fingerprint: string, note: string | undefined) =>
-  call("PUT", knownPath(fingerprint), { body: JSON.stringify({ note }) });
+export const markKnown = (send: Send, fingerprint: string, note: string | undefined) =>
+  send("PUT", knownPath(fingerprint), { body: JSON.stringify({ note }) });
 
-export const unmarkKnown = (fingerprint: string) => call("DELETE", knownPath(fingerprint));
+export const unmarkKnown = (send: Send, fingerprint: string) =>
+  send("DELETE", knownPath(fingerprint));

@@ -5,7 +5,6 @@
 import {
   type InfiniteData,
   infiniteQueryOptions,
-  type QueryClient,
   queryOptions,
   useQuery,
   useQueryClient,
@@ -60,12 +59,6 @@ export const jobPages = (filter: JobFilter) =>
     // Comparing 100,000 old jobs with new ones takes longer than drawing those on the screen.
     structuralSharing: false,
   });
-
-/** Lists that were left are read anew when the user comes back, because jobs of theirs were changed. */
-export function forgetLeftLists(client: QueryClient): void {
-  client.removeQueries({ queryKey: ["job pages"], type: "inactive" });
-  client.removeQueries({ queryKey: ["jobs"], type: "inactive" });
-}
 
 /** The newest jobs of a filter, read again when something has changed. */
 const newest = (filter: JobFilter) =>

@@ -34,6 +34,7 @@ import { call, get, isGone, parse, tagOf } from "./client.ts";
 import { putTagged } from "./definitions.ts";
 import { FIRST_SEARCH_MS, getJobs } from "./job-list.ts";
 import { rawItems, rawMembers } from "./raw-members.ts";
+import type { Send } from "./use-change.ts";
 
 const POLL_MS = 5_000;
 const COUNT_MS = 60_000;
@@ -187,7 +188,7 @@ export const schedulePlan = (name: string | undefined, rule: string) =>
     queryFn: async ({ signal }): Promise<SchedulePlan> => {
       const body = `{"rule":${rule}}`;
       if (name !== undefined) {
-        const path = `schedules/${encodeURIComponent(name)}/plan`;
+        const path = `schedules/${encodeURIComponent(name)}/plan` as const;
         return parse<SchedulePlan>(await call("POST", path, { body, signal }));
       }
       const text = await call("POST", "schedules/preview", { body, signal });
@@ -202,6 +203,7 @@ export const schedulePlan = (name: string | undefined, rule: string) =>
 
 /** Saves a schedule whose jobs' input goes out as it was typed. @param updatedAt of the one that it replaces */
 export function putSchedule(
+  send: Send,
   name: string,
   others: Omit<ScheduleBody, "job">,
   job: ScheduleBody["job"],
@@ -211,7 +213,7 @@ export function putSchedule(
   const { input: _input, ...target } = job;
   const jobText = `${JSON.stringify(target).slice(0, -1)},"input":${input}}`;
   const body = `${JSON.stringify(others).slice(0, -1)},"job":${jobText}}`;
-  return call("PUT", `schedules/${encodeURIComponent(name)}`, { body, replaces: tagOf(updatedAt) });
+  return send("PUT", `schedules/${encodeURIComponent(name)}`, { body, replaces: tagOf(updatedAt) });
 }
 
 /** A job whose payloads are JSON text, exactly as the server has them. */
@@ -297,32 +299,34 @@ export const jobSpec = (id: string) =>
   });
 
 /** Submits a job whose input goes out as it was typed. */
-export async function submitJob({ body, input }: JobSpec): Promise<Submitted> {
+export async function submitJob(send: Send, { body, input }: JobSpec): Promise<Submitted> {
   const text = `${JSON.stringify(body).slice(0, -1)},"input":${input}}`;
-  return parse<Submitted>(await call("POST", "jobs", { body: text }));
+  return parse<Submitted>(await send("POST", "jobs", { body: text }));
 }
 
-const post = (path: string, body: object = {}) =>
-  call("POST", path, { body: JSON.stringify(body) });
+const post = (send: Send, path: string, body: object = {}) =>
+  send("POST", path, { body: JSON.stringify(body) });
 
-export const cancelJob = (id: string, reason: string | undefined) =>
-  post(`jobs/${encodeURIComponent(id)}/cancel`, { reason });
+export const cancelJob = (send: Send, id: string, reason: string | undefined) =>
+  post(send, `jobs/${encodeURIComponent(id)}/cancel`, { reason });
 /** Absent fields stay as they are. */
 export interface JobChange {
   readonly delayMs?: number | undefined;
   readonly priority?: number | undefined;
   readonly queue?: string | undefined;
 }
-export const changeJob = (id: string, change: JobChange, reason?: string) =>
-  post(`jobs/${encodeURIComponent(id)}/change`, { ...change, reason });
-export const deleteJob = (id: string) => call("DELETE", `jobs/${encodeURIComponent(id)}`);
+export const changeJob = (send: Send, id: string, change: JobChange, reason?: string) =>
+  post(send, `jobs/${encodeURIComponent(id)}/change`, { ...change, reason });
+export const deleteJob = (send: Send, id: string) =>
+  send("DELETE", `jobs/${encodeURIComponent(id)}`);
 /** The redrive of a run's job is refused if a retry would need decisions, or if another repair follows its plan. */
-export async function redriveJob(id: string): Promise<string> {
+export async function redriveJob(send: Send, id: string): Promise<string> {
   const path = `jobs/${encodeURIComponent(id)}/redrive`;
-  const { repairCount } = await get<RetryPlan>(`${path}-plan`, {});
-  return post(path, { repairCount });
+  const { repairCount } = parse<RetryPlan>(await send("GET", `${path}-plan`));
+  return post(send, path, { repairCount });
 }
-export const skipJob = (id: string) => post(`jobs/${encodeURIComponent(id)}/skip`);
+export const skipJob = (send: Send, id: string) =>
+  post(send, `jobs/${encodeURIComponent(id)}/skip`);
 
 /** Everything that needs a person, the most harmful first. */
 export const risks = queryOptions({
@@ -352,13 +356,13 @@ export interface PauseWish {
 }
 
 const pausePath = ({ kind, name }: PauseTarget) => `holds/${kind}/${encodeURIComponent(name)}`;
-export const pause = (target: PauseTarget, wish: PauseWish) =>
-  call("PUT", pausePath(target), { body: JSON.stringify(wish) });
-export const resume = (target: PauseTarget) => call("DELETE", pausePath(target));
+export const pause = (send: Send, target: PauseTarget, wish: PauseWish) =>
+  send("PUT", pausePath(target), { body: JSON.stringify(wish) });
+export const resume = (send: Send, target: PauseTarget) => send("DELETE", pausePath(target));
 
 /** Takes a server out for maintenance, or lets it have workers again. */
-export const drainServer = (name: string, isDraining: boolean) =>
-  post(`servers/${encodeURIComponent(name)}/${isDraining ? "drain" : "undrain"}`);
+export const drainServer = (send: Send, name: string, isDraining: boolean) =>
+  post(send, `servers/${encodeURIComponent(name)}/${isDraining ? "drain" : "undrain"}`);
 
 export const limits = list<Limit>("limits");
 export const stepLimits = list<StepLimitUse>("step-limits");
@@ -366,9 +370,13 @@ export const stepLimits = list<StepLimitUse>("step-limits");
 /** What a limit is made of. */
 export type LimitWish = NonNullable<Task["limits"]>[number];
 
-export const putLimit = ({ name, ...limit }: LimitWish, updatedAt: string | undefined) =>
-  putTagged(`limits/${encodeURIComponent(name)}`, limit, tagOf(updatedAt));
-export const deleteLimit = (name: string) => call("DELETE", `limits/${encodeURIComponent(name)}`);
+export const putLimit = (
+  send: Send,
+  { name, ...limit }: LimitWish,
+  updatedAt: string | undefined,
+) => putTagged(send, `limits/${encodeURIComponent(name)}`, limit, tagOf(updatedAt));
+export const deleteLimit = (send: Send, name: string) =>
+  send("DELETE", `limits/${encodeURIComponent(name)}`);
 
 /** Why something does not go on, and when it will. */
 export const explanation = (kind: "jobs" | "runs" | "queues", name: string) =>
@@ -382,5 +390,6 @@ export const explanation = (kind: "jobs" | "runs" | "queues", name: string) =>
   });
 
 /** @returns the id of the job */
-export const runSchedule = async (name: string) =>
-  parse<{ readonly jobId: string }>(await post(`schedules/${encodeURIComponent(name)}/run`)).jobId;
+export const runSchedule = async (send: Send, name: string) =>
+  parse<{ readonly jobId: string }>(await post(send, `schedules/${encodeURIComponent(name)}/run`))
+    .jobId;

@@ -5,7 +5,7 @@ import type { Fact } from "../../../sdk/src/portable/retry-dangers.ts";
 import type { RunsQuestion } from "../bulk-question.ts";
 import type { Dismissals, RetryPlan, RunChanges, UnresolvedPage } from "../gen/api.ts";
 import type { RunFilter } from "../run/run-address.ts";
-import { call, get, parse } from "./client.ts";
+import { call, get, parse, dryRunOfRuns } from "./client.ts";
 import {
   NO_DECISIONS,
   repairBody,
@@ -13,6 +13,7 @@ import {
   type Question,
   type Repair,
 } from "./decisions.ts";
+import type { Send } from "./use-change.ts";
 
 /** The runs or steps that the server changes in one call. */
 export const CHANGED_MAX = 100;
@@ -41,9 +42,9 @@ export type RunChange =
       readonly execution?: number | null;
     };
 
-export function changeRun(id: string, change: RunChange): Promise<string> {
+export function changeRun(send: Send, id: string, change: RunChange): Promise<string> {
   const post = (path: string, body = "{}") =>
-    call("POST", `runs/${encodeURIComponent(id)}/${path}`, { body });
+    send("POST", `runs/${encodeURIComponent(id)}/${path}`, { body });
   const ofStep = ({ step, kind }: { readonly step: string; readonly kind: string }) =>
     `steps/${encodeURIComponent(step)}/${kind}`;
   switch (change.kind) {
@@ -75,42 +76,41 @@ export const repairPlan = (id: string, body: string) =>
   queryOptions({
     queryKey: ["repair plan", id, body],
     queryFn: async ({ signal }) => {
-      const path = `runs/${encodeURIComponent(id)}/repair-plan`;
+      const path = `runs/${encodeURIComponent(id)}/repair-plan` as const;
       return parse<RetryPlan>(await call("POST", path, { body, signal }));
     },
-    staleTime: Infinity,
+    staleTime: "static",
     gcTime: 0,
   });
 
-export interface RunsChange {
+interface RunsChange {
   readonly kind: RunsQuestion["kind"];
   readonly filter: object;
   readonly reason?: string | undefined;
   readonly questionsId?: string | undefined;
-  readonly isDryRun?: boolean;
-  readonly limit?: number;
-  readonly cursor?: string | undefined;
 }
 
 export type ChangedRun = RunChanges["items"][number];
 
-/** Changes one page of runs. */
-export async function changeRuns(
+/** Changes all runs of a filter. A caller that leaves its loop changes no further page. */
+export function changePages(
+  send: Send,
   change: RunsChange,
   decisions = NO_DECISIONS,
-): Promise<RunChanges> {
-  const body = decisions.size > 0 ? repairBody(change, decisions) : JSON.stringify(change);
-  return parse<RunChanges>(await call("POST", "runs/changes", { body }));
+): AsyncGenerator<RunChanges, void, void> {
+  return runPagesOf(async (cursor) => {
+    const fields = { ...change, cursor };
+    const body = decisions.size > 0 ? repairBody(fields, decisions) : JSON.stringify(fields);
+    return parse<RunChanges>(await send("POST", "runs/changes", { body }));
+  });
 }
 
-/** Changes all runs of a filter. A caller that leaves its loop changes no further page. */
-export async function* changePages(
-  change: RunsChange,
-  decisions?: Decisions,
+async function* runPagesOf(
+  read: (cursor: string | undefined) => Promise<RunChanges>,
 ): AsyncGenerator<RunChanges, void, void> {
   let cursor: string | undefined;
   do {
-    const page: RunChanges = await changeRuns({ ...change, cursor }, decisions);
+    const page = await read(cursor);
     yield page;
     cursor = page.nextCursor ?? undefined;
   } while (cursor !== undefined);
@@ -138,7 +138,8 @@ export const retryPreview = (filter: object, onProgress: (count: number) => void
       const groups = new Map<string, RetryGroup & { readonly runs: ChangedRun[] }>();
       const others: ChangedRun[] = [];
       let count = 0;
-      for await (const page of changePages({ kind: "retry", filter, isDryRun: true })) {
+      const read = (cursor?: string) => dryRunOfRuns<RunChanges>({ kind: "retry", filter, cursor });
+      for await (const page of runPagesOf(read)) {
         signal.throwIfAborted();
         for (const { questionsId, questions } of page.groups ?? [])
           if (!groups.has(questionsId))
@@ -174,18 +175,20 @@ export const unresolvedSteps = (filter: RunFilter) =>
       } while (cursor !== undefined && steps.length < LISTED_STEPS_MAX);
       return { steps, hasMore: cursor !== undefined };
     },
-    staleTime: Infinity,
+    staleTime: "static",
     gcTime: 0,
   });
 
 /** @param steps at most `CHANGED_MAX` */
 export async function dismissSteps(
+  send: Send,
   steps: readonly ListedStep[],
   answer: Fact | undefined,
 ): Promise<Dismissals> {
   return parse<Dismissals>(
-    await call("POST", "runs/dismissals", { body: JSON.stringify({ steps, answer }) }),
+    await send("POST", "runs/dismissals", { body: JSON.stringify({ steps, answer }) }),
   );
 }
 
-export const deleteRun = (id: string) => call("DELETE", `runs/${encodeURIComponent(id)}`);
+export const deleteRun = (send: Send, id: string) =>
+  send("DELETE", `runs/${encodeURIComponent(id)}`);

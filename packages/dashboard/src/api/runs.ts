@@ -14,6 +14,7 @@ import { shownState } from "../run/step-tree.ts";
 import { call, get, parse, tagOf } from "./client.ts";
 import { pagesOf } from "./pages.ts";
 import { rawItems, rawMembers } from "./raw-members.ts";
+import type { Send } from "./use-change.ts";
 
 const PAGE_ROWS = 50;
 const WATCH_MS = 1_500;
@@ -152,17 +153,23 @@ export const workflow = (name: string, version?: number) =>
 
 /** Starts a run whose input goes out as it was typed. @param input JSON text @returns its id */
 export async function startRun(
+  send: Send,
   name: string,
   version: number | undefined,
   input: string,
 ): Promise<string> {
   const body = `${JSON.stringify({ workflow: name, version }).slice(0, -1)},"input":${input}}`;
-  return parse<{ readonly runId: string }>(await call("POST", "runs", { body })).runId;
+  return parse<{ readonly runId: string }>(await send("POST", "runs", { body })).runId;
 }
 
 /** Stores the next version of a workflow. @param definition JSON text @param latest the version that it replaces, if any */
-export const putWorkflow = (name: string, definition: string, latest: number | undefined) =>
-  call("PUT", `workflows/${encodeURIComponent(name)}`, {
+export const putWorkflow = (
+  send: Send,
+  name: string,
+  definition: string,
+  latest: number | undefined,
+) =>
+  send("PUT", `workflows/${encodeURIComponent(name)}`, {
     body: definition,
     replaces: tagOf(latest),
   });
@@ -180,7 +187,7 @@ export const workflowCheck = (text: string) =>
   });
 
 /** Starts a run of a definition that is not stored. Both are JSON text. @returns its id */
-export async function startTestRun(definition: string, input: string): Promise<string> {
+export async function startTestRun(send: Send, definition: string, input: string): Promise<string> {
   const body = `{"definition":${definition},"input":${input},"tags":["test"]}`;
-  return parse<{ readonly runId: string }>(await call("POST", "runs", { body })).runId;
+  return parse<{ readonly runId: string }>(await send("POST", "runs", { body })).runId;
 }

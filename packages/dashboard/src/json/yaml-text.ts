@@ -22,6 +22,17 @@ export function yamlText(json: string): string {
   return document.toString({ lineWidth: 0 });
 }
 
+/** A `#` in quotes or in a block of text is no comment. */
+export function hasComments(yaml: string): boolean {
+  if (!yaml.includes("#")) return false;
+  const document = parseDocument(yaml);
+  let isFound = Boolean(document.comment ?? document.commentBefore);
+  visit(document, {
+    Node: (_key, node) => void (isFound ||= Boolean(node.comment ?? node.commentBefore)),
+  });
+  return isFound;
+}
+
 /** @throws Error with the line of the first fault */
 export function readYaml(text: string): object {
   const document = parseDocument(text);

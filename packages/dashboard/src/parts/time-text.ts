@@ -26,6 +26,23 @@ export function durationText(durationMs: number): string {
   return two(ms, DAY_MS, "d", HOUR_MS, "h");
 }
 
+const EXACT_UNITS = [
+  ["day", DAY_MS],
+  ["hour", HOUR_MS],
+  ["minute", MINUTE_MS],
+  ["second", SECOND_MS],
+  ["millisecond", 1],
+] as const;
+
+/** Without rounding, so that a field can read it again: "10 minutes 5 seconds". */
+export function exactDuration(durationMs: number): string {
+  const parts = EXACT_UNITS.flatMap(([unit, unitMs], index) => {
+    const count = Math.floor((durationMs % (EXACT_UNITS[index - 1]?.[1] ?? Infinity)) / unitMs);
+    return count === 0 ? [] : `${count} ${unit}${count === 1 ? "" : "s"}`;
+  });
+  return parts.join(" ") || "0 seconds";
+}
+
 function two(ms: number, large: number, largeUnit: string, small: number, unit: string): string {
   const rest = Math.floor((ms % large) / small);
   return `${Math.floor(ms / large)} ${largeUnit}${rest === 0 ? "" : ` ${rest} ${unit}`}`;

@@ -17,8 +17,9 @@ export function listenForKeys(actions: Readonly<Record<string, () => void>>): ()
     if (event.ctrlKey || event.metaKey || event.altKey || isTyping(event)) return;
     if (readPreference("keys") === "off") return;
     const isSecond = timeStamp - first.atMs < SECOND_KEY_MS;
-    const act =
-      (isSecond ? actions[`${first.key} ${key}`] : undefined) ?? actions[key] ?? buttonOf(key);
+    // A key that is held down must not press a button again and again.
+    const button = event.repeat ? undefined : buttonOf(key);
+    const act = (isSecond ? actions[`${first.key} ${key}`] : undefined) ?? actions[key] ?? button;
     first = { key, atMs: timeStamp };
     if (act === undefined) return;
     event.preventDefault();

@@ -1,10 +1,11 @@
 /** Who sits here: a form for those whom the server does not know, and a way out for those whom it does. */
-import { queryOptions, useMutation, useQuery } from "@tanstack/react-query";
+import { queryOptions, useQuery } from "@tanstack/react-query";
 import { LogOut } from "lucide-react";
 import { useEffect, useState, type ReactNode } from "react";
 
-import { addressOf, call, get, NAMESPACE, PAGES, Refusal } from "../api/client.ts";
+import { addressOf, get, NAMESPACE, PAGES, Refusal } from "../api/client.ts";
 import { hasAccessControl, identity } from "../api/identity.ts";
+import { useChange, type Send } from "../api/use-change.ts";
 import { Button, buttonClass } from "../parts/button.tsx";
 import { Fault } from "../parts/note.tsx";
 import { Mark } from "./mark.tsx";
@@ -56,12 +57,13 @@ function SignIn() {
     FAILURE === null
       ? null
       : new Error(FAILURES.get(FAILURE) ?? "The sign-in failed or was cancelled. Try again.");
-  const signIn = useMutation({
-    mutationFn: () => call("POST", "session", { body: JSON.stringify({ apiKey: apiKey.trim() }) }),
+  const signIn = useChange();
+  const submit = async (send: Send) => {
+    await send("POST", "session", { body: JSON.stringify({ apiKey: apiKey.trim() }) });
     // Everything that was refused is asked for again, the stream of changes included.
-    onSuccess: () => window.location.reload(),
-  });
-  const error = signIn.error ?? failure;
+    window.location.reload();
+  };
+  const error = signIn.failure?.error ?? failure;
   return (
     <main className={styles.place}>
       <title>Sign in · Baton</title>
@@ -69,7 +71,9 @@ function SignIn() {
         className={styles.form}
         onSubmit={(event) => {
           event.preventDefault();
-          signIn.mutate();
+          // A session whose cookie was lost is of no use, so each press asks for a new one.
+          signIn.reset();
+          signIn.start(submit);
         }}
       >
         <h1>
@@ -105,16 +109,15 @@ function SignIn() {
 /** The name of the signed-in user, and the way to sign out. Nothing while access control is off. */
 export function SignOut() {
   const { data } = useQuery(identity);
-  const signOut = useMutation({
-    mutationFn: () => call("DELETE", "session"),
-    onSettled: () => window.location.reload(),
-  });
+  const signOut = useChange();
   if (data === undefined || !hasAccessControl(data)) return null;
   return (
     <button
       type="button"
       className={styles.signOut}
-      onClick={() => signOut.mutate()}
+      onClick={() =>
+        signOut.start((send) => send("DELETE", "session").finally(() => window.location.reload()))
+      }
       title={`Sign out ${data.name} (${data.roles.join(", ") || "no role"})`}
     >
       <span>{data.name}</span>

@@ -1,12 +1,13 @@
-import { useInfiniteQuery, useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
 import { Pencil } from "lucide-react";
 
-import { call, get, parse } from "../../api/client.ts";
-import { putTagged, readTagged } from "../../api/definitions.ts";
+import { get, parse } from "../../api/client.ts";
+import { putTagged, useOpened } from "../../api/definitions.ts";
 import { pagesOf, SLOW_POLL_MS, type ItemPage } from "../../api/pages.ts";
 import type { Channels, Delivery } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
+import { ChangeButton } from "../../parts/change-button.tsx";
 import { ListTable, ShowMore } from "../../parts/list-table.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page, Section, Unread } from "../../parts/page.tsx";
@@ -26,26 +27,19 @@ export function ChannelsScreen() {
     queryKey: ["channels"],
     queryFn: ({ signal }) => get<Channels>("channels", { signal }),
   });
-  const client = useQueryClient();
-  const open = useMutation({ mutationFn: () => readTagged("channels") });
-  const test = useMutation({
-    mutationFn: (name: string) => call("POST", `channels/${encodeURIComponent(name)}/test`),
-    onSettled: () => client.invalidateQueries({ queryKey: ["deliveries"] }),
-  });
+  const { edited, open, close, error: failure } = useOpened(() => "channels");
   if (data === undefined) return <Unread title="Channels" error={error} />;
-  const failure = open.error ?? test.error;
-  const edited = open.data;
   return (
     <Page
       title="Channels"
       actions={
-        <Button needs="channels:change" look="main" onClick={() => open.mutate()}>
+        <Button needs="channels:change" look="main" onClick={() => open("")}>
           <Pencil size={16} aria-hidden="true" />
           Edit channels and rules
         </Button>
       }
     >
-      {failure !== null && <Fault error={failure} title="That did not work" />}
+      {failure !== undefined && <Fault error={failure} title="That did not work" />}
       {data.channels.length === 0 ? (
         <Empty title="No channels yet">
           <p>
@@ -63,15 +57,14 @@ export function ChannelsScreen() {
               rulesText(data.rules.filter(({ channels }) => channels?.includes(name))),
           }}
           actions={({ name = "" }) => (
-            <Button
+            <ChangeButton
               needs="channels:change"
               look="quiet"
               aria-label={`Send a test to ${name}`}
-              disabled={test.isPending}
-              onClick={() => test.mutate(name)}
+              onPress={(send) => send("POST", `channels/${encodeURIComponent(name)}/test`)}
             >
               Send a test
-            </Button>
+            </ChangeButton>
           )}
         />
       )}
@@ -81,8 +74,8 @@ export function ChannelsScreen() {
           title="Channels and rules"
           json={parse<Channels>(edited.json).channels.length === 0 ? EXAMPLE : edited.json}
           help="What you remove is deleted. Passwords and chat URLs are not shown, and stay as they are unless you give new ones."
-          onSave={(value) => putTagged("channels", value, edited.tag)}
-          onClose={open.reset}
+          onSave={(send, value) => putTagged(send, "channels", value, edited.tag)}
+          onClose={close}
         />
       )}
     </Page>

@@ -2,21 +2,23 @@ import { useQuery } from "@tanstack/react-query";
 import { Plus, Trash2 } from "lucide-react";
 import { useState, type ReactNode } from "react";
 
-import { call, get, parse, Refusal } from "../../api/client.ts";
+import { get, parse, Refusal } from "../../api/client.ts";
 import { useIdentity } from "../../api/identity.ts";
 import { list } from "../../api/queries.ts";
+import type { Send } from "../../api/use-change.ts";
 import type { Key, Role } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
-import { Copy } from "../../parts/copy.tsx";
-import { Choices, Dialog, Field } from "../../parts/dialog.tsx";
-import { FormDialog, namesIn } from "../../parts/form-dialog.tsx";
+import { Field, Choices } from "../../parts/fields.tsx";
+import { FormDialog } from "../../parts/form-dialog.tsx";
 import { ListTable } from "../../parts/list-table.tsx";
+import { NameField, namesIn } from "../../parts/name-field.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
+import { NumberField, numberOf } from "../../parts/number-fields.tsx";
+import { OnceOnlyDialog } from "../../parts/once-only-dialog.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
-import dialog from "../../parts/dialog.module.css";
 
 const DAY_MS = 86_400_000;
 
@@ -64,17 +66,7 @@ export function Keys() {
       {isCreating && <NewKey onMade={setMade} onClose={() => setCreating(false)} />}
       {revoking && <Revoke revoked={revoking} onClose={() => setRevoking(undefined)} />}
       {made !== undefined && (
-        <Dialog title="Copy the key now" onClose={() => setMade(undefined)}>
-          <div className={dialog.fields}>
-            <p>It is never shown again.</p>
-            <p className={table.text}>
-              <code>{made}</code> <Copy text={made} what="key" />
-            </p>
-            <div className={dialog.buttons}>
-              <Button onClick={() => setMade(undefined)}>Done</Button>
-            </div>
-          </div>
-        </Dialog>
+        <OnceOnlyDialog what="key" secret={made} onClose={() => setMade(undefined)} />
       )}
     </Page>
   );
@@ -132,10 +124,10 @@ function Revoke({ revoked, onClose }: { readonly revoked: Key; readonly onClose:
   const [isRefused, setRefused] = useState(false);
   const [forced, setForced] = useState<readonly string[]>([]);
   const created = new Map(data?.items.map((key) => [`${visibleText(key.name)} ${key.id}`, key.id]));
-  const revoke = async () => {
+  const revoke = async (send: Send) => {
     const keep = kept.flatMap((label) => created.get(label) ?? []).join(",") || undefined;
     const query = { keep, force: String(forced.length > 0) };
-    await call("DELETE", `keys/${encodeURIComponent(id)}`, { query }).catch((fault: unknown) => {
+    await send("DELETE", `keys/${encodeURIComponent(id)}`, { query }).catch((fault: unknown) => {
       if (fault instanceof Refusal && fault.code === "change_refused") setRefused(true);
       throw fault;
     });
@@ -145,7 +137,7 @@ function Revoke({ revoked, onClose }: { readonly revoked: Key; readonly onClose:
       title={`Revoke ${visibleText(name)}?`}
       action="Revoke"
       isDanger
-      isIncomplete={data === undefined}
+      obstacle={data === undefined && "The keys that it has created must be listed first."}
       onSubmit={revoke}
       onClose={onClose}
     >
@@ -186,8 +178,9 @@ function NewKey({
   const [tasks, setTasks] = useState("");
   const [days, setDays] = useState("");
   const some = (text: string) => (namesIn(text).length === 0 ? undefined : namesIn(text));
-  const create = async () => {
-    const expiresInMs = days === "" ? undefined : Math.round(Number(days) * DAY_MS);
+  const create = async (send: Send) => {
+    const dayCount = numberOf(days);
+    const expiresInMs = dayCount === undefined ? undefined : Math.round(dayCount * DAY_MS);
     const body = JSON.stringify({
       name: name.trim(),
       roles,
@@ -195,7 +188,7 @@ function NewKey({
       tasks: some(tasks),
       expiresInMs,
     });
-    onMade(parse<{ readonly key: string }>(await call("POST", "keys", { body })).key);
+    onMade(parse<{ readonly key: string }>(await send("POST", "keys", { body })).key);
   };
   return (
     <FormDialog title="New key" action="Create" onSubmit={create} onClose={onClose}>
@@ -207,10 +200,17 @@ function NewKey({
         onChange={setRoles}
       />
       <Field label="Only these namespaces (optional)" value={namespaces} onChange={setNamespaces} />
-      <Field label="Only these tasks (optional)" value={tasks} onChange={setTasks} />
-      <Field
+      <NameField
+        kind="task"
+        isList
+        label="Only these tasks (optional)"
+        value={tasks}
+        onChange={setTasks}
+      />
+      <NumberField
         label="Expires after this many days (optional)"
-        type="number"
+        min={0.001}
+        hasFractions
         value={days}
         onChange={setDays}
       />

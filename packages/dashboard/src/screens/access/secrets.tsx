@@ -2,15 +2,17 @@ import { useQuery } from "@tanstack/react-query";
 import { Pencil, Plus } from "lucide-react";
 import { useState } from "react";
 
-import { call, parse, tagOf } from "../../api/client.ts";
+import { parse, tagOf } from "../../api/client.ts";
 import { putTagged } from "../../api/definitions.ts";
 import { list } from "../../api/queries.ts";
+import type { Send } from "../../api/use-change.ts";
 import type { Secret } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
-import { Field } from "../../parts/dialog.tsx";
-import { DeleteButton, FormDialog, namesIn } from "../../parts/form-dialog.tsx";
+import { Field } from "../../parts/fields.tsx";
+import { DeleteButton, FormDialog } from "../../parts/form-dialog.tsx";
 import { ListTable } from "../../parts/list-table.tsx";
+import { NameField, namesIn } from "../../parts/name-field.tsx";
 import { Empty, Note } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import { Time } from "../../parts/time.tsx";
@@ -69,7 +71,7 @@ export function Secrets() {
                 name={secret.name}
                 needs="secrets:change"
                 consequence="Jobs whose input refers to this secret will fail."
-                onDelete={() => call("DELETE", pathOf(secret.name))}
+                onDelete={(send) => send("DELETE", pathOf(secret.name))}
               />
             </>
           )}
@@ -97,11 +99,12 @@ function SecretDialog({ secret, onWarning, onClose }: SecretDialogProps) {
   const [value, setValue] = useState("");
   const [tasks, setTasks] = useState(secret?.tasks.join(", ") ?? "");
   const [isForAll, setIsForAll] = useState(secret?.tasks.length === 0);
-  const save = async () => {
+  const save = async (send: Send) => {
     const names = isForAll ? [] : namesIn(tasks);
     // The server takes an empty list for all tasks, and a field with only commas must not mean that.
     if (!isForAll && names.length === 0) throw new Error("Name at least one task.");
     const text = await putTagged(
+      send,
       pathOf(name.trim()),
       { value, tasks: names },
       tagOf(secret?.updatedAt),
@@ -129,7 +132,10 @@ function SecretDialog({ secret, onWarning, onClose }: SecretDialogProps) {
         />
       </label>
       {!isForAll && (
-        <Field
+        <NameField
+          kind="task"
+          isList
+          stored={secret?.tasks}
           label="Only these tasks, with commas between them"
           isRequired
           value={tasks}

@@ -1,7 +1,6 @@
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 
-import { call } from "../../api/client.ts";
 import { list } from "../../api/queries.ts";
 import type { Session } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
@@ -33,7 +32,7 @@ export function Sessions() {
               name={`the session of ${name}`}
               needs="access:change"
               consequence="Within seconds, calls with this session are refused. To prevent a new sign-in, also revoke the API key, or disable the account at your identity provider."
-              onDelete={() => call("DELETE", `sessions/${encodeURIComponent(id)}`)}
+              onDelete={(send) => send("DELETE", `sessions/${encodeURIComponent(id)}`)}
             />
           )}
         />

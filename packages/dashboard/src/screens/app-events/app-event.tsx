@@ -15,11 +15,12 @@ import { useChange } from "../../api/use-change.ts";
 import type { AppEvent, AppEventDelivery } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
+import { ChangeFault } from "../../parts/change-button.tsx";
 import { numberText } from "../../parts/count-text.ts";
 import { DeleteButton } from "../../parts/form-dialog.tsx";
 import { JsonView } from "../../parts/json-view.tsx";
 import { ListTable } from "../../parts/list-table.tsx";
-import { Empty, Fault, Note } from "../../parts/note.tsx";
+import { Empty, Note } from "../../parts/note.tsx";
 import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
 import page from "../../parts/page.module.css";
 import { StateMark } from "../../parts/state-mark.tsx";
@@ -68,7 +69,9 @@ export function AppEventScreen() {
           name="this event"
           needs="jobs:delete"
           consequence="Its payload and deliveries are deleted. The jobs and runs that it has started stay."
-          onDelete={() => deleteAppEvent(event).then(() => navigate({ to: "/app-events" }))}
+          onDelete={(send) =>
+            deleteAppEvent(send, event).then(() => navigate({ to: "/app-events" }))
+          }
         />
       }
     >
@@ -88,11 +91,11 @@ export function AppEventScreen() {
 }
 
 function Untaken({ event }: { readonly event: AppEvent }) {
-  const replay = useChange(() => replayAppEvent(event));
+  const replay = useChange();
   return (
     <Note look="warning" title="This event started, cancelled and signalled nothing">
       <p role="status">
-        {replay.isSuccess && "The replay matched nothing either. "}
+        {replay.status === "done" && "The replay matched nothing either. "}
         The event matched no <Link to="/subscriptions">subscription</Link> and no unfinished run.
         Check the names, filters and keys. A replay delivers the event once to the subscriptions
         that exist now.
@@ -100,26 +103,26 @@ function Untaken({ event }: { readonly event: AppEvent }) {
       <div className={page.actions}>
         <Button
           needs="app_events:change"
-          disabled={replay.isPending}
-          onClick={() => replay.mutate()}
+          disabled={replay.isBusy}
+          onClick={() => replay.start((send) => replayAppEvent(send, event))}
         >
           <RotateCw size={16} aria-hidden="true" />
           Replay
         </Button>
       </div>
-      {replay.error !== null && <Fault error={replay.error} title="That did not work" />}
+      <ChangeFault change={replay} />
     </Note>
   );
 }
 
 function Quarantine({ event }: { readonly event: AppEvent }) {
-  const retry = useChange(() => retryAppEvent(event));
+  const retry = useChange();
   const count = event.quarantinedCount;
   const subject = count === 1 ? "1 delivery is" : `${numberText(count)} deliveries are`;
   return (
     <Note look="bad" title={`${subject} quarantined`}>
       <p role="status">
-        {retry.isSuccess && "The retry was refused too. "}
+        {retry.status === "done" && "The retry was refused too. "}
         Fix the cause, then retry. Other deliveries are not repeated.
       </p>
       <div className={page.actions}>
@@ -127,8 +130,8 @@ function Quarantine({ event }: { readonly event: AppEvent }) {
           needs="app_events:change"
           look="main"
           aria-keyshortcuts="a"
-          disabled={retry.isPending}
-          onClick={() => retry.mutate()}
+          disabled={retry.isBusy}
+          onClick={() => retry.start((send) => retryAppEvent(send, event))}
         >
           <RotateCw size={16} aria-hidden="true" />
           Retry
@@ -138,10 +141,10 @@ function Quarantine({ event }: { readonly event: AppEvent }) {
           name="the quarantined deliveries"
           needs="app_events:change"
           consequence="They will never start, cancel or signal anything. This cannot be undone."
-          onDelete={() => dismissAppEvent(event)}
+          onDelete={(send) => dismissAppEvent(send, event)}
         />
       </div>
-      {retry.error !== null && <Fault error={retry.error} title="That did not work" />}
+      <ChangeFault change={retry} />
     </Note>
   );
 }

@@ -45,7 +45,7 @@ export function AppEvents() {
             name={`all events named ${name}`}
             needs="jobs:delete"
             consequence="Events that a delivery or unfinished work still needs stay in the list. The jobs and runs that the events have started stay too."
-            onDelete={() => deleteAppEvents(name)}
+            onDelete={(send) => deleteAppEvents(send, name)}
           />
         )
       }
@@ -97,7 +97,6 @@ function Filters({ name, only }: { readonly name: string; readonly only: string 
             placeholder="Exact name, such as order.placed"
             value={text}
             onChange={(event) => setText(event.target.value)}
-            maxLength={500}
             spellCheck={false}
           />
           <Button type="submit">Filter</Button>

@@ -36,7 +36,7 @@ export function Subscriptions() {
               name={`“${actionText(one)}” on ${one.event}`}
               needs="app_events:change"
               consequence={consequenceOf(one)}
-              onDelete={() => deleteAppSubscription(one.id)}
+              onDelete={(send) => deleteAppSubscription(send, one.id)}
             />
           )}
         />

@@ -10,7 +10,7 @@ import { changeRun } from "../../api/run-changes.ts";
 import type { ApprovalList } from "../../gen/api.ts";
 import { formatJson, visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
-import { Field } from "../../parts/dialog.tsx";
+import { Field } from "../../parts/fields.tsx";
 import { FormDialog } from "../../parts/form-dialog.tsx";
 import { withOpaqueValues } from "../../parts/json-view.tsx";
 import table from "../../parts/table.module.css";
@@ -117,9 +117,12 @@ function Decide({
           title={visibleText(title === null ? `${asked} ${step}?` : `${asked}: ${title}`)}
           action={asked}
           isDanger={!isApproved}
-          onClose={() => setAsked(undefined)}
-          onSubmit={() =>
-            changeRun(runId, { kind: "signal", name: `approval:${step}`, payload, execution })
+          onClose={() => {
+            setAsked(undefined);
+            setComment("");
+          }}
+          onSubmit={(send) =>
+            changeRun(send, runId, { kind: "signal", name: `approval:${step}`, payload, execution })
           }
         >
           <RequestDetails text={details} />

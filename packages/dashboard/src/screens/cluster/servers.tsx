@@ -5,12 +5,13 @@ import { useChange } from "../../api/use-change.ts";
 import type { Server } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
+import { ChangeFault } from "../../parts/change-button.tsx";
+import { FormDialog } from "../../parts/form-dialog.tsx";
 import { Table } from "../../parts/list-table.tsx";
-import { Fault, Note } from "../../parts/note.tsx";
+import { Note } from "../../parts/note.tsx";
 import table from "../../parts/table.module.css";
 import { durationText } from "../../parts/time-text.ts";
 import { Time } from "../../parts/time.tsx";
-import { ChangeDialog } from "../errors/change-dialog.tsx";
 import { Presence } from "./presence.tsx";
 import styles from "./cluster.module.css";
 
@@ -124,7 +125,7 @@ interface DrainServerProps {
 /** Takes a server out before its machine is stopped. */
 function DrainServer({ server: { name, isDraining }, isLast }: DrainServerProps) {
   const [isAsking, setAsking] = useState(false);
-  const drain = useChange(() => drainServer(name, !isDraining));
+  const undrain = useChange();
   const words = isDraining ? "End maintenance" : "Drain";
   const needsSuccessor = isLast && !isDraining ? "No other server could take over" : undefined;
   const obstacle = useIsRestricted() ? "You need access to all namespaces" : needsSuccessor;
@@ -133,22 +134,29 @@ function DrainServer({ server: { name, isDraining }, isLast }: DrainServerProps)
       <Button
         needs="servers:change"
         look={isDraining ? "plain" : "quiet"}
-        onClick={() => (isDraining ? drain.mutate() : setAsking(true))}
-        disabled={drain.isPending || obstacle !== undefined}
+        onClick={() =>
+          isDraining ? undrain.start((send) => drainServer(send, name, false)) : setAsking(true)
+        }
+        disabled={undrain.isBusy || obstacle !== undefined}
         title={obstacle}
         aria-label={`${words} ${visibleText(name)}`}
       >
         {words}
       </Button>
-      {drain.error !== null && <Fault error={drain.error} title="That did not work" />}
+      <ChangeFault change={undrain} />
       {isAsking && (
-        <ChangeDialog
+        <FormDialog
           title={`Drain ${visibleText(name)}?`}
-          consequence="The server's workers connect to other servers, and keep their running jobs. A worker that reaches no other server stays, and is named here. The server reports itself as not ready, so load balancers send it no requests. Stop it only when it shows as drained."
           action="Drain"
           onClose={() => setAsking(false)}
-          onConfirm={() => drain.mutate()}
-        />
+          onSubmit={(send) => drainServer(send, name, true)}
+        >
+          <p>
+            The server's workers connect to other servers, and keep their running jobs. A worker
+            that reaches no other server stays, and is named here. The server reports itself as not
+            ready, so load balancers send it no requests. Stop it only when it shows as drained.
+          </p>
+        </FormDialog>
       )}
     </>
   );

@@ -33,7 +33,7 @@ export function CurrentVersionNote({ source, version, by, at }: CurrentVersion) 
         <FormDialog
           title={`Follow the newest version of ${name}?`}
           action="Follow"
-          onSubmit={() => unsetCurrentVersion(source)}
+          onSubmit={(send) => unsetCurrentVersion(send, source)}
           onClose={() => setAsking(false)}
         >
           <p>The declarations of the newest running version apply at once.</p>
@@ -66,7 +66,7 @@ export function SetCurrentButton({
         <FormDialog
           title={`Set version ${visibleText(chosen)} of ${visibleText(source)} as current?`}
           action="Set as current"
-          onSubmit={() => setCurrentVersion(source, chosen)}
+          onSubmit={(send) => setCurrentVersion(send, source, chosen)}
           onClose={() => setAsking(false)}
         >
           <p>

@@ -205,7 +205,7 @@ function ResetButton(override: DeclarationOverride) {
           title={`${label}?`}
           action="Reset"
           isDanger
-          onSubmit={() => resetOverride(override)}
+          onSubmit={(send) => resetOverride(send, override)}
           onClose={() => setAsking(false)}
         >
           <p>The operator's change is discarded, and what the code declares applies again.</p>

@@ -1,13 +1,13 @@
-import { useMutation, useQueryClient } from "@tanstack/react-query";
-import { useEffect, useRef, useState } from "react";
+import { useState } from "react";
 
 import { moveRuns, type FunctionVersion } from "../../api/deployments.ts";
+import { useChange, type Send, type Change } from "../../api/use-change.ts";
 import type { RunChanges } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { numberText } from "../../parts/count-text.ts";
+import { FormDialog } from "../../parts/form-dialog.tsx";
 import dialog from "../../parts/dialog.module.css";
-import { Dialog } from "../../parts/dialog.tsx";
 import { Fault } from "../../parts/note.tsx";
 import { Select } from "../../parts/select.tsx";
 import table from "../../parts/table.module.css";
@@ -34,69 +34,68 @@ interface MoveDialogProps {
 /** Checks the pinned runs of a version in a dry run, and then moves them page by page. */
 export function MoveDialog({ from, targets, onClose }: MoveDialogProps) {
   const [to, setTo] = useState(targets[0]?.[0] ?? "");
-  const [tally, setTally] = useState(NONE);
-  const isOpen = useRef(true);
-  useEffect(() => {
-    isOpen.current = true;
-    return () => void (isOpen.current = false);
-  }, []);
-  const client = useQueryClient();
-  const move = useMutation({
-    mutationFn: async (isDryRun: boolean) => {
-      setTally(NONE);
-      let cursor: string | undefined;
-      do {
-        const { items, nextCursor } = await moveRuns(from, { to, isDryRun, cursor });
-        setTally((before) => withPage(before, items));
-        cursor = nextCursor ?? undefined;
-      } while (cursor !== undefined && isOpen.current);
-    },
-    onSettled: () => void client.invalidateQueries(),
-  });
+  const [checked, setChecked] = useState(NONE);
+  const [moved, setMoved] = useState(NONE);
+  const check = useChange();
+  const move = async (send: Send, isDryRun: boolean) => {
+    const setTally = isDryRun ? setChecked : setMoved;
+    setTally(NONE);
+    let cursor: string | undefined;
+    do {
+      const { items, nextCursor } = await moveRuns(send, from, { to, isDryRun, cursor });
+      setTally((before) => withPage(before, items));
+      cursor = nextCursor ?? undefined;
+    } while (cursor !== undefined && !send.isStopped());
+  };
   const choose = (version: string) => {
     setTo(version);
-    move.reset();
+    check.reset();
   };
-  const isChecked = move.isSuccess && move.variables && tally.fitCount > 0;
+  const isChecked = check.status === "done" && checked.fitCount > 0;
   return (
-    <Dialog
+    <FormDialog
       title={visibleText(`Move the runs of ${from.workflow} from ${from.codeVersion}`)}
+      action={targets.length === 0 ? undefined : "Move"}
+      faultTitle="Not all runs were tried"
+      obstacle={isChecked ? undefined : "Make a dry run in which a run fits."}
+      onSubmit={(send) => move(send, false)}
+      progress={(change) => <Result {...moved} isDryRun={false} change={change} />}
       onClose={onClose}
     >
-      <div className={dialog.fields}>
-        {targets.length === 0 ? (
-          <p>No worker has another version of this function. Start one first.</p>
-        ) : (
-          <>
-            <p>
-              A worker of the chosen version replays each run. A run that does not fit that
-              version's code stays on its present version.
-            </p>
-            <label>
-              To code version
-              <Select
-                className={dialog.input}
-                options={targets}
-                value={to}
-                onChange={choose}
-                disabled={move.isPending}
-              />
-            </label>
-          </>
-        )}
-        {!move.isIdle && <Result {...tally} isDryRun={move.variables} isRunning={move.isPending} />}
-        {move.error !== null && <Fault error={move.error} title="Not all runs were tried" />}
-        <div className={dialog.buttons}>
-          <Button onClick={onClose}>{move.isPending ? "Stop" : "Close"}</Button>
-          <Button disabled={to === "" || move.isPending} onClick={() => move.mutate(true)}>
-            Dry run
-          </Button>
-          <Button look="main" disabled={!isChecked} onClick={() => move.mutate(false)}>
-            Move
-          </Button>
-        </div>
-      </div>
-    </Dialog>
+      {targets.length === 0 ? (
+        <p>No worker has another version of this function. Start one first.</p>
+      ) : (
+        <>
+          <p>
+            A worker of the chosen version replays each run. A run that does not fit that version's
+            code stays on its present version.
+          </p>
+          <label>
+            To code version
+            <Select
+              className={dialog.input}
+              options={targets}
+              value={to}
+              onChange={choose}
+              disabled={check.isBusy}
+            />
+          </label>
+          <div>
+            <Button
+              disabled={check.isBusy}
+              onClick={() => {
+                check.reset();
+                check.start((send) => move(send, true));
+              }}
+            >
+              Dry run
+            </Button>
+          </div>
+        </>
+      )}
+      {check.status !== "idle" && <Result {...checked} isDryRun change={check} />}
+      {check.failure && <Fault error={check.failure.error} title="Not all runs were tried" />}
+    </FormDialog>
   );
 }
 
@@ -114,14 +113,15 @@ function Result({
   stayCount,
   staying,
   isDryRun,
-  isRunning,
-}: Tally & { readonly isDryRun: boolean; readonly isRunning: boolean }) {
+  change: { status },
+}: Tally & { readonly isDryRun: boolean; readonly change: Change }) {
   const [moves, stays] = isDryRun ? ["would move", "would stay"] : ["moved", "stayed"];
   return (
     <div role="status">
       <p>
+        {status === "failed" && "Confirmed so far: "}
         {numberText(fitCount)} {moves}, {numberText(stayCount)} {stays}.
-        {isRunning && " Keep this page open until all are done."}
+        {status === "pending" && " Keep this page open until all are done."}
       </p>
       <ul className={`${styles.list} ${table.small}`}>
         {staying.map(({ runId, refusal }) => (

@@ -1,13 +1,14 @@
-import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { useQuery, useQueryClient } from "@tanstack/react-query";
 import { Link, useParams } from "@tanstack/react-router";
 import { CircleStop } from "lucide-react";
 import { useEffect } from "react";
 import { bulkChange, jobFilterOf, stopBulkChange } from "../../api/bulk-change.ts";
 import { Refusal } from "../../api/client.ts";
-import { forgetLeftLists, namedJobs, SHOWN_ROWS_MAX } from "../../api/job-list.ts";
+import { namedJobs, SHOWN_ROWS_MAX } from "../../api/job-list.ts";
+import { forgetLeftScreens } from "../../api/use-change.ts";
 import type { BulkChangeWithJobs } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
-import { Button } from "../../parts/button.tsx";
+import { ChangeButton } from "../../parts/change-button.tsx";
 import { counted, numberText } from "../../parts/count-text.ts";
 import { Table } from "../../parts/list-table.tsx";
 import { Fault, Note } from "../../parts/note.tsx";
@@ -29,7 +30,7 @@ export function BulkChangeScreen() {
   const { data, error } = useQuery(bulkChange(id));
   const client = useQueryClient();
   const changedCount = data?.changedCount;
-  useEffect(() => forgetLeftLists(client), [client, changedCount]);
+  useEffect(() => forgetLeftScreens(client), [client, changedCount]);
   if (error instanceof Refusal && error.status === 404) return <UnknownId id={id} what="change" />;
   if (data === undefined) return <Unread title="Bulk change" error={error} />;
   return (
@@ -72,24 +73,16 @@ export function BulkChangeScreen() {
 }
 
 function StopButton({ id }: { readonly id: string }) {
-  const client = useQueryClient();
-  const stop = useMutation({
-    mutationFn: () => stopBulkChange(id),
-    onSettled: () => client.invalidateQueries({ queryKey: ["bulk changes"] }),
-  });
   return (
-    <>
-      <Button
-        needs="jobs:change"
-        aria-keyshortcuts="c"
-        onClick={() => stop.mutate()}
-        disabled={stop.isPending}
-      >
-        <CircleStop size={16} aria-hidden="true" />
-        Stop
-      </Button>
-      {stop.error !== null && <Fault error={stop.error} title="The change was not stopped" />}
-    </>
+    <ChangeButton
+      needs="jobs:change"
+      aria-keyshortcuts="c"
+      faultTitle="The change was not stopped"
+      onPress={(send) => stopBulkChange(send, id)}
+    >
+      <CircleStop size={16} aria-hidden="true" />
+      Stop
+    </ChangeButton>
   );
 }
 

@@ -1,6 +1,6 @@
-import { useMutation, useQuery } from "@tanstack/react-query";
-import { Link, useNavigate } from "@tanstack/react-router";
-import { type SubmitEvent, useState } from "react";
+import { useQuery } from "@tanstack/react-query";
+import { useNavigate } from "@tanstack/react-router";
+import { useState } from "react";
 
 import {
   beginBulkChange,
@@ -9,26 +9,22 @@ import {
   dryRunOf,
   redriveDryRun,
 } from "../../api/bulk-change.ts";
-import { Refusal, serverNow } from "../../api/client.ts";
-import type { JobChange } from "../../api/queries.ts";
+import { serverNow } from "../../api/client.ts";
+import type { Send } from "../../api/use-change.ts";
 import { type BulkKind, frozenFilter } from "../../frozen-filter.ts";
 import type { Job, RedrivePreview } from "../../gen/api.ts";
 import type { JobFilter } from "../../job-filter.ts";
 import { visibleText } from "../../json/format-json.ts";
-import { Button } from "../../parts/button.tsx";
 import { counted, numberText } from "../../parts/count-text.ts";
-import { Confirm, Dialog, Field } from "../../parts/dialog.tsx";
+import { Field, TypedCount } from "../../parts/fields.tsx";
+import { FormDialog } from "../../parts/form-dialog.tsx";
 import { Fault } from "../../parts/note.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
-import { changeOf, NO_CHANGE } from "../../typed-change.ts";
-import { ChangeFields } from "../jobs/change-fields.tsx";
+import { ChangeFields, changeOf, NO_CHANGE } from "../jobs/change-fields.tsx";
 import styles from "./bulk-dialog.module.css";
 import { FilterWords } from "../jobs/filter-words.tsx";
-
-/** Above this the number must be typed. */
-const UNASKED_JOBS_MAX = 100;
 
 const WORDS = {
   redrive: {
@@ -78,38 +74,43 @@ export function BulkDialog({ kind, filter: asked, jobs, onClose }: BulkDialogPro
     queryKey: ["dry run", kind, filter],
     queryFn: ({ signal }) => (kind === "redrive" ? redriveDryRun : dryRun)(filter, signal),
     ...(jobs !== undefined && kind !== "redrive" && { initialData: () => dryRunOf(jobs) }),
-    staleTime: Infinity,
+    staleTime: "static",
     gcTime: 0,
   });
   const navigate = useNavigate();
-  const change = useMutation({
-    mutationFn: (answer: Answer) => beginBulkChange(kind, filter, answer.reason, answer.change),
-    onSuccess: ({ id }) => {
-      onClose();
-      void navigate({ to: "/bulk/$id", params: { id } });
-    },
-  });
+  const [reason, setReason] = useState("");
+  const [typed, setTyped] = useState(NO_CHANGE);
+  const begin = async (send: Send) => {
+    const change = kind === "change" ? changeOf(typed) : undefined;
+    const { id } = await beginBulkChange(send, kind, filter, reason.trim() || undefined, change);
+    onClose();
+    await navigate({ to: "/bulk/$id", params: { id } });
+  };
   const { data } = preview;
+  const hasJobs = data !== undefined && data.count > 0;
   return (
-    <Dialog title={words.title} onClose={onClose}>
-      {jobs === undefined && (
-        <div className={styles.filter}>
-          <FilterWords filter={filter} />
-        </div>
-      )}
+    <FormDialog
+      title={words.title}
+      action={hasJobs ? words.action : undefined}
+      isDanger={kind === "cancel" || kind === "delete"}
+      faultTitle="The change did not begin"
+      onSubmit={begin}
+      onClose={onClose}
+    >
+      {jobs === undefined && <FilterWords filter={filter} />}
       {preview.error !== null && (
         <Fault error={preview.error} title="The jobs could not be counted" />
       )}
       {preview.isPending && <p className={styles.soft}>Counting …</p>}
-      {change.error !== null && <NotBegun error={change.error} onClose={onClose} />}
-      {data !== undefined && data.count > 0 ? (
-        <Question
-          kind={kind}
-          data={data}
-          isSent={change.isPending}
-          onClose={onClose}
-          onConfirm={(answer) => change.mutate(answer)}
-        />
+      {hasJobs ? (
+        <>
+          <Preview kind={kind} data={data} />
+          {kind === "change" && <ChangeFields typed={typed} onChange={setTyped} />}
+          {kind !== "redrive" && (
+            <Field label="Reason (optional)" value={reason} onChange={setReason} />
+          )}
+          <TypedCount count={data.count} />
+        </>
       ) : (
         <>
           {data !== undefined && (
@@ -118,12 +119,9 @@ export function BulkDialog({ kind, filter: asked, jobs, onClose }: BulkDialogPro
             </p>
           )}
           {data?.skipped && <SkippedJobs {...data.skipped} />}
-          <div className={styles.buttons}>
-            <Button onClick={onClose}>Close</Button>
-          </div>
         </>
       )}
-    </Dialog>
+    </FormDialog>
   );
 }
 
@@ -159,51 +157,12 @@ function SkippedJobs({ matchedCount, stepCount, inDoubtCount, duplicateCount }: 
   );
 }
 
-function NotBegun({ error, onClose }: { readonly error: Error; readonly onClose: () => void }) {
-  if (error instanceof Refusal && error.status < 500) {
-    return <Fault error={error} title="The change did not begin" />;
-  }
-  return (
-    <Fault error={error} title="The change may have begun">
-      <p>
-        Look at the{" "}
-        <Link to="/bulk" onClick={onClose}>
-          Bulk changes
-        </Link>{" "}
-        before you try again.
-      </p>
-    </Fault>
-  );
-}
-
-interface Answer {
-  readonly reason: string | undefined;
-  readonly change: JobChange | undefined;
-}
-
-interface QuestionProps {
-  readonly kind: BulkKind;
-  readonly data: DryRun;
-  readonly isSent: boolean;
-  readonly onClose: () => void;
-  readonly onConfirm: (answer: Answer) => void;
-}
-
-function Question({ kind, data, isSent, onClose, onConfirm }: QuestionProps) {
-  const [typed, setTyped] = useState("");
-  const [reason, setReason] = useState("");
-  const [typedChange, setTypedChange] = useState(NO_CHANGE);
-  const change = changeOf(typedChange);
+function Preview({ kind, data }: { readonly kind: BulkKind; readonly data: DryRun }) {
   const { count, isPartial, sample } = data;
   const matchedCount = data.skipped?.matchedCount ?? count;
   const words = WORDS[kind];
-  const mustType = count > UNASKED_JOBS_MAX;
-  const onSubmit = (event: SubmitEvent) => {
-    event.preventDefault();
-    onConfirm({ reason: reason.trim() === "" ? undefined : reason.trim(), change });
-  };
   return (
-    <form onSubmit={onSubmit} className={styles.question}>
+    <>
       <p>
         This will {kind} <strong>{numberText(count)}</strong>
         {isPartial && " or more"} {count === 1 ? "job" : "jobs"}. {words.effect}
@@ -224,21 +183,6 @@ function Question({ kind, data, isSent, onClose, onConfirm }: QuestionProps) {
           <li className={styles.soft}>and {numberText(matchedCount - sample.length)} more</li>
         )}
       </ul>
-      {kind === "change" && <ChangeFields typed={typedChange} onChange={setTypedChange} />}
-      {kind !== "redrive" && (
-        <Field label="Reason (optional)" value={reason} onChange={setReason} />
-      )}
-      {mustType && <Field label={`Type ${count} to continue`} value={typed} onChange={setTyped} />}
-      <Confirm
-        action={words.action}
-        isDanger={kind === "cancel" || kind === "delete"}
-        disabled={
-          isSent ||
-          (kind === "change" && change === undefined) ||
-          (mustType && typed.replaceAll(/\D/g, "") !== String(count))
-        }
-        onBack={onClose}
-      />
-    </form>
+    </>
   );
 }

@@ -3,9 +3,10 @@ import { Eraser } from "lucide-react";
 import { useState } from "react";
 
 import { beginErasure } from "../../api/bulk-change.ts";
+import type { Send } from "../../api/use-change.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
-import { Choices, Field } from "../../parts/dialog.tsx";
+import { Field, Choices } from "../../parts/fields.tsx";
 import { FormDialog } from "../../parts/form-dialog.tsx";
 
 /** Begins the dry run of an erasure. On the report of a dry run, it begins the erasure of that tag. */
@@ -16,13 +17,13 @@ export function EraseButton({ checkedTag }: { readonly checkedTag?: string }) {
   const [chosen, setChosen] = useState<readonly string[]>([]);
   const navigate = useNavigate();
   const isDryRun = checkedTag === undefined;
-  const begin = async () => {
+  const begin = async (send: Send) => {
     const options = {
       isDryRun,
       cancelUnfinished: chosen.length > 0,
       reason: reason.trim() || undefined,
     };
-    const { id } = await beginErasure(checkedTag ?? tag.trim(), options);
+    const { id } = await beginErasure(send, checkedTag ?? tag.trim(), options);
     await navigate({ to: "/bulk/$id", params: { id } });
   };
   return (
@@ -40,7 +41,7 @@ export function EraseButton({ checkedTag }: { readonly checkedTag?: string }) {
           title={isDryRun ? "Erase a tag" : `Erase ${visibleText(checkedTag)}?`}
           action={isDryRun ? "Show what would be erased" : "Erase it"}
           isDanger={!isDryRun}
-          isIncomplete={isDryRun && tag.trim() === ""}
+          obstacle={isDryRun && tag.trim() === "" && "Enter a tag."}
           onClose={() => setAsking(false)}
           onSubmit={begin}
         >

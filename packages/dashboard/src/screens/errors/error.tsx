@@ -6,14 +6,14 @@ import { errors, isOpen, markKnown, unmarkKnown, type ErrorGroup } from "../../a
 import { useMay } from "../../api/identity.ts";
 import { jobs } from "../../api/queries.ts";
 import { runPages } from "../../api/runs.ts";
-import { useChange } from "../../api/use-change.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { BarChart } from "../../parts/bar-chart.tsx";
 import { Button } from "../../parts/button.tsx";
+import { ChangeButton } from "../../parts/change-button.tsx";
 import { numberText } from "../../parts/count-text.ts";
-import { Field } from "../../parts/dialog.tsx";
+import { Field } from "../../parts/fields.tsx";
 import { FormDialog } from "../../parts/form-dialog.tsx";
-import { Empty, Fault, Note } from "../../parts/note.tsx";
+import { Empty, Note } from "../../parts/note.tsx";
 import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
 import { ExactTime, Time } from "../../parts/time.tsx";
 import { JobTable } from "../jobs/job-table.tsx";
@@ -126,7 +126,6 @@ export function ErrorScreen() {
 function Known({ group }: { readonly group: ErrorGroup }) {
   const [isAsking, setAsking] = useState(false);
   const [note, setNote] = useState(group.known?.note ?? "");
-  const unmark = useChange(() => unmarkKnown(group.fingerprint));
   return (
     <>
       {isOpen(group) && (
@@ -135,17 +134,16 @@ function Known({ group }: { readonly group: ErrorGroup }) {
         </Button>
       )}
       {group.known !== null && (
-        <Button needs="jobs:change" onClick={() => unmark.mutate()}>
+        <ChangeButton needs="jobs:change" onPress={(send) => unmarkKnown(send, group.fingerprint)}>
           Remove the mark
-        </Button>
+        </ChangeButton>
       )}
-      {unmark.error !== null && <Fault error={unmark.error} title="That did not work" />}
       {isAsking && (
         <FormDialog
           title="Mark this error as known?"
           action="Mark it"
           onClose={() => setAsking(false)}
-          onSubmit={() => markKnown(group.fingerprint, note.trim() || undefined)}
+          onSubmit={(send) => markKnown(send, group.fingerprint, note.trim() || undefined)}
         >
           <p>
             The overview hides this error until another job dies with it. The dead jobs stay dead.

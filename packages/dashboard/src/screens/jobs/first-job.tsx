@@ -1,12 +1,13 @@
-import { useMutation, useQuery } from "@tanstack/react-query";
+import { useQuery } from "@tanstack/react-query";
 import { useNavigate } from "@tanstack/react-router";
 import { Play } from "lucide-react";
 import { NAMESPACE } from "../../api/client.ts";
 import { submitJob, tasks } from "../../api/queries.ts";
+import type { Send } from "../../api/use-change.ts";
 import { cliText } from "../../command-text.ts";
-import { Button } from "../../parts/button.tsx";
+import { ChangeButton } from "../../parts/change-button.tsx";
 import { Copy } from "../../parts/copy.tsx";
-import { Empty, Fault } from "../../parts/note.tsx";
+import { Empty } from "../../parts/note.tsx";
 import styles from "./first-job.module.css";
 
 const INPUT = '{"hello":"world"}';
@@ -17,10 +18,10 @@ const WORK = cliText(["worker"], { namespace: NAMESPACE });
 export function FirstJob() {
   const navigate = useNavigate();
   const { data: known = [] } = useQuery(tasks);
-  const submit = useMutation({
-    mutationFn: () => submitJob({ body: { task: "echo" }, input: INPUT }),
-    onSuccess: ({ id }) => navigate({ to: "/jobs/$id", params: { id } }),
-  });
+  const submit = async (send: Send) => {
+    const { id } = await submitJob(send, { body: { task: "echo" }, input: INPUT });
+    await navigate({ to: "/jobs/$id", params: { id } });
+  };
   const canEcho = known.some(({ name }) => name === "echo");
   return (
     <Empty title="No jobs yet">
@@ -30,15 +31,15 @@ export function FirstJob() {
       </p>
       {canEcho ? (
         <>
-          <Button
+          <ChangeButton
             needs="jobs:submit"
             look="main"
-            onClick={() => submit.mutate()}
-            disabled={submit.isPending}
+            faultTitle="The job was not accepted"
+            onPress={submit}
           >
             <Play size={16} aria-hidden="true" />
             Run the first job
-          </Button>
+          </ChangeButton>
           <p>or type in a terminal</p>
           <Command text={SUBMIT} />
         </>
@@ -48,7 +49,6 @@ export function FirstJob() {
           <Command text={WORK} />
         </>
       )}
-      {submit.error !== null && <Fault error={submit.error} title="The job was not accepted" />}
     </Empty>
   );
 }

@@ -6,10 +6,9 @@ import { changeJob, deleteJob } from "../../api/queries.ts";
 import { STATES_OF_KIND } from "../../frozen-filter.ts";
 import type { Job } from "../../gen/api.ts";
 import { Button } from "../../parts/button.tsx";
-import { Field } from "../../parts/dialog.tsx";
+import { Field } from "../../parts/fields.tsx";
 import { FormDialog } from "../../parts/form-dialog.tsx";
-import { changeOf, NO_CHANGE, type TypedChange } from "../../typed-change.ts";
-import { ChangeFields } from "./change-fields.tsx";
+import { ChangeFields, changeOf, NO_CHANGE, type TypedChange } from "./change-fields.tsx";
 
 /** Changes a job that waits. */
 export function ChangeButtons({ job }: { readonly job: Job }) {
@@ -17,7 +16,6 @@ export function ChangeButtons({ job }: { readonly job: Job }) {
   const [reason, setReason] = useState("");
   const isOfFunction = job.runId !== null && job.task.startsWith("function:");
   const isOffered = STATES_OF_KIND.change.includes(job.state) && !isOfFunction;
-  const change = typed && changeOf(typed);
   return (
     <>
       {isOffered && job.state === "scheduled" && (
@@ -36,9 +34,11 @@ export function ChangeButtons({ job }: { readonly job: Job }) {
         <FormDialog
           title={`Change this ${job.task} job?`}
           action="Change the job"
-          isIncomplete={change === undefined}
-          onClose={() => setTyped(undefined)}
-          onSubmit={() => changeJob(job.id, change ?? {}, reason.trim() || undefined)}
+          onClose={() => {
+            setTyped(undefined);
+            setReason("");
+          }}
+          onSubmit={(send) => changeJob(send, job.id, changeOf(typed), reason.trim() || undefined)}
         >
           <p>
             If you leave a field empty, the job keeps that value. Limits and ordered keys still
@@ -69,7 +69,7 @@ export function DeleteJobButton({ job }: { readonly job: Job }) {
           action="Delete the job"
           isDanger
           onClose={() => setAsking(false)}
-          onSubmit={() => deleteJob(job.id).then(() => navigate({ to: "/jobs" }))}
+          onSubmit={(send) => deleteJob(send, job.id).then(() => navigate({ to: "/jobs" }))}
         >
           <p>
             Its input, result, attempts, log and streams are deleted too. This cannot be undone.

@@ -1,23 +1,23 @@
-import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { useQuery } from "@tanstack/react-query";
 import { Link, Navigate, useParams } from "@tanstack/react-router";
 import { Ban, GitCompare, Pencil, RotateCw, Route } from "lucide-react";
 import { useState } from "react";
 
 import { isGone } from "../../api/client.ts";
 import { useLacks } from "../../api/identity.ts";
-import { forgetLeftLists } from "../../api/job-list.ts";
 import { cancelJob, FINAL_STATES, job as jobQuery, redriveJob } from "../../api/queries.ts";
 import { run as runQuery } from "../../api/runs.ts";
+import { useChange } from "../../api/use-change.ts";
 import type { Job, JobWithAttempts } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button, buttonClass, Guarded } from "../../parts/button.tsx";
+import { ChangeFault } from "../../parts/change-button.tsx";
 import { CopyAs } from "../../parts/copy-as.tsx";
 import { Copy } from "../../parts/copy.tsx";
-import { ReasonDialog } from "../../parts/dialog.tsx";
-import { FormDialog } from "../../parts/form-dialog.tsx";
+import { FormDialog, ReasonDialog } from "../../parts/form-dialog.tsx";
 import { JsonView } from "../../parts/json-view.tsx";
 import { lazyPart } from "../../parts/lazy-part.tsx";
-import { Fault, Note } from "../../parts/note.tsx";
+import { Note } from "../../parts/note.tsx";
 import { FactList, Page, Section, Unread } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import { durationText } from "../../parts/time-text.ts";
@@ -156,22 +156,8 @@ function Actions({ job, repair }: { readonly job: JobWithAttempts; readonly repa
   const isCopied = repair.copies.some(({ state }) => state !== "dead" && state !== "cancelled");
   const runId = job.step === null ? null : job.runId;
   const [isCancelling, setCancelling] = useState(false);
-  const client = useQueryClient();
-  const onSettled = () => {
-    forgetLeftLists(client);
-    return Promise.all(
-      [["job", job.id], ["runs"], ["explanation"]].map((queryKey) =>
-        client.invalidateQueries({ queryKey }),
-      ),
-    );
-  };
-  const cancel = useMutation({
-    mutationFn: (reason: string | undefined) => cancelJob(job.id, reason),
-    onSettled,
-  });
-  const redrive = useMutation({ mutationFn: () => redriveJob(job.id), onSettled });
+  const redrive = useChange();
   const isOver = FINAL_STATES.includes(job.state);
-  const failure = cancel.error ?? redrive.error;
   return (
     <>
       {job.state === "dead" && repair.command === undefined && (
@@ -179,8 +165,10 @@ function Actions({ job, repair }: { readonly job: JobWithAttempts; readonly repa
           needs="jobs:redrive"
           aria-keyshortcuts="a"
           look={isCopied ? "plain" : "main"}
-          onClick={() => (isCopied ? setRepeating(true) : redrive.mutate())}
-          disabled={redrive.isPending}
+          onClick={() =>
+            isCopied ? setRepeating(true) : redrive.start((send) => redriveJob(send, job.id))
+          }
+          disabled={redrive.isBusy}
         >
           <RotateCw size={16} aria-hidden="true" />
           Try again
@@ -218,7 +206,7 @@ function Actions({ job, repair }: { readonly job: JobWithAttempts; readonly repa
           action="Try again"
           isDanger
           onClose={() => setRepeating(false)}
-          onSubmit={() => redriveJob(job.id)}
+          onSubmit={(send) => redriveJob(send, job.id)}
         >
           <p>
             A copy of this job has succeeded, or has not finished yet. If you run the original too,
@@ -259,10 +247,10 @@ function Actions({ job, repair }: { readonly job: JobWithAttempts; readonly repa
           action="Cancel the job"
           isDanger
           onClose={() => setCancelling(false)}
-          onConfirm={(reason) => cancel.mutate(reason)}
+          onSubmit={(send, reason) => cancelJob(send, job.id, reason)}
         />
       )}
-      {failure !== null && <Fault error={failure} title="That did not work" />}
+      <ChangeFault change={redrive} />
     </>
   );
 }

@@ -1,7 +1,7 @@
-import { useMutation, useQuery } from "@tanstack/react-query";
+import { useQuery } from "@tanstack/react-query";
 import { Link, Navigate, useNavigate, useSearch } from "@tanstack/react-router";
 import { Play } from "lucide-react";
-import { lazy, Suspense, useState, type SubmitEvent } from "react";
+import { lazy, Suspense, useState } from "react";
 
 import {
   job,
@@ -14,12 +14,16 @@ import {
 import { formatJson, visibleText } from "../../json/format-json.ts";
 import { jsonFault } from "../../json/json-fault.ts";
 import { exampleOf } from "../../json/schema.ts";
-import { Button } from "../../parts/button.tsx";
+import { Form, Submit, useForm } from "../../parts/form.tsx";
 import { JsonEditor } from "../../parts/json-editor.tsx";
-import { Empty, Fault, Note } from "../../parts/note.tsx";
+import { NameField, UnknownNames } from "../../parts/name-field.tsx";
+import { Empty, Fault } from "../../parts/note.tsx";
+import { NumberField, numberOf } from "../../parts/number-fields.tsx";
 import { Page } from "../../parts/page.tsx";
+import { Select } from "../../parts/select.tsx";
 import { durationText } from "../../parts/time-text.ts";
 import { SchemaFields } from "../schema-fields.tsx";
+import { PRIORITIES } from "./change-fields.tsx";
 import { copyTags } from "./job-repair.tsx";
 import styles from "./new-job.module.css";
 
@@ -68,7 +72,7 @@ export function NewJobScreen() {
         </Empty>
       )}
       {isReady && known.data.length > 0 && (
-        <Form
+        <JobForm
           key={from}
           tasks={known.data}
           taskName={task}
@@ -140,7 +144,7 @@ function keptText(name: string, value: object | string | number | boolean): stri
     .join(", ");
 }
 
-function Form({
+function JobForm({
   tasks: known,
   taskName,
   original: earlier,
@@ -163,9 +167,11 @@ function Form({
   const [fillSecrets, setFillSecrets] = useState(original?.body.fillSecrets === true);
   const input = typed ?? begun ?? exampleOf(task?.inputSchemaText);
   const fault = jsonFault(input)?.message;
-  const submit = useMutation({
-    mutationFn: () =>
-      submitJob({
+  const form = useForm({
+    needs: "jobs:submit",
+    obstacle: fault !== undefined && "Correct the input.",
+    onSubmit: async (send) => {
+      const { id } = await submitJob(send, {
         body: {
           ...original?.body,
           ...(originalId !== undefined && {
@@ -173,28 +179,26 @@ function Form({
           }),
           task: name,
           queue: queue.trim() || null,
-          priority: Number(priority),
+          priority: numberOf(priority) ?? 0,
           fillSecrets,
         },
         input,
-      }),
-    onSuccess: ({ id }) => navigate({ to: "/jobs/$id", params: { id } }),
+      });
+      await navigate({ to: "/jobs/$id", params: { id } });
+    },
   });
-  const onSubmit = (event: SubmitEvent) => {
-    event.preventDefault();
-    submit.mutate();
-  };
   return (
-    <form onSubmit={onSubmit} className={styles.form}>
+    <Form form={form} className={styles.form}>
       <div className={styles.main}>
         <label>
           Task
-          <select value={name} onChange={(event) => setName(event.target.value)}>
-            {known.map((one) => (
-              <option key={one.name}>{one.name}</option>
-            ))}
-          </select>
+          <Select
+            value={name}
+            options={[...new Set([...known.map((one) => one.name), name])]}
+            onChange={setName}
+          />
         </label>
+        <UnknownNames kind="task" names={[name]} />
         <div className={styles.field}>
           Input
           <JsonEditor
@@ -217,23 +221,21 @@ function Form({
           </Suspense>
         )}
         <div className={styles.options}>
-          <label>
-            Queue
-            <input
-              value={queue}
-              onChange={(event) => setQueue(event.target.value)}
-              placeholder="default"
-            />
-          </label>
-          <label>
-            Priority
-            <input
-              type="number"
-              value={priority}
-              onChange={(event) => setPriority(event.target.value)}
-              required
-            />
-          </label>
+          <NameField
+            kind="queue"
+            label="Queue"
+            placeholder="default"
+            stored={[original?.body.queue]}
+            value={queue}
+            onChange={setQueue}
+          />
+          <NumberField
+            label="Priority"
+            isRequired
+            {...PRIORITIES}
+            value={priority}
+            onChange={setPriority}
+          />
         </div>
         {input.includes("${secret.") && (
           <label className={styles.choice}>
@@ -246,23 +248,13 @@ function Form({
           </label>
         )}
         {original !== undefined && <Kept body={original.body} hasLostKey={hasLostKey} />}
-        {submit.error !== null && <Fault error={submit.error} title="The job was not accepted" />}
-        <div>
-          <Button
-            needs="jobs:submit"
-            type="submit"
-            look="main"
-            disabled={submit.isPending || fault !== undefined}
-          >
-            <Play size={16} aria-hidden="true" />
-            Run
-          </Button>
-        </div>
+        <Submit form={form} faultTitle="The job was not accepted">
+          <Play size={16} aria-hidden="true" />
+          Run
+        </Submit>
       </div>
       <div className={styles.help}>
-        {task === undefined ? (
-          <Note look="warning" title={`No task is called ${name}`} />
-        ) : (
+        {task !== undefined && (
           <>
             <h2>{task.name}</h2>
             {task.description !== null && <p>{task.description}</p>}
@@ -270,6 +262,6 @@ function Form({
           </>
         )}
       </div>
-    </form>
+    </Form>
   );
 }

@@ -74,7 +74,7 @@ export function BlockedKey({ name, jobId, waitingCount }: BlockedKeyProps) {
           title={repair.question}
           action={repair.action}
           isDanger={repair.isDanger}
-          onSubmit={() => repair.change(jobId)}
+          onSubmit={(send) => repair.change(send, jobId)}
           onClose={() => setRepair(undefined)}
         >
           <p>

@@ -2,8 +2,10 @@ import { useState } from "react";
 
 import { type LimitWish, putLimit } from "../../api/queries.ts";
 import { visibleText } from "../../json/format-json.ts";
+import { Field } from "../../parts/fields.tsx";
+import { NameField } from "../../parts/name-field.tsx";
+import { NumberField, numberOf } from "../../parts/number-fields.tsx";
 import dialog from "../../parts/dialog.module.css";
-import { Field } from "../../parts/dialog.tsx";
 import { FormDialog } from "../../parts/form-dialog.tsx";
 import { Note } from "../../parts/note.tsx";
 import { Select } from "../../parts/select.tsx";
@@ -37,29 +39,24 @@ export function LimitDialog({
   const isNew = limit.name === "";
   const [wish, setWish] = useState(limit);
   const isOrdered = wish.ordered === true;
-  const field = (label: string, name: "queue" | "task" | "key" | "permits") => (
-    <Field
-      label={label}
-      value={wish[name] ?? ""}
-      onChange={(value) => setWish({ ...wish, [name]: value.trim() === "" ? null : value.trim() })}
-    />
-  );
+  const [typed, setTyped] = useState(() => typedOf(limit));
+  const [perMs, setPerMs] = useState(limit.rate?.perMs ?? MINUTE_MS);
+  const field = (name: keyof Typed) => ({
+    value: typed[name],
+    onChange: (text: string) => setTyped({ ...typed, [name]: text }),
+  });
   return (
     <FormDialog
       title={isNew ? "New limit" : `Edit ${visibleText(limit.name)}`}
       action="Save"
       faultTitle="The limit was not saved"
-      isIncomplete={wish.name === ""}
-      onSubmit={() => putLimit(withoutHiddenFields(wish, limit), updatedAt)}
+      obstacle={typed.name.trim() === "" && "Enter a name."}
+      onSubmit={(send) =>
+        putLimit(send, withoutHiddenFields(withTyped(wish, typed, perMs), limit), updatedAt)
+      }
       onClose={onClose}
     >
-      {isNew && (
-        <Field
-          label="Name"
-          value={wish.name}
-          onChange={(name) => setWish({ ...wish, name: name.trim() })}
-        />
-      )}
+      {isNew && <Field label="Name" {...field("name")} />}
       <div className={dialog.choices}>
         <label>
           <input
@@ -82,17 +79,59 @@ export function LimitDialog({
           />
         </label>
       ) : (
-        <CountFields wish={wish} onChange={setWish} />
+        <>
+          <NumberField label="Jobs at the same time" min={1} {...field("count")} />
+          <CountFields wish={wish} onChange={setWish} />
+        </>
       )}
-      <RateFields rate={wish.rate} onChange={(rate) => setWish({ ...wish, rate })} />
       <div className={styles.pair}>
-        {field("Only this task", "task")}
-        {field("Only this queue", "queue")}
+        <NumberField label="Jobs that start" min={1} {...field("rate")} />
+        <PeriodField perMs={perMs} stored={limit.rate?.perMs} onChange={setPerMs} />
       </div>
-      {field("For each (for example ${input.customer})", "key")}
-      {!isOrdered && field("A job counts as (default 1)", "permits")}
+      <div className={styles.pair}>
+        <NameField kind="task" label="Only this task" stored={[limit.task]} {...field("task")} />
+        <NameField
+          kind="queue"
+          label="Only this queue"
+          stored={[limit.queue]}
+          {...field("queue")}
+        />
+      </div>
+      <Field label="For each (for example ${input.customer})" {...field("key")} />
+      {!isOrdered && <Field label="A job counts as (default 1)" {...field("permits")} />}
     </FormDialog>
   );
+}
+
+/** The text fields of the form. An empty one is not set. */
+type Typed = Readonly<
+  Record<"name" | "count" | "rate" | "task" | "queue" | "key" | "permits", string>
+>;
+
+function typedOf({ name, count, rate, task, queue, key, permits }: LimitWish): Typed {
+  return {
+    name,
+    count: String(count ?? ""),
+    rate: String(rate?.count ?? ""),
+    task: task ?? "",
+    queue: queue ?? "",
+    key: key ?? "",
+    permits: permits ?? "",
+  };
+}
+
+function withTyped(wish: LimitWish, typed: Typed, perMs: number): LimitWish {
+  const rateCount = numberOf(typed.rate);
+  return {
+    ...wish,
+    name: typed.name.trim(),
+    count: numberOf(typed.count) ?? null,
+    rate: rateCount === undefined ? null : { ...wish.rate, count: rateCount, perMs },
+    task: typed.task.trim() || null,
+    queue: typed.queue.trim() || null,
+    key: typed.key.trim() || null,
+    permits: typed.permits.trim() || null,
+  };
 }
 
 /** The server refuses the fields that the form hides. An order that counts batches keeps doing so. */
@@ -111,11 +150,6 @@ interface CountFieldsProps {
 function CountFields({ wish, onChange }: CountFieldsProps) {
   return (
     <>
-      <Field
-        label="Jobs at the same time"
-        value={String(wish.count ?? "")}
-        onChange={(count) => onChange({ ...wish, count: numberOf(count) })}
-      />
       <label>
         Others
         <Select
@@ -140,12 +174,6 @@ function CountFields({ wish, onChange }: CountFieldsProps) {
   );
 }
 
-/** The number that was typed; null when there is none. */
-function numberOf(text: string): number | null {
-  const digits = text.replaceAll(/\D/g, "");
-  return digits === "" ? null : Number(digits);
-}
-
 const MINUTE_MS = 60_000;
 const PERIODS = [
   ["in a second", 1_000],
@@ -154,46 +182,25 @@ const PERIODS = [
   ["in a day", 24 * 60 * MINUTE_MS],
 ] as const;
 
-type Rate = LimitWish["rate"];
-
-interface RateFieldsProps {
-  readonly rate: Rate | undefined;
-  readonly onChange: (rate: NonNullable<Rate> | null) => void;
+interface PeriodFieldProps {
+  readonly perMs: number;
+  /** A period from the API or the CLI, which may not be one of the form's. */
+  readonly stored: number | undefined;
+  readonly onChange: (perMs: number) => void;
 }
 
-/** How many jobs start in which time. Without a number there is no rate. */
-function RateFields({ rate = null, onChange }: RateFieldsProps) {
-  const [perMs, setPerMs] = useState(rate?.perMs ?? MINUTE_MS);
-  const isOther = PERIODS.every(([, periodMs]) => periodMs !== perMs);
+function PeriodField({ perMs, stored = MINUTE_MS, onChange }: PeriodFieldProps) {
+  const options: (readonly [number, string])[] = PERIODS.map(([text, ms]) => [ms, text]);
+  if (options.every(([ms]) => ms !== stored)) options.push([stored, `in ${durationText(stored)}`]);
   return (
-    <div className={styles.pair}>
-      <Field
-        label="Jobs that start"
-        value={String(rate?.count ?? "")}
-        onChange={(text) => {
-          const count = numberOf(text);
-          onChange(count === null ? null : { ...rate, count, perMs });
-        }}
+    <label>
+      Time
+      <Select
+        className={dialog.select}
+        value={perMs}
+        options={options}
+        onChange={(ms) => onChange(Number(ms))}
       />
-      <label>
-        Time
-        <select
-          className={dialog.select}
-          value={perMs}
-          onChange={(event) => {
-            const nextMs = Number(event.target.value);
-            setPerMs(nextMs);
-            if (rate !== null) onChange({ ...rate, perMs: nextMs });
-          }}
-        >
-          {PERIODS.map(([text, periodMs]) => (
-            <option key={text} value={periodMs}>
-              {text}
-            </option>
-          ))}
-          {isOther && <option value={perMs}>in {durationText(perMs)}</option>}
-        </select>
-      </label>
-    </div>
+    </label>
   );
 }

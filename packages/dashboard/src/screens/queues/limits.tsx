@@ -3,18 +3,17 @@ import { Pencil, Plus, Trash2 } from "lucide-react";
 import { useState } from "react";
 
 import { OFTEN, deleteLimit, type LimitWish, limits, stepLimits } from "../../api/queries.ts";
-import { useChange } from "../../api/use-change.ts";
 import type { Limit, StepLimitUse } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { countText } from "../../parts/count-text.ts";
+import { FormDialog } from "../../parts/form-dialog.tsx";
 import { Table } from "../../parts/list-table.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page, Section, Unread } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
 import { durationText } from "../../parts/time-text.ts";
 import { OverrideMark } from "../deployments/override-mark.tsx";
-import { ChangeDialog } from "../errors/change-dialog.tsx";
 import { BlockedKey } from "./blocked-key.tsx";
 import { CHOICES, type Edited, LimitDialog, ORDER_ENDS, WHEN_DEAD } from "./limit-dialog.tsx";
 import styles from "./limits.module.css";
@@ -126,7 +125,6 @@ function LimitRow({ limit, onEdit }: LimitRowProps) {
   const { name, count, rate, whenFull, ordered, whenDead, counts, sharedAs } = wish;
   const used = keys.filter(({ blockedBy }) => blockedBy === null);
   const [isDeleting, setDeleting] = useState(false);
-  const remove = useChange(() => deleteLimit(name));
   return (
     <tr className={table.row}>
       <td className={table.wide}>
@@ -193,27 +191,26 @@ function LimitRow({ limit, onEdit }: LimitRowProps) {
               needs="queues:change"
               look="quiet"
               onClick={() => setDeleting(true)}
-              disabled={remove.isPending}
               aria-label={`Delete ${visibleText(name)}`}
             >
               <Trash2 size={14} aria-hidden="true" />
             </Button>
           </>
         )}
-        {remove.error !== null && <Fault error={remove.error} title="That did not work" />}
         {isDeleting && (
-          <ChangeDialog
+          <FormDialog
             title={`Delete ${visibleText(name)}?`}
-            consequence={
-              ordered === true
-                ? ORDER_ENDS
-                : "Jobs that wait for this limit start at once, as far as workers have free slots."
-            }
             action="Delete the limit"
             isDanger
             onClose={() => setDeleting(false)}
-            onConfirm={() => remove.mutate()}
-          />
+            onSubmit={(send) => deleteLimit(send, name)}
+          >
+            <p>
+              {ordered === true
+                ? ORDER_ENDS
+                : "Jobs that wait for this limit start at once, as far as workers have free slots."}
+            </p>
+          </FormDialog>
         )}
       </td>
     </tr>

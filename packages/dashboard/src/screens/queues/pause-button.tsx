@@ -1,13 +1,12 @@
 import { Pause, Play } from "lucide-react";
-import { type SubmitEvent, useState } from "react";
-import { serverNow } from "../../api/client.ts";
-import { pause, type PauseTarget, type PauseWish, resume } from "../../api/queries.ts";
-import { useChange } from "../../api/use-change.ts";
+import { useState } from "react";
+import { pause, type PauseTarget, resume } from "../../api/queries.ts";
+import type { Send } from "../../api/use-change.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
+import { ChangeButton } from "../../parts/change-button.tsx";
+import { ReasonDialog } from "../../parts/form-dialog.tsx";
 import dialog from "../../parts/dialog.module.css";
-import { Confirm, Dialog, Field } from "../../parts/dialog.tsx";
-import { Fault } from "../../parts/note.tsx";
 import { Select } from "../../parts/select.tsx";
 import styles from "./pause-button.module.css";
 
@@ -46,29 +45,24 @@ interface PauseButtonProps extends PauseTarget {
 export function PauseButton({ isPaused, ...props }: PauseButtonProps) {
   const [isAsking, setAsking] = useState(false);
   const { kind, name, look = "plain", words = "Pause", shortcut } = props;
-  const stop = useChange((wish: PauseWish) => pause({ kind, name }, wish));
-  if (isPaused) return <ResumeButton kind={kind} name={name} shortcut={shortcut} />;
   return (
     <>
-      <Button
-        needs="holds:change"
-        look={look}
-        aria-keyshortcuts={shortcut}
-        aria-label={look === "quiet" ? `${words} ${visibleText(name)}` : undefined}
-        onClick={() => setAsking(true)}
-        disabled={stop.isPending}
-      >
-        <Pause size={14} aria-hidden="true" />
-        {words}
-      </Button>
-      {stop.error !== null && <Fault error={stop.error} title="That did not work" />}
+      {isPaused ? (
+        <ResumeButton kind={kind} name={name} shortcut={shortcut} />
+      ) : (
+        <Button
+          needs="holds:change"
+          look={look}
+          aria-keyshortcuts={shortcut}
+          aria-label={look === "quiet" ? `${words} ${visibleText(name)}` : undefined}
+          onClick={() => setAsking(true)}
+        >
+          <Pause size={14} aria-hidden="true" />
+          {words}
+        </Button>
+      )}
       {isAsking && (
-        <PauseDialog
-          target={{ kind, name }}
-          action={words}
-          onClose={() => setAsking(false)}
-          onConfirm={(wish) => stop.mutate(wish)}
-        />
+        <PauseDialog target={{ kind, name }} action={words} onClose={() => setAsking(false)} />
       )}
     </>
   );
@@ -79,21 +73,16 @@ interface ResumeButtonProps extends PauseTarget {
 }
 
 export function ResumeButton({ kind, name, shortcut }: ResumeButtonProps) {
-  const start = useChange(() => resume({ kind, name }));
   return (
-    <>
-      <Button
-        needs="holds:change"
-        aria-keyshortcuts={shortcut}
-        aria-label={`Resume ${visibleText(name)}`}
-        onClick={() => start.mutate()}
-        disabled={start.isPending}
-      >
-        <Play size={14} aria-hidden="true" />
-        Resume
-      </Button>
-      {start.error !== null && <Fault error={start.error} title="That did not work" />}
-    </>
+    <ChangeButton
+      needs="holds:change"
+      aria-keyshortcuts={shortcut}
+      aria-label={`Resume ${visibleText(name)}`}
+      onPress={(send) => resume(send, { kind, name })}
+    >
+      <Play size={14} aria-hidden="true" />
+      Resume
+    </ChangeButton>
   );
 }
 
@@ -101,53 +90,54 @@ interface PauseDialogProps {
   readonly target: PauseTarget;
   readonly action: string;
   readonly onClose: () => void;
-  readonly onConfirm: (wish: PauseWish) => void;
 }
 
-function PauseDialog({ target: { kind, name }, action, onClose, onConfirm }: PauseDialogProps) {
-  const [reason, setReason] = useState("");
+function PauseDialog({ target: { kind, name }, action, onClose }: PauseDialogProps) {
   const [length, setLength] = useState(0);
   const [thenStops, setThenStops] = useState(false);
-  const onSubmit = (event: SubmitEvent) => {
-    event.preventDefault();
+  const submit = (send: Send, reason: string | undefined) => {
     const lengthMs = LENGTHS[length]?.[1];
     const until =
-      lengthMs === undefined ? undefined : new Date(serverNow() + lengthMs).toISOString();
-    onConfirm({
-      reason: reason.trim() === "" ? undefined : reason.trim(),
-      until: thenStops ? undefined : until,
-      ...(kind === "worker" && { thenStops }),
-    });
-    onClose();
+      lengthMs === undefined ? undefined : new Date(send.startedAtMs + lengthMs).toISOString();
+    return pause(
+      send,
+      { kind, name },
+      {
+        reason,
+        until: thenStops ? undefined : until,
+        ...(kind === "worker" && { thenStops }),
+      },
+    );
   };
   return (
-    <Dialog title={`${action} ${visibleText(name)}?`} onClose={onClose}>
-      <p className={dialog.consequence}>{CONSEQUENCES[kind]}</p>
-      <form onSubmit={onSubmit} className={styles.form}>
-        <Field label="Reason (optional)" value={reason} onChange={setReason} />
-        {kind === "worker" && (
-          <label className={styles.choice}>
-            <input
-              type="checkbox"
-              checked={thenStops}
-              onChange={(event) => setThenStops(event.target.checked)}
-            />
-            Then end the worker
-          </label>
-        )}
-        {!thenStops && (
-          <label>
-            How long
-            <Select
-              className={dialog.select}
-              value={length}
-              options={LENGTHS.map(([text], index) => [index, text])}
-              onChange={(index) => setLength(Number(index))}
-            />
-          </label>
-        )}
-        <Confirm action={action} onBack={onClose} />
-      </form>
-    </Dialog>
+    <ReasonDialog
+      title={`${action} ${visibleText(name)}?`}
+      consequence={CONSEQUENCES[kind]}
+      action={action}
+      onSubmit={submit}
+      onClose={onClose}
+    >
+      {kind === "worker" && (
+        <label className={styles.choice}>
+          <input
+            type="checkbox"
+            checked={thenStops}
+            onChange={(event) => setThenStops(event.target.checked)}
+          />
+          Then end the worker
+        </label>
+      )}
+      {!thenStops && (
+        <label>
+          How long
+          <Select
+            className={dialog.select}
+            value={length}
+            options={LENGTHS.map(([text], index) => [index, text])}
+            onChange={(index) => setLength(Number(index))}
+          />
+        </label>
+      )}
+    </ReasonDialog>
   );
 }

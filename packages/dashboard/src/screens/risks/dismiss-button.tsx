@@ -1,6 +1,5 @@
 import { useState } from "react";
 
-import { call } from "../../api/client.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { counted } from "../../parts/count-text.ts";
@@ -41,8 +40,8 @@ export function DismissButton({ kind, cause, isEffect, subject: latest }: Dismis
           title={`${label}?`}
           action="Dismiss"
           isDanger={isEffect}
-          onSubmit={() =>
-            call("POST", "risks/dismiss", {
+          onSubmit={(send) =>
+            send("POST", "risks/dismiss", {
               body: JSON.stringify({ kind, name, before: dismissedBefore(words) }),
             })
           }

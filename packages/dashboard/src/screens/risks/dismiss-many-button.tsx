@@ -1,10 +1,12 @@
 import { useState } from "react";
 
-import { call, serverNow } from "../../api/client.ts";
+import { serverNow } from "../../api/client.ts";
+import type { Send } from "../../api/use-change.ts";
 import type { Risk } from "../../gen/api.ts";
 import { Button } from "../../parts/button.tsx";
-import { Field } from "../../parts/dialog.tsx";
+import { Field } from "../../parts/fields.tsx";
 import { FormDialog } from "../../parts/form-dialog.tsx";
+import { NumberField, numberOf } from "../../parts/number-fields.tsx";
 
 /** The kinds that pile up, and what their names can be. Possible wrong effects are not among them, because each needs a check. */
 const FILTERS: Readonly<Record<string, { readonly what: string; readonly name?: string }>> = {
@@ -23,12 +25,12 @@ export function DismissManyButton({ risk: { kind } }: { readonly risk: Risk }) {
   const [days, setDays] = useState("");
   const filter = FILTERS[kind];
   if (filter === undefined) return null;
-  const dismiss = (atMs: number) =>
-    call("POST", "risks/dismiss", {
+  const dismiss = (send: Send, atMs: number) =>
+    send("POST", "risks/dismiss", {
       body: JSON.stringify({
         kind,
         name: name.trim() || undefined,
-        before: new Date(atMs - Number(days) * DAY_MS),
+        before: new Date(atMs - (numberOf(days) ?? 0) * DAY_MS),
       }),
     });
   return (
@@ -41,8 +43,7 @@ export function DismissManyButton({ risk: { kind } }: { readonly risk: Risk }) {
           title={`Dismiss ${filter.what}?`}
           action="Dismiss"
           isDanger
-          isIncomplete={Number(days) < 0}
-          onSubmit={() => dismiss(askedAtMs)}
+          onSubmit={(send) => dismiss(send, askedAtMs)}
           onClose={() => setAskedAtMs(undefined)}
         >
           <p>
@@ -52,7 +53,14 @@ export function DismissManyButton({ risk: { kind } }: { readonly risk: Risk }) {
           {filter.name !== undefined && (
             <Field label={filter.name} value={name} onChange={setName} />
           )}
-          <Field label="Only if older than (days)" type="number" value={days} onChange={setDays} />
+          <NumberField
+            label="Only if older than (days)"
+            min={0}
+            max={36_500}
+            hasFractions
+            value={days}
+            onChange={setDays}
+          />
         </FormDialog>
       )}
     </div>

@@ -6,7 +6,8 @@ import { NO_DECISIONS, type Decision, type Decisions, type Question } from "../.
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { numberText } from "../../parts/count-text.ts";
-import { Field } from "../../parts/dialog.tsx";
+import { Field } from "../../parts/fields.tsx";
+import { useEdit } from "../../parts/form-context.ts";
 import {
   offeredAnswers,
   placeOf,
@@ -63,6 +64,7 @@ interface QuestionsFormProps extends Answers {
 /** Preselects only the answers that the plan has already, as from a dismissal. */
 export function QuestionsForm(props: QuestionsFormProps) {
   const { questions, unlistedCount = 0, patterns = [], decisions, onChange } = props;
+  const edit = useEdit();
   const [isExpanded, setExpanded] = useState(false);
   const shown = questions.filter(
     ({ step, isRequired }) => isRequired || isExpanded || decisions.has(step),
@@ -125,7 +127,13 @@ export function QuestionsForm(props: QuestionsFormProps) {
       ))}
       {decisions.size > 0 && (
         <div>
-          <Button look="quiet" onClick={() => onChange(NO_DECISIONS)}>
+          <Button
+            look="quiet"
+            onClick={() => {
+              edit();
+              onChange(NO_DECISIONS);
+            }}
+          >
             Clear the answers
           </Button>
         </div>

@@ -1,21 +1,21 @@
-import { useMemo, useState, type SubmitEvent } from "react";
+import { useMemo, useState } from "react";
 
 import type { Repair } from "../../api/decisions.ts";
+import { changeRun } from "../../api/run-changes.ts";
+import { isRefusal, type Send } from "../../api/use-change.ts";
 import type { RetryPlan } from "../../gen/api.ts";
 import { formatJson, visibleText } from "../../json/format-json.ts";
 import { jsonFault } from "../../json/json-fault.ts";
 import { numberText } from "../../parts/count-text.ts";
-import { Confirm, Dialog } from "../../parts/dialog.tsx";
+import { FormDialog } from "../../parts/form-dialog.tsx";
 import { JsonEditor } from "../../parts/json-editor.tsx";
 import { ListTable } from "../../parts/list-table.tsx";
 import { Fault, Note } from "../../parts/note.tsx";
 import { hasOpenQuestions, mayPauseAt, patternsOf } from "../../run/repair-questions.ts";
-import { useChangeRun } from "../../run/use-change-run.ts";
 import { useRepairPlan } from "../../run/use-repair-plan.ts";
 import { PAUSES } from "./answer-choices.tsx";
 import { PlanSentence } from "./plan-sentence.tsx";
 import { QuestionsForm } from "./questions-form.tsx";
-import dialog from "../../parts/dialog.module.css";
 import styles from "./questions.module.css";
 
 interface RepairDialogProps {
@@ -39,54 +39,58 @@ export function RepairDialog(props: RepairDialogProps) {
   const repair: Repair = { ...props.repair, input: typed === original ? undefined : typed };
   const planning = useRepairPlan(runId, repair, { canPlan: () => inputFault === undefined });
   const { decisions, latest, current, ready, error } = planning;
-  const change = useChangeRun(runId);
-  const submit = (event: SubmitEvent) => {
-    event.preventDefault();
-    if (ready === undefined || change.isPending) return;
-    // The dialog stays open if the server refuses the repair, so that the answers are not lost.
-    change.mutate(
-      { kind: "repair", repair, decisions, plan: ready },
-      { onSuccess: onClose, onError: planning.planAgain },
-    );
+  const submit = async (send: Send) => {
+    if (ready === undefined) throw new Error("The plan is not ready.");
+    try {
+      await changeRun(send, runId, { kind: "repair", repair, decisions, plan: ready });
+    } catch (fault) {
+      if (isRefusal(fault)) planning.planAgain();
+      throw fault;
+    }
+  };
+  const obstacleOf = (): string | undefined => {
+    if (ready !== undefined) return undefined;
+    if (inputFault !== undefined) return "Correct the input.";
+    if (planning.isPlanning) return "Waiting for the plan …";
+    return error === null ? "Answer the questions above." : "There is no plan to carry out.";
   };
   // The table stays while the next plan is on its way, so that the buttons do not jump.
   const shown = planning.isPlanning ? latest : current;
   return (
-    <Dialog title={title} look="wide" onClose={onClose}>
-      <form onSubmit={submit} className={dialog.fields}>
-        {consequence !== undefined && <p>{consequence}</p>}
-        {original !== undefined && (
-          <JsonEditor label="Input" value={typed ?? original} onChange={setTyped} />
-        )}
-        {planning.hasRunChanged && (
-          <Note look="warning" title="The run has changed since you opened this dialog">
-            <p>Earlier answers were cleared. Check the questions and the plan again.</p>
-          </Note>
-        )}
-        {latest !== undefined && (
-          <QuestionsForm
-            questions={latest.questions}
-            unlistedCount={latest.questionCount - latest.questions.length}
-            patterns={patternsOf(latest, decisions)}
-            decisions={decisions}
-            onChange={planning.decide}
-          />
-        )}
-        {shown?.warnings.map((text) => (
-          <Note key={text} look="warning" title={visibleText(text)} />
-        ))}
-        {shown !== undefined && <PlanTable plan={shown} isRestart={repair.kind === "restart"} />}
-        {error !== null && <Fault error={error} title="Baton cannot do this" />}
-        {change.error !== null && <Fault error={change.error} title="That did not work" />}
-        <PlanSentence planning={planning} text={current?.summary ?? inputFault} />
-        <Confirm
-          action={action}
-          isDanger={isDanger}
-          disabled={ready === undefined || change.isPending}
-          onBack={onClose}
+    <FormDialog
+      title={title}
+      action={action}
+      isDanger={isDanger}
+      isWide
+      obstacle={obstacleOf()}
+      onSubmit={submit}
+      onClose={onClose}
+    >
+      {consequence !== undefined && <p>{consequence}</p>}
+      {original !== undefined && (
+        <JsonEditor label="Input" value={typed ?? original} onChange={setTyped} />
+      )}
+      {planning.hasRunChanged && (
+        <Note look="warning" title="The run has changed since you opened this dialog">
+          <p>Earlier answers were cleared. Check the questions and the plan again.</p>
+        </Note>
+      )}
+      {latest !== undefined && (
+        <QuestionsForm
+          questions={latest.questions}
+          unlistedCount={latest.questionCount - latest.questions.length}
+          patterns={patternsOf(latest, decisions)}
+          decisions={decisions}
+          onChange={planning.decide}
         />
-      </form>
-    </Dialog>
+      )}
+      {shown?.warnings.map((text) => (
+        <Note key={text} look="warning" title={visibleText(text)} />
+      ))}
+      {shown !== undefined && <PlanTable plan={shown} isRestart={repair.kind === "restart"} />}
+      {error !== null && <Fault error={error} title="Baton cannot do this" />}
+      <PlanSentence planning={planning} text={current?.summary ?? inputFault} />
+    </FormDialog>
   );
 }
 

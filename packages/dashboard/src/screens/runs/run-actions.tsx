@@ -1,23 +1,21 @@
 import { Link, useNavigate } from "@tanstack/react-router";
 import { Ban, Pause, Pencil, Play, RotateCcw, RotateCw } from "lucide-react";
 import { useState } from "react";
-import { deleteRun, type RunChange } from "../../api/run-changes.ts";
+import { deleteRun, changeRun } from "../../api/run-changes.ts";
 import type { RunDetails } from "../../api/runs.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { buttonClass, Guarded } from "../../parts/button.tsx";
-import { Choices, ReasonDialog } from "../../parts/dialog.tsx";
-import { Fault } from "../../parts/note.tsx";
-import { useChangeRun } from "../../run/use-change-run.ts";
+import { ChangeButton } from "../../parts/change-button.tsx";
+import { Choices } from "../../parts/fields.tsx";
 import { isMismatchPause, isQuestionPause } from "../queues/mismatch-pause.ts";
-import { changeButtons } from "./change-button.tsx";
 import { RepairDialog } from "./repair-dialog.tsx";
-import { DeleteButton } from "../../parts/form-dialog.tsx";
+import { DeleteButton, ReasonDialog } from "../../parts/form-dialog.tsx";
+import { runButtons } from "./run-button.tsx";
 
 /** What can be done to a run as a whole. */
 export function RunActions({ details: { run, input } }: { readonly details: RunDetails }) {
   const [asked, setAsked] = useState<"pause" | "cancel" | "restart" | "retry" | "answer">();
-  const { mutate, isPending, error } = useChangeRun(run.id);
-  const button = changeButtons(isPending);
+  const button = runButtons();
   const navigate = useNavigate();
   const close = () => setAsked(undefined);
   const name = visibleText(run.workflow);
@@ -27,9 +25,16 @@ export function RunActions({ details: { run, input } }: { readonly details: RunD
       {isOver &&
         run.state !== "succeeded" &&
         button(RotateCw, "Retry failed steps", () => setAsked("retry"), "main")}
-      {run.pause !== null &&
-        !isMismatchPause(run.pause) &&
-        button(Play, "Resume", () => mutate({ kind: "resume" }), "main")}
+      {run.pause !== null && !isMismatchPause(run.pause) && (
+        <ChangeButton
+          needs="runs:change"
+          look="main"
+          onPress={(send) => changeRun(send, run.id, { kind: "resume" })}
+        >
+          <Play size={16} aria-hidden="true" />
+          Resume
+        </ChangeButton>
+      )}
       {run.pause !== null &&
         isQuestionPause(run.pause) &&
         button(Play, "Answer the question", () => setAsked("answer"), "main")}
@@ -54,7 +59,7 @@ export function RunActions({ details: { run, input } }: { readonly details: RunD
           name="this run"
           needs="jobs:delete"
           consequence="Its children and all their jobs are deleted too. This cannot be undone."
-          onDelete={() => deleteRun(run.id).then(() => navigate({ to: "/runs" }))}
+          onDelete={(send) => deleteRun(send, run.id).then(() => navigate({ to: "/runs" }))}
         />
       )}
       {asked === "pause" && (
@@ -63,10 +68,10 @@ export function RunActions({ details: { run, input } }: { readonly details: RunD
           consequence="Running steps continue. No other step starts until someone resumes the run."
           action="Pause"
           onClose={close}
-          onConfirm={(reason) => mutate({ kind: "pause", reason })}
+          onSubmit={(send, reason) => changeRun(send, run.id, { kind: "pause", reason })}
         />
       )}
-      {asked === "cancel" && <CancelDialog name={name} onClose={close} onConfirm={mutate} />}
+      {asked === "cancel" && <CancelDialog id={run.id} name={name} onClose={close} />}
       {asked === "retry" && (
         <RepairDialog
           runId={run.id}
@@ -97,18 +102,17 @@ export function RunActions({ details: { run, input } }: { readonly details: RunD
           onClose={close}
         />
       )}
-      {error !== null && <Fault error={error} title="That did not work" />}
     </>
   );
 }
 
 interface CancelDialogProps {
+  readonly id: string;
   readonly name: string;
   readonly onClose: () => void;
-  readonly onConfirm: (change: RunChange) => void;
 }
 
-function CancelDialog({ name, onClose, onConfirm }: CancelDialogProps) {
+function CancelDialog({ id, name, onClose }: CancelDialogProps) {
   const [chosen, setChosen] = useState<readonly string[]>([]);
   const force = chosen.length > 0 || undefined;
   const after = force
@@ -121,7 +125,7 @@ function CancelDialog({ name, onClose, onConfirm }: CancelDialogProps) {
       action={force ? "Cancel with force" : "Cancel the run"}
       isDanger
       onClose={onClose}
-      onConfirm={(reason) => onConfirm({ kind: "cancel", reason, force })}
+      onSubmit={(send, reason) => changeRun(send, id, { kind: "cancel", reason, force })}
     >
       <Choices
         label="Force"

@@ -146,9 +146,9 @@ function ResolveDialog({
       }
       action={WORDS[kind].action}
       isDanger={kind === "dismiss"}
-      isIncomplete={asksFact && finding === undefined}
-      onSubmit={() =>
-        changeRun(runId, kind === "undo" ? { kind, step } : { kind: "dismiss", step, answer })
+      obstacle={asksFact && finding === undefined && "Answer the question above."}
+      onSubmit={(send) =>
+        changeRun(send, runId, kind === "undo" ? { kind, step } : { kind: "dismiss", step, answer })
       }
       onClose={onClose}
     >

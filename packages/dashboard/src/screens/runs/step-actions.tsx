@@ -3,13 +3,14 @@ import { Radio, SkipForward, StepForward } from "lucide-react";
 import { useState } from "react";
 import { FUNCTION_STEP } from "../../../../sdk/src/portable/run-text.ts";
 import { job as jobQuery } from "../../api/queries.ts";
+import { changeRun } from "../../api/run-changes.ts";
 import type { Run, RunStep } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
-import { Fault } from "../../parts/note.tsx";
-import { useChangeRun } from "../../run/use-change-run.ts";
-import { ChangeDialog } from "../errors/change-dialog.tsx";
-import { changeButtons } from "./change-button.tsx";
+import { jsonFault } from "../../json/json-fault.ts";
+import { FormDialog } from "../../parts/form-dialog.tsx";
+import { JsonEditor } from "../../parts/json-editor.tsx";
 import { RepairDialog } from "./repair-dialog.tsx";
+import { runButtons } from "./run-button.tsx";
 
 /** What can be done to one step of a run. */
 export function StepActions({ run, step }: { readonly run: Run; readonly step: RunStep }) {
@@ -17,7 +18,6 @@ export function StepActions({ run, step }: { readonly run: Run; readonly step: R
   // A compensation is repeated by a retry of its run.
   const isCompensation = step.compensates !== null;
   const [asked, setAsked] = useState<"rerun" | "skip" | "signal">();
-  const { mutate, isPending, error } = useChangeRun(runId);
   const input = useQuery({ ...jobQuery(step.jobId ?? ""), enabled: step.jobId !== null }).data
     ?.input;
   const { state, signal } = step;
@@ -26,8 +26,8 @@ export function StepActions({ run, step }: { readonly run: Run; readonly step: R
   const canSkip = isCompensation
     ? state === "failed" || state === "cancelled"
     : state !== "succeeded" && state !== "skipped";
-  const button = changeButtons(isPending);
-  const signalButton = changeButtons(isPending, "runs:signal");
+  const button = runButtons();
+  const signalButton = runButtons("runs:signal");
   const close = () => setAsked(undefined);
   // This row is the job of a durable function. Only the commands of its run apply to it.
   if (step.name === FUNCTION_STEP) return null;
@@ -69,17 +69,31 @@ export function StepActions({ run, step }: { readonly run: Run; readonly step: R
         />
       )}
       {asked === "signal" && signal !== null && (
-        <ChangeDialog
-          title={`Send ${visibleText(signal)}?`}
-          consequence={`Step ${name} stops waiting, and the payload that you send becomes its output.`}
-          action="Send"
-          input="null"
-          inputLabel="Payload"
-          onClose={close}
-          onConfirm={(payload = "null") => mutate({ kind: "signal", name: signal, payload })}
-        />
+        <SignalDialog runId={runId} step={name} signal={signal} onClose={close} />
       )}
-      {error !== null && <Fault error={error} title="That did not work" />}
     </>
+  );
+}
+
+interface SignalDialogProps {
+  readonly runId: string;
+  readonly step: string;
+  readonly signal: string;
+  readonly onClose: () => void;
+}
+
+function SignalDialog({ runId, step, signal, onClose }: SignalDialogProps) {
+  const [payload, setPayload] = useState("null");
+  return (
+    <FormDialog
+      title={`Send ${visibleText(signal)}?`}
+      action="Send"
+      obstacle={jsonFault(payload) !== undefined && "Correct the payload."}
+      onSubmit={(send) => changeRun(send, runId, { kind: "signal", name: signal, payload })}
+      onClose={onClose}
+    >
+      <p>Step {step} stops waiting, and the payload that you send becomes its output.</p>
+      <JsonEditor label="Payload" value={payload} onChange={setPayload} />
+    </FormDialog>
   );
 }

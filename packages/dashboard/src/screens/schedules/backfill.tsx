@@ -1,10 +1,11 @@
 import { History } from "lucide-react";
 import { useState } from "react";
 
-import { call, parse } from "../../api/client.ts";
+import { parse } from "../../api/client.ts";
+import type { Send } from "../../api/use-change.ts";
 import { Button } from "../../parts/button.tsx";
 import { numberText } from "../../parts/count-text.ts";
-import { Field } from "../../parts/dialog.tsx";
+import { Field } from "../../parts/fields.tsx";
 import { FormDialog } from "../../parts/form-dialog.tsx";
 import { zoneName } from "../../parts/time-text.ts";
 import { usePreference } from "../../preferences.ts";
@@ -19,9 +20,9 @@ export function Backfill({ name }: { readonly name: string }) {
   const [count, setCount] = useState<number>();
   const zone = usePreference("zone");
   const instant = (local: string) => new Date(zone === "utc" ? `${local}Z` : local).toISOString();
-  const start = async () => {
+  const start = async (send: Send) => {
     const body = JSON.stringify({ from: instant(from), to: instant(to), isConfirmed, isRepeat });
-    const text = await call("POST", `schedules/${encodeURIComponent(name)}/backfill`, { body });
+    const text = await send("POST", `schedules/${encodeURIComponent(name)}/backfill`, { body });
     setCount(parse<{ readonly tickCount: number }>(text).tickCount);
   };
   return (

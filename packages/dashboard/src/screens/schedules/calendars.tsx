@@ -1,10 +1,10 @@
-import { useMutation, useQuery } from "@tanstack/react-query";
+import { useQuery } from "@tanstack/react-query";
 import { Pencil, Plus } from "lucide-react";
 import { useState } from "react";
 
-import { call } from "../../api/client.ts";
-import { putTagged, readTagged, type Tagged } from "../../api/definitions.ts";
+import { putTagged, useOpened } from "../../api/definitions.ts";
 import { list } from "../../api/queries.ts";
+import type { Send } from "../../api/use-change.ts";
 import type { Calendar } from "../../gen/api.ts";
 import { Button } from "../../parts/button.tsx";
 import { DeleteButton } from "../../parts/form-dialog.tsx";
@@ -13,10 +13,7 @@ import { Empty, Fault } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import { YamlDialog } from "../../parts/yaml-dialog.tsx";
 
-const NEW: Tagged = {
-  json: '{"name":"holidays","dates":["2027-04-02"],"yearlyDates":["12-25"]}',
-  tag: null,
-};
+const EXAMPLE = '{"name":"holidays","dates":["2027-04-02"],"yearlyDates":["12-25"]}';
 const SHOWN_VALUES = 8;
 
 const pathOf = (name: string) => `calendars/${encodeURIComponent(name)}`;
@@ -24,26 +21,24 @@ const pathOf = (name: string) => `calendars/${encodeURIComponent(name)}`;
 /** Days and hours that schedules skip or keep. */
 export function Calendars() {
   const { data, error } = useQuery(list<Calendar>("calendars"));
-  const [edited, setEdited] = useState<Tagged & { readonly name?: string }>();
-  const open = useMutation({
-    mutationFn: async (name: string) => setEdited({ name, ...(await readTagged(pathOf(name))) }),
-  });
+  const [isCreating, setCreating] = useState(false);
+  const { edited, open, close, error: failure } = useOpened(pathOf);
   if (data === undefined) return <Unread title="Calendars" error={error} />;
-  const save = ({ name, ...calendar }: { readonly name?: unknown }) => {
+  const save = (send: Send, { name, ...calendar }: { readonly name?: unknown }) => {
     if (typeof name !== "string" || name === "") throw new Error("name is required");
-    return putTagged(pathOf(name), calendar, name === edited?.name ? edited.tag : null);
+    return putTagged(send, pathOf(name), calendar, name === edited?.name ? edited.tag : null);
   };
   return (
     <Page
       title="Calendars"
       actions={
-        <Button needs="schedules:change" look="main" onClick={() => setEdited(NEW)}>
+        <Button needs="schedules:change" look="main" onClick={() => setCreating(true)}>
           <Plus size={16} aria-hidden="true" />
           New calendar
         </Button>
       }
     >
-      {open.error !== null && <Fault error={open.error} title="The calendar could not be read" />}
+      {failure !== undefined && <Fault error={failure} title="The calendar could not be read" />}
       {data.length === 0 ? (
         <Empty title="No calendars yet">
           <p>A calendar names days and hours that schedules skip or keep, such as holidays.</p>
@@ -59,7 +54,7 @@ export function Calendars() {
                 needs="schedules:change"
                 look="quiet"
                 aria-label={`Edit ${name}`}
-                onClick={() => open.mutate(name)}
+                onClick={() => open(name)}
               >
                 <Pencil size={14} aria-hidden="true" />
                 Edit
@@ -68,18 +63,21 @@ export function Calendars() {
                 name={name}
                 needs="schedules:change"
                 consequence="This is refused while a schedule uses it."
-                onDelete={() => call("DELETE", pathOf(name))}
+                onDelete={(send) => send("DELETE", pathOf(name))}
               />
             </>
           )}
         />
       )}
-      {edited !== undefined && (
+      {(isCreating || edited !== undefined) && (
         <YamlDialog
-          title={edited.name === undefined ? "New calendar" : `Edit ${edited.name}`}
-          json={edited.json}
+          title={edited === undefined ? "New calendar" : `Edit ${edited.name}`}
+          json={edited?.json ?? EXAMPLE}
           onSave={save}
-          onClose={() => setEdited(undefined)}
+          onClose={() => {
+            setCreating(false);
+            close();
+          }}
           help="It can have dates, yearlyDates, weekdays and hours. Its schedules follow at once."
         />
       )}

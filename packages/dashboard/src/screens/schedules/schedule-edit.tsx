@@ -1,7 +1,7 @@
-import { useInfiniteQuery, useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useParams, useSearch } from "@tanstack/react-router";
 import { Save } from "lucide-react";
-import { type SubmitEvent, useState } from "react";
+import { useState } from "react";
 
 import { useLacks } from "../../api/identity.ts";
 import { list, putSchedule, schedule as scheduleQuery, tasks } from "../../api/queries.ts";
@@ -9,23 +9,23 @@ import { workflowPages } from "../../api/runs.ts";
 import type { Calendar, Schedule, ScheduleBody } from "../../gen/api.ts";
 import { formatJson } from "../../json/format-json.ts";
 import { jsonFault } from "../../json/json-fault.ts";
-import { Button } from "../../parts/button.tsx";
-import { Choices } from "../../parts/dialog.tsx";
+import { Choices } from "../../parts/fields.tsx";
+import { Form, Submit, useForm } from "../../parts/form.tsx";
 import { JsonEditor } from "../../parts/json-editor.tsx";
-import { Fault, Note } from "../../parts/note.tsx";
+import { UnknownNames } from "../../parts/name-field.tsx";
+import { Note } from "../../parts/note.tsx";
+import { DurationField, durationOf } from "../../parts/number-fields.tsx";
 import { Unread, Page } from "../../parts/page.tsx";
 import { Select } from "../../parts/select.tsx";
+import { exactDuration } from "../../parts/time-text.ts";
 import { SchedulePlan } from "./schedule-plan.tsx";
 import styles from "../jobs/new-job.module.css";
 
 type Rule = ScheduleBody["rule"];
 
-const UNITS = [
-  ["seconds", 1_000],
-  ["minutes", 60_000],
-  ["hours", 3_600_000],
-  ["days", 86_400_000],
-] as const;
+/** The shortest interval that a server allows. */
+const INTERVAL_MS_MIN = 1_000;
+const FIRST_INTERVAL_MS = 3_600_000;
 
 const OVERLAPS = {
   skip: "skip the tick",
@@ -56,7 +56,7 @@ export function EditSchedule() {
         </Link>
       }
     >
-      <Form name={name} schedule={data.schedule} input={data.input} />
+      <ScheduleForm name={name} schedule={data.schedule} input={data.input} />
     </Page>
   );
 }
@@ -65,7 +65,7 @@ export function NewSchedule() {
   const [name, setName] = useState("");
   return (
     <Page title="New schedule" above={<Link to="/schedules">Schedules</Link>}>
-      <Form name={name} onName={setName} schedule={undefined} input="null" />
+      <ScheduleForm name={name} onName={setName} schedule={undefined} input="null" />
     </Page>
   );
 }
@@ -79,7 +79,7 @@ interface FormProps {
   readonly input: string;
 }
 
-function Form({ name, onName, input: begun, ...props }: FormProps) {
+function ScheduleForm({ name, onName, input: begun, ...props }: FormProps) {
   // What the edit began with, whatever is read later: saving must notice a newer state.
   const [schedule] = useState(props.schedule);
   const wanted = useSearch({ strict: false }).task;
@@ -91,7 +91,6 @@ function Form({ name, onName, input: begun, ...props }: FormProps) {
   const flows =
     workflows?.pages.flatMap(({ items }) => items.map((one) => `workflow:${one.name}`)) ?? [];
   const navigate = useNavigate();
-  const client = useQueryClient();
   const { data: known = [] } = useQuery({ ...tasks, refetchInterval: false });
   const [rule, setRule] = useState<Rule>(schedule?.rule ?? { cron: ["0 9 * * 1-5"] });
   const [policy, setPolicy] = useState(schedule?.policy ?? {});
@@ -100,26 +99,23 @@ function Form({ name, onName, input: begun, ...props }: FormProps) {
   const chosen = task === "" ? (known[0]?.name ?? "") : task;
   const isInputHidden = useLacks("payloads:read") && schedule !== undefined;
   const fault = jsonFault(input);
-  const save = useMutation({
-    mutationFn: () =>
-      putSchedule(
+  const form = useForm({
+    needs: "schedules:change",
+    obstacle: fault !== undefined && "Correct the input.",
+    onSubmit: async (send) => {
+      await putSchedule(
+        send,
         name,
         { ...(schedule !== undefined && { description: schedule.description }), rule, policy },
         { ...schedule?.job, task: chosen },
         input,
         schedule?.updatedAt,
-      ),
-    onSuccess: async () => {
-      await client.invalidateQueries();
+      );
       await navigate({ to: "/schedules/$name", params: { name } });
     },
   });
-  const onSubmit = (event: SubmitEvent) => {
-    event.preventDefault();
-    save.mutate();
-  };
   return (
-    <form onSubmit={onSubmit} className={styles.form}>
+    <Form form={form} className={styles.form}>
       <div className={styles.main}>
         {onName !== undefined && (
           <label>
@@ -160,6 +156,9 @@ function Form({ name, onName, input: begun, ...props }: FormProps) {
             onChange={setTask}
           />
         </label>
+        {chosen !== "" && chosen !== schedule?.job.task && (
+          <UnknownNames kind="task" names={[chosen]} />
+        )}
         <div className={styles.field}>
           Input
           <JsonEditor label="Input" value={input} onChange={setInput} />
@@ -173,21 +172,13 @@ function Form({ name, onName, input: begun, ...props }: FormProps) {
           </Note>
         )}
         {fault !== undefined && <p className={styles.fault}>{fault.message}</p>}
-        {save.error !== null && <Fault error={save.error} title="The schedule was not saved" />}
-        <div>
-          <Button
-            needs="schedules:change"
-            type="submit"
-            look="main"
-            disabled={save.isPending || fault !== undefined}
-          >
-            <Save size={16} aria-hidden="true" />
-            Save
-          </Button>
-        </div>
+        <Submit form={form} faultTitle="The schedule was not saved">
+          <Save size={16} aria-hidden="true" />
+          Save
+        </Submit>
       </div>
       <SchedulePlan name={schedule?.name} rule={rule} />
-    </form>
+    </Form>
   );
 }
 
@@ -222,15 +213,11 @@ function RuleFields({ rule, onChange }: RuleFieldsProps) {
   const { cron: _cron, every: _every, at: _at, custom, ...others } = rule;
   const kind = custom ? "custom" : rule.every ? "every" : rule.at ? "at" : "cron";
   const setKind = (next: string) => {
-    if (next === "every") onChange({ ...others, every: { intervalMs: 3_600_000 } });
+    if (next === "every") onChange({ ...others, every: { intervalMs: FIRST_INTERVAL_MS } });
     else if (next === "at")
       onChange({ ...others, at: [new Date(Date.now() + 86_400_000).toISOString()] });
     else onChange({ ...others, cron: ["0 9 * * 1-5"] });
   };
-  const intervalMs = rule.every?.intervalMs ?? 0;
-  const unit = UNITS.findLast(([, ms]) => intervalMs % ms === 0)?.[1] ?? 1_000;
-  const setIntervalMs = (count: number, unitMs: number) =>
-    onChange({ ...others, every: { ...rule.every, intervalMs: Math.round(count * unitMs) } });
   const lines = (text: string) => text.split("\n");
   return (
     <>
@@ -284,27 +271,22 @@ function RuleFields({ rule, onChange }: RuleFieldsProps) {
           />
         </label>
       )}
-      {kind === "every" && (
-        <div className={styles.options}>
-          <label>
-            Every
-            <input
-              type="number"
-              min={1}
-              value={intervalMs / unit}
-              onChange={(event) => setIntervalMs(event.target.valueAsNumber || 1, unit)}
-            />
-          </label>
-          <label>
-            Unit
-            <Select
-              value={unit}
-              options={UNITS.map(([words, ms]) => [ms, words])}
-              onChange={(ms) => setIntervalMs(intervalMs / unit, Number(ms))}
-            />
-          </label>
-        </div>
-      )}
+      {kind === "every" && <IntervalField rule={rule} onChange={onChange} />}
     </>
+  );
+}
+
+/** While the text is no duration, the rule keeps its last interval, and the form cannot be saved. */
+function IntervalField({ rule, onChange }: RuleFieldsProps) {
+  const [text, setText] = useState(() =>
+    exactDuration(rule.every?.intervalMs ?? FIRST_INTERVAL_MS),
+  );
+  const type = (typed: string) => {
+    setText(typed);
+    const intervalMs = durationOf(typed);
+    if (intervalMs !== undefined) onChange({ ...rule, every: { ...rule.every, intervalMs } });
+  };
+  return (
+    <DurationField label="Every" isRequired minMs={INTERVAL_MS_MIN} value={text} onChange={type} />
   );
 }

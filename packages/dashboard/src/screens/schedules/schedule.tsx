@@ -1,8 +1,7 @@
-import { useMutation, useQuery } from "@tanstack/react-query";
+import { useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useParams } from "@tanstack/react-router";
 import { Pencil, Play } from "lucide-react";
 
-import { call } from "../../api/client.ts";
 import {
   job as jobQuery,
   nextTicks,
@@ -12,13 +11,15 @@ import {
   ticks,
 } from "../../api/queries.ts";
 import { run as runQuery } from "../../api/runs.ts";
+import type { Send } from "../../api/use-change.ts";
 import type { Schedule, Tick } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
-import { Button, buttonClass, Guarded } from "../../parts/button.tsx";
+import { buttonClass, Guarded } from "../../parts/button.tsx";
+import { ChangeButton } from "../../parts/change-button.tsx";
 import { DeleteButton } from "../../parts/form-dialog.tsx";
 import { JsonView } from "../../parts/json-view.tsx";
 import { Table } from "../../parts/list-table.tsx";
-import { Empty, Fault, Note } from "../../parts/note.tsx";
+import { Empty, Note } from "../../parts/note.tsx";
 import { Unread, Page, Section } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
@@ -158,26 +159,19 @@ function TickError({ id, isRun }: { readonly id: string; readonly isRun: boolean
 
 function Actions({ schedule: { name, pause, job } }: { readonly schedule: Schedule }) {
   const navigate = useNavigate();
-  const run = useMutation({
-    mutationFn: () => runSchedule(name),
-    onSuccess: (id) =>
-      navigate({
-        to: job.task.startsWith("workflow:") ? "/runs/$id" : "/jobs/$id",
-        params: { id },
-      }),
-  });
+  const run = async (send: Send) => {
+    const id = await runSchedule(send, name);
+    await navigate({
+      to: job.task.startsWith("workflow:") ? "/runs/$id" : "/jobs/$id",
+      params: { id },
+    });
+  };
   return (
     <>
-      <Button
-        needs="schedules:change"
-        aria-keyshortcuts="r"
-        look="main"
-        onClick={() => run.mutate()}
-        disabled={run.isPending}
-      >
+      <ChangeButton needs="schedules:change" aria-keyshortcuts="r" look="main" onPress={run}>
         <Play size={16} aria-hidden="true" />
         Run now
-      </Button>
+      </ChangeButton>
       <Guarded needs="schedules:change">
         <Link
           aria-keyshortcuts="e"
@@ -195,12 +189,11 @@ function Actions({ schedule: { name, pause, job } }: { readonly schedule: Schedu
         name={name}
         needs="schedules:change"
         consequence="The schedule starts no further jobs. Jobs that it has already started continue."
-        onDelete={async () => {
-          await call("DELETE", `schedules/${encodeURIComponent(name)}`);
+        onDelete={async (send) => {
+          await send("DELETE", `schedules/${encodeURIComponent(name)}`);
           await navigate({ to: "/schedules" });
         }}
       />
-      {run.error !== null && <Fault error={run.error} title="That did not work" />}
     </>
   );
 }

@@ -23,7 +23,6 @@ export function SearchField({ q = "", kind }: SearchAddress) {
         placeholder={`${label}: 4711, a word of an error, input.orderId=4711`}
         value={text}
         onChange={(event) => setText(event.target.value)}
-        maxLength={500}
         spellCheck={false}
       />
       <Button type="submit">Search</Button>

@@ -1,13 +1,14 @@
-import { useMutation, useQuery } from "@tanstack/react-query";
+import { useQuery } from "@tanstack/react-query";
 import { useNavigate } from "@tanstack/react-router";
 import { Play } from "lucide-react";
 
 import { tasks } from "../../api/queries.ts";
 import { putWorkflow, startRun } from "../../api/runs.ts";
+import type { Send } from "../../api/use-change.ts";
 import { yamlText } from "../../json/yaml-text.ts";
-import { Button } from "../../parts/button.tsx";
+import { ChangeButton } from "../../parts/change-button.tsx";
 import { JsonEditor } from "../../parts/json-editor.tsx";
-import { Empty, Fault } from "../../parts/note.tsx";
+import { Empty } from "../../parts/note.tsx";
 import { NO_FAULTS } from "../../parts/yaml-dialog.tsx";
 import styles from "./first-workflow.module.css";
 
@@ -25,13 +26,11 @@ const DEFINITION = `{
 export function FirstWorkflow({ title }: { readonly title: string }) {
   const navigate = useNavigate();
   const { data: known = [] } = useQuery(tasks);
-  const start = useMutation({
-    mutationFn: async () => {
-      await putWorkflow(NAME, DEFINITION, undefined);
-      return startRun(NAME, undefined, '{"name":"Ada"}');
-    },
-    onSuccess: (id) => navigate({ to: "/runs/$id", params: { id } }),
-  });
+  const start = async (send: Send) => {
+    await putWorkflow(send, NAME, DEFINITION, undefined);
+    const id = await startRun(send, NAME, undefined, '{"name":"Ada"}');
+    await navigate({ to: "/runs/$id", params: { id } });
+  };
   const canEcho = known.some(({ name }) => name === "echo");
   return (
     <Empty title={title}>
@@ -43,21 +42,20 @@ export function FirstWorkflow({ title }: { readonly title: string }) {
         <JsonEditor label="Definition" value={yamlText(DEFINITION)} yamlFaults={NO_FAULTS} />
       </div>
       {canEcho ? (
-        <Button
+        <ChangeButton
           needs="workflows:change"
           look="main"
-          onClick={() => start.mutate()}
-          disabled={start.isPending}
+          faultTitle="The run was not started"
+          onPress={start}
         >
           <Play size={16} aria-hidden="true" />
           Keep and run this workflow
-        </Button>
+        </ChangeButton>
       ) : (
         <p>
           Start a worker with the built-in tasks to try it: <code>baton worker</code>
         </p>
       )}
-      {start.error !== null && <Fault error={start.error} title="The run was not started" />}
     </Empty>
   );
 }

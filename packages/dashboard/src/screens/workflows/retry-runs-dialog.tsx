@@ -1,28 +1,22 @@
 /** The retry of many runs. It retries only the runs of its dry run, each with the answers that were given for its own questions. */
-import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { useQuery } from "@tanstack/react-query";
 import { useCallback, useState } from "react";
 
 import { NO_DECISIONS, type Decisions } from "../../api/decisions.ts";
-import {
-  CHANGED_MAX,
-  changePages,
-  retryPreview,
-  type ChangedRun,
-  type RetryPreview,
-} from "../../api/run-changes.ts";
-import { Button } from "../../parts/button.tsx";
+import { CHANGED_MAX, changePages, retryPreview, type ChangedRun } from "../../api/run-changes.ts";
+import type { Send, Change } from "../../api/use-change.ts";
 import { counted, numberText } from "../../parts/count-text.ts";
-import { Confirm, Dialog } from "../../parts/dialog.tsx";
+import { TypedCount } from "../../parts/fields.tsx";
+import { FormDialog } from "../../parts/form-dialog.tsx";
 import { Fault } from "../../parts/note.tsx";
 import type { RunFilter } from "../../run/run-address.ts";
 import { FilterWords } from "../jobs/filter-words.tsx";
-import { isChangedByRuns, Outcome, RunLine, useIsOpen, useTypedCount } from "./bulk-parts.tsx";
+import { Outcome, RunLine } from "./bulk-parts.tsx";
 import { GroupQuestions, type GroupAnswers } from "./retry-group.tsx";
-import dialog from "../../parts/dialog.module.css";
 
 const UNANSWERED = "Open it, and answer its questions.";
 const NO_MATCH = "It has changed, and no longer matches the filter.";
-const INTERRUPTED = "The retry was interrupted. Open the run to see whether it was retried.";
+const STOPPED = "You stopped the retry before its turn.";
 
 /** Runs that get the same decisions. */
 interface Batch {
@@ -44,78 +38,12 @@ interface RetryRunsProps {
   readonly onClose: () => void;
 }
 
-export function RetryRunsDialog({ runs, filter, onClose }: RetryRunsProps) {
+export function RetryRunsDialog({ runs: shown, filter, onClose }: RetryRunsProps) {
   const [checkedCount, setCheckedCount] = useState(0);
   const preview = useQuery(retryPreview(filter, setCheckedCount));
   const [done, setDone] = useState<readonly ChangedRun[]>([]);
-  const isOpen = useIsOpen();
-  const client = useQueryClient();
-  const retry = useMutation({
-    mutationFn: async ({ batches }: Choice) => {
-      for (const { runs: own, questionsId, decisions } of batches)
-        for (let start = 0; start < own.length; start += CHANGED_MAX) {
-          const runIds = own.slice(start, start + CHANGED_MAX).map(({ runId }) => runId);
-          const change = { kind: "retry", filter: { ...filter, runIds }, questionsId } as const;
-          for await (const { items } of changePages(change, decisions)) {
-            setDone((before) => [...before, ...items]);
-            if (!isOpen.current) return;
-          }
-        }
-    },
-    onSettled: () => void client.invalidateQueries({ predicate: isChangedByRuns }),
-  });
-  const error = preview.error ?? retry.error;
-  const { data } = preview;
-  const isEmpty = data !== undefined && data.groups.length + data.others.length === 0;
-  const missing = retry.isError ? INTERRUPTED : NO_MATCH;
-  return (
-    <Dialog
-      title={retry.isIdle ? "Retry these runs?" : "Retry of these runs"}
-      look="wide"
-      onClose={onClose}
-    >
-      <div className={dialog.fields}>
-        <FilterWords filter={runs} />
-        {error !== null && <Fault error={error} title="That did not work" />}
-        {preview.isPending && <p>Looking for questions … {counted(checkedCount, "run")} so far.</p>}
-        {isEmpty && <p>No run matches.</p>}
-        {retry.variables !== undefined && (
-          <Outcome
-            done={retry.isPending ? done : withOthers(done, retry.variables, missing)}
-            isRunning={retry.isPending}
-            words={["retried", "left out"]}
-          />
-        )}
-        {retry.isIdle && data !== undefined && !isEmpty ? (
-          <Questions preview={data} onClose={onClose} onConfirm={retry.mutate} />
-        ) : (
-          <div className={dialog.buttons}>
-            <Button onClick={onClose}>{retry.isPending ? "Stop" : "Close"}</Button>
-          </div>
-        )}
-      </div>
-    </Dialog>
-  );
-}
-
-/** Adds the runs on which the server has not reported, so that the result accounts for every run of the dry run. */
-function withOthers(
-  done: readonly ChangedRun[],
-  { batches, leftOut }: Choice,
-  refusal: string,
-): readonly ChangedRun[] {
-  const reported = new Set(done.map(({ runId }) => runId));
-  const missing = batches.flatMap(({ runs }) => runs).filter(({ runId }) => !reported.has(runId));
-  return [...done, ...missing.map((run) => ({ ...run, refusal })), ...leftOut];
-}
-
-interface QuestionsProps {
-  readonly preview: RetryPreview;
-  readonly onClose: () => void;
-  readonly onConfirm: (choice: Choice) => void;
-}
-
-function Questions({ preview: { groups, others }, onClose, onConfirm }: QuestionsProps) {
+  const [isStopped, setStopped] = useState(false);
+  const { groups = [], others = [] } = preview.data ?? {};
   const [answers, setAnswers] = useState<ReadonlyMap<string, GroupAnswers>>(new Map());
   const answer = useCallback(
     (id: string, own: GroupAnswers) => setAnswers((before) => new Map(before).set(id, own)),
@@ -133,10 +61,42 @@ function Questions({ preview: { groups, others }, onClose, onConfirm }: Question
   const batches: readonly Batch[] = [{ runs: quiet, decisions: NO_DECISIONS }, ...answered];
   const leftOut = [...refused, ...unanswered];
   const count = batches.reduce((sum, { runs }) => sum + runs.length, 0);
-  const typed = useTypedCount(count);
   const isPlanning = [...answers.values()].includes("planning");
+  const retry = async (send: Send) => {
+    setDone([]);
+    for (const { runs: own, questionsId, decisions } of batches)
+      for (let start = 0; start < own.length; start += CHANGED_MAX) {
+        const runIds = own.slice(start, start + CHANGED_MAX).map(({ runId }) => runId);
+        const change = { kind: "retry", filter: { ...filter, runIds }, questionsId } as const;
+        for await (const { items } of changePages(send, change, decisions)) {
+          setDone((before) => [...before, ...items]);
+          if (send.isStopped()) return setStopped(true);
+        }
+      }
+  };
+  const progress = (change: Change) => {
+    const choice = { batches, leftOut };
+    const isOver = change.status !== "pending" && change.status !== "failed";
+    const listed = isOver ? withOthers(done, choice, isStopped ? STOPPED : NO_MATCH) : done;
+    return <Outcome done={listed} change={change} words={["retried", "left out"]} />;
+  };
+  const hasRuns = groups.length + others.length > 0;
   return (
-    <>
+    <FormDialog
+      title="Retry these runs?"
+      action={hasRuns ? "Retry them" : undefined}
+      isWide
+      obstacle={
+        isPlanning ? "Waiting for the plan …" : count === 0 && "No run is ready for a retry."
+      }
+      onSubmit={retry}
+      progress={progress}
+      onClose={onClose}
+    >
+      <FilterWords filter={shown} />
+      {preview.error !== null && <Fault error={preview.error} title="That did not work" />}
+      {preview.isPending && <p>Looking for questions … {counted(checkedCount, "run")} so far.</p>}
+      {preview.isSuccess && !hasRuns && <p>No run matches.</p>}
       {quiet.length > 0 && (
         <p>
           <strong>{counted(quiet.length, "run")} without questions.</strong> Failed steps run again,
@@ -157,17 +117,24 @@ function Questions({ preview: { groups, others }, onClose, onConfirm }: Question
           </ul>
         </details>
       )}
-      <p>
-        This will retry <strong>{numberText(count)}</strong> {count === 1 ? "run" : "runs"}.
-        {leftOut.length > 0 && ` It will leave out ${counted(leftOut.length, "run")}.`}
-      </p>
-      {typed.field}
-      <Confirm
-        action="Retry them"
-        disabled={count === 0 || isPlanning || !typed.isRight}
-        onClick={() => onConfirm({ batches, leftOut })}
-        onBack={onClose}
-      />
-    </>
+      {hasRuns && (
+        <p>
+          This will retry <strong>{numberText(count)}</strong> {count === 1 ? "run" : "runs"}.
+          {leftOut.length > 0 && ` It will leave out ${counted(leftOut.length, "run")}.`}
+        </p>
+      )}
+      <TypedCount count={count} />
+    </FormDialog>
   );
+}
+
+/** Adds the runs on which the server has not reported, so that the result accounts for every run of the dry run. */
+function withOthers(
+  done: readonly ChangedRun[],
+  { batches, leftOut }: Choice,
+  refusal: string,
+): readonly ChangedRun[] {
+  const reported = new Set(done.map(({ runId }) => runId));
+  const missing = batches.flatMap(({ runs }) => runs).filter(({ runId }) => !reported.has(runId));
+  return [...done, ...missing.map((run) => ({ ...run, refusal })), ...leftOut];
 }

@@ -1,20 +1,20 @@
-import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 
-import { serverNow } from "../../api/client.ts";
-import { changePages, changeRuns, type ChangedRun } from "../../api/run-changes.ts";
+import { serverNow, dryRunOfRuns } from "../../api/client.ts";
+import { changePages, type ChangedRun } from "../../api/run-changes.ts";
+import type { Send } from "../../api/use-change.ts";
 import type { RunsQuestion } from "../../bulk-question.ts";
 import { instantOf } from "../../frozen-filter.ts";
 import type { RunChanges } from "../../gen/api.ts";
-import { Button } from "../../parts/button.tsx";
 import { numberText } from "../../parts/count-text.ts";
-import { Confirm, Dialog, Field } from "../../parts/dialog.tsx";
+import { Field, TypedCount } from "../../parts/fields.tsx";
+import { FormDialog } from "../../parts/form-dialog.tsx";
 import { Fault } from "../../parts/note.tsx";
 import table from "../../parts/table.module.css";
 import { FilterWords } from "../jobs/filter-words.tsx";
-import { isChangedByRuns, Outcome, RunLine, useIsOpen, useTypedCount } from "./bulk-parts.tsx";
+import { Outcome, RunLine } from "./bulk-parts.tsx";
 import { RetryRunsDialog } from "./retry-runs-dialog.tsx";
-import dialog from "../../parts/dialog.module.css";
 
 const SAMPLE_RUNS = 4;
 
@@ -64,93 +64,61 @@ interface SteerRunsProps {
 }
 
 function SteerRunsDialog({ kind, runs, filter, onClose }: SteerRunsProps) {
-  const [verb] = WORDS[kind];
+  const [verb, effect] = WORDS[kind];
   const preview = useQuery({
     queryKey: ["dry run of runs", kind, filter],
-    queryFn: () => changeRuns({ kind, filter, isDryRun: true, limit: SAMPLE_RUNS }),
-    staleTime: Infinity,
+    queryFn: () => dryRunOfRuns<RunChanges>({ kind, filter, limit: SAMPLE_RUNS }),
+    staleTime: "static",
     gcTime: 0,
   });
   const [done, setDone] = useState<readonly ChangedRun[]>([]);
-  const isOpen = useIsOpen();
-  const client = useQueryClient();
-  const change = useMutation({
-    mutationFn: async (reason: string | undefined) => {
-      for await (const { items } of changePages({ kind, filter, reason })) {
-        setDone((before) => [...before, ...items]);
-        if (!isOpen.current) return;
-      }
-    },
-    onSettled: () => void client.invalidateQueries({ predicate: isChangedByRuns }),
-  });
-  const error = preview.error ?? change.error;
-  const isAsking = change.isIdle && preview.data !== undefined && preview.data.items.length > 0;
-  return (
-    <Dialog title={`${verb} these runs?`} onClose={onClose}>
-      <div className={dialog.fields}>
-        <FilterWords filter={runs} />
-        {error !== null && <Fault error={error} title="That did not work" />}
-        {preview.isPending && <p>Counting …</p>}
-        {preview.data?.items.length === 0 && <p>No run matches.</p>}
-        {!change.isIdle && (
-          <Outcome
-            done={done}
-            isRunning={change.isPending}
-            words={kind === "delete" ? ["deleted", "kept"] : ["changed", "refused"]}
-          />
-        )}
-        {isAsking ? (
-          <Question
-            kind={kind}
-            preview={preview.data}
-            onClose={onClose}
-            onConfirm={change.mutate}
-          />
-        ) : (
-          <div className={dialog.buttons}>
-            <Button onClick={onClose}>{change.isPending ? "Stop" : "Close"}</Button>
-          </div>
-        )}
-      </div>
-    </Dialog>
-  );
-}
-
-interface QuestionProps {
-  readonly kind: keyof typeof WORDS;
-  readonly preview: RunChanges;
-  readonly onClose: () => void;
-  readonly onConfirm: (reason: string | undefined) => void;
-}
-
-function Question({ kind, preview: { items, matchedCount }, onClose, onConfirm }: QuestionProps) {
   const [reason, setReason] = useState("");
-  const [verb, effect] = WORDS[kind];
+  const steer = async (send: Send) => {
+    setDone([]);
+    for await (const page of changePages(send, {
+      kind,
+      filter,
+      reason: reason.trim() || undefined,
+    })) {
+      setDone((before) => [...before, ...page.items]);
+      if (send.isStopped()) return;
+    }
+  };
+  const { items = [], matchedCount } = preview.data ?? {};
   const count = matchedCount ?? items.length;
-  const typed = useTypedCount(count);
+  const words =
+    kind === "delete" ? (["deleted", "kept"] as const) : (["changed", "refused"] as const);
   return (
-    <>
-      <p>
-        This will {kind} <strong>{numberText(count)}</strong> {count === 1 ? "run" : "runs"}.{" "}
-        {effect}
-      </p>
-      <ul aria-label="Some of them" className={table.soft}>
-        {items.map((run) => (
-          <RunLine key={run.runId} {...run} />
-        ))}
-        {count > items.length && <li>and {numberText(count - items.length)} more</li>}
-      </ul>
-      {(kind === "cancel" || kind === "pause") && (
-        <Field label="Reason (optional)" value={reason} onChange={setReason} />
+    <FormDialog
+      title={`${verb} these runs?`}
+      action={items.length > 0 ? `${verb} them` : undefined}
+      isDanger={kind === "cancel" || kind === "delete"}
+      onSubmit={steer}
+      progress={(change) => <Outcome done={done} change={change} words={words} />}
+      onClose={onClose}
+    >
+      <FilterWords filter={runs} />
+      {preview.error !== null && <Fault error={preview.error} title="That did not work" />}
+      {preview.isPending && <p>Counting …</p>}
+      {preview.data?.items.length === 0 && <p>No run matches.</p>}
+      {items.length > 0 && (
+        <>
+          <p>
+            This will {kind} <strong>{numberText(count)}</strong> {count === 1 ? "run" : "runs"}.{" "}
+            {effect}
+          </p>
+          <ul aria-label="Some of them" className={table.soft}>
+            {items.map((run) => (
+              <RunLine key={run.runId} {...run} />
+            ))}
+            {count > items.length && <li>and {numberText(count - items.length)} more</li>}
+          </ul>
+          {(kind === "cancel" || kind === "pause") && (
+            <Field label="Reason (optional)" value={reason} onChange={setReason} />
+          )}
+          <TypedCount count={count} />
+        </>
       )}
-      {typed.field}
-      <Confirm
-        action={`${verb} them`}
-        isDanger={kind === "cancel" || kind === "delete"}
-        disabled={!typed.isRight}
-        onClick={() => onConfirm(reason.trim() || undefined)}
-        onBack={onClose}
-      />
-    </>
+    </FormDialog>
   );
 }

@@ -1,16 +1,15 @@
-import { useMutation, useQuery } from "@tanstack/react-query";
+import { useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useParams, useSearch } from "@tanstack/react-router";
 import { Play } from "lucide-react";
-import { type SubmitEvent, useState } from "react";
+import { useState } from "react";
 import { rawMembers } from "../../api/raw-members.ts";
 import { run as runQuery, startRun, workflow as workflowQuery } from "../../api/runs.ts";
 import type { WorkflowDetails } from "../../gen/api.ts";
 import { formatJson, visibleText } from "../../json/format-json.ts";
 import { jsonFault } from "../../json/json-fault.ts";
 import { exampleOf } from "../../json/schema.ts";
-import { Button } from "../../parts/button.tsx";
+import { Form, Submit, useForm } from "../../parts/form.tsx";
 import { JsonEditor } from "../../parts/json-editor.tsx";
-import { Fault } from "../../parts/note.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import { descriptionOf, inputSchemaOf } from "../../run/definition.ts";
 import { SchemaFields } from "../schema-fields.tsx";
@@ -42,7 +41,7 @@ export function StartRun() {
         </Link>
       }
     >
-      <Form
+      <RunForm
         workflow={found.data.workflow}
         schemaText={rawMembers(found.data.definition).get("inputSchema")}
         begun={original.data?.input}
@@ -58,23 +57,23 @@ interface FormProps {
   readonly begun: string | undefined;
 }
 
-function Form({ workflow: { name, version, definition }, schemaText, begun }: FormProps) {
+function RunForm({ workflow: { name, version, definition }, schemaText, begun }: FormProps) {
   const navigate = useNavigate();
   const schema = inputSchemaOf(definition);
   const [input, setInput] = useState(() =>
     begun === undefined ? exampleOf(schemaText) : formatJson(begun),
   );
   const fault = jsonFault(input)?.message;
-  const start = useMutation({
-    mutationFn: () => startRun(name, version, input),
-    onSuccess: (id) => navigate({ to: "/runs/$id", params: { id } }),
+  const form = useForm({
+    needs: "runs:start",
+    obstacle: fault !== undefined && "Correct the input.",
+    onSubmit: async (send) => {
+      const id = await startRun(send, name, version, input);
+      await navigate({ to: "/runs/$id", params: { id } });
+    },
   });
-  const onSubmit = (event: SubmitEvent) => {
-    event.preventDefault();
-    start.mutate();
-  };
   return (
-    <form onSubmit={onSubmit} className={styles.form}>
+    <Form form={form} className={styles.form}>
       <div className={styles.main}>
         <div className={styles.field}>
           Input
@@ -83,18 +82,10 @@ function Form({ workflow: { name, version, definition }, schemaText, begun }: Fo
         <p className={styles.fault} role="status">
           {fault}
         </p>
-        {start.error !== null && <Fault error={start.error} title="The run was not started" />}
-        <div>
-          <Button
-            needs="runs:start"
-            type="submit"
-            look="main"
-            disabled={start.isPending || fault !== undefined}
-          >
-            <Play size={16} aria-hidden="true" />
-            Start
-          </Button>
-        </div>
+        <Submit form={form} faultTitle="The run was not started">
+          <Play size={16} aria-hidden="true" />
+          Start
+        </Submit>
       </div>
       <div className={styles.help}>
         <h2>
@@ -103,6 +94,6 @@ function Form({ workflow: { name, version, definition }, schemaText, begun }: Fo
         <p>{visibleText(descriptionOf(definition))}</p>
         <SchemaFields schemaText={schemaText} />
       </div>
-    </form>
+    </Form>
   );
 }

@@ -1,5 +1,5 @@
-import { keepPreviousData, useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
-import { Link, useBlocker, useNavigate, useSearch } from "@tanstack/react-router";
+import { keepPreviousData, useQuery } from "@tanstack/react-query";
+import { Link, useNavigate, useSearch } from "@tanstack/react-router";
 import { Play } from "lucide-react";
 import { useState } from "react";
 
@@ -16,7 +16,8 @@ import type { WorkflowDetails } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { jsonFault } from "../../json/json-fault.ts";
 import { yamlText } from "../../json/yaml-text.ts";
-import { Button } from "../../parts/button.tsx";
+import { ChangeButton } from "../../parts/change-button.tsx";
+import { Form, Submit, useForm } from "../../parts/form.tsx";
 import { JsonEditor } from "../../parts/json-editor.tsx";
 import { JsonView } from "../../parts/json-view.tsx";
 import { Fault, Note } from "../../parts/note.tsx";
@@ -24,10 +25,10 @@ import { Page, Unread } from "../../parts/page.tsx";
 import { useDebouncedText } from "../../parts/debounced.ts";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
-import { NO_FAULTS } from "../../parts/yaml-dialog.tsx";
+import { NO_FAULTS, LostComments } from "../../parts/yaml-dialog.tsx";
 import { isOfConductor } from "../../run/definition.ts";
 import { Graph } from "./plain-graph.tsx";
-import form from "../jobs/new-job.module.css";
+import layout from "../jobs/new-job.module.css";
 import styles from "./workflow.module.css";
 
 const EXAMPLE = `name: greet
@@ -51,7 +52,7 @@ export function WorkflowEditor() {
   if (name === undefined) {
     return (
       <Page title="New workflow" above={<Link to="/workflows">Workflows</Link>}>
-        <Form begun={EXAMPLE} stored={undefined} />
+        <EditorForm begun={EXAMPLE} stored={undefined} />
       </Page>
     );
   }
@@ -68,7 +69,7 @@ export function WorkflowEditor() {
       {isOfConductor(data.workflow.definition) ? (
         <Note look="plain" title="This workflow is managed through Conductor's API" />
       ) : (
-        <Form key={name} begun={yamlText(data.definition)} stored={data.workflow} />
+        <EditorForm key={name} begun={yamlText(data.definition)} stored={data.workflow} />
       )}
     </Page>
   );
@@ -79,7 +80,7 @@ interface FormProps {
   readonly stored: WorkflowDetails | undefined;
 }
 
-function Form(props: FormProps) {
+function EditorForm(props: FormProps) {
   // What the edit began with, whatever is read later: saving must notice a newer version.
   const [{ begun, stored }] = useState(props);
   const [text, setText] = useState(begun);
@@ -93,48 +94,45 @@ function Form(props: FormProps) {
   if (steps.length > 0 && steps !== plan) setPlan(steps);
   const [input, setInput] = useState(stored === undefined ? '{ "name": "Ada" }' : "{}");
   const navigate = useNavigate();
-  const client = useQueryClient();
-  const test = useMutation({ mutationFn: (json: string) => startTestRun(json, input) });
-  const save = useMutation({
-    mutationFn: async (json: string) => {
+  const [testId, setTestId] = useState<string>();
+  const isChecking = !isChecked || check.isPending;
+  const obstacle =
+    definition === undefined &&
+    (isChecking ? "Checking the definition …" : "Correct the definition.");
+  const testObstacle = obstacle || (jsonFault(input) !== undefined && "Correct the input.");
+  const form = useForm({
+    needs: "workflows:change",
+    obstacle,
+    onSubmit: async (send) => {
+      const json = definition ?? "";
       const { name } = parse<{ readonly name: string }>(json);
-      await putWorkflow(name, json, name === stored?.name ? stored.version : undefined);
-      await client.invalidateQueries({ queryKey: ["workflow", name] });
-      await navigate({ to: "/workflows/$name", params: { name }, ignoreBlocker: true });
+      await putWorkflow(send, name, json, name === stored?.name ? stored.version : undefined);
+      await navigate({ to: "/workflows/$name", params: { name } });
     },
   });
-  useBlocker({
-    disabled: text === begun,
-    shouldBlockFn: () => !window.confirm("Leave without saving?"),
-  });
-  const error = check.error ?? save.error ?? test.error;
   return (
-    <div className={styles.editor}>
-      <div className={form.main}>
+    <Form form={form} className={styles.editor}>
+      <div className={layout.main}>
         <JsonEditor label="Definition" value={text} onChange={setText} yamlFaults={problems} />
         {warnings.map(({ line, message }) => (
           <Note key={`${line} ${message}`} look="warning" title={`Line ${line}: ${message}`} />
         ))}
-        {error !== null && <Fault error={error} title="That did not work" />}
-        <div>
-          <Button
-            needs="workflows:change"
-            look="main"
-            disabled={definition === undefined || save.isPending}
-            onClick={() => save.mutate(definition ?? "")}
-          >
-            {stored === undefined ? "Save" : `Save as version ${stored.version + 1}`}
-          </Button>
-        </div>
+        <LostComments yaml={debounced} />
+        {check.error !== null && (
+          <Fault error={check.error} title="The definition could not be checked" />
+        )}
+        <Submit form={form} faultTitle="The workflow was not saved">
+          {stored === undefined ? "Save" : `Save as version ${stored.version + 1}`}
+        </Submit>
       </div>
-      <div className={form.main}>
+      <div className={layout.main}>
         {plan.length > 0 && plan !== steps && (
           <Note look="warning" title="This graph is out of date">
             <p>It shows the last definition without errors.</p>
           </Note>
         )}
         {plan.length > 0 && <Graph steps={plan} isPlan />}
-        <div className={form.field}>
+        <div className={layout.field}>
           Input of a test run
           <JsonEditor label="Input" value={input} onChange={setInput} />
         </div>
@@ -143,18 +141,20 @@ function Form(props: FormProps) {
           effects.
         </p>
         <div>
-          <Button
+          <ChangeButton
             needs="runs:start"
-            disabled={definition === undefined || test.isPending || jsonFault(input) !== undefined}
-            onClick={() => test.mutate(definition ?? "")}
+            disabled={testObstacle !== false}
+            faultTitle="The run was not started"
+            onPress={async (send) => setTestId(await startTestRun(send, definition ?? "", input))}
           >
             <Play size={16} aria-hidden="true" />
             Test run
-          </Button>
+          </ChangeButton>{" "}
+          <span className={table.soft}>{testObstacle}</span>
         </div>
-        {test.data !== undefined && <TestRun id={test.data} />}
+        {testId !== undefined && <TestRun id={testId} />}
       </div>
-    </div>
+    </Form>
   );
 }
 
@@ -163,7 +163,7 @@ function TestRun({ id }: { readonly id: string }) {
   if (data === undefined) return null;
   const { run, output } = data;
   return (
-    <section className={form.main} aria-label="Test run">
+    <section className={layout.main} aria-label="Test run">
       <p>
         <StateMark state={activityText(run)} />{" "}
         <Link to="/runs/$id" params={{ id }} target="_blank">

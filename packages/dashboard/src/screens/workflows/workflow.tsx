@@ -3,7 +3,7 @@ import { Link, useNavigate, useParams, useSearch } from "@tanstack/react-router"
 import { CalendarClock, Pencil, Play } from "lucide-react";
 import { lazy, Suspense, useMemo, useState } from "react";
 
-import { call, parse, Refusal } from "../../api/client.ts";
+import { parse, Refusal } from "../../api/client.ts";
 import { rawMembers } from "../../api/raw-members.ts";
 import { runPages, workflow as workflowQuery } from "../../api/runs.ts";
 import type { WorkflowDetails } from "../../gen/api.ts";
@@ -91,8 +91,8 @@ export function WorkflowScreen() {
             name={`version ${workflow.version}`}
             needs="workflows:change"
             consequence="Its active runs continue. Other versions stay."
-            onDelete={async () => {
-              await call("DELETE", `workflows/${encodeURIComponent(name)}`, {
+            onDelete={async (send) => {
+              await send("DELETE", `workflows/${encodeURIComponent(name)}`, {
                 query: { version: workflow.version },
               });
               await navigate({ to: "/workflows" });
