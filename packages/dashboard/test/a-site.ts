@@ -24,7 +24,7 @@ export type Site = Awaited<ReturnType<typeof aSite>>;
 export async function aSite(cleanup: ReturnType<typeof suiteCleanup>, tasks: readonly Task[]) {
   await ensureDashboard(ROOT, process.execPath);
   let apiKey = randomBytes(32).toString("hex");
-  const { address, httpPort, databaseUrl } = await aServer(cleanup, {
+  const { address, httpPort, databaseUrl, skipTime } = await aServer(cleanup, {
     BATON_ACCESS: "on",
     BATON_ADMIN_KEY: apiKey,
     BATON_SECRETS_KEY: randomBytes(32).toString("hex"),
@@ -71,7 +71,10 @@ export async function aSite(cleanup: ReturnType<typeof suiteCleanup>, tasks: rea
     const storageState = { cookies, origins: [] };
     return aVisit(test, browser, `${origin}/ui/${path}`, { storageState, ...options });
   };
-  return { address, origin, databaseUrl, apiKey, api, aKey, client, webhook, browser, visit };
+  return {
+    ...{ address, origin, databaseUrl, skipTime, apiKey },
+    ...{ api, aKey, client, webhook, browser, visit },
+  };
 }
 
 /** A channel on this machine, and the bodies that it has received. */

@@ -165,8 +165,8 @@ describe("a day with troubles", { skip: whyNoBrowser() }, () => {
     ]);
     assert.deepEqual((await cellsOf(row(/^checkout/))).slice(1, 4), ["4", "50% 2 failed", "0"]);
     assert.deepEqual(await page.locator("[data-row]:visible").allInnerTexts(), [
-      "deliver-webhook",
       "send-invoice",
+      "deliver-webhook",
       "export-orders",
       "checkout",
     ]);

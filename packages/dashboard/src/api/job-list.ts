@@ -70,28 +70,30 @@ const newest = (filter: JobFilter) =>
     staleTime: 1_000,
   });
 
-/** Jobs by their ids. */
-export const namedJobs = (ids: readonly string[]) =>
+/** Jobs by their ids. @param task a key that is restricted to several tasks must name one */
+export const namedJobs = (ids: readonly string[], task?: string) =>
   queryOptions({
-    queryKey: ["jobs", "named", ids],
+    queryKey: ["jobs", "named", ids, task],
     queryFn: ({ queryKey, signal }) =>
-      measured(queryKey, () => readPage({ jobId: ids, limit: SHOWN_ROWS_MAX }, signal)),
+      measured(queryKey, () => readPage({ jobId: ids, task, limit: SHOWN_ROWS_MAX }, signal)),
     refetchInterval: (query) => Math.max(refreshMs(), restMs(query)),
     enabled: ids.length > 0,
     gcTime: 0,
   });
 
-/** Puts newer versions of jobs into the pages that hold them. */
-function withNews(pages: JobPages, jobs: readonly Job[]): JobPages {
+/** Puts newer versions of jobs into the pages that hold them. @param goneIds the jobs that have been deleted, which it removes */
+function withNews(pages: JobPages, jobs: readonly Job[], goneIds: readonly string[]): JobPages {
   const news = new Map(jobs.map((job) => [job.id, job]));
+  const changedIds = [...news.keys(), ...goneIds];
   let isChanged = false;
   const next = pages.pages.map((page) => {
     const { items } = page;
     const top = items[0]?.id ?? "";
     const foot = items.at(-1)?.id ?? "";
-    if (!jobs.some(({ id }) => id <= top && id >= foot)) return page;
+    if (!changedIds.some((id) => id <= top && id >= foot)) return page;
     isChanged = true;
-    return { ...page, items: items.map((job) => news.get(job.id) ?? job) };
+    const kept = items.filter(({ id }) => !goneIds.includes(id));
+    return { ...page, items: kept.map((job) => news.get(job.id) ?? job) };
   });
   return isChanged ? { ...pages, pages: next } : pages;
 }
@@ -142,18 +144,21 @@ export function useLiveJobs(
     ...newest(filter),
     ...(first !== undefined && pages.pages.length === 1 && { initialData: first }),
   }).data;
+  // Finished jobs are read again too, because someone else can redrive or delete them.
   const ids = useRested(
     jobs
       .slice(...shown)
-      .filter(({ finishedAt }) => finishedAt === null)
       .slice(0, SHOWN_ROWS_MAX)
       .map(({ id }) => id)
       .filter((id) => latest?.items.some((job) => job.id === id) !== true),
   );
-  const others = useQuery(namedJobs(ids)).data;
+  const others = useQuery(namedJobs(ids, filter.task)).data;
   useEffect(() => {
     const news = [...(latest?.items ?? []), ...(others?.items ?? [])];
-    client.setQueryData<JobPages>(queryKey, (old) => old && withNews(old, news));
+    // An answer with a further page may only have missed a job.
+    const goneIds =
+      others?.nextCursor === null ? ids.filter((id) => !news.some((job) => job.id === id)) : [];
+    client.setQueryData<JobPages>(queryKey, (old) => old && withNews(old, news, goneIds));
   }, [client, latest, others]);
 
   const added = useMemo(() => newJobs(pages, latest), [pages, latest]);

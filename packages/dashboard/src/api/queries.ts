@@ -38,6 +38,8 @@ import type { Send } from "./use-change.ts";
 
 const POLL_MS = 5_000;
 const COUNT_MS = 60_000;
+/** Servers write their counts some seconds after a change, so the read that follows the change can miss them. */
+const HISTORY_MS = 20_000;
 const WATCH_MS = 1_500;
 /** A job that is over changes only when someone tries it again. */
 const OVER_MS = 20_000;
@@ -116,14 +118,14 @@ export const jobs = (filter: JobFilter, limit = PAGE_ROWS) =>
     refetchInterval: (query) => Math.max(refreshMs(), restMs(query)),
   });
 
-/** How many jobs of a filter are in which state. Counting is the most expensive read: it is not done at each change. */
+/** How many jobs of a filter are in which state. Counting is the most expensive read, so a slow count follows changes slowly. */
 export const counts = (filter: JobFilter, isExact: boolean) =>
   queryOptions({
     queryKey: ["counts", filter, isExact],
     queryFn: ({ signal }) =>
       getJobs<JobCounts>("jobs/count", { query: { ...filter, quick: String(!isExact) }, signal }),
     refetchInterval: COUNT_MS,
-    staleTime: COUNT_MS,
+    staleTime: POLL_MS,
   });
 
 /** Whose jobs: those of a queue, of a task, or all. */
@@ -137,7 +139,7 @@ export const jobHistory = (of: JobsOf, after: string) =>
   queryOptions({
     queryKey: ["job history", of, after],
     queryFn: ({ signal }) => get<JobHistory>("jobs/history", { query: { ...of, after }, signal }),
-    refetchInterval: COUNT_MS,
+    refetchInterval: HISTORY_MS,
   });
 
 /** What became of the latest ticks of a schedule. */
@@ -258,6 +260,8 @@ export const lastSuccess = (task: string) =>
       const query = { task, state: "succeeded", limit: 1 };
       return parse<JobPage>(await call("GET", "jobs", { query, signal })).items[0]?.id ?? null;
     },
+    // A comparison must not switch to another job while someone reads it.
+    refetchInterval: false,
   });
 
 /** The log of a job, or of one attempt, oldest line first; `hasMore` when it is longer than what is shown. */

@@ -1,8 +1,8 @@
 /** Keeps what is on the screen up to date: by the browser's one stream, or by asking again where there is none. */
-import type { Query, QueryClient } from "@tanstack/react-query";
+import type { QueryClient } from "@tanstack/react-query";
 import { addressOf, connectionStore, NAMESPACE, parse, SHARED_MS } from "../api/client.ts";
 import type { Summary } from "../gen/api.ts";
-import { restMs } from "./rest.ts";
+import { keepTogether, readSoon } from "./together.ts";
 
 const POLL_MS = 5_000;
 /** While the stream tells of changes, only what it does not tell of grows old. */
@@ -15,29 +15,11 @@ export function refreshMs(): number {
   return isLive && !connectionStore.get().isLost ? POLL_LIVE_MS : POLL_MS;
 }
 
-const due = new Set<string>();
 /** When the server last told of a change. */
 let changedAtMs = -Infinity;
 
-/** Reads a list again when it has rested from the last time, and until its answer cannot be older than the last change. */
-function readSoon(client: QueryClient, query: Query): void {
-  const { queryHash, queryKey, state } = query;
-  if (due.has(queryHash)) return;
-  due.add(queryHash);
-  const read = async () => {
-    const askedAtMs = performance.now();
-    const which = { queryKey, exact: true, type: "active" } as const;
-    await client.refetchQueries(which, { cancelRefetch: false });
-    due.delete(queryHash);
-    const isOld = askedAtMs - changedAtMs < SHARED_MS;
-    if (isOld && query.getObserversCount() > 0) readSoon(client, query);
-  };
-  // A delay far below zero, as before the first answer, would turn into one of days.
-  const delayMs = Math.max(0, state.dataUpdatedAt + restMs(query) - Date.now());
-  window.setTimeout(() => void read(), delayMs);
-}
-
 export function followServer(client: QueryClient): void {
+  keepTogether(client);
   if (!("SharedWorker" in window)) return;
   const worker = new SharedWorker(new URL("./stream-worker.ts", import.meta.url), {
     type: "module",
@@ -55,7 +37,7 @@ export function followServer(client: QueryClient): void {
   queries.subscribe(({ type, query: { queryHash } }) => {
     if (type !== "observerAdded" || performance.now() - changedAtMs >= SHARED_MS) return;
     const query = queries.get(queryHash);
-    if (query?.queryKey[0] === "jobs") readSoon(client, query);
+    if (query?.queryKey[0] === "jobs") readSoon(client, query, changedAtMs);
   });
   worker.port.addEventListener("message", ({ data }: MessageEvent<unknown>) => {
     const wasLive = isLive;
@@ -72,9 +54,9 @@ export function followServer(client: QueryClient): void {
     if (summary.sequence === sequence) return;
     sequence = summary.sequence;
     changedAtMs = performance.now();
-    for (const query of client.getQueryCache().findAll({ queryKey: ["jobs"], type: "active" })) {
-      readSoon(client, query);
-    }
+    for (const queryKey of [["jobs"], ["counts"]])
+      for (const query of queries.findAll({ queryKey, type: "active" }))
+        readSoon(client, query, changedAtMs);
   });
   worker.port.start();
   const say = (isSeen = !document.hidden) => {

@@ -1,4 +1,4 @@
-import type { UseInfiniteQueryResult } from "@tanstack/react-query";
+import type { InfiniteData, UseInfiniteQueryResult } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 
 import { Button } from "./button.tsx";
@@ -66,13 +66,34 @@ export function ListTable<Row>({ rows, columns, actions, keyOf }: ListTableProps
   );
 }
 
+interface PagesProps {
+  readonly query: UseInfiniteQueryResult<InfiniteData<unknown>>;
+}
+
 /** The button that reads the next page of a list. */
-export function ShowMore({ query }: { readonly query: UseInfiniteQueryResult }) {
-  if (!query.hasNextPage) return null;
+export function ShowMore({ query }: PagesProps) {
+  return (
+    <>
+      {query.hasNextPage && (
+        <div className={table.more}>
+          <Button onClick={() => void query.fetchNextPage()} disabled={query.isFetchingNextPage}>
+            Show more
+          </Button>
+        </div>
+      )}
+      <NotRefreshed query={query} />
+    </>
+  );
+}
+
+/** A list of several pages is not polled, so that it does not move under its reader. This says so. */
+export function NotRefreshed({ query }: PagesProps) {
+  if ((query.data?.pages.length ?? 0) < 2) return null;
   return (
     <div className={table.more}>
-      <Button onClick={() => void query.fetchNextPage()} disabled={query.isFetchingNextPage}>
-        Show more
+      A list of several pages does not refresh itself.
+      <Button look="quiet" onClick={() => void query.refetch()} disabled={query.isFetching}>
+        Refresh
       </Button>
     </div>
   );

@@ -54,6 +54,7 @@ const LOOKS: Readonly<Record<string, Look>> = {
   invalid: { icon: CircleAlert, colour: styles.red },
   denied: { icon: Ban, colour: styles.red },
   paused: { icon: CirclePause, colour: styles.amber },
+  stalled: { icon: CircleAlert, colour: styles.red },
   quarantined: { icon: CircleX, colour: styles.red },
   dismissed: { icon: CircleSlash, colour: styles.grey },
   unmatched: { icon: CircleMinus, colour: styles.grey },

@@ -10,6 +10,7 @@ import { numberText } from "../../parts/count-text.ts";
 import { Section } from "../../parts/page.tsx";
 import { durationText, instantText } from "../../parts/time-text.ts";
 import { usePreference } from "../../preferences.ts";
+import { LostCounts } from "../health/lost-counts.tsx";
 import { DAY, PeriodChoice, usePeriod } from "../health/period-choice.tsx";
 import styles from "./job-flow.module.css";
 
@@ -33,6 +34,7 @@ export function JobFlow({ of = {}, beside, children }: JobFlowProps) {
   if (data === undefined) return null;
   return (
     <Section title={title} beside={<PeriodChoice>{beside}</PeriodChoice>}>
+      <LostCounts at={data.countsLostAt} />
       {children}
       <Charts history={data} spanMs={spanMs} of={of} />
     </Section>

@@ -118,13 +118,21 @@ function HoldText({ held: { runAt = null }, hold }: HoldTextProps) {
   );
 }
 
-/** The message, with a link to what comes first in an ordered key. */
+/** Kinds whose limit can be changed on the page of limits. */
+const LIMITED: readonly string[] = ["limit_reached", "rate_limited"];
+
+/** The message, with a link to its limit, or to what comes first in an ordered key. */
 function Reason({ hold }: { readonly hold: Hold }) {
   const { jobId, event, eventId } = hold.blocker ?? {};
   const text = reasonOf(hold);
   return (
     <>
       {visibleText(jobId ? text.replaceAll(jobId, jobId.slice(-8)) : text)}
+      {LIMITED.includes(hold.kind) && (
+        <Link to="/limits" className={styles.link}>
+          Open the limits
+        </Link>
+      )}
       {jobId && (
         <Link to="/jobs/$id" params={{ id: jobId }} className={styles.link}>
           Open the job that comes first

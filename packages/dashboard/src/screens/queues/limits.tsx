@@ -172,8 +172,8 @@ function LimitRow({ limit, onEdit }: LimitRowProps) {
       </td>
       <td className={table.number} data-label="at most">
         {count !== null && <div className={styles.most}>{count} at a time</div>}
-        {whenFull && whenFull !== "wait" && <div className={table.soft}>{CHOICES[whenFull]}</div>}
         <RateText rate={rate} />
+        {whenFull && whenFull !== "wait" && <div className={table.soft}>{CHOICES[whenFull]}</div>}
       </td>
       <td className={table.buttons}>
         {wish.task !== SHARED_ORDER_TASK && (

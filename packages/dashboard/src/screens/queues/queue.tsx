@@ -3,6 +3,7 @@ import { Link, useParams } from "@tanstack/react-router";
 import { queueHealth } from "../../api/health.ts";
 import { explanation, queues, workers } from "../../api/queries.ts";
 import type { Explanation, Queue } from "../../gen/api.ts";
+import { buttonClass } from "../../parts/button.tsx";
 import { countText, numberText } from "../../parts/count-text.ts";
 import { Empty } from "../../parts/note.tsx";
 import { FactList, Page, Unread } from "../../parts/page.tsx";
@@ -26,10 +27,15 @@ export function QueueScreen() {
       title={name}
       above={<Link to="/queues">Queues</Link>}
       actions={
-        // What resumes it stands beside the reason.
-        queue?.isPaused === false && (
-          <PauseButton kind="queue" name={name} isPaused={false} shortcut="p" />
-        )
+        <>
+          <Link to="/limits" className={buttonClass("quiet")}>
+            Limits
+          </Link>
+          {/* What resumes it stands beside the reason. */}
+          {queue?.isPaused === false && (
+            <PauseButton kind="queue" name={name} isPaused={false} shortcut="p" />
+          )}
+        </>
       }
     >
       {queue === undefined ? (
@@ -75,8 +81,8 @@ interface FactsProps {
 
 function Facts({ queue, why }: FactsProps) {
   const { name, oldestQueuedAt } = queue;
-  const { data: connected = [] } = useQuery(workers);
-  const serving = connected.filter(
+  const { data: connected } = useQuery(workers);
+  const serving = connected?.filter(
     ({ state, queues: taken }) =>
       state === "active" && (taken.length === 0 || taken.includes(name)),
   );
@@ -92,7 +98,7 @@ function Facts({ queue, why }: FactsProps) {
     Oldest: oldestQueuedAt !== null && <Time at={oldestQueuedAt} />,
     Starts: rateText(why?.startedPerSecond),
     Arrivals: rateText(why?.arrivedPerSecond),
-    Workers: <Link to="/cluster">{serving.length}</Link>,
+    Workers: serving === undefined ? "–" : <Link to="/cluster">{serving.length}</Link>,
   };
   return <FactList facts={facts} />;
 }

@@ -15,9 +15,21 @@ import { FUNCTION_PREFIX, isSystemTask } from "../../system-work.ts";
 import { OverrideMark } from "../deployments/override-mark.tsx";
 import { PartialNote } from "../health/health-facts.tsx";
 import { HealthTable, type HealthRow } from "../health/health-table.tsx";
+import { LostCounts } from "../health/lost-counts.tsx";
 import { PeriodChoice, usePeriod } from "../health/period-choice.tsx";
 import { FirstTask } from "../jobs/first-task.tsx";
+import {
+  type Trouble,
+  TroubleMarks,
+  troubleRank,
+  UncheckedStalls,
+  useTrouble,
+} from "./task-trouble.tsx";
 import styles from "../health/health-table.module.css";
+
+interface Row extends HealthRow {
+  readonly trouble: Trouble;
+}
 
 export function Tasks() {
   const { period } = usePeriod();
@@ -27,15 +39,17 @@ export function Tasks() {
   const figures = useQuery({ ...workHealth("tasks", period), enabled: !useLacks("queues:read") });
   const runs = useQuery({ ...workHealth("workflows", period), enabled: !useLacks("runs:read") });
   const { data: connected } = useQuery({ ...workers, enabled: !useLacks("workers:read") });
+  const troubleOf = useTrouble(figures.data);
   if (defined === undefined || figures.isLoading) return <Unread title="Tasks" error={error} />;
 
   const healthOf = new Map(figures.data?.items.map((one) => [one.name, one]));
   const descriptions = new Map(defined.map(({ name, description }) => [name, description]));
   const served = new Set(connected?.flatMap((one) => (one.state === "active" ? one.tasks : [])));
   const isFound = ({ name }: HealthRow) => name.toLowerCase().includes(find.toLowerCase());
-  // The server has put the most troubled first. Tasks without figures follow by name.
+  // The server has put those with the most failures first. Tasks without figures follow by name.
   const all = [...new Set([...healthOf.keys(), ...descriptions.keys()])].map((name) => ({
     ...taskRow(name, healthOf.get(name), period),
+    trouble: troubleOf("task", name),
     remarks: (
       <>
         <OverrideMark kind="task" name={name} />
@@ -47,9 +61,13 @@ export function Tasks() {
     ),
   }));
   const [own, system] = [false, true].map((isSystem) =>
-    all.filter((row) => isSystemTask(row.name) === isSystem && isFound(row)),
+    ranked(all.filter((row) => isSystemTask(row.name) === isSystem && isFound(row))),
   );
-  const workflows = workflowRows(runs.data, healthOf, period).filter(isFound);
+  const workflows = ranked(
+    workflowRows(runs.data, healthOf, period)
+      .filter(isFound)
+      .map((row) => ({ ...row, trouble: troubleOf("workflow", row.name) })),
+  );
   const hasFigures = figures.data !== undefined;
   return (
     <Page
@@ -72,7 +90,9 @@ export function Tasks() {
     >
       {figures.error && <Fault error={figures.error} title="Cannot read the figures of tasks" />}
       {runs.error && <Fault error={runs.error} title="Cannot read the figures of workflows" />}
+      <UncheckedStalls list={figures.data} />
       <PartialNote of="tasks" list={figures.data} />
+      <LostCounts at={figures.data?.countsLostAt} />
       {own?.length ? (
         <HealthTable of="Task" rows={own} hasFigures={hasFigures} />
       ) : find === "" ? (
@@ -91,6 +111,21 @@ export function Tasks() {
       <SystemTasks rows={system ?? []} hasFigures={hasFigures} isAsked={find !== ""} />
     </Page>
   );
+}
+
+/** Marks the stalled and the paused rows, and puts them first. The others keep their order. */
+function ranked(rows: readonly Row[]): readonly Row[] {
+  return rows
+    .toSorted((one, other) => troubleRank(other.trouble) - troubleRank(one.trouble))
+    .map((row) => ({
+      ...row,
+      remarks: (
+        <>
+          <TroubleMarks trouble={row.trouble} />
+          {row.remarks}
+        </>
+      ),
+    }));
 }
 
 function taskRow(name: string, health: WorkHealth | undefined, period: string): HealthRow {
@@ -128,18 +163,19 @@ function workflowRows(
 }
 
 interface SystemTasksProps {
-  readonly rows: readonly HealthRow[];
+  readonly rows: readonly Row[];
   readonly hasFigures: boolean;
   /** The user is searching, and wants to see every match. */
   readonly isAsked: boolean;
 }
 
-/** Folded, unless a built-in task is in trouble. The failures of a durable function are already shown with its workflow. */
+/** Folded, unless one of them is stalled or paused, or a built-in task has failures. Those of a durable function are shown with its workflow. */
 function SystemTasks({ rows, hasFigures, isAsked }: SystemTasksProps) {
   if (rows.length === 0) return null;
   const isTroubled = rows.some(
-    ({ name, health }) =>
-      !name.startsWith(FUNCTION_PREFIX) && health && health.failed + health.retrying > 0,
+    ({ name, health, trouble }) =>
+      troubleRank(trouble) > 0 ||
+      (!name.startsWith(FUNCTION_PREFIX) && health && health.failed + health.retrying > 0),
   );
   return (
     <details className={styles.folded} open={isAsked || isTroubled}>

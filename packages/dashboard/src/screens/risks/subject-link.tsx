@@ -43,6 +43,9 @@ function pageOf(kind: string, subject: Subject) {
     subject;
   const to = PAGES.get(kind);
   if (to) return linkOptions({ to });
+  // The subject names one of its jobs as an example.
+  if (kind === "jobs_failing" && task && subject.count > 1)
+    return linkOptions({ to: "/jobs", search: { task, isRetrying: true } });
   if (fingerprint && task)
     return linkOptions({ to: "/errors/$fingerprint", params: { fingerprint }, search: { task } });
   if (event && eventId)

@@ -9,11 +9,12 @@ import styles from "../overview.module.css";
 
 const FAILED = { state: "failed", finishedAfter: "24h" };
 
-/** The figures of runs, each a link to its list; nothing while all are 0. */
+/** The figures of runs, each a link to its list; nothing while all are known to be 0. */
 export function RunNumbers({ unfinished }: { readonly unfinished: RunCounts }) {
-  const failed = useQuery(runCounts(FAILED)).data?.counts.failed ?? 0;
+  const { data: ended, isPending } = useQuery(runCounts(FAILED));
+  const failed = ended?.counts.failed;
   const { active, waiting, paused, stopping } = unfinished.activities;
-  if (unfinished.counts.running + failed === 0) return null;
+  if (unfinished.counts.running === 0 && (isPending || failed === 0)) return null;
   const figures = [
     [
       "Running",
@@ -23,7 +24,7 @@ export function RunNumbers({ unfinished }: { readonly unfinished: RunCounts }) {
     ],
     ["Waiting", waiting, { activity: "waiting" }, "for a time or a signal"],
     ["Paused", paused, { activity: "paused" }, "start no steps"],
-    ["Failed", failed, FAILED, "in 24 hours"],
+    ["Failed", failed, FAILED, ended?.isPartial === true ? "or more in 24 hours" : "in 24 hours"],
   ] as const;
   return (
     <Section
@@ -35,9 +36,13 @@ export function RunNumbers({ unfinished }: { readonly unfinished: RunCounts }) {
           <div key={name}>
             <dt>{name}</dt>
             <dd>
-              <Link to="/runs" search={search} aria-label={`${count} ${name.toLowerCase()} runs`}>
-                {numberText(count)}
-              </Link>
+              {count === undefined ? (
+                "–"
+              ) : (
+                <Link to="/runs" search={search} aria-label={`${count} ${name.toLowerCase()} runs`}>
+                  {numberText(count)}
+                </Link>
+              )}
             </dd>
             <dd className={styles.beside}>{words}</dd>
           </div>

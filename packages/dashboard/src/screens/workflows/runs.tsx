@@ -10,6 +10,7 @@ import { visibleText } from "../../json/format-json.ts";
 import { Button, buttonClass, Guarded } from "../../parts/button.tsx";
 import { CopyAs } from "../../parts/copy-as.tsx";
 import { numberText } from "../../parts/count-text.ts";
+import { NotRefreshed } from "../../parts/list-table.tsx";
 import { Empty, Fault } from "../../parts/note.tsx";
 import { Page } from "../../parts/page.tsx";
 import { Select } from "../../parts/select.tsx";
@@ -224,6 +225,7 @@ function List({ filter }: { readonly filter: RunFilter }) {
           `${runs.length} ${runs.length === 1 ? "run" : "runs"} in all`
         )}
       </div>
+      <NotRefreshed query={query} />
     </>
   );
 }

@@ -56,7 +56,7 @@ export function Workflows() {
                 <OverrideMark kind="workflow" name={name} />
               </td>
               <td>
-                <Health counts={recent?.workflows.find(({ workflow }) => workflow === name)} />
+                <Health recent={recent} name={name} />
               </td>
               <td className={table.soft} data-label="version">
                 {version}
@@ -73,8 +73,16 @@ export function Workflows() {
   );
 }
 
-function Health({ counts }: { readonly counts: RunCounts["workflows"][number] | undefined }) {
-  if (counts === undefined) return <span className={table.soft}>none</span>;
+interface HealthProps {
+  readonly recent: RunCounts | undefined;
+  readonly name: string;
+}
+
+function Health({ recent, name }: HealthProps) {
+  const counts = recent?.workflows.find(({ workflow }) => workflow === name);
+  // Only a complete count shows that a workflow has had no runs.
+  if (counts === undefined)
+    return <span className={table.soft}>{recent?.isPartial === false ? "none" : "–"}</span>;
   return (
     <span className={styles.health}>
       {shownCounts(counts)
