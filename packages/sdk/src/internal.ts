@@ -158,7 +158,7 @@ export { baseOf } from "./functions/core/cursor.ts";
 export { createGuestWorker } from "./worker/create-worker.ts";
 export type { GuestWorker } from "./worker/worker.ts";
 export { resolverOptions } from "./worker/isolate/resolver-options.ts";
-export { batchText, deliveryText } from "./portable/relation-text.ts";
+export { batchText, deliveryText, starterText } from "./portable/relation-text.ts";
 export { carry, socketPair, TUNNEL_OPTIONS, TUNNEL_PATH } from "./transport/web-socket.ts";
 export { leftOutProblem } from "./plugins/left-out-libraries.ts";
 export { PLATFORM, platformOf, windowsProgram, type Platform } from "./platform/platform.ts";

@@ -13,6 +13,18 @@ export function batchText({
   return `In a batch of ${size}${failedCount === 0 ? "" : `, of which ${failedCount} failed`}.`;
 }
 
+interface Starter {
+  readonly kind: string;
+  readonly name?: string | null | undefined;
+  readonly deliveryId?: string | null | undefined;
+}
+
+/** The start of a sentence, to which the caller appends the starter's name, if it has one. */
+export function starterText({ kind, name, deliveryId }: Starter): string {
+  if (!name) return `Started by a ${kind} that was deleted`;
+  return `Started by ${deliveryId ? `the delivery ${JSON.stringify(deliveryId)} to ` : ""}the ${kind}`;
+}
+
 interface Delivered {
   readonly action: string;
   readonly state: string;

@@ -13,6 +13,7 @@ import { OUTBOX_ORDER } from "./operations/outbox-order.ts";
 import { PULL_QUEUE_OPERATIONS, returnPulledOnce } from "./operations/pull-queue.ts";
 import { RECORDS } from "./operations/records.ts";
 import { SEARCH } from "./operations/search.ts";
+import { SECRET_LIST } from "./operations/secret-list.ts";
 import { searchSegmentPrune } from "./store/search-index.ts";
 import { DueBatches } from "../engine/background/dispatch/due-batches.ts";
 import { untilDone } from "../engine/background/dispatch/pruner.ts";
@@ -29,6 +30,7 @@ export const APP_OPERATIONS = {
   ...VERSION_CHOICES,
   ...HOLDS,
   ...SEARCH,
+  ...SECRET_LIST,
   ...KEY_ROTATION,
   ...RECORDS,
   ...OUTBOX_ORDER,

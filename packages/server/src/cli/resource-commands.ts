@@ -30,7 +30,6 @@ export function tableCommand<Item>(name: string, description: string, list: List
 const DELETES = {
   Limit: (client, name) => client.limits.delete(name),
   Role: (client, name) => client.roles.delete(name),
-  Secret: (client, name) => client.secrets.delete(name),
   Webhook: (client, name) => client.webhooks.delete(name),
 } satisfies Record<string, (client: Client, name: string) => Promise<void>>;
 

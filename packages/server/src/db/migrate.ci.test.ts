@@ -8,6 +8,7 @@ import { aDatabase, anEmptyDatabaseConnection } from "../../test/database.ts";
 import { bulkChangeNext } from "../engine/changes/store/bulk-change.ts";
 import { isShutOut, serverStart } from "../engine/cluster/store/server.ts";
 import { settingList } from "../settings/store/setting.ts";
+import { workflowVersionMax } from "../workflows/definitions/store/workflow.ts";
 import { RESUME_KINDS } from "../workflows/runs/store/timer.ts";
 import { openDatabase, type Database } from "./db.ts";
 import { migrate, migrationStatus } from "./migrate.ts";
@@ -273,6 +274,23 @@ describe("0300-offline-one-release", () => {
     const woken = await database.query(sql`
       select what, step from baton.timer join baton.run on run.id = run_id where workflow = '0'`);
     assert.deepEqual(woken, [{ what: "resume", step: RESUME_KINDS.indexOf("woken") }]);
+  });
+
+  it("uses up the numbers of deleted versions that stored runs name", async (t) => {
+    const database = await aDatabaseOf05(t);
+    await database.query(sql`set session_replication_role = replica`);
+    await database.query(sql`
+      with live as (
+        insert into baton.run (id, namespace_id, program_id, workflow, workflow_version, state, input)
+        values (gen_random_uuid(), 1, 1, 'live', 3, '{}', 'null'), (gen_random_uuid(), 1, 1, 'ended', 2, '{}', 'null'))
+      insert into baton.run_finished
+        (id, created_at, namespace_id, program_id, revision, generation, depth, outcome, workflow, workflow_version, state, input)
+      values (gen_random_uuid(), now(), 1, 1, 1, 1, 0, 'failed', 'ended', 7, '{}', 'null')`);
+
+    await migrate(database);
+
+    assert.equal(await workflowVersionMax(database, 1, "live"), 3);
+    assert.equal(await workflowVersionMax(database, 1, "ended"), 7);
   });
 
   it("continues a pending deletion, and doubts the retention after a server of 0.3", async (t) => {

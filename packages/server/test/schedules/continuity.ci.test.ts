@@ -128,6 +128,26 @@ describe("the periods of a schedule", () => {
 
     assert.deepEqual(timesOf(await periods()), ["08:00-09:00", "09:00-09:30", "09:30-10:30"]);
   });
+
+  it("are shown by a backfill's preview, which starts none and leaves out those that run", async (t) => {
+    const { operations, wait, periods } = await aBiller(t);
+    await operations.schedulePut(invoices({ cron: "0 * * * *" }));
+    const hoursAgo = (hours: number) => new Date(START_MS - hours * 60 * MINUTE_MS);
+    const range = { from: hoursAgo(3), to: hoursAgo(0) };
+    const middle = { from: hoursAgo(2), to: hoursAgo(1), isConfirmed: false };
+    await operations.scheduleBackfill("report", middle);
+    await wait(0);
+
+    const { ticks, ...counts } = await operations.scheduleBackfillPreview("report", range);
+    await wait(0);
+
+    const hours = ticks.map(({ nominalMs }) => new Date(nominalMs).getUTCHours());
+    assert.deepEqual(hours, [6, 8]);
+    assert.deepEqual(counts, { tickCount: 2, skippedCount: 1, isCountExact: true });
+    assert.deepEqual(timesOf(await periods()), ["06:00-07:00"]);
+    const started = await operations.scheduleBackfill("report", { ...range, isConfirmed: false });
+    assert.deepEqual(started, counts);
+  });
 });
 
 describe("a schedule that leaves the code", () => {

@@ -187,6 +187,52 @@ describe("a webhook", () => {
     const duplicate = { ...first, outcome: "duplicate" };
     assert.deepEqual([afterChange, afterCrash], [duplicate, duplicate]);
     assert.equal((await deliveries(name))[0]?.jobId, first.jobId);
+    assert.equal((await admin.jobExplain(present(first.jobId))).starter?.name, name);
+  });
+
+  it("is named by the job or run that it has started, and by none that it has only found", async () => {
+    const ofRun = async ({ runId }: Answer) => (await admin.runExplain(present(runId))).starter;
+    const submits = await aWebhook({ task: "t" });
+    const starts = await aWebhook({ workflow: "w", uniqueKey: "${body.key}" });
+    const signals = await aWebhook({
+      ...{ workflow: "w", signal: "note" },
+      ...{ uniqueKey: "${body.key}", startInput: "null" },
+    });
+    await aRun({ uniqueKey: "by a program" });
+
+    const jobId = present((await send(submits, {}, "a")).jobId);
+    const starters = [
+      (await admin.jobExplain(jobId)).starter,
+      await ofRun(await send(starts, { key: "by a start" }, "b")),
+      await ofRun(await send(signals, { key: "by a signal" }, "c")),
+      await ofRun(await send(starts, { key: "by a program" }, "d")),
+      await ofRun(await send(signals, { key: "by a program" }, "e")),
+    ];
+
+    assert.deepEqual(starters, [
+      { kind: "webhook", name: submits, deliveryId: "a" },
+      { kind: "webhook", name: starts, deliveryId: "b" },
+      { kind: "webhook", name: signals, deliveryId: "c" },
+      undefined,
+      undefined,
+    ]);
+    const permissions = new Set<Permission>(["jobs:read"]);
+    const reader = await engine.entrance.enterAs({ name: "c", permissions });
+    assert.equal((await reader.jobExplain(jobId)).starter, undefined);
+  });
+
+  it("lists a delivery with the app event that it has emitted, for callers who may read events", async () => {
+    const name = await aWebhook({ emit: "nobody.listens", idempotencyKey: "${body.order}" });
+    const permissions = new Set<Permission>(["webhooks:read"]);
+    const reader = await engine.entrance.enterAs({ name: "c", permissions });
+
+    await send(name, { order: "A1" });
+
+    assert.deepEqual((await deliveries(name))[0]?.event, {
+      ...{ name: "nobody.listens", id: "A1" },
+      ...{ subscriberCount: 0, pendingCount: 0, quarantinedCount: 0 },
+    });
+    assert.equal((await reader.webhookDeliveryList(name, {})).items[0]?.event, undefined);
   });
 
   it("filters and maps by body and headers, and ignores GitHub's ping", async () => {

@@ -101,6 +101,14 @@ class RelatedEvent(NamedTuple):
     state: str
 
 
+class Starter(NamedTuple):
+    """The schedule or webhook that has started a job or run. A deleted schedule has no name."""
+
+    kind: str
+    name: str | None
+    delivery_id: str | None
+
+
 class OtherItem(NamedTuple):
     """Another job of a batch, with its present state."""
 
@@ -125,6 +133,7 @@ class Explanation(NamedTuple):
     risks: list[Risk]
     events: list[RelatedEvent]
     batches: list[AttemptBatch]
+    starter: Starter | None = None
 
 
 class AwaitedJob(NamedTuple):

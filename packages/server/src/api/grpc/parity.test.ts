@@ -147,7 +147,9 @@ const ONLY_REST: Exceptions = {
   "the credentials of browsers": ["sessionOpen", "runTokenOpen", "noteDenied"],
   "the dashboard's editors and triage": [
     "calendarGet",
+    "scheduleBackfillPreview",
     "workflowCheck",
+    "workflowVersionNumbers",
     "overrideList",
     "errorMark",
     "errorUnmark",

@@ -97,6 +97,25 @@ export function workflowRoutes(app: HttpApp): void {
     },
   });
 
+  route("GET /workflows/:name/versions", {
+    operationId: "listWorkflowVersions",
+    summary: "The newest 1,000 versions of a workflow",
+    description: "Newest first. A deleted version leaves a gap, because no number is reused.",
+    response: {
+      200: Type.Object({
+        items: Type.Array(
+          Type.Object({ version: Type.Integer(), createdAt: Type.String({ format: "date-time" }) }),
+        ),
+      }),
+      ...refusals(404),
+    },
+    handler: async ({ params, operations }) => ({
+      items: (await operations.workflowVersionNumbers(params.name)).map(
+        ({ version, createdAt }) => ({ version, createdAt: createdAt.toISOString() }),
+      ),
+    }),
+  });
+
   route("DELETE /workflows/:name", {
     operationId: "deleteWorkflow",
     summary: "Deletes one version of a workflow",

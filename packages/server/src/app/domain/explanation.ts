@@ -40,6 +40,19 @@ export type ForecastView =
     }
   | { readonly kind: "unknown"; readonly reason: string };
 
+const Starter = resource(
+  {
+    kind: Type.Enum(["schedule", "webhook"], { type: "string" }),
+    name: optional(Type.String({ description: "Absent: the schedule was deleted." })),
+    deliveryId: optional(Type.String({ description: "The sender's id of a webhook's delivery." })),
+  },
+  {
+    description:
+      "The schedule or webhook that has started the job or run. Needs schedules:read or webhooks:read. An app event is in events.",
+  },
+);
+export type StarterView = View<typeof Starter>;
+
 const rate = (description: string) => optional(Type.Number({ description }));
 export const ExplanationSchema = resource(
   {
@@ -51,6 +64,7 @@ export const ExplanationSchema = resource(
       Type.Array(refTo(RiskSchema), { description: "What about the job or run needs a person." }),
       [],
     ),
+    starter: optional(Starter),
     events: withDefault(
       Type.Array(RelatedEvent, {
         description:

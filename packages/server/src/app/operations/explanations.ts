@@ -26,6 +26,7 @@ import {
   type Explanation,
   type QueueFacts,
 } from "../domain/explanation.ts";
+import { starterOfWork } from "../store/starter.ts";
 import type { WaitReason } from "../../engine/jobs/domain/wait-reason-view.ts";
 
 /** Waiting jobs of one task are counted up to here: up to seconds of PostgreSQL's time. */
@@ -36,6 +37,8 @@ const TASKS_MAX = 50;
 const KEYS_MAX = 50;
 /** Jobs of a run that are looked at. */
 const STEPS_MAX = 50;
+
+const STARTER_NEEDS = { schedule: "schedules:read", webhook: "webhooks:read" } as const;
 
 const READS = { ...IN_NAMESPACE, object: itself, payloads: { risks: RISK_PAYLOADS } } as const;
 
@@ -132,14 +135,22 @@ async function withRelations(
   kind: "job" | "run",
   explanation: Explanation,
 ): Promise<Explanation> {
-  const { reads, caller } = context;
+  const { reads, namespaceId, caller } = context;
   const id = explanation.name;
-  const [found, events, batches] = await Promise.all([
+  const [found, starter, events, batches] = await Promise.all([
     context.risks.find(context, { of: { kind, id } }),
+    read(reads, () => starterOfWork(reads, namespaceId, kind, id)),
     isPermittedForAll(caller, "app_events:read") ? read(reads, () => eventsOfWork(reads, id)) : [],
     kind === "job" ? read(reads, () => batchesOfJob(reads, id)) : [],
   ]);
-  return { ...explanation, risks: riskViews(found), events, batches };
+  const isShown = starter !== undefined && isPermittedForAll(caller, STARTER_NEEDS[starter.kind]);
+  return {
+    ...explanation,
+    risks: riskViews(found),
+    starter: isShown ? starter : undefined,
+    events,
+    batches,
+  };
 }
 
 function isSetAside({ reads }: EngineContext, item: string): Promise<boolean> {

@@ -158,9 +158,14 @@ const DELIVERY_COLUMNS: readonly Column<WebhookDelivery>[] = [
     cell: ({ outcome }) => outcome,
     style: ({ outcome }) => (outcome === "accepted" || outcome === "ignored" ? "green" : "red"),
   },
-  {
-    head: "RESULT",
-    cell: ({ error, jobId, runId }) =>
-      error ?? (jobId && `job ${jobId}`) ?? (runId && `run ${runId}`) ?? "app event",
-  },
+  { head: "RESULT", cell: resultText },
 ];
+
+function resultText({ outcome, error, jobId, runId, event }: WebhookDelivery): string {
+  if (outcome === "failed") return `The sender must send it again: ${error}`;
+  if (event === undefined)
+    return error ?? (jobId && `job ${jobId}`) ?? (runId && `run ${runId}`) ?? "app event";
+  const trouble =
+    event.quarantinedCount > 0 ? ", quarantined" : event.subscriberCount === 0 ? ", untaken" : "";
+  return `app event ${event.name} ${JSON.stringify(event.id)}${trouble}`;
+}

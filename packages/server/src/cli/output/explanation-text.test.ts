@@ -25,6 +25,7 @@ function textOfRun(summary: string, pause?: { by: string; reason: string }): str
   });
   const none = {
     risks: [],
+    starter: undefined,
     events: [],
     batches: [],
     forecast: undefined,

@@ -1,6 +1,6 @@
-/** What a job or run is related to: its app events, its batches, and what it blocks. */
+/** What a job or run is related to: what has started it, its app events, its batches, and what it blocks. */
 import type { Client, Explanation } from "@baton/sdk";
-import { batchText, deliveryText } from "@baton/sdk/internal";
+import { batchText, deliveryText, starterText } from "@baton/sdk/internal";
 
 import { reasonOf } from "../../base/error-reason.ts";
 import { note, writeLine } from "./output.ts";
@@ -12,7 +12,11 @@ import { agoText } from "./time-text.ts";
 const OTHERS_SHOWN_MAX = 3;
 
 /** Paragraphs. */
-export function relationTexts({ events, batches }: Explanation, now: Date): readonly string[] {
+export function relationTexts(
+  { starter, events, batches }: Explanation,
+  now: Date,
+): readonly string[] {
+  const ofStarter = starter ? [`${starterText(starter)} ${starter.name ?? ""}`.trimEnd()] : [];
   const ofEvents = events.map(
     (one) => `${deliveryText(one)} ${one.name} ${JSON.stringify(one.id)}, ${agoText(one.at, now)}`,
   );
@@ -25,7 +29,9 @@ export function relationTexts({ events, batches }: Explanation, now: Date): read
       ...(restCount > 0 ? [`  and ${restCount} more`] : []),
     ];
   });
-  return [ofEvents, ofBatches].map((lines) => lines.map(printable).join("\n")).filter(Boolean);
+  return [[...ofStarter, ...ofEvents], ofBatches]
+    .map((lines) => lines.map(printable).join("\n"))
+    .filter(Boolean);
 }
 
 /** Follows a status, whose exit code must not depend on this second read. */

@@ -57,7 +57,13 @@ export async function sendStored(
     });
     if (checked.kind === "problems") {
       const fields = checked.problems.map(({ field }) => field).join(", ");
-      return failed(`With the values of the channel's secrets, ${fields} is invalid.`);
+      // Such a break comes unnoticed with a pasted value, and nobody can look at the value afterwards.
+      const hints = filled.given
+        .filter(({ value }) => value.endsWith("\n"))
+        .map((secret) => ` The secret ${JSON.stringify(secret.name)} ends with a line break.`);
+      return failed(
+        `With the values of the channel's secrets, ${fields} is invalid.${hints.join("")}`,
+      );
     }
     // Recipients are stored and shown as they are written, without the values of secrets.
     const shown = new Map(

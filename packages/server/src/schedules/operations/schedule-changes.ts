@@ -15,6 +15,7 @@ import { deleteCalendar, putCalendar } from "../transactions/change-calendars.ts
 import * as change from "../transactions/change-schedules.ts";
 import { applySchedules } from "../transactions/declare-schedules.ts";
 import { settleMissedTicks, type MissedRange } from "../transactions/missed-ticks.ts";
+import type { BackfillRequest } from "../transactions/plan-backfill.ts";
 import type { ScheduleScope } from "../transactions/check-requests.ts";
 import { rowOf, SCHEDULE_PAYLOADS, scheduleOf, type ScheduleContext } from "./schedule-views.ts";
 import { requireValidInput } from "./schedule-inputs.ts";
@@ -167,7 +168,7 @@ export const SCHEDULE_CHANGES = {
   /** Runs the ticks of a past range. @throws AppError schedule_not_found, invalid_argument */
   scheduleBackfill: operation({
     ...STARTS,
-    run: async (context: ScheduleContext, name: string, range: change.BackfillRequest) => {
+    run: async (context: ScheduleContext, name: string, range: BackfillRequest) => {
       const { tickCount, skippedCount, isCountExact } = await apply(
         context,
         withConflictRetry,

@@ -24,6 +24,7 @@ import * as store from "../store/schedule.ts";
 import { tickList, tickStarts, type TickRow } from "../store/tick.ts";
 import { calendarNotFound } from "../transactions/change-calendars.ts";
 import { badSchedule } from "../transactions/check-requests.ts";
+import { firstTicksOf, planBackfill, type BackfillRequest } from "../transactions/plan-backfill.ts";
 import {
   calendarsOf,
   rowOf,
@@ -35,6 +36,8 @@ import {
 
 const DAY_MS = 86_400_000;
 const PLAN_MS_DEFAULT = 28 * DAY_MS;
+/** More than a person reads through. The count says how many follow. */
+const BACKFILL_TICKS_SHOWN = 100;
 const STARTS_MAX = 10_000;
 const STARTS_OF_ONE_MAX = 1_000;
 
@@ -156,6 +159,23 @@ export const SCHEDULE_READS = {
         limit: LIST_LIMIT_MAX,
       });
       return { ...plan, summary: describeRule(rule) };
+    },
+  }),
+  /** What a confirmed backfill would run now: the counts, and the first ticks. @throws AppError schedule_not_found, invalid_argument */
+  scheduleBackfillPreview: operation({
+    ...READS,
+    object: itself,
+    run: async (
+      context: ScheduleContext,
+      name: string,
+      range: Omit<BackfillRequest, "isConfirmed">,
+    ) => {
+      const { db, schedules } = context;
+      const row = await rowOf(context, name);
+      const plan = await withRetry(db, () =>
+        planBackfill(db, schedules, row, { ...range, isConfirmed: true }),
+      );
+      return { ...plan.counts, ticks: firstTicksOf(plan, BACKFILL_TICKS_SHOWN) };
     },
   }),
   /** Newest first. @throws AppError schedule_not_found, invalid_cursor, invalid_argument */

@@ -3,18 +3,17 @@ import { isDeepStrictEqual } from "node:util";
 
 import { AppError } from "../../base/errors.ts";
 import { newJobId } from "../../base/job-id.ts";
-import { BACKFILL_TICKS_MAX, BACKFILL_UNCONFIRMED_TICKS_MAX } from "../../base/limits.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import { requirePrecondition, type Precondition } from "../../base/precondition.ts";
 import { mergeEffects, NO_EFFECTS } from "../../engine/jobs/transactions/effects.ts";
 import { runTickNow } from "../domain/advance-schedule.ts";
 import type { ScheduleRequest, ScheduleSpec } from "../domain/schedule-spec.ts";
-import { backfillCovered, backfillInsertMany } from "../store/backfill.ts";
+import { backfillInsertMany } from "../store/backfill.ts";
 import * as store from "../store/schedule.ts";
 import { advanceLocked, advancing, DUE_NOW, still, writeSchedules } from "./advance-schedules.ts";
-import { rulesInForce } from "./backfill.ts";
 import { checkIn, type ScheduleScope } from "./check-requests.ts";
 import { takeGaps } from "./missed-ticks.ts";
+import { planBackfill, type BackfillCounts, type BackfillRequest } from "./plan-backfill.ts";
 import {
   fireLate,
   insert,
@@ -154,72 +153,26 @@ export function runSchedule(
   });
 }
 
-export interface BackfillRequest {
-  readonly from: Date;
-  readonly to: Date;
-  /** Whether more than BACKFILL_UNCONFIRMED_TICKS_MAX ticks are meant. */
-  readonly isConfirmed: boolean;
-  /** Also runs the ticks that have succeeded or are unfinished. @default false */
-  readonly isRepeat?: boolean | undefined;
-}
-
 /**
- * Runs the ticks of a past range, each by the rule that was in force then. Ticks that have succeeded or are unfinished are left out,
- * because their work would be done twice.
+ * Runs the ticks of a past range that `planBackfill` chooses, each by the rule that was in force then.
  *
- * @returns how many will run, and how many are left out
  * @throws AppError schedule_not_found, invalid_argument
  */
 export function backfillSchedule(
   scope: ScheduleScope,
   name: string,
-  { from, to, isConfirmed, isRepeat = false }: BackfillRequest,
-): Promise<
-  ChangedSchedule & {
-    readonly tickCount: number;
-    readonly skippedCount: number;
-    readonly isCountExact: boolean;
-  }
-> {
+  request: BackfillRequest,
+): Promise<ChangedSchedule & BackfillCounts> {
   return scope.db.transaction(async (tx) => {
     const { row } = await requireLocked(tx, scope, name);
-    const [fromMs, toMs] = [from.getTime(), to.getTime()];
-    if (fromMs >= toMs) throw badRange("to", `after from (${from.toISOString()})`, to);
-    if (toMs > row.now_ms) throw badRange("to", "in the past", to);
-    const rules = await rulesInForce(tx, scope, row);
-    const { count, isExact } = rules.count(fromMs, toMs);
-    const most = isConfirmed ? BACKFILL_TICKS_MAX : BACKFILL_UNCONFIRMED_TICKS_MAX;
-    if (count > most || (!isExact && !isConfirmed)) {
-      throw new AppError(
-        "invalid_argument",
-        `The range has ${isExact ? "" : "more than "}${count} ticks; ` +
-          (isConfirmed
-            ? `one backfill runs at most ${most}. Choose a shorter range.`
-            : `more than ${most} must be confirmed: isConfirmed in the API, --yes in the CLI.`),
-        { field: "isConfirmed", tickCount: count },
-      );
-    }
-    const buffered = store.stateOf(row).buffered.map((ms) => ({ fromMs: ms, toMs: ms + 1 }));
-    const covered = isRepeat
-      ? []
-      : [...buffered, ...(await backfillCovered(tx, row.id, fromMs, toMs))];
-    const parts = rules.uncovered({ fromMs, toMs }, covered);
+    const { counts, rules, ranges } = await planBackfill(tx, scope, row, request);
     await backfillInsertMany(
       tx,
       row.id,
-      parts.map((part) => ({ ...part, id: newJobId(row.now_ms) })),
+      ranges.map((range) => ({ ...range, id: newJobId(row.now_ms) })),
     );
-    const tickCount = parts.reduce((sum, part) => sum + part.count, 0);
-    const skippedCount = Math.max(0, count - tickCount);
-    await takeGaps(tx, row.id, rules, { fromMs, toMs });
-    return { id: row.id, tickCount, skippedCount, isCountExact: isExact, effects: DUE_NOW };
+    const { from, to } = request;
+    await takeGaps(tx, row.id, rules, { fromMs: from.getTime(), toMs: to.getTime() });
+    return { id: row.id, ...counts, effects: DUE_NOW };
   });
-}
-
-function badRange(field: string, expected: string, value: Date): AppError {
-  return new AppError(
-    "invalid_argument",
-    `${field} must be ${expected}, got ${value.toISOString()}.`,
-    { field },
-  );
 }

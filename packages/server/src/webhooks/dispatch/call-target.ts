@@ -12,6 +12,7 @@ import { exposesSecret } from "../../engine/jobs/domain/secret-use.ts";
 import { idempotencyTaken } from "../../engine/submit/store/job-enqueue.ts";
 import { jobGet } from "../../engine/jobs/store/job-read.ts";
 import { signalNeeds } from "../../workflows/definitions/domain/approval-signal.ts";
+import { messageFind } from "../../workflows/mailboxes/store/run-message.ts";
 import type { RunRequest } from "../../workflows/runs/domain/run-request.ts";
 import type { StartedRun } from "../../workflows/runs/domain/run-view.ts";
 import { runFull } from "../../workflows/runs/store/run-read.ts";
@@ -54,6 +55,7 @@ interface TargetAnswer {
   readonly outcome: "accepted" | "discarded";
   readonly jobId?: string;
   readonly runId?: string;
+  readonly isStart?: boolean;
   readonly reason?: string;
 }
 
@@ -141,11 +143,12 @@ export async function callTarget(
         const spec = { task, input, idempotencyKey, fillSecrets: true, ...tagged };
         const [job] = await operations.submit([{ ...spec, mayLackLimitKey: true }], [], requestId);
         assert(job !== undefined, "a submit answers for each job");
-        return { outcome: "accepted", jobId: job.jobId };
+        return { outcome: "accepted", jobId: job.jobId, isStart: !job.isDuplicate };
       }
       assert(workflow !== undefined, "a webhook has a target");
       const request = { workflow, input, correlationId, idempotencyKey, uniqueKey, ...tagged };
-      return { outcome: "accepted", runId: (await operations.runStart(request, requestId)).runId };
+      const { runId, isDuplicate } = await operations.runStart(request, requestId);
+      return { outcome: "accepted", runId, isStart: !isDuplicate };
     } catch (error) {
       // Two events for one change differ in their ids. After an error the sender would retry until the key has expired.
       const holder = await withRetry(db, () => sameTargetHolder(db, namespaceId, webhook, error));
@@ -171,7 +174,8 @@ export async function callTarget(
     const { runId } = await (replyTimeoutMs === undefined
       ? operations.messageSend(message, requestId)
       : operations.messageAsk(message, { waitMs: 0, requestId }));
-    return { outcome: "accepted", runId };
+    const sent = start && (await withRetry(db, () => messageFind(db, namespaceId, to, requestId)));
+    return { outcome: "accepted", runId, isStart: sent?.is_start === true };
   } catch (error) {
     // A failed run can be retried, and then needs the signal.
     const isOver =

@@ -139,14 +139,14 @@ export class Receiver {
     if (first === undefined) {
       try {
         const reason = reasonToIgnore(webhook, delivery);
-        const answer =
+        const { isStart, ...answer } =
           reason === undefined
             ? await callTarget(this.#parts, scope, { webhook, delivery, requestId: key })
-            : ({ outcome: "ignored", reason } as const);
+            : ({ outcome: "ignored", reason, isStart: false } as const);
         // A concurrent repeat may have ended the run.
         first = answer.outcome === "discarded" ? await committed() : undefined;
         if (first === undefined) {
-          await note({ ...answer, error: answer.reason });
+          await note({ ...answer, isStart, error: answer.reason });
           return answer;
         }
       } catch (error) {
@@ -167,7 +167,12 @@ export class Receiver {
     const isJob = first.delivery_id === null ? webhook.task !== undefined : first.job_id !== null;
     const isRun = first.delivery_id === null ? webhook.emit === undefined : first.run_id !== null;
     const ids = isJob ? { jobId: first.id } : isRun && { runId: first.id };
-    await note({ outcome: "accepted", ...ids });
+    // If the first attempt was never listed, as after a crash, only its receipt tells that it has created the job or run.
+    const isStart =
+      first.delivery_id === null &&
+      (webhook.signal ?? webhook.emit) === undefined &&
+      !first.is_duplicate;
+    await note({ outcome: "accepted", ...ids, isStart });
     return { outcome: "duplicate", ...ids };
   }
 

@@ -83,6 +83,21 @@ export const WebhookDelivery = resource(
     attemptCount: Type.Integer({ description: "Rejected requests are only sampled." }),
     jobId: optional(Type.String({ format: "uuid" })),
     runId: optional(Type.String({ format: "uuid" })),
+    event: optional(
+      resource(
+        {
+          name: Type.String(),
+          id: Type.String(),
+          subscriberCount: Type.Integer(),
+          pendingCount: Type.Integer(),
+          quarantinedCount: Type.Integer(),
+        },
+        {
+          description:
+            "The app event that it has emitted, while that is kept. Needs app_events:read for all tasks.",
+        },
+      ),
+    ),
     errorCode: optional(Type.String()),
     error: text("Why it was not accepted."),
   },

@@ -5,6 +5,7 @@ import { checkName, show } from "../../base/names.ts";
 import { IN_NAMESPACE, itself, itsName, operation } from "../../base/operation.ts";
 import type { Page } from "../../base/page.ts";
 import { checkLimit, page, positionOf, refuse, type PageOptions } from "../../base/pages.ts";
+import { isPermittedForAll } from "../../base/scope.ts";
 import { commandText } from "../../base/shell/command-line.ts";
 import { read } from "../../db/read.ts";
 import { withRetry } from "../../db/retry.ts";
@@ -89,7 +90,8 @@ export const WEBHOOKS = {
         deliveryList(reads, namespaceId, name, { outcome, beforeNumber, limit: limit + 1 }),
       );
       const { items, nextCursor } = page(list, rows, limit, (row) => String(row.number));
-      return { items: items.map(deliveryView), nextCursor };
+      const showsEvents = isPermittedForAll(context.caller, "app_events:read");
+      return { items: items.map((row) => deliveryView(row, showsEvents)), nextCursor };
     },
   }),
   /**
@@ -151,7 +153,7 @@ function webhookView(
   return { ...definition, ...change, url: `${baseUrl()}webhooks/${path}` };
 }
 
-function deliveryView(row: DeliveryRow): WebhookDeliveryView {
+function deliveryView(row: DeliveryRow, showsEvents: boolean): WebhookDeliveryView {
   return {
     at: row.at,
     deliveryId: row.delivery_id ?? undefined,
@@ -159,6 +161,7 @@ function deliveryView(row: DeliveryRow): WebhookDeliveryView {
     attemptCount: row.attempt_count,
     jobId: row.job_id ?? undefined,
     runId: row.run_id ?? undefined,
+    event: showsEvents ? (row.event ?? undefined) : undefined,
     errorCode: row.error_code ?? undefined,
     error: row.error ?? undefined,
   };

@@ -140,6 +140,14 @@ export const SCHEDULE_CASES = {
     ],
     renew: ({ operations }) => again(haveSchedule(operations, "s")),
   },
+  scheduleBackfillPreview: {
+    shows: [
+      {
+        ...rest("POST /api/v1/schedules/{name}/backfill/preview", { ...inSchedule, body: PAST }),
+        sign: () => "tickCount",
+      },
+    ],
+  },
   scheduleBackfill: {
     shows: [
       rest("POST /api/v1/schedules/{name}/backfill", { ...inSchedule, body: FUTURE }),

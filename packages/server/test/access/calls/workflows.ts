@@ -92,6 +92,11 @@ export const WORKFLOW_CASES = {
     ],
   },
   workflowVersionList: { shows: [rest("GET /api/metadata/workflow")] },
+  workflowVersionNumbers: {
+    shows: [
+      { ...rest("GET /api/v1/workflows/{name}/versions", named("w")), sign: () => "createdAt" },
+    ],
+  },
   workflowDelete: {
     changes: [
       rest("DELETE /api/metadata/workflow/{name}/{version}", { param: () => "w", step: "1" }),

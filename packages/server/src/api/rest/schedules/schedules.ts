@@ -154,25 +154,52 @@ export function scheduleRoutes(app: HttpApp): void {
     },
   });
 
+  const backfillRange = {
+    from: Type.String({ format: "date-time", description: "RFC 3339 with an offset." }),
+    to: Type.String({ format: "date-time", description: "Exclusive." }),
+    isRepeat: optional(
+      Type.Boolean({ description: "Also runs the ticks that have succeeded or are unfinished." }),
+    ),
+  };
+  const backfillCounts = {
+    tickCount: Type.Integer(),
+    skippedCount: Type.Integer({ description: "Ticks that have succeeded or are unfinished." }),
+    isCountExact: Type.Boolean(),
+  };
+
+  route("POST /schedules/:name/backfill/preview", {
+    operationId: "previewBackfill",
+    summary: "Shows which ticks a backfill would run, and starts nothing",
+    calls: ["scheduleBackfillPreview"],
+    body: closed(backfillRange),
+    response: {
+      200: Type.Object({
+        ...backfillCounts,
+        ticks: Type.Array(refTo(PlannedTick), { description: "The first 100." }),
+      }),
+      ...refusals(400, 404),
+    },
+    handler: async ({ params, body, operations }) => {
+      const preview = await operations.scheduleBackfillPreview(params.name, {
+        from: parseInstant("from", body.from),
+        to: parseInstant("to", body.to),
+        isRepeat: body.isRepeat ?? false,
+      });
+      return { ...preview, ticks: preview.ticks.map(plannedTickJson) };
+    },
+  });
+
   route("POST /schedules/:name/backfill", {
     operationId: "backfillSchedule",
     summary: "Backfills a past time range",
     description: "Each tick uses the rule that was in effect at its time.",
     calls: ["scheduleBackfill"],
     body: closed({
-      from: Type.String({ format: "date-time", description: "RFC 3339 with an offset." }),
-      to: Type.String({ format: "date-time", description: "Exclusive." }),
+      ...backfillRange,
       isConfirmed: optional(Type.Boolean({ description: "Needed for more than 1000 ticks." })),
-      isRepeat: optional(
-        Type.Boolean({ description: "Also runs the ticks that have succeeded or are unfinished." }),
-      ),
     }),
     response: {
-      202: Type.Object({
-        tickCount: Type.Integer(),
-        skippedCount: Type.Integer({ description: "Ticks that have succeeded or are unfinished." }),
-        isCountExact: Type.Boolean(),
-      }),
+      202: Type.Object(backfillCounts),
       ...refusals(400, 404),
     },
     handler: async (request, reply) => {

@@ -1,4 +1,4 @@
-import type { SecretView } from "@baton/sdk";
+import { BatonError, type SecretView } from "@baton/sdk";
 import { Command, Option } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
@@ -8,7 +8,7 @@ import { note, writeJson } from "../../output/output.ts";
 import type { Column } from "../../output/table.ts";
 import { printable } from "../../output/terminal.ts";
 import { agoText } from "../../output/time-text.ts";
-import { deleteCommand, tableCommand } from "../../resource-commands.ts";
+import { tableCommand } from "../../resource-commands.ts";
 
 /** `baton secrets` */
 export function createCommand(): Command {
@@ -16,7 +16,7 @@ export function createCommand(): Command {
     .description("Manages secrets, which job inputs reference with secret(name).")
     .addCommand(listCommand(), { isDefault: true })
     .addCommand(setCommand())
-    .addCommand(deleteCommand("Secret", "Deletes a secret. Jobs that reference it fail."))
+    .addCommand(deleteCommand())
     .addCommand(rotateKeyCommand());
 }
 
@@ -25,7 +25,7 @@ function listCommand(): Command {
     read: (client) => client.secrets.list(),
     columns: COLUMNS,
     none: "No secrets.",
-    json: secretJson,
+    json: (secret) => ({ ...secretJson(secret), usedBy: secret.usedBy }),
   });
 }
 
@@ -60,6 +60,29 @@ function setCommand(): Command {
     });
 }
 
+function deleteCommand(): Command {
+  return clientCommand(
+    "delete",
+    "Deletes a secret. The jobs, channels and webhooks that reference it fail.",
+  )
+    .argument("<name>", "name of the secret")
+    .action(async (name: string, flags: ClientFlags) => {
+      const usedBy = await useClient(flags, async (client) => {
+        // A caller may have the permission to delete secrets without that to list them.
+        const secrets = await client.secrets.list().catch((error: unknown) => {
+          if (error instanceof BatonError && error.code === "permission_denied") return [];
+          throw error;
+        });
+        await client.secrets.delete(name);
+        return secrets.find((one) => one.name === name)?.usedBy ?? [];
+      });
+      if (usedBy.length > 0)
+        note(`These still reference the deleted secret: ${printable(usedBy.join(", "))}.`);
+      if (flags.json) return writeJson({ name });
+      note(`Secret ${printable(name)} is deleted.`);
+    });
+}
+
 function rotateKeyCommand(): Command {
   return clientCommand(
     "rotate-key",
@@ -74,6 +97,7 @@ function rotateKeyCommand(): Command {
 const COLUMNS: readonly Column<SecretView>[] = [
   { head: "SECRET", cell: ({ name }) => name },
   { head: "TASKS", cell: ({ tasks }) => tasks.join(", ") || "all", isElastic: true },
+  { head: "USED BY", cell: ({ usedBy }) => usedBy.join(", "), isElastic: true },
   { head: "SET", cell: ({ updatedAt }) => agoText(updatedAt) },
   { head: "BY", cell: ({ updatedBy }) => updatedBy, isElastic: true },
 ];

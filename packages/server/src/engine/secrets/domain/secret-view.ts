@@ -11,6 +11,11 @@ export const Secret = Type.Object(
     tasks: Type.Array(Type.String(), { description: SECRET_TASKS }),
     updatedAt: instant(),
     updatedBy: Type.String(),
+    usedBy: Type.Optional(
+      Type.Array(Type.String(), {
+        description: "In lists: each `channel:<name>` and `webhook:<name>` that refers to it.",
+      }),
+    ),
     warning: Type.Optional(
       Type.Unsafe<string | undefined>(
         Type.String({ description: "When a value is set: why it is risky." }),

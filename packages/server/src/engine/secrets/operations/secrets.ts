@@ -1,4 +1,4 @@
-/** Operations on secrets. Callers can set a value, but no operation returns one. */
+/** Operations on secrets. Callers can set a value, but no operation returns one. The list is in app/operations/secret-list.ts. */
 import { SHORT_SECRET_CHARACTERS_MAX } from "@baton/sdk/contract";
 
 import { AppError } from "../../../base/errors.ts";
@@ -6,7 +6,7 @@ import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../../base
 import type { Precondition } from "../../../base/precondition.ts";
 import { withRetry } from "../../../db/retry.ts";
 import type { SecretView } from "../domain/secret-view.ts";
-import { secretDelete, secretList } from "../store/secret.ts";
+import { secretDelete } from "../store/secret.ts";
 import { writeSecret, type NewSecret } from "../transactions/secrets.ts";
 import type { EngineContext } from "../../context.ts";
 
@@ -17,14 +17,6 @@ const SHORT =
 const CHANGES = { permission: "secrets:change", payloads: "none" } as const;
 
 export const SECRETS = {
-  /** By name, without their values. */
-  secretList: operation({
-    ...IN_NAMESPACE,
-    permission: "secrets:read",
-    object: "none",
-    payloads: "none",
-    run: ({ db, namespaceId }: EngineContext) => withRetry(db, () => secretList(db, namespaceId)),
-  }),
   /** Creates or replaces. @throws AppError invalid_argument, resource_exhausted, secret_key_missing */
   secretPut: operation({
     ...CHANGES,

@@ -21,6 +21,7 @@ import {
   workflowFind,
   workflowList,
   workflowVersionList,
+  workflowVersionNumbers,
   type WorkflowRow,
 } from "../store/workflow.ts";
 import { changeVersions } from "../../deployments/transactions/change-versions.ts";
@@ -45,6 +46,9 @@ export interface PutOptions extends Precondition {
   /** Of a function: the steps that its code has dropped. */
   readonly removedSteps?: readonly string[] | undefined;
 }
+
+/** More than a person chooses from. Older versions can still be read by their numbers. */
+const VERSIONS_LISTED_MAX = 1_000;
 
 const READS = {
   ...IN_NAMESPACE,
@@ -166,6 +170,15 @@ export const WORKFLOWS = {
       );
       return page(list, rows.map(workflowView), limit, (row) => `${row.version} ${row.name}`);
     },
+  }),
+  /** The newest 1,000 versions that a workflow still has; deleted ones leave gaps. Empty if it has none. */
+  workflowVersionNumbers: operation({
+    ...READS,
+    object: itself,
+    run: async ({ db, namespaceId }: WorkflowContext, name: string) =>
+      checkWorkName("workflow", name) === undefined
+        ? withRetry(db, () => workflowVersionNumbers(db, namespaceId, name, VERSIONS_LISTED_MAX))
+        : [],
   }),
   /** Runs of this version go on. @throws AppError workflow_not_found */
   workflowDelete: operation({

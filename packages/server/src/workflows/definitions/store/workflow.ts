@@ -145,7 +145,24 @@ export async function workflowInsert(
        set program_id = excluded.program_id, definition = excluded.definition, created_at = baton.clock()`);
 }
 
-/** Deletes a version. Its runs go on, because they refer to the program, which stays. @returns whether the version existed */
+/** The highest number that a version of a workflow has, or has had; 0 if there never was one. */
+export async function workflowVersionMax(
+  db: Db,
+  namespaceId: number,
+  name: string,
+): Promise<number> {
+  const isOwn = sql`namespace_id = ${namespaceId} and name = ${name}`;
+  const [row] = await db.query<{ readonly version: number | null }>(sql`
+    select greatest((select max(version) from baton.workflow where ${isOwn}),
+                    (select version from baton.workflow_deleted where ${isOwn})) as version`);
+  return row?.version ?? 0;
+}
+
+/**
+ * Deletes a version, and notes that its number is used up. Its runs go on, because they refer to the program, which stays.
+ *
+ * @returns whether the version existed
+ */
 export async function workflowDelete(
   db: Db,
   namespaceId: number,
@@ -153,8 +170,14 @@ export async function workflowDelete(
   version: number,
 ): Promise<boolean> {
   const gone = await db.query(sql`
-    delete from baton.workflow
-     where namespace_id = ${namespaceId} and name = ${name} and version = ${version}::numeric
+    with gone as (
+      delete from baton.workflow
+       where namespace_id = ${namespaceId} and name = ${name} and version = ${version}::numeric
+      returning namespace_id, name, version
+    )
+    insert into baton.workflow_deleted as old (namespace_id, name, version)
+    select namespace_id, name, version from gone
+    on conflict (namespace_id, name) do update set version = greatest(old.version, excluded.version)
     returning version`);
   return gone.length > 0;
 }
@@ -175,6 +198,21 @@ export function workflowVersionList(
        ${name === undefined ? sql`` : sql`and name = ${name}`}
      order by name, version
      limit ${page.limit}`);
+}
+
+/** The versions of a workflow without their definitions, newest first. */
+export function workflowVersionNumbers(
+  db: Db,
+  namespaceId: number,
+  name: string,
+  limit: number,
+): Promise<readonly { readonly version: number; readonly createdAt: Date }[]> {
+  return db.query(sql`
+    select version, created_at as "createdAt"
+      from baton.workflow
+     where namespace_id = ${namespaceId} and name = ${name}
+     order by version desc
+     limit ${limit}`);
 }
 
 /** The latest version of each workflow, by name. */

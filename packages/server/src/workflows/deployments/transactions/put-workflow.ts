@@ -5,6 +5,7 @@
  * Programs send their definitions at every start. So most of this file decides when not to add a version: new runs start with the latest
  * version, and the restart of an old program must not make its definition the latest again.
  */
+import { AppError } from "../../../base/errors.ts";
 import { checkWorkName } from "../../../base/names.ts";
 import { requirePrecondition, type Precondition } from "../../../base/precondition.ts";
 import type { Scope } from "../../../base/scope.ts";
@@ -17,6 +18,7 @@ import {
   workflowFind,
   workflowHad,
   workflowInsert,
+  workflowVersionMax,
   type WorkflowRow,
 } from "../../definitions/store/workflow.ts";
 import { changeVersions } from "./change-versions.ts";
@@ -93,11 +95,25 @@ async function putVersion(
   if (latest !== undefined && isNewOnly && (await isOutdated(tx, namespaceId, definition, latest)))
     return { workflow: latest, isNew: false };
   const programId = await storeProgram(tx, definition);
-  const version = given ?? (latest?.version ?? 0) + 1;
+  const version = given ?? (await nextVersion(tx, namespaceId, name));
   await workflowInsert(tx, namespaceId, { name, version, program_id: programId, definition });
   const workflow = await workflowFind(tx, namespaceId, name, version);
   if (workflow === undefined) throw new Error(`version ${version} of ${name} is not there`);
   return { workflow, isNew: true };
+}
+
+/** The column is an `integer`. Only a compatibility API, whose caller states the version, gets this far. */
+const VERSION_MAX = 2 ** 31 - 1;
+
+/** A number that no version has had. With that of a deleted version, its runs would seem to execute the new definition. */
+async function nextVersion(tx: Db, namespaceId: number, name: string): Promise<number> {
+  const highest = await workflowVersionMax(tx, namespaceId, name);
+  if (highest < VERSION_MAX) return highest + 1;
+  throw new AppError(
+    "invalid_argument",
+    `Cannot number a new version of the workflow ${JSON.stringify(name)}: it has had version ${VERSION_MAX}, the highest. Use another name.`,
+    { field: "name" },
+  );
 }
 
 /**
