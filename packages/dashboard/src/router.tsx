@@ -142,7 +142,8 @@ const routes = [
   }),
   createRoute({
     getParentRoute,
-    path: "/schedules/new",
+    // Not below /schedules, where it would hide the schedule that has this name.
+    path: "/schedule-editor",
     component: lazy(() => import("./screens/schedules/schedule-edit.tsx"), "NewSchedule"),
     validateSearch: texts("task"),
   }),
@@ -198,7 +199,7 @@ const routes = [
     getParentRoute,
     path: "/workflow-editor",
     component: lazy(() => import("./screens/workflows/workflow-editor.tsx"), "WorkflowEditor"),
-    validateSearch: texts("name"),
+    validateSearch: texts("name", "version"),
   }),
   createRoute({
     getParentRoute,

@@ -62,7 +62,7 @@ describe("managing in the dashboard", { skip: whyNoBrowser() }, () => {
 
   it("overwrites neither an existing schedule nor a concurrent edit", async (test) => {
     await site.api("PUT", "schedules/report", YEARLY);
-    const page = await site.visit(test, "schedules/new?task=echo", CONFLICT);
+    const page = await site.visit(test, "schedule-editor?task=echo", CONFLICT);
 
     await field(page, "Name").fill("report");
     await click(page, "Save");
@@ -72,8 +72,8 @@ describe("managing in the dashboard", { skip: whyNoBrowser() }, () => {
     await page.goto(`${site.origin}/ui/schedules/report/edit`);
     await field(page, "Cron lines").fill("0 4 1 1 *");
     await site.api("PUT", "schedules/report", { ...YEARLY, rule: { cron: ["0 5 1 1 *"] } });
-    await click(page, "Save");
-    await untilAlert(page, "was changed after you read it");
+    await page.getByText("The stored rule changed during your edit").waitFor();
+    await page.getByRole("button", { name: "Save", disabled: true }).waitFor();
     assert.deepEqual(await cronOf("report"), ["0 5 1 1 *"]);
   });
 
@@ -173,7 +173,7 @@ describe("managing in the dashboard", { skip: whyNoBrowser() }, () => {
     await page.getByRole("heading", { name: "Edit greet" }).waitFor();
     await define(page, yaml("[]"));
     await site.api("PUT", "workflows/greet", { steps: { other: { pass: 1 } } });
-    await click(page, "Save as version 2");
+    await click(page, "Save as a new version");
     await untilAlert(page, "was changed after you read it");
   });
 
@@ -190,8 +190,8 @@ describe("managing in the dashboard", { skip: whyNoBrowser() }, () => {
     await page.getByLabel("To, not included").fill("2025-01-01T00:00");
     await confirm(page, "Run the ticks");
     await page.getByText("Backfill of 2 ticks started.").waitFor();
-    await untilRow(page, /2023-01-01 03:00:00 succeeded/);
-    await untilRow(page, /2024-01-01 03:00:00 succeeded/);
+    await untilRow(page, /2023-01-01 03:00:00 UTC backfill succeeded/);
+    await untilRow(page, /2024-01-01 03:00:00 UTC backfill succeeded/);
     await click(page, "Delete closing");
     await confirm(page, "Delete");
 

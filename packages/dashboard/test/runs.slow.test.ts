@@ -389,7 +389,7 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
     await put("travel", { inputSchema, steps: { book: { task: "echo", input: "${input.city}" } } });
     const page = await visit(test, "/ui/workflows");
     await page.getByRole("link", { name: "travel" }).click();
-    await page.getByRole("button", { name: "Compare with version 1" }).click();
+    await page.getByLabel("Compare with").selectOption("1");
     await page.getByText("− input: train").waitFor();
 
     await page.getByRole("link", { name: "Start a run" }).click();
@@ -525,7 +525,7 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
         "/ui/approvals": "Refund 25 euros",
         "/ui/search?q=declined": "Card declined",
         "/ui/workflow-editor": "thank",
-        "/ui/workflow-editor?name=shown": "Save as version",
+        "/ui/workflow-editor?name=shown": "Save as a new version",
         "/ui/workflows": "shown",
         "/ui/workflows/shown": "Definition",
         "/ui/workflows/shown/start": "version 1",

@@ -807,7 +807,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
         "/ui/schedules": "morning",
         "/ui/schedules/morning": "Next",
         "/ui/schedules/morning/edit": "The same ticks as now.",
-        "/ui/schedules/new": "every weekday",
+        "/ui/schedule-editor": "every weekday",
         [`/ui/compare?a=${id}`]: "Worked",
         "/ui/queues": "Oldest queued",
         "/ui/queues/default": "Latest jobs",

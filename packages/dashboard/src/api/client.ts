@@ -72,7 +72,7 @@ export type Method = "GET" | "POST" | "DELETE" | "PUT";
 type Question =
   | "schedules/preview"
   | "workflow-checks"
-  | `schedules/${string}/plan`
+  | `schedules/${string}/${"plan" | "backfill/preview"}`
   | `runs/${string}/repair-plan`;
 
 /** Reads something. Changes go through `useChange`. @returns the body, as text @throws Refusal, Unreachable */

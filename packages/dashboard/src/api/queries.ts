@@ -168,7 +168,7 @@ export const schedule = (name: string) =>
       const input = rawMembers(rawMembers(text).get("job") ?? "{}").get("input") ?? "null";
       return { schedule: parse<Schedule>(text), input };
     },
-    // A form that someone fills in must not change below their hands.
+    // Its readers ask again by themselves: the form at an interval, and the page when `updatedAt` has changed.
     staleTime: Infinity,
     gcTime: 0,
   });

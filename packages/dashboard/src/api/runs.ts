@@ -151,6 +151,23 @@ export const workflow = (name: string, version?: number) =>
     refetchInterval: version === undefined && restMs,
   });
 
+/** The server lists no more. */
+export const VERSIONS_LISTED_MAX = 1_000;
+
+/** The numbers of the versions that a workflow still has, newest first. Deleted ones leave gaps. */
+export const workflowVersions = (name: string) =>
+  queryOptions({
+    queryKey: ["workflow versions", name],
+    queryFn: async ({ signal }) => {
+      const { items } = await get<{ readonly items: readonly { readonly version: number }[] }>(
+        `workflows/${encodeURIComponent(name)}/versions`,
+        { signal },
+      );
+      return items.map(({ version }) => version);
+    },
+    refetchInterval: OVER_MS,
+  });
+
 /** Starts a run whose input goes out as it was typed. @param input JSON text @returns its id */
 export async function startRun(
   send: Send,

@@ -1,5 +1,6 @@
 import { type ReactNode, useEffect } from "react";
 import { NAMESPACE, Refusal } from "../api/client.ts";
+import { useIdentity } from "../api/identity.ts";
 import { Empty, Fault } from "./note.tsx";
 import styles from "./page.module.css";
 
@@ -42,7 +43,18 @@ interface UnreadProps {
 
 /** A page of which nothing was read yet. */
 export function Unread({ title, error }: UnreadProps) {
+  const allowed = useIdentity()?.namespaces;
   if (error instanceof Refusal && error.code === "namespace_not_found") {
+    // The server gives this code also for a namespace that the user may not see.
+    if (allowed?.includes(NAMESPACE ?? "default") === false) {
+      return (
+        <Page title={title}>
+          <Empty title="You have no access to this namespace">
+            <p>Your access is limited to {allowed.join(", ")}.</p>
+          </Empty>
+        </Page>
+      );
+    }
     return (
       <Page title={title}>
         <Empty title="This namespace is not in use yet">

@@ -73,7 +73,7 @@ function formatOf(zone: Zone): Intl.DateTimeFormat {
     formats.get(zone) ??
     new Intl.DateTimeFormat("en-CA", {
       dateStyle: "short",
-      timeStyle: "medium",
+      timeStyle: "long",
       hourCycle: "h23",
       ...(zone === "utc" && { timeZone: "UTC" }),
     });
@@ -81,15 +81,22 @@ function formatOf(zone: Zone): Intl.DateTimeFormat {
   return format;
 }
 
-/** "2026-11-22 14:00:05" */
+/** "2026-11-22 14:00:05 GMT+1". Every exact time names its zone, because people compare it with logs and with other people's screens. */
 export function instantText(at: string | number, zone: Zone): string {
   return formatOf(zone).format(new Date(at)).replace(", ", " ");
 }
 
-/** "14:00:05.123" */
+/** "14:00 GMT+1", or with the day "11-22 14:00 GMT+1". */
+export function minuteText(at: string, zone: Zone, hasDay: boolean): string {
+  const text = instantText(at, zone);
+  return text.slice(hasDay ? 5 : 11, 16) + text.slice(19);
+}
+
+/** "14:00:05.123 GMT+1" */
 export function clockText(at: string, zone: Zone): string {
   const ms = String(new Date(at).getUTCMilliseconds()).padStart(3, "0");
-  return `${instantText(at, zone).slice(11)}.${ms}`;
+  const text = instantText(at, zone);
+  return `${text.slice(11, 19)}.${ms}${text.slice(19)}`;
 }
 
 /** "Europe/Lisbon" */

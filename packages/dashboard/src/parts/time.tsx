@@ -8,7 +8,6 @@ import {
   relativeText,
   roughDuration,
   zonedText,
-  zoneName,
 } from "./time-text.ts";
 
 const TICK_MS = 1_000;
@@ -39,9 +38,7 @@ export function useClockText(text: (nowMs: number) => string): string {
 /** Writes below the pointer what an instant is exactly. Only then: a list has hundreds of them. */
 function tellExactly({ currentTarget }: SyntheticEvent<HTMLTimeElement>): void {
   const { dateTime: at } = currentTarget;
-  const lines = (["local", "utc"] as const).map(
-    (zone) => `${instantText(at, zone)} ${zoneName(zone)}`,
-  );
+  const lines = [instantText(at, "local"), instantText(at, "utc")];
   currentTarget.title = [...new Set(lines)].join("\n");
 }
 

@@ -1,8 +1,8 @@
-/** What a job or run is related to: its app events, its batches, and what it blocks. */
+/** What a job or run is related to: what has started it, its app events, its batches, and what it blocks. */
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
 
-import { batchText, deliveryText } from "../../../sdk/src/portable/relation-text.ts";
+import { batchText, deliveryText, starterText } from "../../../sdk/src/portable/relation-text.ts";
 import { explanation } from "../api/queries.ts";
 import type { Explanation } from "../gen/api.ts";
 import { visibleText } from "../json/format-json.ts";
@@ -26,10 +26,23 @@ export function Relations({ kind, id }: { readonly kind: "jobs" | "runs"; readon
   const { data, error } = useQuery(explanation(kind, id));
   if (data === undefined)
     return error && <Fault error={error} title="Cannot read its app events, batches and risks" />;
-  const { events, risks } = data;
+  const { starter, events, risks } = data;
   return (
     <div className={styles.relations}>
       <Risks risks={risks.filter((risk) => !SHOWN_ELSEWHERE.has(risk.kind))} />
+      {starter !== null && (
+        <p className={styles.related}>
+          {visibleText(starterText(starter))}{" "}
+          {starter.name !== null && (
+            <Link
+              to={starter.kind === "webhook" ? "/webhooks/$name" : "/schedules/$name"}
+              params={{ name: starter.name }}
+            >
+              {starter.name}
+            </Link>
+          )}
+        </p>
+      )}
       {events.length > 0 && (
         <ul className={styles.related} aria-label="App events">
           {events.map((event, index) => (

@@ -21,6 +21,8 @@ import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
 
 const DAY_MS = 86_400_000;
+/** The longest life that a server gives a key. */
+const KEY_DAYS_MAX = 3_650;
 
 /** API keys: who has one, with which rights. */
 export function Keys() {
@@ -128,8 +130,14 @@ function Revoke({ revoked, onClose }: { readonly revoked: Key; readonly onClose:
     const keep = kept.flatMap((label) => created.get(label) ?? []).join(",") || undefined;
     const query = { keep, force: String(forced.length > 0) };
     await send("DELETE", `keys/${encodeURIComponent(id)}`, { query }).catch((fault: unknown) => {
-      if (fault instanceof Refusal && fault.code === "change_refused") setRefused(true);
-      throw fault;
+      if (!(fault instanceof Refusal) || fault.code !== "change_refused") throw fault;
+      setRefused(true);
+      // The server's advice names options of the API and the CLI, for which this dialog has checkboxes.
+      const message = fault.message.replace(
+        /Name the created keys.*/,
+        "Choose keys to keep, or revoke it anyway.",
+      );
+      throw new Refusal(message, fault.code, fault.status, fault.requestId);
     });
   };
   return (
@@ -210,6 +218,7 @@ function NewKey({
       <NumberField
         label="Expires after this many days (optional)"
         min={0.001}
+        max={KEY_DAYS_MAX}
         hasFractions
         value={days}
         onChange={setDays}

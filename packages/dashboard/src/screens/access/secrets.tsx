@@ -9,7 +9,7 @@ import type { Send } from "../../api/use-change.ts";
 import type { Secret } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
-import { Field } from "../../parts/fields.tsx";
+import { Consent, Field } from "../../parts/fields.tsx";
 import { DeleteButton, FormDialog } from "../../parts/form-dialog.tsx";
 import { ListTable } from "../../parts/list-table.tsx";
 import { NameField, namesIn } from "../../parts/name-field.tsx";
@@ -40,7 +40,9 @@ export function Secrets() {
       {data.length === 0 ? (
         <Empty title="No secrets yet">
           <p>
-            A job whose input has <code>{'secret("name")'}</code> gets the value when it starts.
+            A job gets the value when it starts. In an SDK, put <code>{'secret("name")'}</code> into
+            its input. In JSON, write <code>{"${secret.name}"}</code> and set the job option{" "}
+            <code>fillSecrets</code>; schedules, workflows and channels need no option.
           </p>
         </Empty>
       ) : (
@@ -50,6 +52,7 @@ export function Secrets() {
           columns={{
             Secret: ({ name }) => <strong>{name}</strong>,
             Tasks: ({ tasks }) => tasks.join(", ") || "all tasks",
+            "Used by": ({ usedBy = [] }) => usedBy.join(", "),
             Changed: ({ updatedAt, updatedBy }) => (
               <>
                 <Time at={updatedAt} /> by {visibleText(updatedBy)}
@@ -70,7 +73,7 @@ export function Secrets() {
               <DeleteButton
                 name={secret.name}
                 needs="secrets:change"
-                consequence="Jobs whose input refers to this secret will fail."
+                consequence={consequenceOf(secret)}
                 onDelete={(send) => send("DELETE", pathOf(secret.name))}
               />
             </>
@@ -86,6 +89,13 @@ export function Secrets() {
       )}
     </Page>
   );
+}
+
+function consequenceOf({ usedBy = [] }: Secret): string {
+  const jobs = "Jobs whose input refers to this secret will fail.";
+  if (usedBy.length === 0) return jobs;
+  const users = usedBy.map((user) => `the ${user.replace(":", " ")}`).join(", ");
+  return `It is used by ${users}, which may stop working. ${jobs}`;
 }
 
 interface SecretDialogProps {
@@ -131,6 +141,17 @@ function SecretDialog({ secret, onWarning, onClose }: SecretDialogProps) {
           onChange={(event) => setValue(event.target.value)}
         />
       </label>
+      {/* A key that is copied from a terminal often ends so, and is then wrong. But some private keys need the break. */}
+      {value.endsWith("\n") && (
+        <>
+          <Consent warning="The value ends with a line break" consent="Keep the line break" />
+          <div>
+            <Button onClick={() => setValue(value.replace(/\n+$/, ""))}>
+              Remove the line break
+            </Button>
+          </div>
+        </>
+      )}
       {!isForAll && (
         <NameField
           kind="task"

@@ -12,6 +12,7 @@ import {
 import { isGone } from "../../api/client.ts";
 import { useLacks } from "../../api/identity.ts";
 import { useChange } from "../../api/use-change.ts";
+import { webhooks } from "../../api/webhooks.ts";
 import type { AppEvent, AppEventDelivery } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
@@ -54,7 +55,7 @@ export function AppEventScreen() {
   const facts = {
     Id: <code>{visibleText(event.id)}</code>,
     Emitted: <ExactTime at={event.at} />,
-    By: event.emittedBy !== "" && visibleText(event.emittedBy),
+    By: event.emittedBy !== "" && <Emitter event={event} />,
     Subscribers: numberText(event.subscriberCount),
     Pending: event.pendingCount > 0 && numberText(event.pendingCount),
     Blocks: blocked.length > 0 && <Link to="/limits">{visibleText(blocked.join(", "))}</Link>,
@@ -178,3 +179,16 @@ const COLUMNS = {
   State: ({ state }: AppEventDelivery) => <StateMark state={state} />,
   "Job or run": ({ jobId, runId }: AppEventDelivery) => <WorkLink jobId={jobId} runId={runId} />,
 };
+
+/** An API key can have the name `webhook:<name>` too, so this links only to a webhook that emits such events. */
+function Emitter({ event: { name, emittedBy } }: { readonly event: AppEvent }) {
+  const enabled = !useLacks("webhooks:read") && emittedBy.startsWith("webhook:");
+  const { data = [] } = useQuery({ ...webhooks, refetchInterval: false, enabled });
+  const webhook = data.find((one) => `webhook:${one.name}` === emittedBy && one.emit === name);
+  if (webhook === undefined) return visibleText(emittedBy);
+  return (
+    <Link to="/webhooks/$name" params={{ name: webhook.name }}>
+      the webhook {webhook.name}
+    </Link>
+  );
+}

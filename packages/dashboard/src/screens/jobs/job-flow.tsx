@@ -8,7 +8,7 @@ import type { JobHistory } from "../../gen/api.ts";
 import { BarChart, type Bar } from "../../parts/bar-chart.tsx";
 import { numberText } from "../../parts/count-text.ts";
 import { Section } from "../../parts/page.tsx";
-import { durationText, instantText } from "../../parts/time-text.ts";
+import { durationText, minuteText } from "../../parts/time-text.ts";
 import { usePreference } from "../../preferences.ts";
 import { DAY, PeriodChoice, usePeriod } from "../health/period-choice.tsx";
 import styles from "./job-flow.module.css";
@@ -51,7 +51,7 @@ function Charts({ history, spanMs, of }: ChartsProps) {
   const zone = usePreference("zone");
   const steps = stepsOf(history, spanMs);
   const endOf = ({ at }: Step) => new Date(Date.parse(at) + history.stepMs).toISOString();
-  const timeOf = (at: string) => instantText(at, zone).slice(spanMs > DAY.spanMs ? 5 : 11, 16);
+  const timeOf = (at: string) => minuteText(at, zone, spanMs > DAY.spanMs);
   const times = [
     ...[steps[0], steps[Math.floor(steps.length / 2)]].flatMap((step) =>
       step ? timeOf(step.at) : [],

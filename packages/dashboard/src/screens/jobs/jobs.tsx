@@ -205,7 +205,7 @@ const INSTANT = /^\d{4}-\d\d-\d\dT/;
 /** Instants as everywhere else; names and ages as they are. */
 function partText(value: string, zone: Zone): string {
   const isInstant = INSTANT.test(value) && !Number.isNaN(Date.parse(value));
-  return isInstant ? instantText(value, zone).replace(/:00$/, "") : visibleText(value);
+  return isInstant ? instantText(value, zone).replace(":00 ", " ") : visibleText(value);
 }
 
 function List({ filter }: { readonly filter: JobFilter }) {

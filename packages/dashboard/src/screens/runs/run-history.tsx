@@ -10,6 +10,8 @@ import { Section } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
 import { ExactTime } from "../../parts/time.tsx";
 import { RequestDetails } from "../approvals/request.tsx";
+import { ANSWER_WORDS } from "./answer-choices.tsx";
+import styles from "./run.module.css";
 
 type Entry = RunHistory["items"][number];
 
@@ -40,6 +42,20 @@ function entryText({ kind, step, isEdited }: Entry): string {
   );
 }
 
+const ANSWER_LABELS: ReadonlyMap<string, string> = new Map([
+  ...Object.entries(ANSWER_WORDS).map(([answer, [label]]) => [answer, label] as const),
+  ["not_happened", "It never happened, or was reversed"] as const,
+]);
+
+/** The reason of a retry lists its answers as the API spells them: "charge: never_happened, ship: again". */
+function reasonText({ kind, reason }: Entry): string | null {
+  if (kind !== "retried" || reason === null) return reason;
+  return reason.replaceAll(/(?<=: )\w+(?=, |$)/g, (answer) => {
+    const label = ANSWER_LABELS.get(answer);
+    return label === undefined ? answer : `“${label}”`;
+  });
+}
+
 function authorOf({ kind, by }: Entry): string {
   return visibleText(by ?? (kind === "failed" ? "" : "its parent run"));
 }
@@ -59,7 +75,7 @@ export function History({ run }: { readonly run: Run }) {
         keyOf={({ at }, index) => `${at} ${index}`}
         columns={{
           What: (entry) => <What entry={entry} />,
-          By: authorOf,
+          By: (entry) => <span className={styles.author}>{authorOf(entry)}</span>,
           Time: ({ at }) => <ExactTime at={at} />,
         }}
       />
@@ -68,8 +84,8 @@ export function History({ run }: { readonly run: Run }) {
 }
 
 function What({ entry }: { readonly entry: Entry }) {
-  const { jobId, title, reason, comment, details, input } = entry;
-  const words = [title, reason, comment].filter((text) => text !== null).join(" · ");
+  const { jobId, title, comment, details, input } = entry;
+  const words = [title, reasonText(entry), comment].filter((text) => text !== null).join(" · ");
   const more = input ?? details;
   return (
     <>

@@ -3,7 +3,7 @@ import type { Run, RunStep } from "../../gen/api.ts";
 import fill from "../../parts/fill.module.css";
 import { ROW_REM, useScrolledRows } from "../../parts/scrolled-rows.ts";
 import { StateIcon } from "../../parts/state-mark.tsx";
-import { clockText, durationText, offsetText, roughDuration } from "../../parts/time-text.ts";
+import { durationText, instantText, offsetText, roughDuration } from "../../parts/time-text.ts";
 import { useClockText } from "../../parts/time.tsx";
 import { usePreference } from "../../preferences.ts";
 import { criticalPath } from "../../run/critical-path.ts";
@@ -98,9 +98,7 @@ function Axis({ scale, startMs }: { readonly scale: TimeScale; readonly startMs:
           if (at > LABEL_PLACE_MAX || (ms > firstFoldMs && !isAfterFold)) return null;
           return (
             <span key={ms} className={styles.label} style={{ left: percent(at) }}>
-              {isAfterFold
-                ? clockText(new Date(ms).toISOString(), zone).slice(0, 8)
-                : offsetText(ms - startMs)}
+              {isAfterFold ? instantText(ms, zone).slice(11) : offsetText(ms - startMs)}
             </span>
           );
         })}

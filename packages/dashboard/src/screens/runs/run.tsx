@@ -41,6 +41,7 @@ import { Unresolved } from "./run-unresolved.tsx";
 import { StepFilter, useShownSteps } from "./step-filter.tsx";
 import { StepPages } from "./step-pages.tsx";
 import { StepTable } from "./step-table.tsx";
+import { VersionLink } from "./version-link.tsx";
 import facts from "../jobs/job.module.css";
 import styles from "./run.module.css";
 
@@ -170,9 +171,7 @@ function Facts({ run }: { readonly run: Run }) {
       <code>{run.id}</code>
       <Copy text={run.id} what="id" />
       {version !== null && (
-        <Link to="/workflows/$name" params={{ name: workflow }} search={{ version: `${version}` }}>
-          version {version}
-        </Link>
+        <VersionLink key={`${version} ${workflow}`} workflow={workflow} version={version} />
       )}
       {pinnedVersion !== null && (
         <Link to="/runs" search={{ workflow, pinnedVersion }}>

@@ -26,7 +26,11 @@ export function Calendars() {
   if (data === undefined) return <Unread title="Calendars" error={error} />;
   const save = (send: Send, { name, ...calendar }: { readonly name?: unknown }) => {
     if (typeof name !== "string" || name === "") throw new Error("name is required");
-    return putTagged(send, pathOf(name), calendar, name === edited?.name ? edited.tag : null);
+    if (edited !== undefined && name !== edited.name)
+      throw new Error(
+        `A calendar cannot be renamed, because schedules refer to it by name. Keep the name ${edited.name}, or create a new calendar.`,
+      );
+    return putTagged(send, pathOf(name), calendar, edited?.tag ?? null);
   };
   return (
     <Page

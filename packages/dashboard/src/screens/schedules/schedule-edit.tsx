@@ -1,15 +1,17 @@
 import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useParams, useSearch } from "@tanstack/react-router";
 import { Save } from "lucide-react";
-import { useState } from "react";
+import { useMemo, useState } from "react";
 
+import { Refusal } from "../../api/client.ts";
 import { useLacks } from "../../api/identity.ts";
+import { SLOW_POLL_MS } from "../../api/pages.ts";
 import { list, putSchedule, schedule as scheduleQuery, tasks } from "../../api/queries.ts";
 import { workflowPages } from "../../api/runs.ts";
 import type { Calendar, Schedule, ScheduleBody } from "../../gen/api.ts";
-import { formatJson } from "../../json/format-json.ts";
+import { formatJson, visibleText } from "../../json/format-json.ts";
 import { jsonFault } from "../../json/json-fault.ts";
-import { Choices } from "../../parts/fields.tsx";
+import { Choices, Consent } from "../../parts/fields.tsx";
 import { Form, Submit, useForm } from "../../parts/form.tsx";
 import { JsonEditor } from "../../parts/json-editor.tsx";
 import { UnknownNames } from "../../parts/name-field.tsx";
@@ -19,6 +21,7 @@ import { Unread, Page } from "../../parts/page.tsx";
 import { Select } from "../../parts/select.tsx";
 import { exactDuration } from "../../parts/time-text.ts";
 import { SchedulePlan } from "./schedule-plan.tsx";
+import { useEdited } from "./use-edited.ts";
 import styles from "../jobs/new-job.module.css";
 
 type Rule = ScheduleBody["rule"];
@@ -26,6 +29,9 @@ type Rule = ScheduleBody["rule"];
 /** The shortest interval that a server allows. */
 const INTERVAL_MS_MIN = 1_000;
 const FIRST_INTERVAL_MS = 3_600_000;
+
+const CONFLICT =
+  "The schedule was changed after you read it, or deleted. Your edit is kept: check it, and save again.";
 
 const OVERLAPS = {
   skip: "skip the tick",
@@ -43,7 +49,7 @@ const CATCH_UPS = {
 /** Writes a schedule: on the left what it says, on the right which ticks that changes. */
 export function EditSchedule() {
   const { name } = useParams({ from: "/schedules/$name/edit" });
-  const { data, error } = useQuery(scheduleQuery(name));
+  const { data, error } = useQuery({ ...scheduleQuery(name), refetchInterval: SLOW_POLL_MS });
   if (data === undefined) {
     return <Unread title={name} error={error} />;
   }
@@ -56,7 +62,7 @@ export function EditSchedule() {
         </Link>
       }
     >
-      <ScheduleForm name={name} schedule={data.schedule} input={data.input} />
+      <ScheduleForm key={name} name={name} schedule={data.schedule} input={data.input} />
     </Page>
   );
 }
@@ -79,9 +85,8 @@ interface FormProps {
   readonly input: string;
 }
 
-function ScheduleForm({ name, onName, input: begun, ...props }: FormProps) {
-  // What the edit began with, whatever is read later: saving must notice a newer state.
-  const [schedule] = useState(props.schedule);
+/** It follows what others save meanwhile, and asks before it replaces their change of a part that the user has edited too. */
+function ScheduleForm({ name, onName, schedule, input: storedInput }: FormProps) {
   const wanted = useSearch({ strict: false }).task;
   const { data: workflows } = useInfiniteQuery({
     ...workflowPages,
@@ -92,10 +97,18 @@ function ScheduleForm({ name, onName, input: begun, ...props }: FormProps) {
     workflows?.pages.flatMap(({ items }) => items.map((one) => `workflow:${one.name}`)) ?? [];
   const navigate = useNavigate();
   const { data: known = [] } = useQuery({ ...tasks, refetchInterval: false });
-  const [rule, setRule] = useState<Rule>(schedule?.rule ?? { cron: ["0 9 * * 1-5"] });
-  const [policy, setPolicy] = useState(schedule?.policy ?? {});
-  const [task, setTask] = useState(schedule?.job.task ?? wanted ?? "");
-  const [input, setInput] = useState(() => formatJson(begun));
+  const parts = {
+    rule: useEdited<Rule>(schedule?.rule ?? { cron: ["0 9 * * 1-5"] }),
+    policy: useEdited(schedule?.policy ?? {}),
+    task: useEdited(schedule?.job.task ?? wanted ?? ""),
+    input: useEdited(useMemo(() => formatJson(storedInput), [storedInput])),
+  };
+  const { value: rule, set: setRule } = parts.rule;
+  const { value: policy, set: setPolicy } = parts.policy;
+  const { value: task, set: setTask } = parts.task;
+  const { value: input, set: setInput } = parts.input;
+  const overtaken = Object.entries(parts).flatMap(([part, one]) => (one.isOvertaken ? [part] : []));
+  const meantRule = withoutEmptyLines(rule);
   const chosen = task === "" ? (known[0]?.name ?? "") : task;
   const isInputHidden = useLacks("payloads:read") && schedule !== undefined;
   const fault = jsonFault(input);
@@ -106,11 +119,15 @@ function ScheduleForm({ name, onName, input: begun, ...props }: FormProps) {
       await putSchedule(
         send,
         name,
-        { ...(schedule !== undefined && { description: schedule.description }), rule, policy },
+        { ...(schedule && { description: schedule.description }), rule: meantRule, policy },
         { ...schedule?.job, task: chosen },
         input,
         schedule?.updatedAt,
-      );
+      ).catch((error: unknown) => {
+        if (!schedule || !(error instanceof Refusal) || error.status !== 412) throw error;
+        // The server advises a reload, which would lose the edit. This form reads the schedule again by itself.
+        throw new Refusal(CONFLICT, error.code, error.status, error.requestId);
+      });
       await navigate({ to: "/schedules/$name", params: { name } });
     },
   });
@@ -128,7 +145,7 @@ function ScheduleForm({ name, onName, input: begun, ...props }: FormProps) {
             />
           </label>
         )}
-        <RuleFields rule={rule} onChange={setRule} />
+        <RuleFields key={parts.rule.basis} rule={rule} onChange={setRule} />
         <SkippedCalendars rule={rule} onChange={setRule} />
         <div className={styles.options}>
           <label>
@@ -161,7 +178,7 @@ function ScheduleForm({ name, onName, input: begun, ...props }: FormProps) {
         )}
         <div className={styles.field}>
           Input
-          <JsonEditor label="Input" value={input} onChange={setInput} />
+          <JsonEditor key={parts.input.basis} label="Input" value={input} onChange={setInput} />
         </div>
         {isInputHidden && (
           <Note look="plain" title="The stored input is hidden">
@@ -172,14 +189,34 @@ function ScheduleForm({ name, onName, input: begun, ...props }: FormProps) {
           </Note>
         )}
         {fault !== undefined && <p className={styles.fault}>{fault.message}</p>}
+        {schedule !== undefined && overtaken.length > 0 && (
+          <Consent
+            key={schedule.updatedAt}
+            warning={visibleText(
+              `The stored ${overtaken.join(" and ")} changed during your edit. The schedule now says: ${schedule.summary}, starts ${schedule.job.task}`,
+            )}
+            consent="Replace that change with mine"
+          />
+        )}
         <Submit form={form} faultTitle="The schedule was not saved">
           <Save size={16} aria-hidden="true" />
           Save
         </Submit>
       </div>
-      <SchedulePlan name={schedule?.name} rule={rule} />
+      <SchedulePlan name={schedule?.name} rule={meantRule} />
     </Form>
   );
+}
+
+/** The fields keep an empty line, because the user may be about to fill it. The server would refuse it. */
+function withoutEmptyLines(rule: Rule): Rule {
+  const filled = (lines: string | readonly string[]) =>
+    [lines].flat().filter((line) => line.trim() !== "");
+  return {
+    ...rule,
+    ...(rule.cron ? { cron: filled(rule.cron) } : {}),
+    ...(rule.at ? { at: filled(rule.at) } : {}),
+  };
 }
 
 /** The key that a text is. */
@@ -195,22 +232,40 @@ interface RuleFieldsProps {
   readonly onChange: (rule: Rule) => void;
 }
 
+const MOVED = "Move them to the next allowed day";
+
 function SkippedCalendars({ rule, onChange }: RuleFieldsProps) {
   const { data: calendars = [] } = useQuery(list<Calendar>("calendars"));
   if (calendars.length === 0) return null;
   return (
-    <Choices
-      label="Skip the days of these calendars"
-      names={calendars.map(({ name }) => name)}
-      chosen={rule.calendars?.leaveOut ?? []}
-      onChange={(leaveOut) => onChange({ ...rule, calendars: { ...rule.calendars, leaveOut } })}
-    />
+    <>
+      <Choices
+        label="Skip the days of these calendars"
+        names={calendars.map(({ name }) => name)}
+        chosen={rule.calendars?.leaveOut ?? []}
+        onChange={(leaveOut) => onChange({ ...rule, calendars: { ...rule.calendars, leaveOut } })}
+      />
+      {Boolean(rule.cron && rule.calendars) && (
+        <Choices
+          label="Ticks on skipped days"
+          names={[MOVED]}
+          chosen={rule.calendars?.isMovedToNextDay === true ? [MOVED] : []}
+          onChange={({ length }) =>
+            onChange({ ...rule, calendars: { ...rule.calendars, isMovedToNextDay: length > 0 } })
+          }
+        />
+      )}
+    </>
   );
 }
 
 /** The parts of a rule that most people change. What else a rule says, stays. */
 function RuleFields({ rule, onChange }: RuleFieldsProps) {
-  const { cron: _cron, every: _every, at: _at, custom, ...others } = rule;
+  const { cron: _cron, every: _every, at: _at, custom, ...rest } = rule;
+  // Only the ticks of cron lines can move to another day, and the server refuses that option for other rules.
+  const others = rest.calendars?.isMovedToNextDay
+    ? { ...rest, calendars: { ...rest.calendars, isMovedToNextDay: false } }
+    : rest;
   const kind = custom ? "custom" : rule.every ? "every" : rule.at ? "at" : "cron";
   const setKind = (next: string) => {
     if (next === "every") onChange({ ...others, every: { intervalMs: FIRST_INTERVAL_MS } });

@@ -6,7 +6,7 @@ import type { PlannedTick, ScheduleBody } from "../../gen/api.ts";
 import { Fault } from "../../parts/note.tsx";
 import { useDebouncedText } from "../../parts/debounced.ts";
 import table from "../../parts/table.module.css";
-import { ExactTime, ZonedTime } from "../../parts/time.tsx";
+import { ZonedTime } from "../../parts/time.tsx";
 import styles from "./schedule-plan.module.css";
 
 const SHOWN_TICKS = 40;
@@ -42,6 +42,7 @@ export function SchedulePlan({ name, rule }: SchedulePlanProps) {
   const ticks = (["removed", "added", "kept"] as const)
     .flatMap((change) => data[change].map((tick) => ({ change, tick })))
     .sort((one, other) => (one.tick.dueAt < other.tick.dueAt ? -1 : 1));
+  const zone = parse<typeof rule>(debounced).timeZone;
   const isChanged = data.removed.length + data.added.length > 0;
   return (
     <section className={styles.plan} aria-label="Plan">
@@ -64,13 +65,13 @@ export function SchedulePlan({ name, rule }: SchedulePlanProps) {
             key={tick.dueAt}
             change={name === undefined ? "kept" : change}
             tick={tick}
-            zone={parse<typeof rule>(debounced).timeZone}
+            zone={zone}
           />
         ))}
       </ol>
       {data.until !== undefined && (
         <p className={styles.until}>
-          Up to <ExactTime at={data.until} />
+          Up to <ZonedTime at={data.until} zone={zone} />
           {ticks.length > SHOWN_TICKS && `, the first ${SHOWN_TICKS} of ${ticks.length}`}
         </p>
       )}

@@ -23,7 +23,7 @@ import { Empty, Note } from "../../parts/note.tsx";
 import { Unread, Page, Section } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
-import { ExactTime, Time, ZonedTime } from "../../parts/time.tsx";
+import { Time, ZonedTime } from "../../parts/time.tsx";
 import { failureText } from "../../run/failure-text.ts";
 import { OverrideMark } from "../deployments/override-mark.tsx";
 import { PauseButton } from "../queues/pause-button.tsx";
@@ -57,7 +57,11 @@ export function ScheduleScreen() {
 function Details({ schedule }: { readonly schedule: Schedule }) {
   const { data: next } = useQuery(nextTicks(schedule.name));
   const { data: past = [] } = useQuery(ticks(schedule.name));
-  const { data: stored } = useQuery({ ...scheduleQuery(schedule.name), staleTime: 0 });
+  // The list has no inputs. With `updatedAt` in the key, a changed rule never stands beside an old input.
+  const { data: stored } = useQuery({
+    ...scheduleQuery(schedule.name),
+    queryKey: ["schedule", schedule.name, schedule.updatedAt],
+  });
   const { pause } = schedule;
   const [, workflow] = /^workflow:(.*)$/.exec(schedule.job.task) ?? [];
   return (
@@ -86,7 +90,7 @@ function Details({ schedule }: { readonly schedule: Schedule }) {
               By {visibleText(pause.by)} <Time at={pause.at} />
               {pause.until !== null && (
                 <>
-                  , until <ExactTime at={pause.until} />
+                  , until <ZonedTime at={pause.until} zone={schedule.rule.timeZone} />
                 </>
               )}
             </p>
@@ -112,6 +116,7 @@ function Details({ schedule }: { readonly schedule: Schedule }) {
               <TickRow
                 key={`${tick.nominalAt} ${tick.at}`}
                 tick={tick}
+                zone={schedule.rule.timeZone}
                 isRun={workflow !== undefined}
               />
             ))}
@@ -122,13 +127,22 @@ function Details({ schedule }: { readonly schedule: Schedule }) {
   );
 }
 
-function TickRow({ tick, isRun }: { readonly tick: Tick; readonly isRun: boolean }) {
-  const { jobId, jobState, outcome, reason, count, isCountExact } = tick;
+interface TickRowProps {
+  readonly tick: Tick;
+  readonly zone: string | null | undefined;
+  readonly isRun: boolean;
+}
+
+const CAUSES = { run_now: "manual", backfill: "backfill" } as const;
+
+function TickRow({ tick, zone, isRun }: TickRowProps) {
+  const { jobId, jobState, outcome, cause, reason, count, isCountExact } = tick;
+  const time = <ZonedTime at={tick.nominalAt} zone={zone} />;
   return (
     <tr className={table.row}>
       <td className={table.noWrap}>
         {jobId === null ? (
-          <ExactTime at={tick.nominalAt} />
+          time
         ) : (
           <Link
             to={isRun ? "/runs/$id" : "/jobs/$id"}
@@ -136,9 +150,10 @@ function TickRow({ tick, isRun }: { readonly tick: Tick; readonly isRun: boolean
             className={table.rowLink}
             data-row
           >
-            <ExactTime at={tick.nominalAt} />
+            {time}
           </Link>
         )}
+        {cause !== "rule" && <span className={table.soft}> {CAUSES[cause]}</span>}
       </td>
       <td className={table.soft}>
         {jobState === null ? outcome : <StateMark state={jobState} />}
@@ -157,7 +172,8 @@ function TickError({ id, isRun }: { readonly id: string; readonly isRun: boolean
   return error && <div className={table.small}>{failureText(error.message).slice(0, 300)}</div>;
 }
 
-function Actions({ schedule: { name, pause, job } }: { readonly schedule: Schedule }) {
+function Actions({ schedule }: { readonly schedule: Schedule }) {
+  const { name, pause, job } = schedule;
   const navigate = useNavigate();
   const run = async (send: Send) => {
     const id = await runSchedule(send, name);
@@ -184,7 +200,7 @@ function Actions({ schedule: { name, pause, job } }: { readonly schedule: Schedu
         </Link>
       </Guarded>
       <PauseButton kind="schedule" name={name} isPaused={pause !== null} shortcut="p" />
-      <Backfill name={name} />
+      <Backfill schedule={schedule} />
       <DeleteButton
         name={name}
         needs="schedules:change"

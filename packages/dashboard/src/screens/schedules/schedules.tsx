@@ -24,7 +24,7 @@ export function Schedules() {
       title="Schedules"
       actions={
         <Guarded needs="schedules:change">
-          <Link aria-keyshortcuts="n" to="/schedules/new" className={buttonClass("main")}>
+          <Link aria-keyshortcuts="n" to="/schedule-editor" className={buttonClass("main")}>
             <Plus size={16} aria-hidden="true" />
             New schedule
           </Link>

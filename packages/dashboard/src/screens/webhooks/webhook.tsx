@@ -1,6 +1,7 @@
 import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useParams, useSearch } from "@tanstack/react-router";
 
+import { useLacks } from "../../api/identity.ts";
 import { webhookDeliveries, webhooks } from "../../api/webhooks.ts";
 import type { Webhook, WebhookDelivery } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
@@ -12,6 +13,7 @@ import { Select } from "../../parts/select.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
+import { EventMark } from "../app-events/event-mark.tsx";
 import { WorkLink } from "../work-link.tsx";
 import jobs from "../jobs/jobs.module.css";
 import { SCHEME_NAMES, targetText } from "./webhook-words.ts";
@@ -110,6 +112,25 @@ function Deliveries({ name }: { readonly name: string }) {
   );
 }
 
+function Effect({ delivery }: { readonly delivery: WebhookDelivery }) {
+  const { outcome, jobId, runId, event } = delivery;
+  const isEventHidden = useLacks("app_events:read");
+  if (outcome === "failed") return "Nothing. The sender must send it again.";
+  if (event !== null) {
+    return (
+      <>
+        <Link to="/app-events/event" search={{ name: event.name, id: event.id }} data-row>
+          App event {visibleText(event.name)}
+        </Link>{" "}
+        <EventMark event={event} />
+      </>
+    );
+  }
+  if (outcome === "accepted" && (jobId ?? runId) === null)
+    return isEventHidden ? "An app event" : "An app event, which was deleted";
+  return <WorkLink jobId={jobId} runId={runId} />;
+}
+
 const COLUMNS = {
   Delivery: ({ deliveryId, outcome, error }: WebhookDelivery) => (
     <>
@@ -118,7 +139,7 @@ const COLUMNS = {
     </>
   ),
   Outcome: ({ outcome }: WebhookDelivery) => <StateMark state={outcome} />,
-  "Job or run": ({ jobId, runId }: WebhookDelivery) => <WorkLink jobId={jobId} runId={runId} />,
+  "Led to": (delivery: WebhookDelivery) => <Effect delivery={delivery} />,
   // The server only samples rejected requests.
   Attempts: ({ attemptCount, outcome }: WebhookDelivery) => (
     <span className={table.noWrap}>

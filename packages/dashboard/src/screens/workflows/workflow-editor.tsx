@@ -17,6 +17,7 @@ import { visibleText } from "../../json/format-json.ts";
 import { jsonFault } from "../../json/json-fault.ts";
 import { yamlText } from "../../json/yaml-text.ts";
 import { ChangeButton } from "../../parts/change-button.tsx";
+import { Consent } from "../../parts/fields.tsx";
 import { Form, Submit, useForm } from "../../parts/form.tsx";
 import { JsonEditor } from "../../parts/json-editor.tsx";
 import { JsonView } from "../../parts/json-view.tsx";
@@ -43,8 +44,12 @@ steps:
 
 /** Writes a workflow as YAML, beside its graph. */
 export function WorkflowEditor() {
-  const { name } = useSearch({ from: "/workflow-editor" });
-  const { data, error, isFetchedAfterMount } = useQuery({
+  const { name, version } = useSearch({ from: "/workflow-editor" });
+  const chosen = useQuery({
+    ...workflowQuery(name ?? "", Number(version ?? 0)),
+    enabled: name !== undefined && version !== undefined,
+  });
+  const latest = useQuery({
     ...workflowQuery(name ?? ""),
     enabled: name !== undefined,
     refetchInterval: false,
@@ -56,7 +61,10 @@ export function WorkflowEditor() {
       </Page>
     );
   }
-  if (data === undefined || !isFetchedAfterMount) return <Unread title={name} error={error} />;
+  const { data, error } = version === undefined ? latest : chosen;
+  if (data === undefined || latest.data === undefined || !latest.isFetchedAfterMount)
+    return <Unread title={name} error={error ?? latest.error} />;
+  const stored = latest.data.workflow;
   return (
     <Page
       title={`Edit ${visibleText(name)}`}
@@ -66,10 +74,15 @@ export function WorkflowEditor() {
         </Link>
       }
     >
-      {isOfConductor(data.workflow.definition) ? (
+      {version !== undefined && data.workflow.version !== stored.version && (
+        <Note look="plain" title={`This text is that of version ${data.workflow.version}`}>
+          <p>If you save it, new runs use it instead of version {stored.version}.</p>
+        </Note>
+      )}
+      {isOfConductor(data.workflow.definition) || isOfConductor(stored.definition) ? (
         <Note look="plain" title="This workflow is managed through Conductor's API" />
       ) : (
-        <EditorForm key={name} begun={yamlText(data.definition)} stored={data.workflow} />
+        <EditorForm key={`${version} ${name}`} begun={yamlText(data.definition)} stored={stored} />
       )}
     </Page>
   );
@@ -77,6 +90,7 @@ export function WorkflowEditor() {
 
 interface FormProps {
   readonly begun: string;
+  /** The latest version, whichever one the text is from. */
   readonly stored: WorkflowDetails | undefined;
 }
 
@@ -95,6 +109,7 @@ function EditorForm(props: FormProps) {
   const [input, setInput] = useState(stored === undefined ? '{ "name": "Ada" }' : "{}");
   const navigate = useNavigate();
   const [testId, setTestId] = useState<string>();
+  const typedName = parse<{ readonly name?: string }>(check.data?.definition ?? "{}").name;
   const isChecking = !isChecked || check.isPending;
   const obstacle =
     definition === undefined &&
@@ -118,11 +133,17 @@ function EditorForm(props: FormProps) {
           <Note key={`${line} ${message}`} look="warning" title={`Line ${line}: ${message}`} />
         ))}
         <LostComments yaml={debounced} />
+        {stored !== undefined && typedName !== undefined && typedName !== stored.name && (
+          <Consent
+            warning={visibleText(`Another name makes a copy, and ${stored.name} stays as it is`)}
+            consent="Make a copy"
+          />
+        )}
         {check.error !== null && (
           <Fault error={check.error} title="The definition could not be checked" />
         )}
         <Submit form={form} faultTitle="The workflow was not saved">
-          {stored === undefined ? "Save" : `Save as version ${stored.version + 1}`}
+          {stored === undefined ? "Save" : "Save as a new version"}
         </Submit>
       </div>
       <div className={layout.main}>

@@ -5,14 +5,14 @@ import { lazy, Suspense, useMemo, useState } from "react";
 
 import { parse, Refusal } from "../../api/client.ts";
 import { rawMembers } from "../../api/raw-members.ts";
-import { runPages, workflow as workflowQuery } from "../../api/runs.ts";
+import { runPages, workflow as workflowQuery, workflowVersions } from "../../api/runs.ts";
 import type { WorkflowDetails } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { yamlText } from "../../json/yaml-text.ts";
-import { Button, buttonClass, Guarded } from "../../parts/button.tsx";
+import { buttonClass, Guarded } from "../../parts/button.tsx";
 import { DeleteButton } from "../../parts/form-dialog.tsx";
 import { JsonEditor } from "../../parts/json-editor.tsx";
-import { Empty } from "../../parts/note.tsx";
+import { Empty, Fault } from "../../parts/note.tsx";
 import { Page, Section, Unread } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
 import { Select } from "../../parts/select.tsx";
@@ -43,10 +43,23 @@ export function WorkflowScreen() {
   const navigate = useNavigate();
   const latest = useQuery(workflowQuery(name));
   const chosen = useQuery({
-    ...workflowQuery(name, Number(version)),
+    // The key of NaN would be that of the latest version, which would then be read with this query.
+    ...workflowQuery(name, Number(version ?? 0)),
     enabled: version !== undefined,
   });
   const { data, error } = version === undefined ? latest : chosen;
+  const { data: listed = [] } = useQuery(workflowVersions(name));
+  if (error instanceof Refusal && error.status === 404 && version && listed.length > 0) {
+    return (
+      <Page title={visibleText(name)} above={<Link to="/workflows">Workflows</Link>}>
+        <Empty title={`Version ${visibleText(version)} was deleted, or has never existed`}>
+          <Link to="/workflows/$name" params={{ name }}>
+            Show the latest version
+          </Link>
+        </Empty>
+      </Page>
+    );
+  }
   if (error instanceof Refusal && error.status === 404) {
     return (
       <Page title="No such workflow" above={<Link to="/workflows">Workflows</Link>}>
@@ -57,13 +70,14 @@ export function WorkflowScreen() {
   if (data === undefined) return <Unread title={name} error={error} />;
   const { workflow, definition } = data;
   const latestVersion = latest.data?.workflow.version ?? workflow.version;
+  const versions = [...new Set([latestVersion, workflow.version, ...listed])].sort((a, b) => b - a);
   return (
     <Page
       title={visibleText(name)}
       above={<Link to="/workflows">Workflows</Link>}
       beside={
         <>
-          <Versions workflow={workflow} latest={latestVersion} />
+          <Versions workflow={workflow} versions={versions} latest={latestVersion} />
           <OverrideMark kind="workflow" name={name} />
         </>
       }
@@ -71,7 +85,11 @@ export function WorkflowScreen() {
         <>
           {!isOfConductor(workflow.definition) && (
             <Guarded needs="workflows:change">
-              <Link to="/workflow-editor" search={{ name }} className={buttonClass()}>
+              <Link
+                to="/workflow-editor"
+                search={version === undefined ? { name } : { name, version }}
+                className={buttonClass()}
+              >
                 <Pencil size={16} aria-hidden="true" />
                 Edit
               </Link>
@@ -79,7 +97,7 @@ export function WorkflowScreen() {
           )}
           <Guarded needs="schedules:change">
             <Link
-              to="/schedules/new"
+              to="/schedule-editor"
               search={{ task: `workflow:${name}` }}
               className={buttonClass()}
             >
@@ -116,21 +134,27 @@ export function WorkflowScreen() {
       <Graph steps={workflow.steps} isPlan />
       <WorkflowFigures workflow={name} />
       <LatestRuns workflow={workflow} />
-      <Definition workflow={workflow} text={definition} />
+      <Definition
+        key={`${workflow.version} ${name}`}
+        workflow={workflow}
+        versions={versions}
+        text={definition}
+      />
     </Page>
   );
 }
 
 function Versions({
   workflow: { name, version },
+  versions,
   latest,
 }: {
   readonly workflow: WorkflowDetails;
+  readonly versions: readonly number[];
   readonly latest: number;
 }) {
   const navigate = useNavigate({ from: "/workflows/$name" });
-  if (latest === 1) return <span className={table.soft}>version 1</span>;
-  const versions = Array.from({ length: latest }, (_, index) => latest - index);
+  if (versions.length === 1) return <span className={table.soft}>version {version}</span>;
   return (
     <Select
       className={styles.versions}
@@ -171,14 +195,21 @@ function asWritten(text: string): string {
 
 function Definition({
   workflow: { name, version, createdAt, definition },
+  versions,
   text,
 }: {
   readonly workflow: WorkflowDetails;
+  readonly versions: readonly number[];
   readonly text: string;
 }) {
   const yaml = useMemo(() => asWritten(text), [text]);
-  const [isCompared, setCompared] = useState(false);
-  const before = useQuery({ ...workflowQuery(name, version - 1), enabled: isCompared }).data;
+  const [compared, setCompared] = useState("");
+  const { data: other, error } = useQuery({
+    ...workflowQuery(name, Number(compared)),
+    enabled: compared !== "",
+  });
+  const isOlder = Number(compared) < version;
+  const others = versions.filter((one) => one !== version);
   return (
     <Section
       title={
@@ -186,19 +217,32 @@ function Definition({
       }
       beside={
         <span className={table.soft}>
-          since <ExactTime at={createdAt} />
-          {version > 1 && (
-            <Button look="quiet" onClick={() => setCompared(!isCompared)}>
-              {isCompared ? "Show it whole" : `Compare with version ${version - 1}`}
-            </Button>
+          since <ExactTime at={createdAt} />{" "}
+          {others.length > 0 && (
+            <Select
+              className={styles.versions}
+              aria-label="Compare with"
+              value={compared}
+              options={[
+                ["", compared === "" ? "Compare with …" : "Show it whole"],
+                ...others.map((one) => [one, `Compare with version ${one}`] as const),
+              ]}
+              onChange={setCompared}
+            />
           )}
         </span>
       }
     >
-      {isCompared && before !== undefined ? (
+      {error !== null && <Fault error={error} title={`Version ${compared} could not be read`} />}
+      {other !== undefined ? (
         <Suspense>
+          <p className={styles.description}>
+            From version {isOlder ? compared : version} to version {isOlder ? version : compared}
+          </p>
           <TextDiff
-            texts={[asWritten(before.definition), yaml]}
+            texts={
+              isOlder ? [asWritten(other.definition), yaml] : [yaml, asWritten(other.definition)]
+            }
             same="Both versions are the same."
           />
         </Suspense>

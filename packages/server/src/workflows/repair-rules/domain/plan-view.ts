@@ -81,7 +81,8 @@ export function summaryOf(steps: readonly PlannedStep[], late: ReadonlySet<strin
   const [open] = those(({ action }) => action === "decide", "needs an answer", "need answers");
   if (open !== undefined) return `Nothing runs yet, because ${open}.`;
   const [undone] = those(({ action }) => action === "compensate", "is undone", "are undone");
-  if (undone !== undefined) return `Only compensations run: ${undone}, and the run ends again.`;
+  if (undone !== undefined)
+    return `Only compensations run: ${undone}, and the run ends again. To run its steps again, retry a second time.`;
   const runs = ({ action, step }: PlannedStep): boolean => action === "run" && !late.has(step);
   const parts = [
     ...those(
