@@ -519,6 +519,14 @@ export type Explanation = {
   readonly holds: readonly (Hold)[];
   /** What about the job or run needs a person. */
   readonly risks: readonly (Risk)[];
+  /** The schedule or webhook that has started the job or run. Needs schedules:read or webhooks:read. An app event is in events. */
+  readonly starter: {
+    readonly kind: "schedule" | "webhook";
+    /** Absent: the schedule was deleted. */
+    readonly name: string | null;
+    /** The sender's id of a webhook's delivery. */
+    readonly deliveryId: string | null;
+  } | null;
   /** The first and the latest 19 app events of the job or run. Empty without app_events:read for all tasks. */
   readonly events: readonly ({
     readonly name: string;
@@ -766,6 +774,8 @@ export type JobEvent = {
 export type JobHistory = {
   /** Bucket width. */
   readonly stepMs: number;
+  /** When a server last stopped in this period without writing its counts, as in a crash. The counts of jobs may then be too low. */
+  readonly countsLostAt: string | null;
   /** Oldest first. Empty buckets are omitted. */
   readonly items: readonly ({
     readonly at: string;
@@ -1130,7 +1140,7 @@ export type Risk = {
   readonly count: number;
   /** Otherwise count is a lower bound. */
   readonly isCountExact: boolean | null;
-  /** The latest 10. */
+  /** The 10 that affect the most work. */
   readonly subjects: readonly ({
     /** For people. Programs read the other fields. */
     readonly name: string;
@@ -1805,6 +1815,8 @@ export type Secret = {
   readonly tasks: readonly (string)[];
   readonly updatedAt: string;
   readonly updatedBy: string;
+  /** In lists: each `channel:<name>` and `webhook:<name>` that refers to it. */
+  readonly usedBy?: readonly (string)[];
   /** When a value is set: why it is risky. */
   readonly warning?: string;
 };
@@ -2163,6 +2175,14 @@ export type WebhookDelivery = {
   readonly attemptCount: number;
   readonly jobId: string | null;
   readonly runId: string | null;
+  /** The app event that it has emitted, while that is kept. Needs app_events:read for all tasks. */
+  readonly event: {
+    readonly name: string;
+    readonly id: string;
+    readonly subscriberCount: number;
+    readonly pendingCount: number;
+    readonly quarantinedCount: number;
+  } | null;
   readonly errorCode: string | null;
   /** Why it was not accepted. */
   readonly error: string | null;
@@ -2266,4 +2286,18 @@ export type WorkHealthList = {
   })[];
   /** A bound was reached, so items may be missing and counts may be too low. */
   readonly isPartial: boolean;
+  /** When a server last stopped in this period without writing its counts, as in a crash. The counts of jobs may then be too low. */
+  readonly countsLostAt: string | null;
+  /** The tasks whose jobs do not move now, whatever the period. Null for workflows, and if the check has failed. */
+  readonly stalls: readonly ({
+    readonly task: string;
+    readonly queue: string | null;
+    /** A kind of risk whose harm is `stalled`, or `paused`. */
+    readonly kind: string;
+    readonly cause: string;
+    /** The jobs that do not move. */
+    readonly count: number;
+    /** Otherwise count is a lower bound. */
+    readonly isCountExact: boolean;
+  })[] | null;
 };

@@ -78,7 +78,7 @@ export function firstTicksOf({ rules, ranges }: BackfillPlan, limit: number): re
   return ticks;
 }
 
-function badRange(field: string, expected: string, value: Date): AppError {
+export function badRange(field: string, expected: string, value: Date): AppError {
   return new AppError(
     "invalid_argument",
     `${field} must be ${expected}, got ${value.toISOString()}.`,

@@ -113,6 +113,20 @@ export interface Explanation {
   events: RelatedEvent[];
   /** Of the job's latest 20 attempts, oldest first. */
   batches: AttemptBatch[];
+  /** The schedule or webhook that has started the job or run. Needs schedules:read or webhooks:read. An app event is in events. */
+  starter: Starter | undefined;
+}
+
+/** A schedule, or a delivery to a webhook. */
+export interface Starter {
+  /** schedule or webhook. */
+  kind: string;
+  /** Absent: the schedule was deleted. */
+  name?:
+    | string
+    | undefined;
+  /** The sender's id of a webhook's delivery. */
+  deliveryId?: string | undefined;
 }
 
 /** An app event that was meant for a job or run. */
@@ -189,7 +203,7 @@ export interface Risk {
     | undefined;
   /** The sum of all its subjects' counts. Counting is bounded. */
   count: number;
-  /** The latest 10. */
+  /** The 10 that affect the most work. */
   subjects: RiskSubject[];
   /** For many subjects at once. */
   repairs: RiskRepair[];
@@ -914,6 +928,7 @@ function createBaseExplanation(): Explanation {
     risks: [],
     events: [],
     batches: [],
+    starter: undefined,
   };
 }
 
@@ -951,6 +966,9 @@ export const Explanation: MessageFns<Explanation> = {
     }
     for (const v of message.batches ?? []) {
       AttemptBatch.encode(v!, writer.uint32(90).fork()).join();
+    }
+    if (message.starter !== undefined) {
+      Starter.encode(message.starter, writer.uint32(98).fork()).join();
     }
     return writer;
   },
@@ -1056,6 +1074,14 @@ export const Explanation: MessageFns<Explanation> = {
             message.batches.push(AttemptBatch.decode(reader, reader.uint32()));
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.starter = Starter.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1086,6 +1112,88 @@ export const Explanation: MessageFns<Explanation> = {
     message.risks = object.risks?.map((e) => Risk.fromPartial(e)) || [];
     message.events = object.events?.map((e) => RelatedEvent.fromPartial(e)) || [];
     message.batches = object.batches?.map((e) => AttemptBatch.fromPartial(e)) || [];
+    message.starter = (object.starter !== undefined && object.starter !== null)
+      ? Starter.fromPartial(object.starter)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseStarter(): Starter {
+  return { kind: "", name: undefined, deliveryId: undefined };
+}
+
+export const Starter: MessageFns<Starter> = {
+  encode(message: Starter, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== "") {
+      writer.uint32(10).string(message.kind);
+    }
+    if (message.name !== undefined) {
+      writer.uint32(18).string(message.name);
+    }
+    if (message.deliveryId !== undefined) {
+      writer.uint32(26).string(message.deliveryId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Starter {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStarter();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.deliveryId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Starter>, I>>(base?: I): Starter {
+    return Starter.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Starter>, I>>(object: I): Starter {
+    const message = createBaseStarter();
+    message.kind = object.kind ?? "";
+    message.name = object.name ?? undefined;
+    message.deliveryId = object.deliveryId ?? undefined;
     return message;
   },
 };

@@ -34,7 +34,11 @@ export interface Secret {
   /** The tasks, webhook:<name> and channel:<name> that get the value. Empty: all of them. */
   tasks: string[];
   /** In the response to Put: why the value is risky, if it is. */
-  warning?: string | undefined;
+  warning?:
+    | string
+    | undefined;
+  /** In lists: each channel:<name> and webhook:<name> that refers to it. */
+  usedBy: string[];
 }
 
 export interface PutSecretRequest {
@@ -161,7 +165,7 @@ export const ListSecretsResponse: MessageFns<ListSecretsResponse> = {
 };
 
 function createBaseSecret(): Secret {
-  return { name: "", updatedAt: undefined, updatedBy: "", tasks: [], warning: undefined };
+  return { name: "", updatedAt: undefined, updatedBy: "", tasks: [], warning: undefined, usedBy: [] };
 }
 
 export const Secret: MessageFns<Secret> = {
@@ -180,6 +184,9 @@ export const Secret: MessageFns<Secret> = {
     }
     if (message.warning !== undefined) {
       writer.uint32(42).string(message.warning);
+    }
+    for (const v of message.usedBy ?? []) {
+      writer.uint32(50).string(v!);
     }
     return writer;
   },
@@ -237,6 +244,14 @@ export const Secret: MessageFns<Secret> = {
             message.warning = reader.string();
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.usedBy.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -259,6 +274,7 @@ export const Secret: MessageFns<Secret> = {
     message.updatedBy = object.updatedBy ?? "";
     message.tasks = object.tasks?.map((e) => e) || [];
     message.warning = object.warning ?? undefined;
+    message.usedBy = object.usedBy?.map((e) => e) || [];
     return message;
   },
 };

@@ -109,7 +109,20 @@ export interface WebhookDelivery {
     | string
     | undefined;
   /** Why it was not accepted. */
-  error?: string | undefined;
+  error?:
+    | string
+    | undefined;
+  /** The app event that it has emitted, while that is kept. Needs app_events:read for all tasks. */
+  event: DeliveredEvent | undefined;
+}
+
+/** The app event of a delivery, in its present state. */
+export interface DeliveredEvent {
+  name: string;
+  id: string;
+  subscriberCount: number;
+  pendingCount: number;
+  quarantinedCount: number;
 }
 
 export interface ListWebhookDeliveriesRequest {
@@ -691,6 +704,7 @@ function createBaseWebhookDelivery(): WebhookDelivery {
     runId: undefined,
     errorCode: undefined,
     error: undefined,
+    event: undefined,
   };
 }
 
@@ -719,6 +733,9 @@ export const WebhookDelivery: MessageFns<WebhookDelivery> = {
     }
     if (message.error !== undefined) {
       writer.uint32(66).string(message.error);
+    }
+    if (message.event !== undefined) {
+      DeliveredEvent.encode(message.event, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -800,6 +817,14 @@ export const WebhookDelivery: MessageFns<WebhookDelivery> = {
             message.error = reader.string();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.event = DeliveredEvent.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -825,6 +850,112 @@ export const WebhookDelivery: MessageFns<WebhookDelivery> = {
     message.runId = object.runId ?? undefined;
     message.errorCode = object.errorCode ?? undefined;
     message.error = object.error ?? undefined;
+    message.event = (object.event !== undefined && object.event !== null)
+      ? DeliveredEvent.fromPartial(object.event)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseDeliveredEvent(): DeliveredEvent {
+  return { name: "", id: "", subscriberCount: 0, pendingCount: 0, quarantinedCount: 0 };
+}
+
+export const DeliveredEvent: MessageFns<DeliveredEvent> = {
+  encode(message: DeliveredEvent, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.id !== "") {
+      writer.uint32(18).string(message.id);
+    }
+    if (message.subscriberCount !== 0) {
+      writer.uint32(24).int32(message.subscriberCount);
+    }
+    if (message.pendingCount !== 0) {
+      writer.uint32(32).int32(message.pendingCount);
+    }
+    if (message.quarantinedCount !== 0) {
+      writer.uint32(40).int32(message.quarantinedCount);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeliveredEvent {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeliveredEvent();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.subscriberCount = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.pendingCount = reader.int32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.quarantinedCount = reader.int32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<DeliveredEvent>, I>>(base?: I): DeliveredEvent {
+    return DeliveredEvent.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DeliveredEvent>, I>>(object: I): DeliveredEvent {
+    const message = createBaseDeliveredEvent();
+    message.name = object.name ?? "";
+    message.id = object.id ?? "";
+    message.subscriberCount = object.subscriberCount ?? 0;
+    message.pendingCount = object.pendingCount ?? 0;
+    message.quarantinedCount = object.quarantinedCount ?? 0;
     return message;
   },
 };
