@@ -1,10 +1,13 @@
 /** `baton import conductor` as a shell would run it. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { before, describe, it } from "node:test";
 
+import { aDirectory } from "../../../test/a-directory.ts";
 import { anEngine } from "../../../test/an-engine.ts";
 import { runCli } from "../../../test/cli.ts";
 import { aDatabase } from "../../../test/database.ts";
@@ -175,5 +178,24 @@ describe("baton import conductor", () => {
     assert.match(reasons.join(), /SWITCH|expression|evaluator/);
     const replaced = await run(t, "--dir", folder, "--replace");
     assert.equal(replaced.results[1], "workflow order: replace");
+  });
+
+  it("overwrites nothing when the server cannot list its definitions", async (t) => {
+    const methods = new Set<string | undefined>();
+    const server = createServer((request, response) => {
+      methods.add(request.method);
+      response.writeHead(request.method === "GET" ? 503 : 200).end();
+    }).listen(0, "127.0.0.1");
+    t.after(() => void server.close());
+    await once(server, "listening");
+    const bound = server.address();
+    assert.ok(typeof bound === "object" && bound !== null);
+    const folder = aDirectory(t, { "order.json": JSON.stringify(WORKFLOW) });
+    const options = ["--to", `http://127.0.0.1:${bound.port}`, "--dir", folder];
+
+    const { exitCode, stderr } = await runCli(t, ["import", "conductor", ...options]);
+
+    assert.deepEqual([exitCode, [...methods]], [1, ["GET"]]);
+    assert.match(stderr, /answered 503/);
   });
 });
