@@ -2,6 +2,7 @@
 
 import { isJsonObject, isSameJson } from "../../base/json/exact-json.ts";
 import { checkWorkName } from "../../base/names.ts";
+import { CliError } from "../../base/shell/cli-error.ts";
 import type { ConductorApi } from "./conductor-api.ts";
 import {
   DEFINITION_KINDS,
@@ -62,10 +63,15 @@ export async function importDefinitions(
   for (const kind of DEFINITION_KINDS) {
     const given = definitions.filter((definition) => definition.kind === kind);
     if (given.length === 0) continue;
-    const { value } = await target.call("GET", PATHS[kind]);
-    const present = new Map(
-      (Array.isArray(value) ? value : []).filter(isJsonObject).map((body) => [keyOf(body), body]),
-    );
+    const { status, value, message } = await target.call("GET", PATHS[kind]);
+    if (status !== 200 || !Array.isArray(value)) {
+      throw new CliError(
+        "change_refused",
+        `The import has stopped, because it cannot tell which ${kind}s it would overwrite. It is safe to repeat. ` +
+          `GET ${target.url}/api${PATHS[kind]} answered ${status} ${message}`,
+      );
+    }
+    const present = new Map(value.filter(isJsonObject).map((body) => [keyOf(body), body]));
     const twins = Map.groupBy(given, ({ body }) => keyOf(body));
     for (const original of given) {
       const there = present.get(keyOf(original.body));
