@@ -1,9 +1,14 @@
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { open } from "node:fs/promises";
+import path from "node:path";
 import { describe, it } from "node:test";
 
 import { createClient } from "@baton/sdk";
 
-import { aServer, runCli } from "../../../test/cli.ts";
+import { aDirectory } from "../../../test/a-directory.ts";
+import { aServer, runCli, startCli } from "../../../test/cli.ts";
 import { suiteCleanup } from "../../../test/suite.ts";
 
 describe("baton workflows delete", () => {
@@ -40,5 +45,33 @@ describe("baton workflows delete", () => {
       return run.result();
     });
     assert.deepEqual(await Promise.all(results), ["second", "first", "third"]);
+  });
+});
+
+describe("baton workflows validate", () => {
+  const cleanup = suiteCleanup();
+  const valid = JSON.stringify({ name: "w", steps: { go: { wait: { signal: "go" } } } });
+  const validate = async (text: string, settings = {}): Promise<readonly string[]> => {
+    const { address } = await aServer(cleanup, settings);
+    const file = path.join(aDirectory(cleanup, { "w.json": text }), "w.json");
+    return ["workflows", "validate", file, "--address", address];
+  };
+
+  it("fails for a problem although its reader has gone", async (t) => {
+    const command = startCli(t, await validate('{"name": "w", "steps": 1}'));
+
+    command.child.stdout?.destroy();
+
+    assert.equal((await command.ended).exitCode, 2);
+  });
+
+  it("fails when its output cannot be written", async (t) => {
+    await using readOnly = await open(path.join(aDirectory(t, { out: "" }), "out"), "r");
+    const baton = path.resolve(import.meta.dirname, "../baton.ts");
+    const words = ["--conditions=source", baton, ...(await validate(valid))];
+
+    const child = spawn(process.execPath, words, { stdio: ["ignore", readOnly.fd, "ignore"] });
+
+    assert.deepEqual(await once(child, "exit"), [1, null]);
   });
 });
