@@ -128,6 +128,7 @@ function conductorCommand(): Command {
         isRunningSchedules: flags.runSchedules === true,
         isRunningHandlers: flags.runHandlers === true,
       });
+      if (results.some(({ result }) => result === "refused")) process.exitCode = EXIT.failed;
       if (flags.json) await writeJson({ items: results });
       else await writeLine(importedText(results, flags.dryRun === true));
       if (flags.runHandlers !== true && definitions.some(listensToBroker)) {
@@ -146,7 +147,6 @@ function conductorCommand(): Command {
           .join("");
         note(`\nConductor does not export secret values. Set them:${commands}`);
       }
-      if (results.some(({ result }) => result === "refused")) process.exitCode = EXIT.failed;
     });
 }
 

@@ -11,12 +11,17 @@ export async function writeLine(line: string): Promise<void> {
 
 /** The same for a line that moves the cursor, or is JSON. The caller must make it printable. */
 export async function writeRawLine(line: string): Promise<void> {
-  if (!process.stdout.write(`${line}\n`)) await once(process.stdout, "drain");
+  await write(`${line}\n`);
 }
 
 /** Like {@link writeLine}, without a line end. */
 export async function writeText(text: string): Promise<void> {
-  if (!process.stdout.write(forTerminal(text))) await once(process.stdout, "drain");
+  await write(forTerminal(text));
+}
+
+/** A failed write does not throw: {@link onOutputError} deals with it. */
+async function write(text: string): Promise<void> {
+  if (!process.stdout.write(text)) await once(process.stdout, "drain").catch(() => undefined);
 }
 
 /** One document: indented for people, on one line for programs. */
@@ -65,17 +70,25 @@ export function redrawNote(text: string): void {
   process.stderr.write(`\r\u001b[K${forTerminal(text)}`);
 }
 
-/** Ends the process quietly when nobody reads any more: `baton list --all | head` is no failure. */
+/** Ends the process quietly when nobody reads any more: `baton list --all | head` is no failure. Any other write error is one. */
 export function endWithReader(): void {
-  process.stdout.on("error", onReaderGone);
+  process.stdout.on("error", onOutputError);
   process.stderr.on("error", () => undefined);
 }
 
 /** For a process that has more to do than to print: it goes on when its terminal or its pipe is gone. */
 export function outliveReader(): void {
-  process.stdout.off("error", onReaderGone).on("error", () => undefined);
+  process.stdout.off("error", onOutputError).on("error", () => undefined);
 }
 
-function onReaderGone(): void {
-  process.exit(EXIT.ok);
+/** How pipes and sockets report a closed reader. `EOF` is that of Windows. */
+const READER_GONE: ReadonlySet<unknown> = new Set(["EPIPE", "EOF", "ECONNRESET", "ENOTCONN"]);
+
+function onOutputError(error: NodeJS.ErrnoException): void {
+  if (!READER_GONE.has(error.code)) {
+    note(`error: Cannot write the output, so it is incomplete: ${error.message}`);
+    process.exit(EXIT.failed);
+  }
+  // Some commands print a report and then fail, as `erase` does for items that it has kept. An exit at once would lose their exit code.
+  setImmediate(() => process.exit());
 }
