@@ -74,4 +74,13 @@ describe("baton workflows validate", () => {
 
     assert.deepEqual(await once(child, "exit"), [1, null]);
   });
+
+  it("says why a server has refused the lookup of tasks", async (t) => {
+    const settings = { BATON_ACCESS: "on", BATON_ADMIN_KEY: "an-admin-key-".repeat(4) };
+
+    const { exitCode, stderr } = await runCli(t, await validate(valid, settings));
+
+    assert.equal(exitCode, 0);
+    assert.match(stderr, /not looked up.*\(unauthenticated\)/);
+  });
 });
