@@ -4,6 +4,7 @@ import { Command } from "commander";
 
 import type { WorkflowDefinition } from "../../workflows/definitions/domain/definition.ts";
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
+import { describeFailure } from "../failure.ts";
 import { parseInteger, parseList } from "../input/option-values.ts";
 import { missingParts } from "../input/workflow-parts.ts";
 import { countText } from "../../base/count-text.ts";
@@ -112,7 +113,6 @@ function validateCommand(): Command {
       for (const problem of problems) await writeLine(problemText(problem));
       for (const warning of warnings ?? [])
         note(`${paint("yellow", "warning:", process.stderr)} ${warning}`);
-      if (warnings === undefined) note(`No server at ${flags.address}: tasks were not looked up.`);
     }
     if (problems.length > 0) {
       const message = `${countText(problems.length, "problem")} in ${countText(files.length, "file")}.`;
@@ -130,7 +130,14 @@ async function warningsOf(
 ): Promise<readonly string[] | undefined> {
   try {
     return await useClient(flags, (client) => missingParts(client, definitions), 0);
-  } catch {
+  } catch (error) {
+    const { code, message } = describeFailure(error);
+    if (!flags.json)
+      note(
+        code === "connection_failed"
+          ? `No server at ${flags.address}: tasks were not looked up.`
+          : `Tasks were not looked up: ${message} (${code})`,
+      );
     return undefined;
   }
 }
