@@ -4,15 +4,17 @@ import { before, describe, it } from "node:test";
 
 import { createClient, type Client } from "@baton/sdk";
 
+import { aPool } from "../../../../test/a-pool.ts";
 import { aServer, runCli, type CliResult } from "../../../../test/cli.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 
 describe("bulk changes, quotas and approval links", () => {
   const cleanup = suiteCleanup();
   let address = "";
+  let databaseUrl = "";
   let client: Client;
   before(async () => {
-    ({ address } = await aServer(cleanup));
+    ({ address, databaseUrl } = await aServer(cleanup));
     client = createClient({ address, logger: { debug() {}, info() {}, warn() {}, error() {} } });
     cleanup.after(() => client.close());
     await client.tasks.put({ name: "pay" });
@@ -148,5 +150,23 @@ describe("bulk changes, quotas and approval links", () => {
     const { stdout } = await baton("runs", "status", run.id);
 
     assert.match(stdout, /^approvers +ok: ada, role finance$/m);
+  });
+
+  it("fails a change by filter whose bulk change is stopped", async (t) => {
+    await client.enqueue("pay", 5, { queue: "stopped" });
+    const pool = aPool(t, { connectionString: databaseUrl });
+    // A call of `stop` would race with the change's only step.
+    await pool.query(`
+      create function baton.stop_at_once() returns trigger language plpgsql
+        as $$ begin new.state = 'stopped'; new.finished_at = now(); return new; end $$;
+      create trigger stop_at_once before insert on baton.bulk_change
+        for each row execute function baton.stop_at_once()`);
+    const options = ["--queue", "stopped", "--priority", "1", "--yes", "--json"];
+
+    const { exitCode, stdout, stderr } = await baton("jobs", "change", ...options);
+    await pool.query("drop function baton.stop_at_once cascade");
+
+    assert.deepEqual([exitCode, JSON.parse(stdout).changedCount], [1, 0]);
+    assert.match(stderr, /stopped before its last job/);
   });
 });
