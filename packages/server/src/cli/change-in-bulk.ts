@@ -2,7 +2,7 @@
 import type { BulkChange, Client, JobFilter, JobState } from "@baton/sdk";
 
 import { countText } from "../base/count-text.ts";
-import { usageError } from "../base/shell/cli-error.ts";
+import { CliError, usageError } from "../base/shell/cli-error.ts";
 import { confirmedCount, requireScope, type ManyFlags } from "./change-many.ts";
 import type { ClientFlags } from "./client.ts";
 import { filterOf, isFiltered, type FilterFlags } from "./input/filter-options.ts";
@@ -49,8 +49,9 @@ export async function changeInBulk(
   const { id } = await command.begin(filter);
   if (!flags.json) note(`Bulk change ${id} has begun. It continues if you stop this command.`);
   const over = await client.bulkChanges.wait(id);
-  if (over.state === "stopped") note("The bulk change was stopped before its last job.");
   await print(over, flags, command);
+  if (over.state === "stopped")
+    throw new CliError("change_refused", `Bulk change ${id} was stopped before its last job.`);
 }
 
 async function print(
