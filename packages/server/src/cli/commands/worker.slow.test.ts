@@ -136,6 +136,21 @@ describe("baton worker", () => {
     assert.deepEqual([job.state, job.attempt], ["succeeded", 1]);
   });
 
+  it("does not count as drained when it dies with a running job", async (t) => {
+    const worker = start("--tasks", await tasksFile("tasks.ts", TASKS), "--queues", "dying");
+    await worker.line(/"connected"/);
+    await aBegunJob(600_000, "dying");
+    const listed = (await client.workers()).find(({ queues }) => queues.includes("dying"));
+    const drain = startCli(t, ["workers", "drain", listed?.id ?? "", "--address", address]);
+    await drain.line(/Waiting for 1 job/);
+
+    worker.child.kill("SIGKILL");
+
+    const { exitCode, stdout, stderr } = await drain.ended;
+    assert.deepEqual([exitCode, stdout], [1, ""]);
+    assert.match(stderr, /was lost before it had finished its jobs/);
+  });
+
   it("gives up running jobs when the time for them is over", async () => {
     const file = await tasksFile("tasks.ts", TASKS);
     const worker = start("--tasks", file, "--queues", "late", "--drain-timeout-ms", "200");
