@@ -59,7 +59,7 @@ function drainCommand(): Command {
         for (const one of paused) {
           pauses.push(await client.holds.pause("worker", one, { reason, thenStops }));
         }
-        if (wait) await drained(client, new Set(workers.map(({ id }) => id)), thenStops === true);
+        if (wait) await drained(client, workers, thenStops === true);
         if (flags.json) return writeView({ items: pauses });
         await writeLine(
           drainedText(name, flags.namespace, { wait, thenStops: thenStops === true }),
@@ -85,17 +85,28 @@ function drainedText(
 
 const LOOK_MS = 500;
 
-/** Waits until these workers run nothing, or have left. */
+/** Waits until these workers run nothing, or have left. @throws CliError drain_ended: one was lost with running jobs */
 async function drained(
   client: Client,
-  ids: ReadonlySet<string>,
+  workers: readonly WorkerView[],
   thenStops: boolean,
 ): Promise<void> {
+  const ids = new Set(workers.map(({ id }) => id));
+  let busy = workers;
   let told = "";
   for (;;) {
-    const busy = (await client.workers()).filter(
-      ({ id, state, runningCount }) =>
-        ids.has(id) && state !== "gone" && (thenStops || runningCount > 0),
+    // The jobs of a failed worker have been reclaimed, so only the previous look shows whether it had any.
+    const hadJobs = new Set(busy.filter((one) => one.runningCount > 0).map(({ id }) => id));
+    const current = (await client.workers()).filter(({ id }) => ids.has(id));
+    const lost = current.find(({ id, health }) => health === "failed" && hadJobs.has(id));
+    if (lost !== undefined) {
+      throw new CliError(
+        "drain_ended",
+        `Worker ${printable(lost.name)} was lost before it had finished its jobs. Their attempts count as lost.`,
+      );
+    }
+    busy = current.filter(
+      ({ state, runningCount }) => state !== "gone" && (thenStops || runningCount > 0),
     );
     if (busy.length === 0) return;
     const count = busy.reduce((sum, { runningCount }) => sum + runningCount, 0);
