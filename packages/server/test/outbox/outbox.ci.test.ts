@@ -145,6 +145,23 @@ describe("the outbox", () => {
     );
   });
 
+  it("gives the answer of the password command only to the host of DATABASE_URL", async (t) => {
+    const url = databaseUrl({ ...site.connection, password: "" });
+    const command = `echo ${new URL(databaseUrl(site.connection)).password}`;
+    const list = async (own: string | undefined) => {
+      const env = { BATON_DATABASE_PASSWORD_COMMAND: command, DATABASE_URL: own };
+      return (await runCli(t, ["outbox", "list", "--database-url", url], { env })).exitCode;
+    };
+
+    const exitCodes = [
+      await list(site.server.databaseUrl),
+      await list("postgres://baton@other.invalid/baton"),
+      await list(undefined),
+    ];
+
+    assert.deepEqual(exitCodes, [0, 1, 1]);
+  });
+
   it("keeps all digits of numbers, bytes and options", async () => {
     const digits = "12345678901234567890.123456789012345678901";
     const tag = randomUUID();
