@@ -71,6 +71,23 @@ export function hostsOf(
   });
 }
 
+/** Whether `other` names every host of `given`, with the same port. False if either cannot be read. */
+export function isOnHostsOf(given: string, other: string): boolean {
+  const addressesOf = (connectionString: string): ReadonlySet<string> =>
+    new Set(
+      hostsOf(connectionString).map(({ url }) => {
+        const { host, port } = new pg.Client({ connectionString: url });
+        return `${host}:${port}`;
+      }),
+    );
+  if (readDatabaseUrl(other) === undefined) return false;
+  try {
+    return addressesOf(given).isSubsetOf(addressesOf(other));
+  } catch {
+    return false;
+  }
+}
+
 /** Keeps only one host's entry in the list of the names that certificates must have. */
 function withOwnName(rest: string, index: number): string {
   const names = new RegExp(`(?<=[?&]${SERVER_NAME}=)[^&]*`);

@@ -5,6 +5,7 @@ import { reasonOf } from "../../../base/error-reason.ts";
 import { AppError } from "../../../base/errors.ts";
 import { isUuid } from "../../../base/job-id.ts";
 import { sdkLogger } from "../../../base/sdk-logger.ts";
+import { isOnHostsOf } from "../../../db/connection-string.ts";
 import { urlWarnings } from "../../../db/login/check-url.ts";
 import { openPlainPool, type PlainPool } from "../../../db/plain-pool.ts";
 import { networkOf, withConnectionOptions, type ConnectionFlags } from "../../client.ts";
@@ -15,7 +16,7 @@ import { agoText } from "../../output/time-text.ts";
 import { openLifetime } from "../../run/lifetime.ts";
 import { createLogger } from "../../run/log.ts";
 import { apiKeyFor } from "../../saved-keys.ts";
-import { passwordByCommand } from "../../../db/login/password.ts";
+import { passwordByCommand, type CurrentPassword } from "../../../db/login/password.ts";
 import { usageError, CliError } from "../../../base/shell/cli-error.ts";
 
 interface Flags {
@@ -140,15 +141,23 @@ async function poolOf({ databaseUrl }: Flags): Promise<PlainPool> {
   if (!databaseUrl)
     throw usageError(`Name your application's database with --database-url or ${URL_VARIABLE}.`);
   try {
-    // The password command is that of Baton's database. A URL with its own password may name another database, which must not get it.
-    const hasOwn = /\/\/[^/]*:[^/]+@|password\s*=/.test(databaseUrl);
-    const command = hasOwn ? undefined : process.env["BATON_DATABASE_PASSWORD_COMMAND"];
     for (const text of await urlWarnings(databaseUrl)) note(`Warning: ${text}`);
-    return openPlainPool(databaseUrl, passwordByCommand(command));
+    return openPlainPool(databaseUrl, passwordFor(databaseUrl));
   } catch (error) {
     if (!(error instanceof AppError)) throw error;
     throw usageError(error.message.replace("DATABASE_URL", URL_VARIABLE));
   }
+}
+
+/** The password command is that of Baton's database. The outbox may be on another host, which must not get that password. */
+function passwordFor(databaseUrl: string): CurrentPassword | undefined {
+  const { BATON_DATABASE_PASSWORD_COMMAND: command, DATABASE_URL: own } = process.env;
+  if (!command || /\/\/[^/]*:[^/]+@|password\s*=/.test(databaseUrl)) return undefined;
+  if (own && isOnHostsOf(databaseUrl, own)) return passwordByCommand(command);
+  note(
+    "Warning: BATON_DATABASE_PASSWORD_COMMAND is not used, because DATABASE_URL does not name the outbox's host and port.",
+  );
+  return undefined;
 }
 
 async function useOutbox<Result>(
