@@ -1,10 +1,13 @@
 /** Steps that need no code of users run on the server alone. */
 import assert from "node:assert/strict";
+import path from "node:path";
 import { it } from "node:test";
 
 import { createClient } from "@baton/sdk";
 
+import { superviseWorker } from "../src/cli/run/supervised-worker.ts";
 import { standIns, startBaton } from "../src/testing.ts";
+import { aDirectory } from "./a-directory.ts";
 
 const definition = {
   name: "computed",
@@ -59,4 +62,25 @@ it("lets stand-ins run these steps in tests", async () => {
   });
 
   assert.deepEqual((await runs.wait(run.id)).output, { body: "of https://example.com/" });
+});
+
+it("starts a worker again whose process could not be created", { timeout: 60_000 }, async (t) => {
+  const directory = aDirectory(t, { "worker.cjs": 'process.send({ kind: "ready" });' });
+  const ready = Promise.withResolvers<number>();
+  const ends: string[] = [];
+  const { execPath } = process;
+
+  process.execPath = path.join(directory, "missing");
+  const worker = superviseWorker({
+    program: path.join(directory, "worker.cjs"),
+    arguments: [],
+    environment: {},
+    onReady: ready.resolve,
+    onDied: (how) => void ends.push(how),
+  });
+  process.execPath = execPath;
+  t.after(() => worker.kill());
+
+  await ready.promise;
+  assert.match(ends[0] ?? "", /ENOENT/);
 });
