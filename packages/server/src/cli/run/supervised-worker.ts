@@ -50,14 +50,18 @@ export function superviseWorker(options: SupervisedWorkerOptions): SupervisedWor
   const failed = Promise.withResolvers<string>();
   let child: ChildProcess | undefined;
 
+  const runOnce = async (): Promise<string> => {
+    child = startWorker(options);
+    options.onStarted?.(child);
+    return endOf(child);
+  };
   const supervision = (async () => {
     for (let failures = 0; ; failures += 1) {
       const startedAtMs = performance.now();
-      child = startWorker(options);
-      options.onStarted?.(child);
-      const how = await endOf(child);
+      // A fork fails while the machine is short of memory or processes. A later one can succeed.
+      const how = await runOnce().catch((error: unknown) => `with ${String(error)}`);
       if (stopping.signal.aborted) return;
-      if (child.exitCode === EXIT.usage) return failed.resolve(how);
+      if (child?.exitCode === EXIT.usage) return failed.resolve(how);
       if (performance.now() - startedAtMs > STABLE_MS) failures = 0;
       const pauseMs = RESTART_PAUSES_MS[Math.min(failures, RESTART_PAUSES_MS.length - 1)] ?? 0;
       options.onDied(how, pauseMs);
