@@ -1,13 +1,19 @@
 /** Steps that need no code of users run on the server alone. */
 import assert from "node:assert/strict";
 import path from "node:path";
-import { it } from "node:test";
+import { describe, it } from "node:test";
 
 import { createClient } from "@baton/sdk";
+import { pino } from "pino";
 
 import { superviseWorker } from "../src/cli/run/supervised-worker.ts";
+import { startSystemWorker } from "../src/cli/run/system-worker.ts";
+import { readConfig } from "../src/config/config.ts";
+import { startServer } from "../src/main.ts";
 import { standIns, startBaton } from "../src/testing.ts";
 import { aDirectory } from "./a-directory.ts";
+import { aDatabaseConnection, databaseUrl } from "./database.ts";
+import { suiteCleanup } from "./suite.ts";
 
 const definition = {
   name: "computed",
@@ -83,4 +89,31 @@ it("starts a worker again whose process could not be created", { timeout: 60_000
 
   await ready.promise;
   assert.match(ends[0] ?? "", /ENOENT/);
+});
+
+describe("the system worker", () => {
+  const cleanup = suiteCleanup();
+
+  it("runs steps although its socket could not be opened at first", async () => {
+    const logger = pino({ level: "silent" });
+    const config = readConfig({
+      DATABASE_URL: databaseUrl(await aDatabaseConnection(cleanup)),
+      BATON_HTTP_PORT: "0",
+      BATON_GRPC_PORT: "0",
+      BATON_METRICS_PORT: "0",
+    });
+    const server = await startServer({ config, logger });
+    cleanup.after(() => server.stop());
+    let openCount = 0;
+    const openPrivateDoor = () =>
+      (openCount += 1) === 1 ? Promise.reject(new Error("disk full")) : server.openPrivateDoor();
+    const worker = startSystemWorker({ ...server, openPrivateDoor }, logger);
+    cleanup.after(() => worker.stop());
+    const client = createClient({ address: `127.0.0.1:${server.grpcPort}` });
+    cleanup.after(() => client.close());
+
+    const run = await client.runs.start({ definition });
+
+    assert.equal(await run.result({ timeoutMs: 60_000 }), 2);
+  });
 });
