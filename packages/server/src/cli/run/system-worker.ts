@@ -4,6 +4,7 @@
  */
 import type { ChildProcess } from "node:child_process";
 import path from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Logger } from "pino";
 
@@ -23,6 +24,9 @@ export interface NamespaceMessage extends SystemWork {
 }
 
 const DRAIN_MS_MAX = 10_000;
+/** The pause between attempts to open the socket doubles, so that a lasting fault does not flood the log. */
+const OPEN_PAUSE_MS_MIN = 1_000;
+const OPEN_PAUSE_MS_MAX = 60_000;
 const PROGRAM = `system-worker-program${path.extname(import.meta.filename)}`;
 
 /** Starts a worker process as soon as a namespace uses the queue `system`. @param output file descriptor for its log */
@@ -32,7 +36,7 @@ export function startSystemWorker(
   output?: number,
 ): SystemWorker {
   const namespaces = new Set<string>();
-  let opening: Promise<SystemWork> | undefined;
+  let opening: Promise<SystemWork | undefined> | undefined;
   let worker: SupervisedWorker | undefined;
   let child: ChildProcess | undefined;
   let isStopping = false;
@@ -60,20 +64,29 @@ export function startSystemWorker(
     // If the process has just died, its successor is sent all namespaces by `onStarted`.
     if (child?.connected === true) child.send(message, () => undefined);
   };
+  // The server announces each namespace only once. After a failure, nothing else would try again.
+  const openDoor = async (): Promise<SystemWork | undefined> => {
+    for (let pauseMs = OPEN_PAUSE_MS_MIN; ; pauseMs = Math.min(2 * pauseMs, OPEN_PAUSE_MS_MAX)) {
+      try {
+        return await server.openPrivateDoor();
+      } catch (error) {
+        logger.error({ err: error, retryMs: pauseMs }, "the system worker cannot start");
+      }
+      await sleep(pauseMs, undefined, { ref: false });
+      if (isStopping) return undefined;
+    }
+  };
   const take = async (namespace: string): Promise<void> => {
-    opening ??= server.openPrivateDoor();
+    opening ??= openDoor();
     const work = await opening;
-    if (isStopping || namespaces.has(namespace)) return;
+    if (work === undefined || isStopping || namespaces.has(namespace)) return;
     namespaces.add(namespace);
     if (worker === undefined) worker = supervise(work);
     else tell({ namespace, ...work });
   };
 
   server.onSystemQueue((namespace) => {
-    if (isStopping) return;
-    take(namespace).catch((error: unknown) =>
-      logger.error({ err: error }, "the system worker cannot start"),
-    );
+    if (!isStopping) void take(namespace);
   });
   return {
     stop: async () => {
