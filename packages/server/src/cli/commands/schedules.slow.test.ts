@@ -33,6 +33,22 @@ describe("baton schedules", () => {
     assert.match(stderr, /did you mean Europe\/Lisbon\?.*; .*minute must be from 0 to 59, got 61/);
   });
 
+  it("refuses an option of a rule that would have no effect", async () => {
+    const put = ["put", "ignored", "mail", "--cron", "0 9 * * *"];
+
+    for (const [words, message] of [
+      [[...put, "--anchor-at", "2027-01-01T00:00:00Z"], /--anchor-at needs --every/],
+      [[...put, "--custom-options", "{}"], /--custom-options needs --custom/],
+      [[...put, "--next-day"], /--next-day needs --leave-out or --keep/],
+      [["preview", "report", "--time-zone", "Asia/Tokyo"], /got both/],
+    ] as const) {
+      const { exitCode, stderr } = await baton(["schedules", ...words]);
+
+      assert.equal(exitCode, 2);
+      assert.match(stderr, message);
+    }
+  });
+
   it("marks clock changes in a preview", async () => {
     const rule = ["--cron", "30 2 * * *", "--time-zone", "Europe/Berlin"];
     const range = ["--from", "2027-03-27T12:00:00Z", "--limit", "2"];
