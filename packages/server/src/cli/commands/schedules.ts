@@ -8,7 +8,7 @@ import { optionsOfFlags, withOptionFlags } from "../input/option-flags.ts";
 import { limitOption, take } from "../input/list-limit.ts";
 import { parseInstant, parseInstantOrAge, parseInteger } from "../input/option-values.ts";
 import {
-  isRuleGiven,
+  hasRuleOption,
   policyOf,
   ruleOf,
   withPolicyOptions,
@@ -194,7 +194,7 @@ function previewCommand(): Command {
     .option("--in <time zone>", "show times in this zone (default: the rule's)");
   return withClientOptions(withRuleOptions(command)).action(
     async (name: string | undefined, flags: PreviewFlags) => {
-      if (name !== undefined && isRuleGiven(flags)) {
+      if (name !== undefined && hasRuleOption(command)) {
         throw usageError("Expected the name of a schedule or a rule by options, got both.");
       }
       const { from, limit } = flags;

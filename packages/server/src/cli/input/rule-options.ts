@@ -138,18 +138,29 @@ export function withPolicyOptions(command: Command): Command {
   return command;
 }
 
-export function isRuleGiven({ cron, every, at, custom }: RuleFlags): boolean {
-  return (cron ?? every ?? at ?? custom) !== undefined;
+/** Whether the command line has any option of {@link withRuleOptions}. */
+export function hasRuleOption(command: Command): boolean {
+  return command.options.some(
+    (option) =>
+      option.helpGroupHeading === RULE_GROUP &&
+      command.getOptionValue(option.attributeName()) !== undefined,
+  );
 }
 
-/** The rule that the command line says. @throws CliError invalid_usage: it says none */
+/** The rule that the command line says. @throws CliError invalid_usage: it says none, or an option would have no effect */
 export function ruleOf(flags: RuleFlags): ScheduleRule {
-  if (!isRuleGiven(flags)) {
+  if ((flags.cron ?? flags.every ?? flags.at ?? flags.custom) === undefined) {
     throw usageError(
       'Expected when it ticks: --cron "0 9 * * 1-5", --every 15m or --at, got none.',
     );
   }
   const { skippedTimes, doubledTimes, leaveOut, keep, nextDay } = flags;
+  if (flags.anchorAt !== undefined && flags.every === undefined)
+    throw usageError("--anchor-at needs --every.");
+  if (flags.customOptions !== undefined && flags.custom === undefined)
+    throw usageError("--custom-options needs --custom.");
+  if (nextDay && (leaveOut ?? keep) === undefined)
+    throw usageError("--next-day needs --leave-out or --keep.");
   const hasPolicy = (skippedTimes ?? doubledTimes) !== undefined;
   return {
     cron: flags.cron,
