@@ -63,4 +63,16 @@ describe("baton channels", () => {
     assert.equal(exitCode, 1);
     assert.match(stdout, /^Not delivered: http:.* answered with status 500$/m);
   });
+
+  it("says that a list is cut at its limit", async () => {
+    await apply({ name: "chat", kind: "slack", url: receiver.url });
+    await baton(["test", "chat"]);
+    await baton(["test", "chat"]);
+
+    const text = await baton(["deliveries", "--limit", "1"]);
+    const json = await baton(["deliveries", "--limit", "1", "--json"]);
+
+    assert.match(text.stderr, /There are more/);
+    assert.equal(JSON.parse(json.stdout).hasMore, true);
+  });
 });
