@@ -3,7 +3,7 @@ import { Command } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { EXIT } from "../exit-codes.ts";
-import { limitOption, take } from "../input/list-limit.ts";
+import { limitOption, noteMore, take } from "../input/list-limit.ts";
 import { countText } from "../../base/count-text.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
@@ -76,12 +76,13 @@ function deliveriesCommand(): Command {
     .option("--channel <name>", "only deliveries to this channel")
     .addOption(limitOption())
     .action(async (flags: DeliveriesFlags) => {
-      const { items } = await useClient(flags, (client) =>
+      const { items, hasMore } = await useClient(flags, (client) =>
         take(client.channels.deliveries({ channel: flags.channel }), flags.limit),
       );
-      if (flags.json) return writeJson({ items });
+      if (flags.json) return writeJson({ items, hasMore });
       if (items.length === 0) return note("No messages yet.");
       await writeLine(tableText(DELIVERY_COLUMNS, items));
+      if (hasMore) noteMore();
     });
 }
 

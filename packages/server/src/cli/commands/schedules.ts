@@ -5,7 +5,7 @@ import { Command } from "commander";
 import { expectedZone } from "../../base/time/time-zone.ts";
 import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { optionsOfFlags, withOptionFlags } from "../input/option-flags.ts";
-import { limitOption, take } from "../input/list-limit.ts";
+import { limitOption, noteMore, take } from "../input/list-limit.ts";
 import { parseInstant, parseInstantOrAge, parseInteger } from "../input/option-values.ts";
 import {
   hasRuleOption,
@@ -371,6 +371,7 @@ function ticksCommand(): Command {
         if (flags.json) return writeJson({ items, hasMore });
         if (items.length === 0) return note("No ticks yet.");
         await writeLine(ticksText(items, checkZone(flags.in) ?? zone));
+        if (hasMore) noteMore();
       },
     );
 }

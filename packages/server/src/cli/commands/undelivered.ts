@@ -3,7 +3,7 @@ import { Command } from "commander";
 
 import { LIST_LIMIT_MAX } from "../../base/limits.ts";
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
-import { limitOption, take } from "../input/list-limit.ts";
+import { limitOption, noteMore, take } from "../input/list-limit.ts";
 import { countText } from "../../base/count-text.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
 import { tableText, type Column } from "../output/table.ts";
@@ -24,12 +24,13 @@ function listCommand(): Command {
     .option("--loop <name>", "only the items of this loop")
     .addOption(limitOption())
     .action(async (flags: Flags & { readonly limit: number }) => {
-      const { items } = await useClient(flags, (client) =>
+      const { items, hasMore } = await useClient(flags, (client) =>
         take(client.undelivered.list({ loop: flags.loop }), flags.limit),
       );
-      if (flags.json) return writeJson({ items });
+      if (flags.json) return writeJson({ items, hasMore });
       if (items.length === 0) return note("No undelivered items.");
       await writeLine(tableText(COLUMNS, items));
+      if (hasMore) noteMore();
     });
 }
 

@@ -2,7 +2,7 @@ import type { Webhook, WebhookDelivery, WebhookView } from "@baton/sdk";
 import { Command, Option } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
-import { limitOption, take } from "../input/list-limit.ts";
+import { limitOption, noteMore, take } from "../input/list-limit.ts";
 import { parseDuration, parseList } from "../input/option-values.ts";
 import { parseJsonText } from "../output/json-text.ts";
 import { note, writeLine, writeView } from "../output/output.ts";
@@ -126,12 +126,13 @@ function deliveriesCommand(): Command {
     .option("--outcome <outcome>", "only accepted, ignored, discarded, failed or rejected ones")
     .addOption(limitOption())
     .action(async (name: string, flags: DeliveriesFlags) => {
-      const { items } = await useClient(flags, (client) =>
+      const { items, hasMore } = await useClient(flags, (client) =>
         take(client.webhooks.deliveries(name, { outcome: flags.outcome }), flags.limit),
       );
-      if (flags.json) return writeView({ items });
+      if (flags.json) return writeView({ items, hasMore });
       if (items.length === 0) return note("No deliveries.");
       await writeLine(tableText(DELIVERY_COLUMNS, items));
+      if (hasMore) noteMore();
     });
 }
 

@@ -1,6 +1,7 @@
 /** `--limit` of commands that print the start of a list. */
 import { Option } from "commander";
 
+import { note } from "../output/output.ts";
 import { parseInteger } from "./option-values.ts";
 
 const LIST_MAX = 10_000;
@@ -22,4 +23,9 @@ export async function take<Item>(
     taken.push(item);
   }
   return { items: taken, hasMore: false };
+}
+
+/** Follows the table of a list that {@link take} has cut, which would otherwise look complete. */
+export function noteMore(): void {
+  note("There are more: set a higher --limit.");
 }

@@ -11,7 +11,7 @@ import { Command, Option } from "commander";
 
 import { COUNT_MAX } from "../../../base/limits.ts";
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
-import { limitOption, take } from "../../input/list-limit.ts";
+import { limitOption, noteMore, take } from "../../input/list-limit.ts";
 import { countText } from "../../../base/count-text.ts";
 import { hintText } from "../../output/hint-text.ts";
 import { parseJsonText } from "../../output/json-text.ts";
@@ -62,10 +62,12 @@ function listCommand(): Command {
     .addOption(limitOption())
     .action(async (flags: ClientFlags & AppEventFilter & { readonly limit: number }) => {
       const { name, only, limit } = flags;
-      const { items } = await useClient(flags, (client) =>
+      const { items, hasMore } = await useClient(flags, (client) =>
         take(client.appEvents.list({ name, only }), limit),
       );
+      if (flags.json) return writeView({ items, hasMore });
       await writeEvents(items, flags);
+      if (hasMore) noteMore();
     });
 }
 
