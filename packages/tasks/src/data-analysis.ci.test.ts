@@ -415,6 +415,16 @@ describe("data_analysis, bounds", () => {
     );
   });
 
+  it("does not count the wait for other analyses as its own time", async () => {
+    const task = aTask();
+    const input = { source: { text: PEOPLE }, format: "csv", sql: ENDLESS };
+
+    const analyses = [300, 300, 1].map((timeoutMs) => run(task, { ...input, timeoutMs }));
+
+    await assert.rejects(Promise.race(analyses), transient(/longer than 300 ms/));
+    await Promise.allSettled(analyses);
+  });
+
   it("really stops DuckDB when the job is cancelled", async () => {
     const before = await temporaryFolders();
     const controller = new AbortController();
