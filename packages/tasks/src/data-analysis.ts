@@ -93,7 +93,7 @@ const input = z
       .min(1)
       .max(TIMEOUT_MS_MAX)
       .default(TIMEOUT_MS_DEFAULT)
-      .describe("Total timeout; at most one hour."),
+      .describe("Timeout, without the wait for other analyses; at most one hour."),
   })
   .refine(
     ({ source: { file }, format }) =>
@@ -121,18 +121,22 @@ export function dataAnalysisTask(options: DataAnalysisOptions) {
     async run(request, ctx) {
       if (request === TEST_RUN) return TEST_RESULT;
       requireLibrary("@duckdb/node-api");
-      const deadline = AbortSignal.timeout(request.timeoutMs);
-      const signal = AbortSignal.any([ctx.signal, deadline]);
+      const deadline = new AbortController();
+      const signal = AbortSignal.any([ctx.signal, deadline.signal]);
       try {
         const onStart = () => ctx.progress({ step: "running" });
-        const work = places.use(signal, () => analyse(options, request, signal, onStart));
+        const work = places.use(signal, () => {
+          // If the wait for a place counted, a burst of jobs would use up their attempts without having started.
+          const timer = setTimeout(() => deadline.abort(), request.timeoutMs);
+          return analyse(options, request, signal, onStart).finally(() => clearTimeout(timer));
+        });
         // The signal also interrupts DuckDB. That may take a moment, which the job does not wait for.
         const result = await untilAborted(work, signal);
         for (const warning of result.warnings) ctx.log.warn(warning);
         return result;
       } catch (error) {
         ctx.signal.throwIfAborted();
-        if (deadline.aborted) {
+        if (deadline.signal.aborted) {
           throw new Error(`The analysis took longer than ${request.timeoutMs} ms.`, {
             cause: error,
           });
