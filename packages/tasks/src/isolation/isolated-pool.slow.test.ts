@@ -73,6 +73,16 @@ for (const kind of ["thread", "process"] as const) {
       assert.equal(result, "slept");
     });
 
+    it("does not blame the work when it cannot start", async () => {
+      const module = new URL("missing.ts", import.meta.url);
+      const broken = new IsolatedPool({ kind, module, countMax: 1, heapMegabytesMax: 32 });
+
+      await assert.rejects(broken.run({}, { timeoutMs: 20_000, signal: NEVER }), {
+        name: "Error",
+        message: /could not start/,
+      });
+    });
+
     it("ends with the signal's reason when it aborts", async () => {
       const controller = new AbortController();
       const reason = new Error("cancelled");
