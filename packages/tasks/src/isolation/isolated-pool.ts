@@ -77,6 +77,7 @@ export class IsolatedPool<Request extends object, Result> {
    * Runs one piece of work.
    *
    * @throws IsolationError when there is no result
+   * @throws Error when no thread or process can start. That says nothing about the work, so its job must be retried
    * @throws the signal's reason when it aborts
    */
   async run(request: Request, options: IsolatedRunOptions): Promise<Result> {
@@ -85,7 +86,7 @@ export class IsolatedPool<Request extends object, Result> {
       const isolated = idle ?? start(this.#options);
       try {
         setReferenced(isolated, true);
-        if (idle === undefined) await ask(isolated, PING, { ...options, timeoutMs: START_MS_MAX });
+        if (idle === undefined) await untilStarted(isolated, options.signal);
         const answer = await ask<Result>(isolated, request, options);
         setReferenced(isolated, false);
         this.#idle.push(isolated);
@@ -127,6 +128,17 @@ function start(options: IsolatedPoolOptions): Isolated {
   // `ask` sees the errors during a request. Without this listener, an error of an idle thread or process would crash the worker.
   isolated.on("error", () => {});
   return isolated;
+}
+
+async function untilStarted(isolated: Isolated, signal: AbortSignal): Promise<void> {
+  try {
+    await ask(isolated, PING, { timeoutMs: START_MS_MAX, signal });
+  } catch (cause) {
+    if (!(cause instanceof IsolationError)) throw cause;
+    const message = `The worker could not start a thread or process: ${cause.message}.`;
+    // This is Node's code for a thread that cannot start. An analysis takes an error without a code for a fault of its data.
+    throw Object.assign(new Error(message, { cause }), { code: "ERR_WORKER_INIT_FAILED" });
+  }
 }
 
 async function ask<Result>(
