@@ -110,6 +110,27 @@ export async function writeFileBelow(
     await rm(temporary, { force: true });
     throw error;
   }
+  // A name is stored in its folder. Without this, a power loss could undo the rename, or a folder that was just made.
+  for (let directory = parent; ; directory = dirname(directory)) {
+    await syncDirectory(directory);
+    if (directory.length <= root.length) return;
+  }
+}
+
+/** How Windows, some network file systems and unreadable folders refuse the sync of a folder. */
+const CANNOT_SYNC = /^(EPERM|EACCES|EISDIR|EINVAL|EBADF|ENOTSUP)$/;
+
+async function syncDirectory(directory: string): Promise<void> {
+  try {
+    await using handle = await open(directory, "r");
+    await handle.sync();
+  } catch (error) {
+    if (!CANNOT_SYNC.test(codeOf(error))) throw error;
+  }
+}
+
+function codeOf(error: unknown): string {
+  return error instanceof Error && "code" in error ? String(error.code) : "";
 }
 
 async function rootOf(folder: AllowedFolder): Promise<string> {
@@ -194,8 +215,7 @@ const FAULTS_OF_THE_PATH: Readonly<Record<string, string>> = {
 /** Makes an error Fatal if the path is its cause. Other errors, such as a full disk, are left to be retried. */
 function refuseUnusable(folder: AllowedFolder, path: string): (error: unknown) => never {
   return (error) => {
-    const code = error instanceof Error && "code" in error ? String(error.code) : "";
-    const fault = FAULTS_OF_THE_PATH[code];
+    const fault = FAULTS_OF_THE_PATH[codeOf(error)];
     if (fault === undefined) throw error;
     throw fatal(
       "file_unusable",
