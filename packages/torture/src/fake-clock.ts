@@ -1,5 +1,5 @@
 /** Clocks of single processes that can be set, by libfaketime. */
-import { globSync } from "node:fs";
+import { constants, globSync } from "node:fs";
 import { chmod, writeFile } from "node:fs/promises";
 import path from "node:path";
 
@@ -24,9 +24,10 @@ export async function aFakeClock(
   name: string,
 ): Promise<FakeClock> {
   const file = path.join(directory, `${name}.clock`);
-  // In one piece: an empty file would be the present.
+  // A process that read an empty file would see the real time. So the text has a fixed length, and the file is not truncated.
+  const flag = constants.O_WRONLY | constants.O_CREAT;
   const set = (seconds: number): Promise<void> =>
-    writeFile(file, `${seconds < 0 ? "" : "+"}${seconds}`.padEnd(FILE_BYTES));
+    writeFile(file, `${seconds < 0 ? "" : "+"}${seconds}`.padEnd(FILE_BYTES), { flag });
   await set(0);
   await chmod(file, 0o644);
   return {
