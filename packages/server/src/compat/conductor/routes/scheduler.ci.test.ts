@@ -73,6 +73,23 @@ describe("schedules of Conductor", () => {
     assert.deepEqual([run.correlationId, run.workflowVersion], ["c", 2]);
   });
 
+  it("gives the tasks of its workflows their domains and priority", async () => {
+    const tasks = [{ name: "ship", taskReferenceName: "ship" }];
+    await door.json("POST", "/metadata/workflow", { name: "shipping", tasks });
+    const routing = { taskToDomain: { ship: "eu" }, priority: 7 };
+    const startWorkflowRequest = { name: "shipping", ...routing };
+    const often = schedule("routed", { cronExpression: EVERY_SECOND, startWorkflowRequest });
+
+    await door.json("POST", "/scheduler/schedules", often);
+
+    const execution = await first("routed");
+    await door.json("DELETE", "/scheduler/schedules/routed");
+    const run = await door.json("GET", `/workflow/${execution?.workflowId}`);
+    assert.partialDeepStrictEqual(run, routing);
+    const path = "/tasks/poll/batch/ship?workerid=w&timeout=1000&domain=eu";
+    await until(async () => (await door.json<readonly object[]>("GET", path)).length > 0);
+  });
+
   it("leaves texts of the input as they are", async () => {
     const input = { text: "${workflow.input.x} $${y} ${tick.id}" };
     const startWorkflowRequest = { name: "report", input };
@@ -194,6 +211,13 @@ describe("schedules of Conductor", () => {
     ["no cron line", { cronExpression: undefined }, 400],
     ["a broken cron line", { cronExpression: "soon" }, 400],
     ["no workflow", { startWorkflowRequest: undefined }, 400],
+    ...Object.entries({
+      "an invalid domain": { taskToDomain: { make: "e*u" } },
+      "a definition of its own": { workflowDef: WORKFLOW },
+      "an idempotency key": { idempotencyKey: "once" },
+    }).map(
+      ([what, more]) => [what, { startWorkflowRequest: { name: "report", ...more } }, 400] as const,
+    ),
     ["an unknown time zone", { zoneId: "Mars/Base" }, 400],
     [
       "an unknown time zone of one line",
