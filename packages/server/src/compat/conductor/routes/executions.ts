@@ -7,6 +7,7 @@ import type { Operations } from "../../../app/operations.ts";
 import { AppError } from "../../../base/errors.ts";
 import { isUuid } from "../../../base/job-id.ts";
 import { checkName } from "../../../base/names.ts";
+import type { RunOptions } from "../../../engine/jobs/domain/job-target.ts";
 import { DEFAULT_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 import type { RunRequest, RunTarget } from "../../../workflows/runs/domain/run-request.ts";
 import type { RunSummary, RunView } from "../../../workflows/runs/domain/run-view.ts";
@@ -136,27 +137,40 @@ export async function startExecution(
   operations: Operations,
   request: StartRequest & Pick<RunRequest, "depth"> & Pick<Given, "test" | "event">,
 ): Promise<string> {
-  const { correlationId, taskToDomain, idempotencyKey, idempotencyStrategy } = request;
-  const priority = request.priority ?? 0;
-  const queues = await queuesOf(operations, taskToDomain ?? {});
-  const jobDefaults = {
-    ...(priority > 0 && { priority }),
-    ...(queues.length > 0 && { queues: Object.fromEntries(queues) }),
-  };
+  const { correlationId, idempotencyKey, idempotencyStrategy } = request;
+  const { given, jobDefaults } = await routingOf(operations, request);
   const { target, inputTemplate } = await targetOf(operations, request);
   const { runId, isDuplicate } = await operations.runStart({
     ...target,
     input: JSON.stringify({ ...inputTemplate, ...request.input }),
     ...(typeof correlationId === "string" && { correlationId }),
     depth: request.depth,
-    given: { ...(queues.length > 0 && { taskToDomain }), test: request.test, event: request.event },
-    ...(Object.keys(jobDefaults).length > 0 && { jobDefaults }),
+    given: { ...given, test: request.test, event: request.event },
+    ...(jobDefaults && { jobDefaults }),
     ...(typeof idempotencyKey === "string" && idempotencyKey !== "" && { idempotencyKey }),
     isKeyFreedAtEnd: idempotencyStrategy === "FAIL_ON_RUNNING",
   });
   if (!isDuplicate || idempotencyStrategy === "RETURN_EXISTING") return runId;
   const message = `Workflow ${runId} was started with the idempotency key ${idempotencyKey}.`;
   throw new AppError("idempotency_conflict", message, { runId });
+}
+
+/** The options of a run that give its tasks the domains and the priority of a request. @throws AppError invalid_argument */
+export async function routingOf(
+  operations: Operations,
+  request: Pick<StartRequest, "taskToDomain" | "priority">,
+): Promise<Pick<RunOptions, "given" | "jobDefaults">> {
+  const { taskToDomain } = request;
+  const priority = request.priority ?? 0;
+  const queues = await queuesOf(operations, taskToDomain ?? {});
+  const jobDefaults = {
+    ...(priority > 0 && { priority }),
+    ...(queues.length > 0 && { queues: Object.fromEntries(queues) }),
+  };
+  return {
+    ...(queues.length > 0 && { given: { taskToDomain } }),
+    ...(Object.keys(jobDefaults).length > 0 && { jobDefaults }),
+  };
 }
 
 /** Of several domains the first one counts for which workers poll, else the last one. @throws AppError invalid_argument */

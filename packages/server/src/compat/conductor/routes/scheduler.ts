@@ -24,7 +24,7 @@ import { asObject } from "../domain/system-output.ts";
 import { inBulk } from "./bulk.ts";
 import { invalid, read } from "./conductor-error.ts";
 import { inputAt } from "./earlier-inputs.ts";
-import { inputTemplateOf } from "./executions.ts";
+import { inputTemplateOf, routingOf, StartRequest } from "./executions.ts";
 import { allPages, comparing, conditionsOf, fulfils, pageOf, PageQuery } from "./search-query.ts";
 
 /** As in Conductor. */
@@ -45,6 +45,13 @@ const NextQuery = z.object({
   limit: z.coerce.number().int().min(1).default(PREVIEW_MAX),
 });
 const NextOfOne = z.object({ count: z.coerce.number().int().min(1).default(PREVIEW_MAX) });
+/** What a tick cannot do is refused, because the schedule would otherwise run without it. */
+const ScheduledStart = z.object({
+  startWorkflowRequest: StartRequest.extend({
+    workflowDef: z.null("is not supported in a schedule: register the workflow").optional(),
+    idempotencyKey: z.literal("", "is not supported in a schedule").nullish(),
+  }),
+});
 const HistoryQuery = z.object({ limit: z.coerce.number().int().min(1).default(10) });
 
 export function schedulerRoutes(app: HttpApp, entrance: Entrance): void {
@@ -177,12 +184,14 @@ async function saveSchedule(
   if (translated.kind === "problem") {
     throw invalid([{ field: translated.field, message: translated.problem }]);
   }
+  const routing = await routingOf(operations, read(ScheduledStart, whole).startWorkflowRequest);
+  const run = { ...translated.request.run, ...routing };
   const origin = {
     ...whole,
     createdBy: sent?.createdBy ?? schedule.createdBy ?? by,
     updatedBy: schedule.updatedBy ?? by,
   };
-  const view = await operations.schedulePut({ ...translated.request, origin });
+  const view = await operations.schedulePut({ ...translated.request, run, origin });
   if (schedule.paused === true && view.pause === undefined) {
     const reason = schedule.pausedReason ?? undefined;
     return scheduleJson(await operations.schedulePause(name, { reason, until: undefined }));

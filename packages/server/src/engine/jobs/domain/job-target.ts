@@ -18,6 +18,12 @@ export interface RunOptions {
   /** Default: the latest when the tick fires. */
   readonly version?: number | undefined;
   readonly correlationId?: string | undefined;
+  /** The priority of the run's jobs, and their queues by task. */
+  readonly jobDefaults?:
+    | { readonly priority?: number; readonly queues?: Readonly<Record<string, string>> }
+    | undefined;
+  /** What the run's interpreter gets besides the input. */
+  readonly given?: object | undefined;
 }
 
 /** The input of a run, to be checked. */

@@ -111,6 +111,8 @@ async function startOf(
     input: spec.input,
     scheduleId: owner?.id,
     correlationId: run?.correlationId,
+    jobDefaults: run?.jobDefaults,
+    given: run?.given,
     tags: spec.tags,
     traceParent: spec.traceParent,
   };
