@@ -165,6 +165,15 @@ describe("schedules of Conductor", () => {
     });
   });
 
+  it("leaves no active schedule behind when the pause that it comes with is refused", async () => {
+    const sent = schedule("half", { paused: true, pausedReason: "x".repeat(100_000) });
+
+    const { status } = await door.call("POST", "/scheduler/schedules", sent);
+
+    const found = await door.call("GET", "/scheduler/schedules/half");
+    assert.deepEqual([status, found.status], [400, 404]);
+  });
+
   it("finds schedules page by page", async () => {
     for (const name of ["page-a", "page-b", "page-c"]) {
       await door.json("POST", "/scheduler/schedules", schedule(name));
