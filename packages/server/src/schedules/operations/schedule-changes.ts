@@ -33,6 +33,8 @@ export interface PutOptions extends Precondition {
   readonly otherName?: string;
   /** Otherwise an input that does not fit is only a warning: a released program may create a schedule ahead of the code that accepts it. */
   readonly requiresValidInput?: boolean;
+  /** Pauses the schedule in the same transaction, so that no tick can fire in between. Has no effect with `otherName`. */
+  readonly pause?: Pick<change.PauseRequest, "reason"> | undefined;
 }
 
 const CHANGES = {
@@ -66,8 +68,9 @@ export const SCHEDULE_CHANGES = {
     run: async (
       context: ScheduleContext,
       request: ScheduleRequest,
-      { otherName, requiresValidInput, ...precondition }: PutOptions = {},
+      { otherName, requiresValidInput, pause, ...precondition }: PutOptions = {},
     ) => {
+      refuse(checkReason(pause?.reason));
       const keepsInput =
         request.job.input === "null" && !isPermitted(context.caller, "payloads:read");
       if (requiresValidInput === true && !keepsInput) await requireValidInput(context, request.job);
@@ -76,6 +79,7 @@ export const SCHEDULE_CHANGES = {
           ? {
               ...(await change.putSchedule(scope, request, {
                 keepsInput,
+                pause: pause && { ...pause, by: context.caller.name, until: undefined },
                 ...precondition,
               })),
               name: request.name,

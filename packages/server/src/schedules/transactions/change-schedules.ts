@@ -6,6 +6,7 @@ import { newJobId } from "../../base/job-id.ts";
 import { BACKFILL_TICKS_MAX, BACKFILL_UNCONFIRMED_TICKS_MAX } from "../../base/limits.ts";
 import { readJson } from "../../base/json/exact-json.ts";
 import { requirePrecondition, type Precondition } from "../../base/precondition.ts";
+import type { Transaction } from "../../db/transaction.ts";
 import { mergeEffects, NO_EFFECTS } from "../../engine/jobs/transactions/effects.ts";
 import { runTickNow } from "../domain/advance-schedule.ts";
 import type { ScheduleRequest, ScheduleSpec } from "../domain/schedule-spec.ts";
@@ -24,18 +25,26 @@ import {
   requireLocked,
   scheduleNotFound,
   type ChangedSchedule,
+  type Locked,
 } from "./write-schedule.ts";
 
 /**
  * Creates a schedule, or gives it a new rule, policy and target.
  *
- * @param options keepsInput: the stored input stays, unless the task changes
+ * @param options keepsInput: the stored input stays, unless the task changes. pause: applies unless the schedule is paused already
  * @throws AppError invalid_argument, precondition_failed
  */
 export function putSchedule(
   scope: ScheduleScope,
   request: ScheduleRequest,
-  { keepsInput = false, ...precondition }: Precondition & { readonly keepsInput?: boolean } = {},
+  {
+    keepsInput = false,
+    pause,
+    ...precondition
+  }: Precondition & {
+    readonly keepsInput?: boolean;
+    readonly pause?: PauseRequest | undefined;
+  } = {},
 ): Promise<ChangedSchedule & { readonly isNew: boolean }> {
   return scope.db.transaction(async (tx) => {
     const checked = await checkIn(tx, scope, request);
@@ -54,8 +63,14 @@ export function putSchedule(
       return replace(tx, scope, stored, kept);
     };
     const changed = made ?? (await replaceStored());
+    const effects = [changed.effects];
+    if (pause !== undefined) {
+      const locked = await requireLocked(tx, scope, request.name);
+      if (locked.row.paused_ms === null)
+        effects.push((await pauseLocked(tx, scope, locked, pause)).effects);
+    }
     await keepCalendars(tx, scope, request, checked);
-    return { ...changed, isNew: made !== undefined };
+    return { id: changed.id, effects: mergeEffects(effects), isNew: made !== undefined };
   });
 }
 
@@ -109,23 +124,31 @@ export interface PauseRequest {
 export function pauseSchedule(
   scope: ScheduleScope,
   name: string,
+  pause: PauseRequest,
+): Promise<ChangedSchedule> {
+  return scope.db.transaction(async (tx) =>
+    pauseLocked(tx, scope, await requireLocked(tx, scope, name), pause),
+  );
+}
+
+async function pauseLocked(
+  tx: Transaction,
+  scope: ScheduleScope,
+  locked: Locked,
   { by, reason, until }: PauseRequest,
 ): Promise<ChangedSchedule> {
-  return scope.db.transaction(async (tx) => {
-    const locked = await requireLocked(tx, scope, name);
-    const { id, now_ms: nowMs } = locked.row;
-    const untilMs = until?.getTime();
-    if (until !== undefined && until.getTime() <= nowMs)
-      throw badRange("until", "in the future", until);
-    const { row, effects } = await fireLate(tx, scope, locked);
-    await store.schedulePause(tx, [{ id, by, reason, untilMs }]);
-    const advance = { ...still(store.stateOf(row)), dueMs: untilMs };
-    const changed = { ...locked, row: { ...row, revision: row.revision + 1 }, advance };
-    return {
-      id,
-      effects: mergeEffects([effects, await writeSchedules(tx, scope, [changed]), DUE_NOW]),
-    };
-  });
+  const { id, now_ms: nowMs } = locked.row;
+  const untilMs = until?.getTime();
+  if (until !== undefined && until.getTime() <= nowMs)
+    throw badRange("until", "in the future", until);
+  const { row, effects } = await fireLate(tx, scope, locked);
+  await store.schedulePause(tx, [{ id, by, reason, untilMs }]);
+  const advance = { ...still(store.stateOf(row)), dueMs: untilMs };
+  const changed = { ...locked, row: { ...row, revision: row.revision + 1 }, advance };
+  return {
+    id,
+    effects: mergeEffects([effects, await writeSchedules(tx, scope, [changed]), DUE_NOW]),
+  };
 }
 
 /** Lets a paused schedule start jobs again. What it missed is skipped. @throws AppError schedule_not_found */

@@ -15,7 +15,7 @@ import { AppError } from "../../../base/errors.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { workflowOf } from "../../../engine/jobs/domain/job-target.ts";
 import type { ServerView } from "../../../engine/cluster/domain/server-view.ts";
-import type { ScheduleTarget } from "../../../schedules/domain/schedule-spec.ts";
+import type { ScheduleRequest, ScheduleTarget } from "../../../schedules/domain/schedule-spec.ts";
 import type { ScheduleView, StartView } from "../../../schedules/domain/schedule-view.ts";
 import { Named, option, Payload } from "../domain/json-schemas.ts";
 import { ScheduledWfOrigin, withoutTemplates } from "../domain/schedule.ts";
@@ -153,7 +153,7 @@ async function register(entrance: Entrance, request: FastifyRequest): Promise<vo
   const caller = await callerOf(operations);
   const inputTemplate = await inputTemplateOf(operations, { name, version });
   const { ownerApp, createdBy, updatedBy } = definition;
-  await operations.schedulePut({
+  const schedule: ScheduleRequest = {
     name,
     rule: { cron: [cronExpression], dialect: "quartz" },
     policy: { overlap: "allow", catchUp: "none" },
@@ -168,7 +168,9 @@ async function register(entrance: Entrance, request: FastifyRequest): Promise<vo
       createdBy: createdBy ?? caller,
       updatedBy: updatedBy ?? caller,
     },
-  });
+  };
+  const pause = status === "RUN" ? undefined : { reason: status };
+  await operations.schedulePut(schedule, { pause });
   await setStatus(operations, name, status);
 }
 

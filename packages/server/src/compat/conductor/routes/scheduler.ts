@@ -191,11 +191,8 @@ async function saveSchedule(
     createdBy: sent?.createdBy ?? schedule.createdBy ?? by,
     updatedBy: schedule.updatedBy ?? by,
   };
-  const view = await operations.schedulePut({ ...translated.request, run, origin });
-  if (schedule.paused === true && view.pause === undefined) {
-    const reason = schedule.pausedReason ?? undefined;
-    return scheduleJson(await operations.schedulePause(name, { reason, until: undefined }));
-  }
+  const pause = schedule.paused ? { reason: schedule.pausedReason ?? undefined } : undefined;
+  const view = await operations.schedulePut({ ...translated.request, run, origin }, { pause });
   // A schedule that is sent without its pause goes on.
   if (schedule.paused !== true && view.pause !== undefined) {
     return scheduleJson(await operations.scheduleResume(name));
