@@ -467,6 +467,18 @@ describe("the door of Conductor", () => {
     assert.deepEqual(Object.keys(both.bulkErrorResults), ["none"]);
   });
 
+  it("finds no task without a domain in a search for a domain", async () => {
+    await run([simple("homeless")]);
+    const count = async (query: string): Promise<number> => {
+      const path = `/tasks/search?query=${encodeURIComponent(query)}`;
+      return (await json<{ readonly totalHits: number }>("GET", path)).totalHits;
+    };
+
+    await until(async () => (await count("taskType=do_homeless AND unknown=1")) === 1);
+
+    assert.equal(await count("taskType=do_homeless AND domain=eu"), 0);
+  });
+
   it("restarts an execution with the latest definition", async () => {
     const definition = { name: "growing", version: 1, tasks: [simple("old")] };
     await call("POST", "/metadata/workflow", definition);
