@@ -57,7 +57,7 @@ export function fulfils(found: object, conditions: readonly Condition[]): boolea
   const fields = new Map<string, unknown>(Object.entries(found));
   return conditions.every(({ field, sign, values }) => {
     const value = fields.get(field);
-    if (value === undefined) return true;
+    if (value === undefined) return !fields.has(field);
     if (sign === ">") return Number(value) > Number(values[0]);
     if (sign === "<") return Number(value) < Number(values[0]);
     return values.some((one) => matches(textOf(value), one));
