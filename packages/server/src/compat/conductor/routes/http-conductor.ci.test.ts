@@ -6,8 +6,9 @@ import type { FastifyInstance } from "fastify";
 import { z } from "zod";
 
 import { anEngine } from "../../../../test/an-engine.ts";
+import { aConductorDoor } from "../../../../test/compat/a-conductor-door.ts";
 import { aDatabase } from "../../../../test/database.ts";
-import { suiteCleanup } from "../../../../test/suite.ts";
+import { suiteCleanup, testCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
 import { createHttpApp } from "../../../api/http/http.ts";
 import { COMPATIBILITY_APIS } from "../../apis.ts";
@@ -706,6 +707,25 @@ describe("the door of Conductor", () => {
     );
     assert.deepEqual(Object.keys(bulk.bulkErrorResults), [told.workflowId]);
   });
+});
+
+describe("an update of a waiting step", () => {
+  for (const early of [{ outputData: { half: true } }, { status: "FAILED", extendLease: true }]) {
+    it(`does not end it with ${JSON.stringify(early)}`, async (t) => {
+      const door = await aConductorDoor(testCleanup(t));
+      await door.operations.workflowPut({
+        name: "pay",
+        steps: { paid: { wait: { signal: "paid" } } },
+      });
+      const { runId } = await door.operations.runStart({ workflow: "pay", input: "{}" });
+      const taskId = `${runId}.paid`;
+
+      const { status } = await door.call("POST", "/tasks", { taskId, ...early });
+      await door.call("POST", "/tasks", { taskId, status: "COMPLETED" });
+
+      assert.deepEqual([status, (await door.ended(runId)).status], [200, "COMPLETED"]);
+    });
+  }
 });
 
 describe("the door of Conductor with access control", () => {
