@@ -261,9 +261,9 @@ function outcomeOf(result: TaskResult): ReportedOutcome & { readonly keptLimit?:
 export async function signal(
   operations: Operations,
   { runId, reference }: Extract<TaskPlace, { readonly kind: "step" }>,
-  { status, outputData, reasonForIncompletion }: TaskResult,
+  { status, outputData, reasonForIncompletion, extendLease }: TaskResult,
 ): Promise<void> {
-  if (status === "IN_PROGRESS") return;
+  if (!status || status === "IN_PROGRESS" || extendLease === true) return;
   const { steps } = await operations.runGet(runId);
   if (steps.some(({ name, kind }) => name === reference && kind === "approval")) {
     const way = commandText(
@@ -277,7 +277,7 @@ export async function signal(
     .runSignal(runId, {
       name: reference,
       payload: JSON.stringify(outputData ?? {}),
-      ...(status !== "COMPLETED" && { error: { code: status ?? "FAILED", message } }),
+      ...(status !== "COMPLETED" && { error: { code: status, message } }),
     })
     .catch(ignoring("run_finished"));
 }
