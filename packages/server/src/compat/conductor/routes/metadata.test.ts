@@ -7,13 +7,18 @@ import { aDatabase } from "../../../../test/database.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 import type { HttpApp } from "../../../api/http/app.ts";
 import { createHttpApp } from "../../../api/http/http.ts";
+import type { Operations } from "../../../app/operations.ts";
 import { COMPATIBILITY_APIS } from "../../apis.ts";
+import { translated } from "./metadata.ts";
 
 describe("Conductor's metadata and settings", () => {
   const cleanup = suiteCleanup();
   let app: HttpApp;
+  let operations: Operations;
   before(async () => {
-    const { entrance } = await anEngine(await aDatabase(cleanup), cleanup);
+    const engine = await anEngine(await aDatabase(cleanup), cleanup);
+    const { entrance } = engine;
+    operations = engine.operations;
     app = createHttpApp({ compat: COMPATIBILITY_APIS, entrance, version: "0.0.0" });
     cleanup.after(() => app.close());
   });
@@ -62,6 +67,19 @@ describe("Conductor's metadata and settings", () => {
       assert.equal(JSON.parse((await call("GET", `/workflow/${id}`))[1]).status, "COMPLETED");
     });
   }
+
+  it("keep a task definition that is registered at the same time as its workflow", async () => {
+    const taskList: Operations["taskList"] = async () => {
+      const known = await operations.taskList();
+      await call("POST", "/metadata/taskdefs", [{ name: "charge", retryCount: 0 }]);
+      return known;
+    };
+
+    await translated({ ...operations, taskList }, { name: "pay", tasks: [aTask("charge")] });
+
+    const [, shown] = await call("GET", "/metadata/taskdefs/charge");
+    assert.partialDeepStrictEqual(JSON.parse(shown), { retryCount: 0 });
+  });
 
   it("take a task with the largest limits", async () => {
     const most = 2 ** 31 - 1;
