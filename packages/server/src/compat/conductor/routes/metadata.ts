@@ -180,8 +180,9 @@ export async function translated(
   );
   const knownNames = new Set(known.map(({ name }) => name));
   for (const name of names) {
+    // The task's definition may have been registered since the list was read, and the defaults must not replace it.
     if (name !== "" && !knownNames.has(name))
-      await operations.taskPut({ name, ...WITHOUT_DEFINITION });
+      await operations.taskPut({ name, ...WITHOUT_DEFINITION }, { isNewOnly: true });
   }
   const { enforceSchema, inputSchema } = read(ConductorWorkflow, body);
   if (enforceSchema !== true || !inputSchema) return definition;
