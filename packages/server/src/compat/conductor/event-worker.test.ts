@@ -67,6 +67,18 @@ describe("event handlers of Conductor", () => {
   const handle = (event: string, actions: readonly object[], more: object = {}) =>
     door.json("POST", "/event", { name: event, event, active: true, actions, ...more });
 
+  it("fills in null for a reference with an invalid JSONPath", async () => {
+    const start_workflow = { name: "react", correlationId: "path", input: { n: "${card[?(}" } };
+    await handle("conductor:card:read", [{ action: "start_workflow", start_workflow }]);
+
+    await publish("conductor:card:read", { card: { number: 4111 } });
+
+    const id = (await started("path")).results[0]?.workflowId;
+    assert.partialDeepStrictEqual(await door.json("GET", `/workflow/${id}`), {
+      input: { n: null },
+    });
+  });
+
   for (const [where, own, domain] of [
     ["the handler", { taskToDomain: { ship: "own" } }, "own"],
     ["the event", {}, "inherited"],
