@@ -2,7 +2,7 @@
 import { z } from "zod";
 
 import { canonicalJson, isJsonNumber, isJsonObject } from "../../../base/json/exact-json.ts";
-import { findByPath, parseJsonPath } from "./json-path.ts";
+import { followPath } from "./json-path.ts";
 import { flag, Domains, option, Payload } from "./json-schemas.ts";
 import { resolveParameters } from "./parameters.ts";
 import { parseJson } from "./system-output.ts";
@@ -65,11 +65,7 @@ export type FilledAction =
 /** An action with what its texts name in the payload. What is missing there is null. */
 export function fillAction(action: EventAction, payload: object): FilledAction {
   const members = Object.entries(action.expandInlineJSON ? expanded(payload) : payload);
-  const parsed = EventAction.safeParse(
-    resolveParameters(action, new Map(members), (value, path) =>
-      findByPath(value, parseJsonPath(path) ?? []),
-    ),
-  );
+  const parsed = EventAction.safeParse(resolveParameters(action, new Map(members), followPath));
   if (parsed.success) return { kind: "action", action: parsed.data };
   const [issue] = parsed.error.issues;
   return { kind: "problem", problem: `${issue?.path.join(".")}: ${issue?.message}` };

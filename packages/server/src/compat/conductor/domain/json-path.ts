@@ -50,6 +50,12 @@ export function findByPath(value: unknown, path: JsonPath, roots?: Roots): unkno
   return found;
 }
 
+/** The same for the text of a path. A path with a syntax error finds null. */
+export function followPath(value: unknown, path: string, roots?: Roots): unknown {
+  const parsed = parseJsonPath(path);
+  return parsed === undefined ? null : findByPath(value, parsed, roots);
+}
+
 export function tooLong(what: string): StepProblem {
   const advice = "Simplify it, or use a JSON_JQ_TRANSFORM task.";
   return new StepProblem("invalid_reference", `The JSONPath of a reference ${what}. ${advice}`);

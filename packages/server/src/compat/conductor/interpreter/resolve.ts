@@ -1,7 +1,7 @@
 /** Fills in references such as `${charge.output.id}`, from the execution as it is. What does not exist is null. */
 import { isJsonObject, isNested } from "../../../base/json/exact-json.ts";
 import { RUN_GATHERED_BYTES_MAX } from "../../../base/limits.ts";
-import { findByPath, parseJsonPath, type Roots } from "../domain/json-path.ts";
+import { followPath } from "../domain/json-path.ts";
 import { memberOf, splitPath } from "../domain/references.ts";
 import { parseJson } from "../domain/system-output.ts";
 import { Failure, type Execution } from "./execution.ts";
@@ -125,7 +125,7 @@ class Resolver {
     const others = new Map<string, unknown>();
     for (const [, other = ""] of rest.matchAll(OTHER_ROOT))
       others.set(other, await this.#root(other, ""));
-    return find(value, rest, (other) => others.get(other));
+    return followPath(value, rest, (other) => others.get(other));
   }
 
   /** @param rest the path into it, which says what must be read */
@@ -141,7 +141,7 @@ class Resolver {
     const [name = ""] = reference.split(".", 1);
     const value = options.environment.get(name) ?? (await host.environment()).get(name);
     if (typeof value !== "string") return null;
-    return name === reference ? value : find(parseJson(value), reference.slice(name.length));
+    return name === reference ? value : followPath(parseJson(value), reference.slice(name.length));
   }
 
   async #ofWorkflow(rest: string): Promise<object> {
@@ -201,11 +201,6 @@ class Resolver {
 function needs(path: string, member: string): boolean {
   const first = /^\.(\w+)(?![\w(])/.exec(path)?.[1];
   return first === undefined || first === member;
-}
-
-function find(value: unknown, path: string, roots?: Roots): unknown {
-  const parsed = parseJsonPath(path);
-  return parsed === undefined ? null : (findByPath(value, parsed, roots) ?? null);
 }
 
 /** The brace that closes the reference at `start`; -1 without one. */
