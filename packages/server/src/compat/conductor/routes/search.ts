@@ -10,6 +10,7 @@ import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
 import type { RunFilter } from "../../../workflows/runs/domain/run-filter.ts";
 import type { RunOutcome, RunSummary } from "../../../workflows/runs/domain/run-view.ts";
 import { workflowStatus, type WorkflowStatus } from "../domain/execution.ts";
+import { javaText } from "../domain/java-values.ts";
 import { flag, Id, Named } from "../domain/json-schemas.ts";
 import { asObject } from "../domain/system-output.ts";
 import { inBulk } from "./bulk.ts";
@@ -24,7 +25,6 @@ import {
   pageOf,
   PageQuery,
 } from "./search-query.ts";
-import { summaryText } from "./summary-text.ts";
 
 /** Executions that a search counts at most. */
 export const HITS_MAX = 10_000;
@@ -220,8 +220,8 @@ export async function runsById(
 
 function summary(run: RunSummary): object {
   const { startedAt, finishedAt, jobDefaults, error } = run;
-  const input = summaryText(readJson(run.input ?? "{}"));
-  const output = summaryText(run.output === undefined ? {} : asObject(readJson(run.output)));
+  const input = javaText(readJson(run.input ?? "{}"));
+  const output = javaText(run.output === undefined ? {} : asObject(readJson(run.output)));
   return {
     workflowType: run.workflow,
     version: run.workflowVersion ?? 1,

@@ -8,12 +8,12 @@ import { JOB_STATES } from "../../../engine/jobs/domain/job.ts";
 import { SYSTEM_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 import type { JobView } from "../../../engine/jobs/domain/job-view.ts";
 import { taskOfJob, type ExecutedTask } from "../domain/execution.ts";
+import { javaText } from "../domain/java-values.ts";
 import { entryTaskId, parseTaskId, type TaskPlace } from "../domain/task-id.ts";
 import { read } from "./conductor-error.ts";
 import { headsOf, readExecution, readTask } from "./read-execution.ts";
 import { comparing, conditionsOf, fulfils, onlyValue, PageQuery } from "./search-query.ts";
 import { findExecutions, HITS_MAX, runsById, SHOWN_MAX, summaries } from "./search.ts";
-import { summaryText } from "./summary-text.ts";
 
 interface FoundTask {
   readonly job: JobView;
@@ -145,8 +145,8 @@ async function taskSummaries(
       queueWaitTime: startTime > 0 ? startTime - scheduledTime : 0,
       taskDefName: task.taskDefName,
       taskType: task.taskType,
-      input: summaryText(task.inputData),
-      output: summaryText(task.outputData),
+      input: javaText(task.inputData),
+      output: javaText(task.outputData),
       taskId: ids.get(job.id) ?? task.taskId,
       workflowPriority: Math.max(0, job.priority),
       domain,
