@@ -6,11 +6,13 @@ import type { FastifyInstance } from "fastify";
 import { z } from "zod";
 
 import { anEngine } from "../../../../test/an-engine.ts";
-import { aConductorDoor } from "../../../../test/compat/a-conductor-door.ts";
+import { aConductorDoor, type ConductorDoor } from "../../../../test/compat/a-conductor-door.ts";
 import { aDatabase } from "../../../../test/database.ts";
+import { entranceTo } from "../../../../test/fake-operations.ts";
 import { suiteCleanup, testCleanup } from "../../../../test/suite.ts";
 import { until } from "../../../../test/until.ts";
 import { createHttpApp } from "../../../api/http/http.ts";
+import type { Operations } from "../../../app/operations.ts";
 import { COMPATIBILITY_APIS } from "../../apis.ts";
 import { EventWorker } from "../event-worker.ts";
 
@@ -706,6 +708,59 @@ describe("the door of Conductor", () => {
       ...(["PUT", "/workflow/bulk/pause", [told.workflowId]] as const),
     );
     assert.deepEqual(Object.keys(bulk.bulkErrorResults), [told.workflowId]);
+  });
+});
+
+describe("long lists of Conductor", () => {
+  const cleanup = suiteCleanup();
+  const RUN_COUNT = 12_000;
+  let door: ConductorDoor;
+  /** Lists one execution many times, with the versions from 12,000 down to 1. Starting so many would take too long. */
+  let crowded: FastifyInstance;
+  before(async () => {
+    door = await aConductorDoor(cleanup);
+    await door.start([simple("many")]);
+    const [real] = (await door.operations.runList({})).items;
+    assert.ok(real !== undefined);
+    const runList: Operations["runList"] = async ({ cursor = "0", limit = 1 }) => {
+      const from = Number(cursor);
+      const items = Array.from({ length: limit }, (_, index) => ({
+        ...real,
+        workflowVersion: RUN_COUNT - from - index,
+      }));
+      return { items, nextCursor: from + limit < RUN_COUNT ? String(from + limit) : undefined };
+    };
+    const entrance = entranceTo({ ...door.operations, runList });
+    crowded = createHttpApp({ compat: COMPATIBILITY_APIS, entrance, version: "0.0.0" });
+    cleanup.after(() => crowded.close());
+  });
+
+  it("find executions that are older than the newest 10,000", async () => {
+    const found = await crowded.inject("/api/workflow/search?size=0&query=version%3C4");
+    const running = await crowded.inject("/api/workflow/running/inline");
+
+    assert.deepEqual(found.json(), { totalHits: 3, results: [] });
+    assert.equal(running.json<readonly string[]>().length, RUN_COUNT);
+  });
+
+  for (const [query, status] of [
+    ["sort=startTime:DESC", 200],
+    ["sort=startTime:ASC", 400],
+    ["start=11500", 400],
+  ] as const) {
+    it(`answer ${status} to ${query} when too many executions match`, async () => {
+      assert.equal((await crowded.inject(`/api/workflow/search?${query}`)).statusCode, status);
+    });
+  }
+
+  it("show the queues of all task types", async () => {
+    const names = Array.from({ length: 101 }, (_, index) => `type_${index}`);
+    for (const name of names) await door.operations.taskPut({ name });
+
+    for (const path of ["/tasks/queue/all", "/tasks/queue/all/verbose"]) {
+      const shown = await door.json<object>("GET", path);
+      assert.ok(names.every((name) => name in shown));
+    }
   });
 });
 
