@@ -18,26 +18,18 @@ export function queueRoutes(app: HttpApp): void {
     sizeOf(operations, read(OneType, query).taskType),
   );
   app.get("/tasks/queue/sizes", async ({ operations, query }) =>
-    sizes(operations, [read(Types, query).taskType].flat()),
+    byType([read(Types, query).taskType].flat(), (task) => sizeOf(operations, task)),
   );
-  app.get("/tasks/queue/all", async ({ operations }) => {
-    const tasks = await operations.taskList();
-    return sizes(
-      operations,
-      tasks.slice(0, TYPES_MAX).map(({ name }) => name),
-    );
-  });
-  app.get("/tasks/queue/all/verbose", async ({ operations }) => {
-    const tasks = await operations.taskList();
-    const found = await Promise.all(
-      tasks.slice(0, TYPES_MAX).map(async ({ name: task }) => {
-        const wanted = { task, states: ["queued", "running"] } as const;
-        const { counts } = await forDisplay(operations).jobCount(wanted, { isQuick: true });
-        return [task, { a: { size: counts.queued, uacked: counts.running } }] as const;
-      }),
-    );
-    return Object.fromEntries(found);
-  });
+  app.get("/tasks/queue/all", async ({ operations }) =>
+    byType(await allTypes(operations), (task) => sizeOf(operations, task)),
+  );
+  app.get("/tasks/queue/all/verbose", async ({ operations }) =>
+    byType(await allTypes(operations), async (task) => {
+      const wanted = { task, states: ["queued", "running"] } as const;
+      const { counts } = await forDisplay(operations).jobCount(wanted, { isQuick: true });
+      return { a: { size: counts.queued, uacked: counts.running } };
+    }),
+  );
   app.post("/tasks/queue/requeue/:type", async (_request, reply) =>
     // A task and its place in the queue are one row: there is nothing to repair.
     reply.type("text/plain").send("0"),
@@ -57,13 +49,17 @@ async function sizeOf(operations: Operations, task: string): Promise<number> {
   return counts.queued;
 }
 
-async function sizes(
-  operations: Operations,
+async function allTypes(operations: Operations): Promise<readonly string[]> {
+  return (await operations.taskList()).map(({ name }) => name);
+}
+
+/** Counts one type after another, so that thousands of types do not take all connections to the database. */
+async function byType(
   tasks: readonly string[],
-): Promise<Readonly<Record<string, number>>> {
-  const found = await Promise.all(
-    tasks.map(async (task) => [task, await sizeOf(operations, task)] as const),
-  );
+  count: (task: string) => Promise<unknown>,
+): Promise<object> {
+  const found = new Map<string, unknown>();
+  for (const task of tasks) found.set(task, await count(task));
   return Object.fromEntries(found);
 }
 

@@ -1,12 +1,16 @@
 /** What Conductor's searches have in common: pages, conditions and orders. */
 import { z } from "zod";
 
+import { AppError } from "../../../base/errors.ts";
 import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
 import type { Page } from "../../../base/page.ts";
 import type { PageOptions } from "../../../base/pages.ts";
 import { invalid } from "./conductor-error.ts";
 
 const SIZE_MAX = 5_000;
+/** A search stops reading when it has more hits than this. It reads the newest ones first. */
+export const HITS_MAX = 10_000;
+const NEWEST_FIRST = /^((startTime|scheduledTime|workflowId)(:DESC)?)?$/i;
 
 export const PageQuery = z.object({
   start: z.coerce.number().int().min(0).default(0),
@@ -105,6 +109,27 @@ function compareValues(one: unknown, other: unknown): number {
 
 function textOf(value: unknown): string {
   return typeof value === "string" ? value : JSON.stringify(value ?? "");
+}
+
+/**
+ * Refuses a page that would be wrong because the search has stopped before its oldest hits.
+ *
+ * @param itemCount how many items the hits give to page through
+ * @throws AppError invalid_argument
+ */
+export function requireWholePage(
+  { start, size, sort }: Pick<PageQuery, "start" | "size" | "sort">,
+  hits: readonly unknown[],
+  itemCount = hits.length,
+): void {
+  if (hits.length <= HITS_MAX) return;
+  if (NEWEST_FIRST.test([sort].flat().join()) && start + size <= itemCount) return;
+  throw tooWide(`has more than ${HITS_MAX} hits, so only its newest can be shown, newest first`);
+}
+
+export function tooWide(problem: string): AppError {
+  const message = `The search ${problem}. Narrow it with more conditions, such as a range of startTime.`;
+  return new AppError("invalid_argument", message, { field: "query" });
 }
 
 /** Reads a list to its end, or until it has `countMin` items. */

@@ -21,13 +21,17 @@ import {
   comparing,
   conditionsOf,
   fulfils,
+  HITS_MAX,
   onlyValue,
   pageOf,
   PageQuery,
+  requireWholePage,
+  tooWide,
+  type Condition,
 } from "./search-query.ts";
 
-/** Executions that a search counts at most. */
-export const HITS_MAX = 10_000;
+/** Executions that one search reads at most, including those that do not match. */
+const READ_MAX = 100_000;
 
 /** Executions that one answer shows whole. */
 export const SHOWN_MAX = 100;
@@ -76,7 +80,8 @@ export function searchRoutes(app: HttpApp): void {
     return found;
   });
   app.get("/workflow/search", async ({ operations, query }) => {
-    const { start, size, ...search } = read(PageQuery, query);
+    const search = read(PageQuery, query);
+    const { start, size } = search;
     const found = await sorted(forDisplay(operations), search);
     return {
       totalHits: found.length,
@@ -84,9 +89,9 @@ export function searchRoutes(app: HttpApp): void {
     };
   });
   app.get("/workflow/search-v2", async ({ operations, query }) => {
-    const { start, size, ...search } = read(PageQuery, query);
-    const found = await sorted(forDisplay(operations), search);
-    const page = { start, size: Math.min(size, SHOWN_MAX) };
+    const search = read(PageQuery, query);
+    const page = { ...search, size: Math.min(search.size, SHOWN_MAX) };
+    const found = await sorted(forDisplay(operations), page);
     return pageOf(page, found, (id) => readExecution(operations, id, false));
   });
   app.post("/workflow/bulk/search", async ({ operations, query, body }) => {
@@ -96,11 +101,14 @@ export function searchRoutes(app: HttpApp): void {
   app.get("/workflow/running/:name", async ({ operations, params, query }) => {
     const { name: workflow } = read(Named, params);
     const { version, startTime, endTime } = read(RunningQuery, query);
-    const found = await list(forDisplay(operations), { workflow, states: ["running"] });
+    const found = await list(forDisplay(operations), {
+      workflow,
+      states: ["running"],
+      createdAfter: dateOf(startTime),
+      createdBefore: dateOf((endTime ?? NaN) + 1),
+    });
     return found
       .filter((run) => startTime === undefined || (run.workflowVersion ?? 1) === version)
-      .filter(({ startedAt }) => startTime === undefined || startedAt.getTime() >= startTime)
-      .filter(({ startedAt }) => endTime === undefined || startedAt.getTime() <= endTime)
       .map(({ id }) => id);
   });
   app.get("/workflow/:name/correlated/:correlationId", async (request) => {
@@ -110,12 +118,11 @@ export function searchRoutes(app: HttpApp): void {
 }
 
 /** Ids of executions. */
-async function sorted(
-  operations: Operations,
-  { query, sort, freeText }: Pick<PageQuery, "query" | "sort" | "freeText">,
-): Promise<readonly string[]> {
+async function sorted(operations: Operations, search: PageQuery): Promise<readonly string[]> {
+  const { query, sort, freeText } = search;
   const order = comparing(sort);
   const found = await findExecutions(operations, query);
+  requireWholePage(search, found);
   return (freeText === "*" || freeText === "" ? found : await withText(operations, found, freeText))
     .map((run) => ({ id: run.id, fields: fieldsOf(run) }))
     .toSorted((left, right) => order(left.fields, right.fields))
@@ -143,20 +150,37 @@ async function correlated(
 ): Promise<readonly object[]> {
   const { includeClosed, includeTasks } = read(CorrelatedQuery, query);
   const states = includeClosed === true ? undefined : (["running"] as const);
-  const found = (await list(forDisplay(operations), { ...filter, states })).slice(0, SHOWN_MAX);
-  return Promise.all(found.map(({ id }) => readExecution(operations, id, includeTasks === true)));
+  const found = await list(forDisplay(operations), { ...filter, states }, SHOWN_MAX);
+  return Promise.all(
+    found.slice(0, SHOWN_MAX).map(({ id }) => readExecution(operations, id, includeTasks === true)),
+  );
 }
 
-async function list(operations: Operations, filter: RunFilter): Promise<readonly RunSummary[]> {
+/** All executions that match, or at least the newest `countMin` of them. @throws AppError invalid_argument: too many to read */
+async function list(
+  operations: Operations,
+  filter: RunFilter,
+  countMin = Infinity,
+  conditions: readonly Condition[] = [],
+): Promise<readonly RunSummary[]> {
+  let readCount = 0;
   return allPages(async (page) => {
+    if (readCount >= READ_MAX) throw tooWide(`would read more than ${READ_MAX} executions`);
     const { items, nextCursor } = await operations.runList({ filter, ...page });
+    readCount += items.length;
     // Runs without a name are parts of others.
-    return { items: items.filter((run) => run.workflow !== ""), nextCursor };
-  }, HITS_MAX);
+    const hits = items.filter((run) => run.workflow !== "" && fulfils(fieldsOf(run), conditions));
+    return { items: hits, nextCursor };
+  }, countMin);
+}
+
+/** Limits a time to what the database can hold. Undefined for no number. */
+function dateOf(ms = NaN): Date | undefined {
+  return Number.isNaN(ms) ? undefined : new Date(Math.min(Math.max(ms, 0), Date.UTC(9999, 0)));
 }
 
 /** Executions that match all conditions of a query such as `workflowType = order AND status IN (FAILED, TIMED_OUT)`. */
-export async function findExecutions(
+async function findExecutions(
   operations: Operations,
   query: string,
 ): Promise<readonly RunSummary[]> {
@@ -165,14 +189,17 @@ export async function findExecutions(
   const states = Object.entries(RUN_STATES).filter(([status]) => statuses?.includes(status));
   const workflowId = onlyValue(conditions, "workflowId");
   if (workflowId !== undefined && !isUuid(workflowId)) return [];
+  const startBound = (wanted: string): number =>
+    Number(conditions.find(({ field, sign }) => field === "startTime" && sign === wanted)?.values[0]);
   const filter: RunFilter = {
+    createdAfter: dateOf(startBound(">")),
+    createdBefore: dateOf(Math.ceil(startBound("<"))),
     workflow: onlyValue(conditions, "workflowType"),
     correlationId: onlyValue(conditions, "correlationId"),
     ...(workflowId !== undefined && { runIds: [workflowId] }),
     ...(statuses && { states: [...new Set(states.flatMap(([, outcomes]) => outcomes))] }),
   };
-  const found = await list(operations, filter);
-  return found.filter((run) => fulfils(fieldsOf(run), conditions));
+  return list(operations, filter, HITS_MAX + 1, conditions);
 }
 
 /** What queries and orders can name. */

@@ -2,8 +2,9 @@
 import type { HttpApp } from "../../../api/http/app.ts";
 import { forDisplay } from "../../../app/display.ts";
 import type { Operations } from "../../../app/operations.ts";
+import { AppError } from "../../../base/errors.ts";
 import { isUuid } from "../../../base/job-id.ts";
-import { LIST_LIMIT_MAX } from "../../../base/limits.ts";
+import { LIST_LIMIT_MAX, RUN_HISTORY_MAX } from "../../../base/limits.ts";
 import { JOB_STATES } from "../../../engine/jobs/domain/job.ts";
 import { SYSTEM_QUEUE } from "../../../engine/jobs/domain/new-job.ts";
 import type { JobView } from "../../../engine/jobs/domain/job-view.ts";
@@ -12,8 +13,16 @@ import { javaText } from "../domain/java-values.ts";
 import { entryTaskId, parseTaskId, type TaskPlace } from "../domain/task-id.ts";
 import { read } from "./conductor-error.ts";
 import { headsOf, readExecution, readTask } from "./read-execution.ts";
-import { comparing, conditionsOf, fulfils, onlyValue, PageQuery } from "./search-query.ts";
-import { findExecutions, HITS_MAX, runsById, SHOWN_MAX, summaries } from "./search.ts";
+import {
+  comparing,
+  conditionsOf,
+  fulfils,
+  HITS_MAX,
+  onlyValue,
+  PageQuery,
+  requireWholePage,
+} from "./search-query.ts";
+import { runsById, SHOWN_MAX, summaries } from "./search.ts";
 
 interface FoundTask {
   readonly job: JobView;
@@ -26,6 +35,7 @@ export function taskSearchRoutes(app: HttpApp): void {
     app.get(path, async ({ operations, query }) => {
       const { start, size, ...search } = read(PageQuery, query);
       const found = await findTasks(forDisplay(operations), search);
+      requireWholePage({ ...search, start, size: Math.min(size, SHOWN_MAX) }, found);
       const page = found.slice(start, start + Math.min(size, SHOWN_MAX));
       const results =
         path === "/tasks/search"
@@ -39,6 +49,7 @@ export function taskSearchRoutes(app: HttpApp): void {
       const { start, size, ...search } = read(PageQuery, query);
       const found = await findTasks(forDisplay(operations), search);
       const ids = [...new Set(found.map(({ workflowId }) => workflowId))];
+      requireWholePage({ ...search, start, size: Math.min(size, SHOWN_MAX) }, found, ids.length);
       const page = ids.slice(start, start + Math.min(size, SHOWN_MAX));
       const results = path.endsWith("v2")
         ? await Promise.all(page.map((id) => readExecution(operations, id, true)))
@@ -56,7 +67,6 @@ export async function findTasks(
   const only = (name: string): string | undefined => onlyValue(conditions, name);
   const taskId = only("taskId");
   const workflowId = only("workflowId");
-  const workflowType = only("workflowType");
   const work =
     workflowId !== undefined && isUuid(workflowId) ? await operations.runWorkList(workflowId) : [];
   const place = taskId === undefined ? undefined : await jobOfTask(operations, taskId);
@@ -66,36 +76,37 @@ export async function findTasks(
   ) {
     return [];
   }
+  if (place === undefined && work.length >= RUN_HISTORY_MAX) {
+    const message = `Cannot search an execution with ${RUN_HISTORY_MAX} or more tasks. Read them from /api/workflow/${workflowId}/tasks.`;
+    throw new AppError("invalid_argument", message, { field: "query" });
+  }
   const jobIds =
     place?.kind === "job"
       ? [place.jobId]
       : workflowId === undefined
         ? undefined
-        : work.map(({ id }) => id);
-  const runs =
-    workflowType === undefined
-      ? undefined
-      : new Set(
-          (await findExecutions(operations, `workflowType=${workflowType}`)).map(({ id }) => id),
-        );
-  const filter = {
-    task: only("taskDefName") ?? only("taskType"),
-    jobIds: jobIds?.slice(0, LIST_LIMIT_MAX),
-  };
+        : work.map(({ id }) => id).toReversed();
+  const hasType = conditions.some(({ field }) => field === "workflowType");
+  const filter = { task: only("taskDefName") ?? only("taskType"), states: JOB_STATES };
   const found: FoundTask[] = [];
   let cursor: string | undefined;
   do {
-    const options = { filter: { ...filter, states: JOB_STATES }, includePayloads: true };
+    // Known ids are read a page at a time, so such a list never has a cursor.
+    const someIds = jobIds?.splice(0, LIST_LIMIT_MAX);
+    const options = { filter: { ...filter, jobIds: someIds }, includePayloads: true };
     const page = await operations.jobList({ ...options, limit: LIST_LIMIT_MAX, cursor });
+    const runIds = hasType ? new Set(page.items.flatMap(({ runId }) => runId ?? [])) : [];
+    const runs = await runsById(operations, [...runIds]);
     for (const job of page.items) {
       const { runId: id, queue } = job;
-      if (id === undefined || queue === SYSTEM_QUEUE || runs?.has(id) === false) continue;
+      if (id === undefined || queue === SYSTEM_QUEUE) continue;
       const task = taskOfJob(job);
-      if (fulfils({ ...task, workflowId: id, taskId: taskId ?? task.taskId }, conditions))
+      const ofRun = { workflowId: id, workflowType: runs.get(id)?.workflow };
+      if (fulfils({ ...task, ...ofRun, taskId: taskId ?? task.taskId }, conditions))
         found.push({ job, workflowId: id, task });
     }
     cursor = page.nextCursor;
-  } while (cursor !== undefined && found.length < HITS_MAX);
+  } while ((cursor !== undefined || (jobIds?.length ?? 0) > 0) && found.length <= HITS_MAX);
   const order = comparing(sort);
   return found.toSorted((left, right) => order(left.task, right.task));
 }
