@@ -6,8 +6,11 @@ import { before, describe, it } from "node:test";
 
 import type { FastifyInstance } from "fastify";
 
+import { AuditLog } from "../../src/access/dispatch/audit-log.ts";
+import { auditInsert } from "../../src/access/store/audit.ts";
 import { createHttpApp } from "../../src/api/http/http.ts";
 import type { Operations } from "../../src/app/operations.ts";
+import { LOCAL_ADMINISTRATOR } from "../../src/base/scope.ts";
 import { COMPATIBILITY_APIS } from "../../src/compat/apis.ts";
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
@@ -258,6 +261,33 @@ describe("the audit log", () => {
         $$ select now() + interval '100 days' $$`);
     assert.equal((await partitionDrop(own, "audit", 90)).length > 0, true);
 
+    assert.deepEqual((await operations.auditVerify(undefined)).faults, []);
+  });
+
+  it("has a record once when the answer to its write was lost", async () => {
+    const own = await aDatabase(cleanup);
+    const { operations } = await anEngine(own, cleanup);
+    let isLost = true;
+    const log = new AuditLog({
+      server: "one",
+      write: async (link) => {
+        await auditInsert(own, link);
+        await until(() => Date.now() > link.at.getTime());
+        if (isLost) throw new Error("the answer was lost");
+      },
+    });
+    log.add(LOCAL_ADMINISTRATOR, { operation: "lost", object: "first", result: "ok" });
+    await assert.rejects(log.flushOnce());
+    log.add(LOCAL_ADMINISTRATOR, { operation: "lost", object: "second", result: "ok" });
+    isLost = false;
+
+    await log.flushOnce();
+
+    const { items } = await operations.auditList({ filter: { operation: "lost" } });
+    assert.deepEqual(
+      items.map(({ object }) => object),
+      ["second", "first"],
+    );
     assert.deepEqual((await operations.auditVerify(undefined)).faults, []);
   });
 
