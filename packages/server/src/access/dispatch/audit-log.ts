@@ -25,6 +25,8 @@ export class AuditLog {
   readonly #options: AuditLogOptions;
   readonly #chain = randomUUID();
   #last: AuditLink | undefined;
+  /** A write that failed may have been stored all the same. Only the very same link is recognised as its repeat, so it is kept for the retry. */
+  #unconfirmed: { readonly link: AuditLink; readonly count: number } | undefined;
   #pending: AuditRecord[] = [];
   /** Refused callers by address and reason: a flood of them is one record. */
   readonly #strangers = new Map<string, AuditRecord & { readonly count: number }>();
@@ -71,10 +73,15 @@ export class AuditLog {
     while (this.#pending.length > 0) {
       const records = this.#pending.slice(0, AUDIT_RECORDS_PER_LINK_MAX);
       const { server, write } = this.#options;
-      const link = nextLink(this.#last, { chain: this.#chain, server, now: new Date(), records });
+      this.#unconfirmed ??= {
+        link: nextLink(this.#last, { chain: this.#chain, server, now: new Date(), records }),
+        count: records.length,
+      };
+      const { link, count } = this.#unconfirmed;
       await write(link);
+      this.#unconfirmed = undefined;
       this.#last = link;
-      this.#pending = this.#pending.slice(records.length);
+      this.#pending = this.#pending.slice(count);
     }
   }
 }
