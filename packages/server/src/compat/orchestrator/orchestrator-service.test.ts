@@ -6,6 +6,7 @@ import { Metadata } from "@grpc/grpc-js";
 
 import { anEngine, type StartedEngine } from "../../../test/an-engine.ts";
 import { aDatabase } from "../../../test/database.ts";
+import { entranceTo } from "../../../test/fake-operations.ts";
 import { startGrpc, type GrpcBench } from "../../../test/grpc.ts";
 import { suiteCleanup } from "../../../test/suite.ts";
 import { until } from "../../../test/until.ts";
@@ -97,6 +98,36 @@ describe("orchestrator.Orchestrator", () => {
 
     await bench.answer(service.completeJob, { jobId, result: "" });
     assert.equal(error, null);
+  });
+
+  it("gives no job to a worker that has cancelled its pull", async () => {
+    const [arrived, left] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const taskList = async () => {
+      arrived.resolve();
+      await left.promise;
+      return engine.operations.taskList();
+    };
+    const entrance = entranceTo({ ...engine.operations, taskList });
+    await using slow = await startGrpc({}, { entrance });
+    const jobId = await submit("greet", "cancelled");
+    const { path, requestSerialize, responseDeserialize } = service.pullJob;
+    const call = slow.client.makeUnaryRequest(
+      path,
+      requestSerialize,
+      responseDeserialize,
+      { workerId: "gone" },
+      () => undefined,
+    );
+    await arrived.promise;
+
+    call.cancel();
+    // This call follows the cancellation on the same connection, so its answer shows that the server has seen both.
+    await slow.answer(service.getJobStatus, { jobId });
+    left.resolve();
+
+    await until(async () => (await slow.answer(service.pullJob, { workerId: "w7" })).found);
+    const ended = await slow.answer(service.completeJob, { jobId, result: "" });
+    assert.deepEqual(ended, { success: true });
   });
 
   it("finds nothing for a worker when there is nothing", async () => {
