@@ -1,4 +1,5 @@
 /** Reads from a gRPC call who its caller is and which namespace it names. The entrance authenticates the caller from these facts. */
+import { EventEmitter } from "node:events";
 import type { IncomingHttpHeaders } from "node:http";
 
 import type { Metadata } from "@grpc/grpc-js";
@@ -60,6 +61,14 @@ export function tunnelledPort(port: number | undefined, headers: IncomingHttpHea
 export function requestIdOf(call: IncomingCall): string | undefined {
   if (call.entering !== undefined) return call.requestId;
   return call.metadata.get("baton-request-id")[0]?.toString();
+}
+
+/** Aborts when the caller cancels the call or disconnects. A multiplexed call cannot be cancelled by itself. */
+export function cancellationOf(call: IncomingCall): AbortSignal {
+  const left = new AbortController();
+  if ("cancelled" in call && call.cancelled === true) left.abort();
+  else if (call instanceof EventEmitter) call.once("cancelled", () => left.abort());
+  return left.signal;
 }
 
 /** The caller's span, by W3C Trace Context. */

@@ -5,7 +5,12 @@
 import { status as Rpc, type ServerDuplexStream } from "@grpc/grpc-js";
 
 import { unescapeOpaque } from "@baton/sdk/internal";
-import { requestOf, traceParentOf, type IncomingCall } from "../../api/grpc/entrance-request.ts";
+import {
+  cancellationOf,
+  requestOf,
+  traceParentOf,
+  type IncomingCall,
+} from "../../api/grpc/entrance-request.ts";
 import { errorStatus } from "../../api/grpc/error-status.ts";
 import { operationsOf } from "../../api/grpc/intake/admitted.ts";
 import { receiver, type Received } from "../../api/grpc/intake/received.ts";
@@ -108,7 +113,7 @@ export function orchestratorMethods(
         ];
         const { namespace } = requestOf(call);
         const options = { namespace, worker, tasks, queue, count: 1, waitMs: PULL_MS };
-        const [job, ...others] = await jobs.pull(operations, options, new AbortController().signal);
+        const [job, ...others] = await jobs.pull(operations, options, cancellationOf(call));
         jobs.giveBack(others);
         if (job === undefined) return { jobId: "", task: "", args: [], found: false };
         return { jobId: jobs.idOf(job), task: job.lane.task, args: argsOf(job.input), found: true };
