@@ -17,15 +17,15 @@ const ANSWER_MS_MAX = 30_000;
 
 /** @throws AppError invalid_config: the connection string is wrong */
 export function openPlainPool(url: string, currentPassword?: CurrentPassword): PlainPool {
-  const pools = hostsOf(url).map((host) => openHost(host, currentPassword));
+  let pools = hostsOf(url).map((host) => openHost(host, currentPassword));
   return {
     query: async (text, values) => {
       const errors: unknown[] = [];
-      for (const [index, pool] of pools.entries()) {
+      for (const pool of pools) {
         try {
           const result = await pool.query(text, values);
-          // The next statement begins with the host that has answered.
-          pools.unshift(...pools.splice(index, 1));
+          // The next statement begins with the host that has answered. The list is replaced, because other statements may be iterating over it.
+          pools = [pool, ...pools.filter((other) => other !== pool)];
           return result;
         } catch (error) {
           errors.push(error);
