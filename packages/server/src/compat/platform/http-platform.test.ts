@@ -105,16 +105,16 @@ describe("POST /api/jobs", () => {
     assert.equal(problemLine(response), "400 invalid_argument: schedule must have 5 fields, got 1");
   });
 
-  it("refuses another type", async () => {
-    const body = { name: "report", type: "weekly" };
+  for (const type of ["weekly", "constructor"]) {
+    it(`refuses the type ${type}`, async () => {
+      const response = await send(anHttpApp(), "POST", "/api/jobs", { name: "report", type });
 
-    const response = await send(anHttpApp(), "POST", "/api/jobs", body);
-
-    assert.equal(
-      problemLine(response),
-      '400 invalid_argument: type must be one-time, cron or dag, got "weekly"',
-    );
-  });
+      assert.equal(
+        problemLine(response),
+        `400 invalid_argument: type must be one-time, cron or dag, got "${type}"`,
+      );
+    });
+  }
 
   it("starts jobs that depend on each other as a run of a workflow", async () => {
     const requests: RunRequest[] = [];
