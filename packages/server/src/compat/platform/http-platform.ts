@@ -36,12 +36,12 @@ const STATUS_OF = {
   cancelled: "Failed",
 } as const satisfies Record<JobState, PlatformStatus>;
 
-const TYPES: Readonly<Record<string, "one-time" | "cron" | "dag">> = {
-  "one-time": "one-time",
-  once: "one-time",
-  cron: "cron",
-  dag: "dag",
-};
+const TYPES = new Map<string, "one-time" | "cron" | "dag">([
+  ["one-time", "one-time"],
+  ["once", "one-time"],
+  ["cron", "cron"],
+  ["dag", "dag"],
+]);
 
 export const PlatformJobStatus = Type.Object(
   {
@@ -222,7 +222,7 @@ async function latestJobId(operations: Operations, schedule: string): Promise<st
 
 /** @throws AppError invalid_argument */
 function typeOf(text: string): "one-time" | "cron" | "dag" {
-  const type = TYPES[text.toLowerCase()];
+  const type = TYPES.get(text.toLowerCase());
   if (type !== undefined) return type;
   throw new AppError(
     "invalid_argument",
