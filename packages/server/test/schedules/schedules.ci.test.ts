@@ -362,6 +362,27 @@ describe("a schedule", () => {
     await assert.rejects(operations.calendarDelete("holidays"), { code: "calendar_in_use" });
   });
 
+  it("backfills by an earlier rule whose calendar was deleted", async (t) => {
+    const { db, operations, at } = await start(t);
+    await operations.calendarPut({ name: "lunch", hours: [9] });
+    const rule = { cron: "0 * * * *", calendars: { leaveOut: ["lunch"] } };
+    await operations.schedulePut(aSchedule({ rule }));
+    await operations.schedulePause("report", { reason: undefined, until: undefined });
+    await at("2026-03-02T10:30:00Z");
+    await operations.schedulePut(aSchedule({ rule: { cron: "0 * * * *" } }));
+    await operations.calendarDelete("lunch");
+    await at("2026-03-02T11:10:00Z");
+
+    const { tickCount } = await operations.scheduleBackfill("report", {
+      from: new Date("2026-03-02T08:00:00Z"),
+      to: new Date("2026-03-02T11:01:00Z"),
+      isConfirmed: false,
+    });
+    await at("2026-03-02T11:10:01Z");
+
+    assert.deepEqual([tickCount, await jobCount(db)], [3, 3]);
+  });
+
   it("is kept by its program: an older version, a pause and an edit by hand survive", async (t) => {
     const { operations } = await start(t);
     const apply = async (version: string, cron: string, isPruning = false): Promise<string> => {
