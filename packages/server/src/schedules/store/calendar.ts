@@ -1,5 +1,5 @@
 /** Statements about calendars. */
-import { sql, type Db } from "../../db/sql.ts";
+import { sql, type Db, type Statement } from "../../db/sql.ts";
 import { isActiveSchedule } from "../../engine/pauses/store/pause.ts";
 import type { Calendar } from "../domain/rule.ts";
 
@@ -27,14 +27,29 @@ export async function calendarPut(tx: Db, namespaceId: number, calendar: Calenda
     on conflict (namespace_id, name) do update set definition = excluded.definition, updated_at = baton.clock()`);
 }
 
-/** @returns the calendar's name when there was one */
+/** Past rules that name the calendar keep a copy of it, for backfills. @returns the calendar's name when there was one */
 export function calendarDelete(
   tx: Db,
   namespaceId: number,
   name: string,
 ): Promise<readonly { readonly name: string }[]> {
   return tx.query(sql`
-    delete from baton.calendar where namespace_id = ${namespaceId} and name = ${name} returning name`);
+    with gone as (
+      delete from baton.calendar where namespace_id = ${namespaceId} and name = ${name} returning name, definition
+    ),
+    copied as (
+      update baton.schedule_past_rule
+         set deleted_calendars = array_append(deleted_calendars, gone.definition)
+        from gone
+       where schedule_id in (select id from baton.schedule where namespace_id = ${namespaceId})
+         and ${namesCalendar(name)}
+         and not exists (select from unnest(deleted_calendars) as kept (calendar) where kept.calendar ->> 'name' = gone.name)
+    )
+    select name from gone`);
+}
+
+function namesCalendar(name: string): Statement {
+  return sql`(rule::jsonb->'calendars'->'leaveOut' ? ${name} or rule::jsonb->'calendars'->'keep' ? ${name})`;
 }
 
 /** Schedules whose rules name a calendar, in the order of their ids. */
@@ -54,6 +69,6 @@ export function scheduleOfCalendar(
     select id, name, ${isActiveSchedule} as "isActive", target::text like '%intervalStart%' as "hasPeriods"
       from baton.schedule
      where namespace_id = ${namespaceId}
-       and (rule::jsonb->'calendars'->'leaveOut' ? ${name} or rule::jsonb->'calendars'->'keep' ? ${name})
+       and ${namesCalendar(name)}
      order by id`);
 }

@@ -12,7 +12,7 @@ import { isActiveSchedule } from "../../engine/pauses/store/pause.ts";
 import type { ScheduleState } from "../domain/advance-schedule.ts";
 import type { Inactivity } from "../domain/inactivity.ts";
 import type { RuleChange } from "../domain/periods.ts";
-import type { SchedulePolicy, ScheduleRule } from "../domain/rule.ts";
+import type { Calendar, SchedulePolicy, ScheduleRule } from "../domain/rule.ts";
 import type { ScheduleSpec, ScheduleTarget } from "../domain/schedule-spec.ts";
 import { instant, ms, ofSchedule } from "./columns.ts";
 
@@ -372,9 +372,15 @@ function activityOf({ running, buffered }: ScheduleState): string | undefined {
 export function schedulePastRules(
   db: Db,
   id: string,
-): Promise<readonly { readonly until_ms: number; readonly rule: ScheduleRule }[]> {
+): Promise<
+  readonly {
+    readonly until_ms: number;
+    readonly rule: ScheduleRule;
+    readonly deleted_calendars: readonly Calendar[];
+  }[]
+> {
   return db.query(sql`
-    select ${ms(sql`until`)} as until_ms, rule
+    select ${ms(sql`until`)} as until_ms, rule, to_json(deleted_calendars) as deleted_calendars
       from baton.schedule_past_rule
      where schedule_id = ${id}
      order by until`);

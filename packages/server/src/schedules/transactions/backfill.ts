@@ -1,5 +1,6 @@
 /** Runs the ticks of a past range, in parts, each in one transaction that notes how far it has come. */
 import { reasonOf } from "../../base/error-reason.ts";
+import { AppError } from "../../base/errors.ts";
 import { isDatabaseTrouble } from "../../db/errors.ts";
 import { isolate } from "../../db/isolate.ts";
 import { newJobId } from "../../base/job-id.ts";
@@ -102,5 +103,16 @@ export async function rulesInForce(
   ];
   const hasCalendars = rules.some(({ rule }) => rule.calendars !== undefined);
   const calendars = hasCalendars ? await calendarList(db, row.namespace_id) : [];
-  return new RulesInForce(rules, (rule) => compileRule(rule, calendars, row.id, kinds));
+  return new RulesInForce(rules, (rule) => {
+    // The copies come first, because another calendar may have taken the name of a deleted one.
+    const own = [...(past.find((one) => one.rule === rule)?.deleted_calendars ?? []), ...calendars];
+    // Older servers keep no copy of a calendar that they delete.
+    const { keep = [], leaveOut = [] } = rule.calendars ?? {};
+    const missing = [...keep, ...leaveOut].find((name) => !own.some((one) => one.name === name));
+    if (missing !== undefined) {
+      const message = `An earlier rule of the schedule needs calendar ${JSON.stringify(missing)}, which was deleted. Create it again.`;
+      throw new AppError("calendar_not_found", message, { calendar: missing });
+    }
+    return compileRule(rule, own, row.id, kinds);
+  });
 }
