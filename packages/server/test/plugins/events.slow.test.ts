@@ -160,6 +160,22 @@ describe("a kind of channel", () => {
     assert.deepEqual(sent, [{ team: "ops", token: TOKEN }]);
   });
 
+  for (const [what, returned] of Object.entries({
+    "without a list": { kind: "failed", error: "no credit" },
+    "of an invalid recipient": [{ kind: "failed", error: "no credit", recipient: 7 }],
+    "beside an invalid result": [null, { kind: "failed", error: "no credit" }],
+  })) {
+    it(`fails its delivery when it returns a failure ${what}`, async (t) => {
+      const send: () => void = () => returned;
+      const { operations } = await start(t, pager(send));
+      await operations.channelApply(only({ token: TOKEN }));
+
+      const { error } = await operations.channelTest("c");
+
+      assert.match(error ?? "", /no credit/);
+    });
+  }
+
   it("fails its own delivery when it throws, hangs or is gone, without its secret", async (t) => {
     const first = await start(
       t,
