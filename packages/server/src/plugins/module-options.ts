@@ -74,23 +74,29 @@ function channelFields(name: string, kind: ChannelKind, plugin: RunningPlugin): 
 }
 
 const recipient = z.string().optional();
+const Failure = z.object({
+  kind: z.literal("failed"),
+  error: z.string().catch("failed"),
+  isRetryable: z.boolean().catch(true),
+  retryAfterMs: z.number().nonnegative().optional().catch(undefined),
+});
 const Results = z
   .discriminatedUnion("kind", [
     z.object({ recipient, kind: z.literal("delivered") }),
-    z.object({
-      recipient,
-      kind: z.literal("failed"),
-      error: z.string().catch("failed"),
-      isRetryable: z.boolean().catch(true),
-      retryAfterMs: z.number().nonnegative().optional().catch(undefined),
-    }),
+    Failure.extend({ recipient }),
   ])
   .array()
   .nonempty();
 
-/** A `send` that has not thrown may return anything, such as the answer of a library. */
+/**
+ * A `send` that has not thrown may return anything, such as the answer of a library, and that counts as delivered. But if it reports a
+ * failure outside of a valid list, the recipients are unknown, so the whole message has failed.
+ */
 function resultsOf(returned: unknown): readonly SendResult[] {
-  return Results.safeParse(returned).data ?? [{ kind: "delivered" }];
+  const results = Results.safeParse(returned).data;
+  if (results !== undefined) return results;
+  const [failure] = [returned].flat().flatMap((one) => Failure.safeParse(one).data ?? []);
+  return [failure ?? { kind: "delivered" }];
 }
 
 function failureOf(error: unknown): readonly SendResult[] {
