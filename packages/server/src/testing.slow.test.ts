@@ -76,6 +76,23 @@ describe("startBaton", () => {
     await assert.rejects(baton.skipTime("soon"), /such as 90s/);
   });
 
+  it("skips times one after another, and none once it has stopped", async () => {
+    const sent: string[] = [];
+    const steps = {
+      a: { wait: { forMs: 86_400_000 } },
+      b: { needs: "a", wait: { forMs: 86_400_000 } },
+      c: { needs: "b", task: "mail", input: "late" },
+    };
+    await using baton = await startBaton({ tasks: standIns({ mail: (text) => sent.push(text) }) });
+    await baton.client.runs.start({ definition: { name: "graph", steps } });
+
+    await Promise.all([baton.skipTime("1d"), baton.skipTime("1d")]);
+
+    assert.deepEqual(sent, ["late"]);
+    await baton.stop();
+    await assert.rejects(baton.skipTime("1d"), /test server has stopped/);
+  });
+
   it("leaves nothing behind when it is stopped", async (t) => {
     const directory = await aTemporaryDirectory(t);
     const { TMPDIR } = process.env;
