@@ -84,7 +84,13 @@ export async function startBaton(options: StartBatonOptions = {}): Promise<TestB
       await worker.start();
     }
     const url = `http://127.0.0.1:${httpPort}`;
-    const skipTime = (time: Duration | number) => skip(server, time, hasFunctions(options));
+    // Calls take turns, because the server's answers do not say which call they belong to.
+    let lastSkip = Promise.resolve();
+    const skipTime = (time: Duration | number): Promise<void> => {
+      const skipped = lastSkip.then(() => skip(server, time, hasFunctions(options)));
+      lastSkip = skipped.catch(() => undefined);
+      return skipped;
+    };
     return { client, address, url, skipTime, stop, [Symbol.asyncDispose]: stop };
   } catch (error) {
     await stop();
@@ -160,9 +166,17 @@ async function skip(
       `ms must be a whole number from 0 on, or a duration such as ${DURATION_EXAMPLES}, got ${time}`,
     );
   }
-  const skipped = once(server, "message");
-  server.send({ ms, awaitsAllJobs });
-  await skipped;
+  const stopped = { error: "the test server has stopped" };
+  const { error } = await new Promise<{ readonly error?: string }>((resolve) => {
+    const onGone = (): void => onAnswer(stopped);
+    const onAnswer = (answer: { readonly error?: string }): void => {
+      server.off("message", onAnswer).off("disconnect", onGone);
+      resolve(answer);
+    };
+    server.on("message", onAnswer).on("disconnect", onGone);
+    server.send({ ms, awaitsAllJobs }, (failure) => failure && onGone());
+  });
+  if (error !== undefined) throw new Error(`Cannot skip time: ${error}`);
 }
 
 /** It stops when its channel closes. */

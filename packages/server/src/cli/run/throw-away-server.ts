@@ -2,6 +2,7 @@
  * The server behind `@baton/server/testing`: started by fork(), on free ports, with data that are removed when its parent
  * disconnects or is gone.
  */
+import { reasonOf } from "../../base/error-reason.ts";
 import { startEmbeddedPostgres } from "../../db/embedded/embedded.ts";
 import { temporaryDataDirectory } from "../../db/embedded/temporary-directory.ts";
 import { EXIT } from "../exit-codes.ts";
@@ -48,7 +49,13 @@ async function serve(dataDirectory: string): Promise<void> {
       ? undefined
       : startSystemWorker(server, createLogger("silent"));
     process.on("message", (time: Parameters<typeof server.passTime>[0]) => {
-      void server.passTime(time).then(() => process.send?.({ skippedMs: time.ms }));
+      void server
+        .passTime(time)
+        .then(
+          () => ({}),
+          (error: unknown) => ({ error: reasonOf(error) }),
+        )
+        .then((answer) => process.connected && process.send?.(answer));
     });
     process.send?.({ httpPort: server.httpPort, grpcPort: server.grpcPort });
     await lifetime.stopRequested;
