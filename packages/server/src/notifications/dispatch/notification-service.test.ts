@@ -130,6 +130,23 @@ describe("NotificationService", () => {
     ]);
   });
 
+  it("resolves what is late when the last expectation is removed", async (t) => {
+    const expect = { startWithinMs: 60_000 };
+    const { db, operations, toldAt } = await start(t, { schedules: ["rep*"], expect });
+    await operations.schedulePut(aSchedule());
+    await toldAt("2026-03-02T09:00:00Z");
+    const late = await toldAt("2026-03-02T09:05:00Z");
+
+    const rules = [{ name: "r", channels: ["chat"], events: ["job_dead"] }];
+    await applyChannels(db, 1, { channels: [CHAT], rules }, KEYS);
+
+    const over = await toldAt("2026-03-02T09:10:00Z");
+    assert.deepEqual(
+      [late, over],
+      [["A job of report has not started in time"], ["Resolved: jobs of report start in time again"]],
+    );
+  });
+
   it("counts a success whose event has not been collected yet", async (t) => {
     const expect = { runEveryMs: 3_600_000 };
     const { db, operations, join, end, at } = await start(t, { tasks: ["noop"], expect });
