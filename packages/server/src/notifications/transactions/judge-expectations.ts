@@ -23,7 +23,9 @@ export async function judgeExpectations(db: Database, strikes: FailureCount): Pr
     rules.filter(({ definition }) => definition.expect !== undefined);
   const [[reader], rules] = await Promise.all([readerGet(db, READER), notificationRuleAll(db)]);
   if (reader === undefined || reader.seconds_since < LOOK_INTERVAL_S) return;
-  if (expecting(rules).length === 0) return;
+  if (rules.length === 0) return;
+  // A rule may have lost its expectation while something was late. That group must still be resolved.
+  if (expecting(rules).length === 0 && (await groupLate(db)).length === 0) return;
   await db.transaction(async (tx) => {
     const [locked] = await readerLock(tx, READER);
     if (locked === undefined || locked.seconds_since < LOOK_INTERVAL_S) return;
