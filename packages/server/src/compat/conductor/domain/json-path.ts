@@ -10,7 +10,7 @@ import { PathReader, type Operand, type Selector, type Test } from "./json-path/
 export type JsonPath = readonly Selector[];
 
 /** What the first name of a reference stands for: the workflow, or a task. */
-export type Roots = (name: string) => unknown;
+type Roots = (name: string) => unknown;
 
 /** Values that one path may visit: enough for a scan of the largest payload, and a few tenths of a second. */
 export const STEPS_MAX = 4_000_000;
