@@ -90,9 +90,10 @@ export async function findTasks(
   const filter = { task: only("taskDefName") ?? only("taskType"), states: JOB_STATES };
   const found: FoundTask[] = [];
   let cursor: string | undefined;
+  // A filter takes a limited number of ids, so the jobs of a large execution are listed in parts.
+  let someIds: string[] | undefined;
   do {
-    // Known ids are read a page at a time, so such a list never has a cursor.
-    const someIds = jobIds?.splice(0, LIST_LIMIT_MAX);
+    if (cursor === undefined) someIds = jobIds?.splice(0, LIST_LIMIT_MAX);
     const options = { filter: { ...filter, jobIds: someIds }, includePayloads: true };
     const page = await operations.jobList({ ...options, limit: LIST_LIMIT_MAX, cursor });
     const runIds = hasType ? new Set(page.items.flatMap(({ runId }) => runId ?? [])) : [];
