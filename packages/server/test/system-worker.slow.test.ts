@@ -1,10 +1,19 @@
 /** Steps that need no code of users run on the server alone. */
 import assert from "node:assert/strict";
-import { it } from "node:test";
+import path from "node:path";
+import { describe, it } from "node:test";
 
 import { createClient } from "@baton/sdk";
+import { pino } from "pino";
 
+import { superviseWorker } from "../src/cli/run/supervised-worker.ts";
+import { startSystemWorker } from "../src/cli/run/system-worker.ts";
+import { readConfig } from "../src/config/config.ts";
+import { startServer } from "../src/main.ts";
 import { standIns, startBaton } from "../src/testing.ts";
+import { aDirectory } from "./a-directory.ts";
+import { aDatabaseConnection, databaseUrl } from "./database.ts";
+import { suiteCleanup } from "./suite.ts";
 
 const definition = {
   name: "computed",
@@ -59,4 +68,52 @@ it("lets stand-ins run these steps in tests", async () => {
   });
 
   assert.deepEqual((await runs.wait(run.id)).output, { body: "of https://example.com/" });
+});
+
+it("starts a worker again whose process could not be created", { timeout: 60_000 }, async (t) => {
+  const directory = aDirectory(t, { "worker.cjs": 'process.send({ kind: "ready" });' });
+  const ready = Promise.withResolvers<number>();
+  const ends: string[] = [];
+  const { execPath } = process;
+
+  process.execPath = path.join(directory, "missing");
+  const worker = superviseWorker({
+    program: path.join(directory, "worker.cjs"),
+    arguments: [],
+    environment: {},
+    onReady: ready.resolve,
+    onDied: (how) => void ends.push(how),
+  });
+  process.execPath = execPath;
+  t.after(() => worker.kill());
+
+  await ready.promise;
+  assert.match(ends[0] ?? "", /ENOENT/);
+});
+
+describe("the system worker", () => {
+  const cleanup = suiteCleanup();
+
+  it("runs steps although its socket could not be opened at first", async () => {
+    const logger = pino({ level: "silent" });
+    const config = readConfig({
+      DATABASE_URL: databaseUrl(await aDatabaseConnection(cleanup)),
+      BATON_HTTP_PORT: "0",
+      BATON_GRPC_PORT: "0",
+      BATON_METRICS_PORT: "0",
+    });
+    const server = await startServer({ config, logger });
+    cleanup.after(() => server.stop());
+    let openCount = 0;
+    const openPrivateDoor = () =>
+      (openCount += 1) === 1 ? Promise.reject(new Error("disk full")) : server.openPrivateDoor();
+    const worker = startSystemWorker({ ...server, openPrivateDoor }, logger);
+    cleanup.after(() => worker.stop());
+    const client = createClient({ address: `127.0.0.1:${server.grpcPort}` });
+    cleanup.after(() => client.close());
+
+    const run = await client.runs.start({ definition });
+
+    assert.equal(await run.result({ timeoutMs: 60_000 }), 2);
+  });
 });

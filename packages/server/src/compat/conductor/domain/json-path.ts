@@ -10,7 +10,7 @@ import { PathReader, type Operand, type Selector, type Test } from "./json-path/
 export type JsonPath = readonly Selector[];
 
 /** What the first name of a reference stands for: the workflow, or a task. */
-export type Roots = (name: string) => unknown;
+type Roots = (name: string) => unknown;
 
 /** Values that one path may visit: enough for a scan of the largest payload, and a few tenths of a second. */
 export const STEPS_MAX = 4_000_000;
@@ -48,6 +48,12 @@ export function findByPath(value: unknown, path: JsonPath, roots?: Roots): unkno
   withinTime(PATTERN_MS_MAX, () => (found = find()));
   if (found === undefined) throw tooLong(`takes more than ${PATTERN_MS_MAX} ms`);
   return found;
+}
+
+/** The same for the text of a path. A path with a syntax error finds null. */
+export function followPath(value: unknown, path: string, roots?: Roots): unknown {
+  const parsed = parseJsonPath(path);
+  return parsed === undefined ? null : findByPath(value, parsed, roots);
 }
 
 export function tooLong(what: string): StepProblem {
