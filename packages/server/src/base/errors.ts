@@ -1,10 +1,11 @@
 import { status as Rpc } from "@grpc/grpc-js";
 
+import type { SpecProblem } from "./names.ts";
+
 /**
  * Every error that a caller can meet. docs/errors.md has one heading for each and a test keeps both equal.
  * `isRetryable`: the same call may succeed later without a change.
  */
-import type { SpecProblem } from "./names.ts";
 export const ERRORS = {
   invalid_argument: { http: 400, rpc: Rpc.INVALID_ARGUMENT, isRetryable: false },
   invalid_workflow: { http: 400, rpc: Rpc.INVALID_ARGUMENT, isRetryable: false },
@@ -128,12 +129,12 @@ export function jobNotFound(jobId: string): AppError {
   return new AppError("job_not_found", `Job ${jobId} not found.`, { jobId });
 }
 
-/** A worker connects with a number that is not higher than that of its last known connection. */
 export function valueNotFound(valueId: string): AppError {
   const message = `The stored value ${valueId} is not in this namespace, or is incomplete.`;
   return new AppError("value_not_found", message, { valueId });
 }
 
+/** A worker connects with a number that is not higher than that of its last known connection. */
 export function connectionReplaced(): AppError {
   return new AppError(
     "connection_replaced",
