@@ -145,7 +145,7 @@ describe("the outbox", () => {
     );
   });
 
-  it("gives the answer of the password command only to the host of DATABASE_URL", async (t) => {
+  it("gives the answer of the password command to no other host than that of DATABASE_URL", async (t) => {
     const url = databaseUrl({ ...site.connection, password: "" });
     const command = `echo ${new URL(databaseUrl(site.connection)).password}`;
     const list = async (own: string | undefined) => {
@@ -159,7 +159,7 @@ describe("the outbox", () => {
       await list(undefined),
     ];
 
-    assert.deepEqual(exitCodes, [0, 1, 1]);
+    assert.deepEqual(exitCodes, [0, 1, 0]);
   });
 
   it("keeps all digits of numbers, bytes and options", async () => {

@@ -149,11 +149,11 @@ async function poolOf({ databaseUrl }: Flags): Promise<PlainPool> {
   }
 }
 
-/** The password command is that of Baton's database. The outbox may be on another host, which must not get that password. */
+/** Beside `DATABASE_URL`, the password command is that of Baton's database. The outbox may be on another host, which must not get that password. */
 function passwordFor(databaseUrl: string): CurrentPassword | undefined {
   const { BATON_DATABASE_PASSWORD_COMMAND: command, DATABASE_URL: own } = process.env;
   if (!command || /\/\/[^/]*:[^/]+@|password\s*=/.test(databaseUrl)) return undefined;
-  if (own && isOnHostsOf(databaseUrl, own)) return passwordByCommand(command);
+  if (!own || isOnHostsOf(databaseUrl, own)) return passwordByCommand(command);
   note(
     "Warning: BATON_DATABASE_PASSWORD_COMMAND is not used, because DATABASE_URL does not name the outbox's host and port.",
   );
