@@ -58,7 +58,7 @@ export const pruneJobs: Prune = (db, retention) => {
     pause: () => workerPausePrune(db),
     server: () => untilDone((limit) => serverPrune(db, days, limit)),
     job_minute: () => untilDone((limit) => jobMinutePrune(db, days, limit)),
-    task_success: () => taskSuccessPrune(db, days),
+    task_latest_success: () => taskSuccessPrune(db, days),
     count_writer: () => countWriterPrune(db),
     limit_member: () => untilDone((limit) => memberPrune(db, limit)),
     job_turn: () => untilDone((limit) => ticketPrune(db, limit)),

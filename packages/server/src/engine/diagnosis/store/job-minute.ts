@@ -47,7 +47,7 @@ export async function jobMinuteAdd(
        where exists (select from new_write)
     ),
     successes as (
-      insert into baton.task_success as known (namespace_id, task, at)
+      insert into baton.task_latest_success as known (namespace_id, task, at)
       select namespace_id, task, baton.clock() - min("succeededAgoMs") * interval '1 ms'
         from flow
        where "succeededAgoMs" is not null
@@ -189,5 +189,5 @@ export async function jobMinutePrune(db: Db, keptDays: number, limit: number): P
 /** Forgets the successes that are older than the statistics. The table has one row for each task. */
 export async function taskSuccessPrune(db: Db, keptDays: number): Promise<void> {
   await db.query(sql`
-    delete from baton.task_success where at < baton.clock() - ${keptDays}::integer * interval '1 day'`);
+    delete from baton.task_latest_success where at < baton.clock() - ${keptDays}::integer * interval '1 day'`);
 }

@@ -45,7 +45,7 @@ export function returnedLanes(db: Db, query: RiskQuery): Promise<readonly Return
     with summed as materialized (
       select lane.id, namespace_id, task, success.at as succeeded_at, own.*, streak.*
         from baton.lane
-        left join baton.task_success as success using (namespace_id, task)
+        left join baton.task_latest_success as success using (namespace_id, task)
        cross join lateral (
                select coalesce(sum(failures), 0)::integer as failure_count,
                       min(returned_at) filter (where failures >= ${RETURNS.failuresMin}) as failing_since,
