@@ -986,6 +986,13 @@ create table baton.channel (
   constraint channel_pkey PRIMARY KEY (namespace_id, name)
 );
 
+create table baton.count_writer (
+  id uuid not null,
+  server_id bigint not null,
+  write_count bigint not null,
+  constraint count_writer_pkey PRIMARY KEY (id)
+);
+
 create table baton.credential (
   id text not null,
   kind text not null,
@@ -2221,6 +2228,7 @@ create table baton.schedule_past_rule (
   schedule_id uuid not null,
   until timestamp with time zone not null,
   rule json not null,
+  deleted_calendars json[] default '{}'::json[] not null,
   constraint schedule_past_rule_pkey PRIMARY KEY (schedule_id, until)
 );
 
@@ -2423,6 +2431,13 @@ create table baton.task (
 );
 CREATE INDEX task_notify ON baton.task USING btree (namespace_id) WHERE ((definition ->> 'notify'::text) IS NOT NULL);
 
+create table baton.task_latest_success (
+  namespace_id integer not null,
+  task text not null,
+  at timestamp with time zone not null,
+  constraint task_latest_success_pkey PRIMARY KEY (namespace_id, task)
+) with (fillfactor=70);
+
 create table baton.task_minute (
   namespace_id integer not null,
   minute timestamp with time zone not null,
@@ -2548,6 +2563,7 @@ create table baton.webhook_delivery (
   outcome text not null,
   error_code text,
   error text,
+  is_start boolean default false not null,
   constraint webhook_delivery_pkey PRIMARY KEY (namespace_id, key)
 );
 CREATE INDEX webhook_delivery_expiring ON baton.webhook_delivery USING btree (at);
@@ -2616,6 +2632,13 @@ create table baton.workflow (
   constraint workflow_pkey PRIMARY KEY (namespace_id, name, version)
 );
 CREATE INDEX workflow_notify ON baton.workflow USING btree (namespace_id) WHERE ((definition ->> 'notify'::text) IS NOT NULL);
+
+create table baton.workflow_deleted (
+  namespace_id integer not null,
+  name text not null,
+  version integer not null,
+  constraint workflow_deleted_pkey PRIMARY KEY (namespace_id, name)
+);
 
 create table baton.attempt_default partition of baton.attempt DEFAULT;
 alter table baton.attempt_default replica identity full;
@@ -2735,6 +2758,7 @@ alter table baton.worker add constraint worker_namespace_id_fkey FOREIGN KEY (na
 alter table baton.worker add constraint worker_server_id_fkey FOREIGN KEY (server_id) REFERENCES baton.server(id);
 alter table baton.workflow add constraint workflow_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 alter table baton.workflow add constraint workflow_program_id_fkey FOREIGN KEY (program_id) REFERENCES baton.program(id);
+alter table baton.workflow_deleted add constraint workflow_deleted_namespace_id_fkey FOREIGN KEY (namespace_id) REFERENCES baton.namespace(id);
 
 CREATE TRIGGER pass_turn BEFORE UPDATE ON baton.app_delivery FOR EACH ROW WHEN (((old.state = 'quarantined'::text) AND (old.job_id IS NOT NULL))) EXECUTE FUNCTION baton.delivery_pass_turn();
 

@@ -15,7 +15,8 @@ export function VersionLink({ workflow, version }: VersionLinkProps) {
   const query = useQuery({ ...workflowVersions(workflow), staleTime: 0, enabled });
   // A list that an earlier screen has read may lack a version that was saved since.
   const versions = query.isFetchedAfterMount && query.isSuccess ? query.data : undefined;
-  const isTooOldToList = versions?.length === VERSIONS_LISTED_MAX && version < Math.min(...versions);
+  const isTooOldToList =
+    versions?.length === VERSIONS_LISTED_MAX && version < Math.min(...versions);
   if (versions?.includes(version) === false && !isTooOldToList)
     return <span>version {version}, which was deleted</span>;
   return (

@@ -143,7 +143,10 @@ describe("NotificationService", () => {
     const over = await toldAt("2026-03-02T09:10:00Z");
     assert.deepEqual(
       [late, over],
-      [["A job of report has not started in time"], ["Resolved: jobs of report start in time again"]],
+      [
+        ["A job of report has not started in time"],
+        ["Resolved: jobs of report start in time again"],
+      ],
     );
   });
 

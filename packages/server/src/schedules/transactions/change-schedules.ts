@@ -14,7 +14,12 @@ import * as store from "../store/schedule.ts";
 import { advanceLocked, advancing, DUE_NOW, still, writeSchedules } from "./advance-schedules.ts";
 import { checkIn, type ScheduleScope } from "./check-requests.ts";
 import { takeGaps } from "./missed-ticks.ts";
-import { badRange, planBackfill, type BackfillCounts, type BackfillRequest } from "./plan-backfill.ts";
+import {
+  badRange,
+  planBackfill,
+  type BackfillCounts,
+  type BackfillRequest,
+} from "./plan-backfill.ts";
 import {
   fireLate,
   insert,

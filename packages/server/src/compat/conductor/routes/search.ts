@@ -190,7 +190,9 @@ async function findExecutions(
   const workflowId = onlyValue(conditions, "workflowId");
   if (workflowId !== undefined && !isUuid(workflowId)) return [];
   const startBound = (wanted: string): number =>
-    Number(conditions.find(({ field, sign }) => field === "startTime" && sign === wanted)?.values[0]);
+    Number(
+      conditions.find(({ field, sign }) => field === "startTime" && sign === wanted)?.values[0],
+    );
   const filter: RunFilter = {
     createdAfter: dateOf(startBound(">")),
     createdBefore: dateOf(Math.ceil(startBound("<"))),
