@@ -1,6 +1,9 @@
 package baton
 
 // The format of the entries is in "Outbox" in docs/protocol.md.
+//
+// Within a handler, each call here is a follow-up (see followUpCall): it gets an automatic key, so that a retry of the handler does not
+// repeat it. "defer client.startSubmit(…)(&err)" and startRun begin a span at once, and end it with the call's error.
 
 import (
 	"cmp"
@@ -122,7 +125,10 @@ func (c *Client) EmitTx(ctx context.Context, tx Tx, event Event) (err error) {
 	if err != nil {
 		return err
 	}
-	// This is the row that the SQL function baton_outbox.emit writes, which has no argument for the trace.
+	// The SQL function baton_outbox.emit has no argument for the trace, so this builds the same row itself.
+	//
+	// The debounce option merges no events. Relays of release 0.3 sent the entries with one debounce key one at a time, which kept a
+	// namespace's events in order. Later relays ignore the option of an event, and ask the server for the order with GetOrderKeys.
 	options := map[string]any{
 		"correlationId":  event.Name,
 		"idempotencyKey": nullIfEmpty(event.ID),
@@ -136,6 +142,7 @@ func (c *Client) EmitTx(ctx context.Context, tx Tx, event Event) (err error) {
 	return err
 }
 
+// eventEntryName marks an entry of the kind "run" as an app event. No workflow can have this name.
 const eventEntryName = "*app event"
 
 // outboxEntry has the arguments of the SQL function baton_outbox.enqueue, which drops the options that are null.

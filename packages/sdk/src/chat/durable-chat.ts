@@ -73,13 +73,17 @@ export function durableChat<Tools extends ToolSet, Context = unknown>(
     limit,
     ...settings
   } = readOptions(own, OWN_OPTIONS);
+  // The step is discarded. Building it checks these options, so that a mistake shows here and not in a conversation.
   codeStep(() => undefined, { maxAttempts, retry, limit });
+  // `prepare` can supply the model and further tools, so with it neither can be checked yet.
   if (prepare === undefined) {
     if (agent.model === undefined) refuse("durableChat needs a model");
     checkOptionNames(agent.steps ?? {}, Object.keys(agent.tools ?? {}));
   }
+  // A worker with a deadline begins a model call only if this much time is left. The call's own timeout can still be changed by `prepare`.
   const { totalMs } = timeoutsOf(agent.timeout);
   const policy = { maxAttempts, limit, totalMs, retry: readRetryPolicy(retry) };
+  // A long conversation continues as a new generation of its run, whose input carries its state. Callers see only `ChatInput`.
   const chat = durable<CarriedInput | null>({
     ...settings,
     run: (input, ctx) => new Chat(ctx, input, { agent, prepare, policy, idleMs }).run(),

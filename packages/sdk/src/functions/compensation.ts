@@ -30,6 +30,7 @@ export function compensationOf(history: History, step: Step, given: unknown): St
   let problem = "it has failed before";
   try {
     const call = undo?.call(undo.input(trusted(given)));
+    // If building the input has thrown before this replay, the history has the failing step below, which a call would not match.
     if (call && history.steps.get(own.name)?.kind !== "step") return { ...own, ...call };
   } catch (error) {
     problem = messageOf(error);

@@ -41,12 +41,14 @@ export interface JobRequest {
  * each job.
  *
  * @param details added to the error's details, for instance the index in a bulk
- * @throws BatonError invalid_input (its schema refuses it), invalid_argument (options, or no JSON); or rejects with it
+ * @throws BatonError invalid_input if the task's schema refuses the input, which an asynchronous validator reports by a rejection;
+ *   invalid_argument for a bad option, or an input that is no JSON
  */
 export function toJobSpec(
   request: JobRequest,
   details: Readonly<Record<string, unknown>> = {},
 ): JobSpec | Promise<JobSpec> {
+  // A transaction on the request, as in `{ task, input, tx }`, would be ignored, and the job would exist even after a rollback.
   for (const name in request) {
     if (name === "task" || name === "input" || name === "options") continue;
     const value: unknown = Reflect.get(request, name);
@@ -56,7 +58,7 @@ export function toJobSpec(
   const task = taskName(request.task);
   checkText("task", task, details);
   checkMessage(options, "", details);
-  // Generated code copies the plain options faster than a loop over the table.
+  // This copies the options that need no conversion, and is faster than a loop over the rows of option-table.ts.
   const spec = JobSpec.fromPartial<object>(options);
   spec.task = task;
   spec.input = encodeInput(task, request.input, options.inputContentType, details);
@@ -67,6 +69,7 @@ export function toJobSpec(
   spec.startedBy = callingJob();
   spec.wants = toWireWants(options);
   if (!isTask(request.task) || stepsOf(request.task).schema === undefined) return spec;
+  // The validator gets the input as the worker will read it, for instance with a string in place of a `Date`.
   const arriving = isJson(options.inputContentType)
     ? arrivingInput(request.task, spec.input.toString("utf8"), details)
     : spec.input;
@@ -77,8 +80,8 @@ export function toJobSpec(
 }
 
 /**
- * The last step before a job is sent: converts the secrets in its input to their stored form, and sets `fillSecrets`.
- * @see withReferences
+ * The last step before a job is sent. If its JSON contains `${secret.`, each `secret(name)` becomes a reference, and other such text is
+ * escaped unless the caller has set `fillSecrets`. The result then has `fillSecrets`, so that the server does not escape it again.
  */
 export function withSecrets(spec: JobSpec): JobSpec {
   if (!isJson(spec.inputContentType || undefined) || !spec.input.includes(SECRET_BEGIN))
@@ -162,6 +165,7 @@ function encodeBytes(
 ): Buffer {
   if (typeof input === "string") {
     checkText("input", input, details);
+    // Secrets are filled only into JSON. So this escapes nothing, and only removes the tags of `secret(name)`, which must not leak.
     return Buffer.from(withReferences(input, true));
   }
   // A copy: callers may refill their buffer before it is sent.

@@ -44,7 +44,7 @@ export interface Plugin {
 
 const TIMEOUT_MS_DEFAULT = 10_000;
 const TIMEOUT_MS_MIN = 100;
-/** Below the lease of a notification, so that no other server sends it meanwhile. */
+/** A plugin's channel must finish sending a notification before its lease expires, or another server would send it too. */
 const TIMEOUT_MS_MAX = 20_000;
 
 const OPTION_NAMES = optionNames<PluginOptions<unknown>>({
@@ -95,6 +95,7 @@ export function isPlugin(value: unknown): value is Plugin {
 
 async function settingsOf(schema: StandardSchemaV1 | undefined, given: unknown): Promise<unknown> {
   const result = (await schema?.["~standard"].validate(given)) ?? { value: undefined };
+  // This also reports the unknown keys that the validator has dropped. A misspelt optional setting would otherwise be ignored.
   const { value, problems } = readFields(schema, given, result);
   if (problems.length === 0) return value;
   const texts = problems.map(

@@ -17,7 +17,7 @@ export const INSTANT_EXAMPLES = "2026-11-22T14:00:00Z or 2026-11-22T15:00:00+01:
 
 const CHARACTERS_MAX = 100;
 const TIME = String.raw`(?<hour>\d\d):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?`;
-const OFFSET = String.raw`(?<utc>Z|UTC|GMT)|(?:UTC|GMT)?(?<sign>[-+])(?<hours>\d\d)(?::?(?<minutes>\d\d))?`;
+const OFFSET = String.raw`(?<utc>Z|UTC|GMT)|(?:UTC|GMT)?(?<sign>[-+])(?<offsetHour>\d\d)(?::?(?<offsetMinute>\d\d))?`;
 const END = String.raw`(?:[T ]${TIME}(?: ?(?:${OFFSET})(?: \([^()]*\))?)?)?$`;
 const FORMS = [
   // RFC 3339, and what SQL, Python and Java write.
@@ -30,7 +30,7 @@ const FORMS = [
 const MONTHS = "jan feb mar apr may jun jul aug sep oct nov dec".split(" ");
 const DAY_MS = 86_400_000;
 
-/** Reads a date and time, cut to milliseconds. A hint says why it is no instant, for the end of a message. */
+/** Reads a date and time, cut to milliseconds. If the text is no instant, `hint` gives the reason, to be appended to an error message. */
 export function readInstant(given: string): ReadInstant {
   const text = given.length > CHARACTERS_MAX ? "" : given.trim();
   const parts = FORMS.map((form) => form.exec(text)?.groups).find((found) => found !== undefined);
@@ -40,13 +40,13 @@ export function readInstant(given: string): ReadInstant {
   const date = new Date(0);
   date.setUTCFullYear(number("year"), month - 1, number("day"));
   const offsetMinutes =
-    (parts["sign"] === "-" ? -1 : 1) * (number("hours") * 60 + number("minutes"));
+    (parts["sign"] === "-" ? -1 : 1) * (number("offsetHour") * 60 + number("offsetMinute"));
   const minutes = number("hour") * 60 + number("minute") - offsetMinutes;
   const wholeMs = date.getTime() + (minutes * 60 + number("second")) * 1_000;
   // A leap second ends a day of UTC, and counts as the start of the next.
   const isSecond = number("second") < 60 || (number("second") === 60 && wholeMs % DAY_MS === 0);
   const isTime = number("hour") < 24 && number("minute") < 60 && isSecond;
-  const isOffset = number("hours") < 24 && number("minutes") < 60;
+  const isOffset = number("offsetHour") < 24 && number("offsetMinute") < 60;
   if (
     date.getUTCMonth() !== month - 1 ||
     date.getUTCDate() !== number("day") ||
@@ -63,6 +63,7 @@ export function readInstant(given: string): ReadInstant {
 
 /** A bound of a filter may also be a date, which starts at midnight UTC, or an age such as `15m`. */
 export function readBound(text: string, nowMs: number): ReadInstant {
+  // `readDuration` accepts "0" without a unit. As an age that is now, but the user may mean the epoch, so it is refused like other numbers.
   const ageMs = text.trim() === "0" ? undefined : readDuration(text);
   if (ageMs !== undefined) return { kind: "instant", ms: Math.max(0, nowMs - ageMs) };
   const read = readInstant(text);

@@ -35,6 +35,7 @@ export async function* download(
   let [hashes, left] = ["", bytes];
   for await (const data of eachPart(bytes, (index) => store.get({ id, index }))) {
     left -= data.length;
+    // The store has more bytes than the value declares. Yielding them would overflow the buffer of a caller that trusts that size.
     if (left < 0) break;
     hashes += await sha256(data);
     yield data;
@@ -44,6 +45,7 @@ export async function* download(
   throw new BatonError("value_unreadable", message, { valueId: id });
 }
 
+/** Runs `work` for a few parts at a time, and yields the results in order. An async generator awaits each promise that it yields. */
 async function* eachPart<Result>(
   bytes: number,
   work: (index: number) => Promise<Result>,

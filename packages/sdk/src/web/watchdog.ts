@@ -4,7 +4,7 @@ import { checkedTimeoutMs, startTimer } from "../base/timeout.ts";
 import type { ResultOptions } from "../jobs/job-handle.ts";
 import { readOptions } from "../time/time-options.ts";
 
-/** Aborts its signal with the caller's, after a wait that takes too long, and when it is closed. */
+/** Its signal is aborted by the caller's signal, by a timeout of `within`, or by `close`. From then on, every call of `within` rejects. */
 export class Watchdog {
   readonly #controller = new AbortController();
   readonly #outer: AbortSignal | undefined;
@@ -21,7 +21,7 @@ export class Watchdog {
     this.#controller.abort(this.#outer?.reason);
   };
 
-  /** Ends in time even if the work ignores the signal. @param late makes the error of a timeout */
+  /** Ends in time even if the work ignores the signal. @param late makes the error with which the call rejects after `msMax` */
   async within<Result>(
     msMax: number,
     work: () => Promise<Result>,
@@ -40,15 +40,16 @@ export class Watchdog {
       });
     } finally {
       cancel();
+      // A stream calls this for each chunk, so listeners that stayed would pile up.
       signal.removeEventListener("abort", stop);
     }
   }
 }
 
 /**
- * Waits within a caller's timeout and signal.
+ * Waits within a caller's timeout and signal. A timeout ends only the wait, so its message says that the job or run continues.
  *
- * @param missing what has not happened at a timeout, such as `job 7 has not ended`
+ * @param missing the start of a timeout's message, such as `job 7 has not ended`
  * @throws BatonError invalid_argument, deadline_exceeded; the reason of the signal
  */
 export async function waitWithin<Result>(

@@ -129,6 +129,7 @@ export function jobNotFound(jobId: string): AppError {
   return new AppError("job_not_found", `Job ${jobId} not found.`, { jobId });
 }
 
+/** A request refers to a stored value, which is a large payload that was uploaded in parts, and the namespace does not have all of it. */
 export function valueNotFound(valueId: string): AppError {
   const message = `The stored value ${valueId} is not in this namespace, or is incomplete.`;
   return new AppError("value_not_found", message, { valueId });
@@ -153,8 +154,8 @@ export interface BadJob {
  * Refuses a call when any of its jobs is bad.
  *
  * @param count jobs of the call, the good ones included
- * @param what the call is about
- * @throws AppError the error of the only job, otherwise bulk_rejected, which names every bad one in order
+ * @param what the noun for the message
+ * @throws AppError the error of the only job, otherwise bulk_rejected, which lists the bad jobs in `items`, and counts them in `itemCount`
  */
 export function refuseBadJobs(
   problems: readonly BadJob[],

@@ -2,8 +2,8 @@
  * Forwards the sockets of a replica without a server, the guest, to those of a replica that has one.
  *
  * Connections use TLS 1.3 with a pre-shared key, which both ends derive by X25519 from the public keys in the database. The first
- * byte of a connection names its channel. The control channel redeems the guest's ticket, and then carries heartbeats. The
- * others are admitted only while it is open.
+ * byte of a connection names its channel. The control channel redeems the guest's ticket, a row that proves that the guest can write to
+ * the database, and then carries heartbeats. The server admits new connections of the other channels only while that one is open.
  */
 import assert from "node:assert/strict";
 import { createHash, createPublicKey, diffieHellman, generateKeyPairSync } from "node:crypto";
@@ -20,7 +20,7 @@ import type { Peer } from "./store/seat.ts";
 const CHANNELS = ["control", "grpc", "http"] as const;
 const TLS = { minVersion: "TLSv1.3", ciphers: "TLS_AES_128_GCM_SHA256" } as const;
 const HEARTBEAT_MS = 500;
-/** With the time to find another server, this stays below the default lease of a worker. */
+/** This plus the time to find another server stays below the default lease, so that the guest's workers keep their jobs. */
 const SILENCE_MS_MAX = 4_000;
 const CONNECTIONS_MAX = 10_000;
 
@@ -70,10 +70,12 @@ export async function acceptGuests(
     else if (channel === "control") {
       admitted.set(guest, { control: socket, door });
       await sendHeartbeats(socket);
+      // The guest may have opened a newer control connection meanwhile, which stays admitted.
       if (admitted.get(guest)?.control === socket) admitted.delete(guest);
     } else {
       const inner = await door(channel);
       join(socket, inner);
+      // If the guest has left while `door` was connecting, `join` has missed the "close" event, and `inner` would leak.
       if (socket.destroyed) inner.destroy();
     }
   };
@@ -105,7 +107,7 @@ export async function acceptGuests(
 /**
  * The guest's end. It needs a ticket.
  *
- * @returns aborted when the peer is lost, which closes the sockets
+ * @returns a signal that is aborted when the peer is lost. That closes all listeners and connections, and nothing here reconnects
  * @throws when the peer cannot be reached, or does not admit this guest
  */
 export async function forwardTo(peer: Peer, end: TunnelEnd): Promise<AbortSignal> {
@@ -152,7 +154,7 @@ function closedBy(signal: AbortSignal, socket: Socket): Socket {
   return socket.on("error", () => undefined).once("close", () => listening[Symbol.dispose]());
 }
 
-/** An error closes both, which is all that their users need to know. */
+/** Pipes two sockets into each other, and closes each with the other. Errors are ignored, because both ends see the connection close. */
 function join(one: Socket, other: Socket): void {
   const link = (from: Socket, to: Socket): void => {
     from.on("error", () => undefined).once("close", () => to.destroySoon());

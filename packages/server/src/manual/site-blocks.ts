@@ -8,9 +8,9 @@ import type { SiteManifest } from "./site.ts";
 
 type Place = SiteManifest["files"][number];
 
-/** A request decompresses its whole block. Only a single file can be larger. */
+/** A request decompresses its whole block. A file that is larger than this is not split, and gets a block of its own. */
 const BLOCK_BYTES_MAX = 1024 * 1024;
-/** The highest quality would slow down every install from git. */
+/** An install from git builds the site, and the highest quality would slow that down. */
 const COMPRESSION = { params: { [constants.BROTLI_PARAM_QUALITY]: 7 } };
 
 /** @returns the content of each block by the name of its file, and the `files` of the manifest */

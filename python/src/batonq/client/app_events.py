@@ -129,7 +129,7 @@ def event_of(
     options: dict[str, Any] = {
         "correlationId": name,
         **({"idempotencyKey": id} if id else {}),
-        # Entries with one name and debounce key are relayed in order.
+        # Merges no events. Relays of release 0.3 kept events in order by it; later ones ignore it.
         "debounce": {"key": "order", "delayMs": 1},
         **read_options(JobOptions, {"tags": tags or None, "retention": retention}),
     }

@@ -9,8 +9,12 @@ from .core.step import Code, Spec, Step, UndoCode
 
 
 def compensation_of(history: History, step: Step, source: Recorded | str) -> Spec:
-    """Builds a step's compensation. `source` is the recorded result, or the idempotency key."""
-    undo, problem = step.spec.undo, "it has failed before"
+    """Builds a step's compensation.
+
+    `source` is the step's recorded result, or its idempotency key if it is undone by that key. If
+    the compensation's input cannot be built, the result is a step that fails with the reason.
+    """
+    undo = step.spec.undo
     decode = step.spec.result.of_record
     assert undo is not None
     try:
@@ -18,8 +22,11 @@ def compensation_of(history: History, step: Step, source: Recorded | str) -> Spe
         if isinstance(undo, UndoCode):
             return Spec("step", undo.code._replace(args=(given,)), compensates=step.name)
         call = undo.call(undo.input(given))
+        # If building the input has raised before this replay, the history has the failing step
+        # below under this name. A call in its place would not match that record.
         if history.of(f"{step.name}.compensate").kind != "step":
             return replace(call, compensates=step.name)
+        problem = "it has failed before"
     except Exception as error:
         problem = message_of(error)
 
@@ -30,12 +37,17 @@ def compensation_of(history: History, step: Step, source: Recorded | str) -> Spe
 
 
 def recovery_of(step: Step) -> Spec:
-    """One more attempt of a step in doubt, under its key, to get its result."""
+    """Repeats a step in doubt under its key, to get the result that its compensation needs.
+
+    Inline code gets one attempt, and a called task keeps its own limit. `compensates` names the
+    step whose key is used.
+    """
     spec = step.spec
     return replace(
         spec,
         work=spec.work._replace(max_attempts=1) if isinstance(spec.work, Code) else spec.work,
         undo=None,
+        # A recovery is itself a repeat, so it does not take over `False`, which forbids repeats.
         is_idempotent=spec.is_idempotent or None,
         compensates=step.name,
         is_recovery=True,

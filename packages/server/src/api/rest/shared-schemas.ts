@@ -88,9 +88,10 @@ import { Home } from "../../homes/domain/home.ts";
 import { WaitReasonSchema } from "../../engine/jobs/domain/wait-reason-view.ts";
 
 /**
- * Schemas that others refer to by `$id`. The app adds all of them before its first scope: a scope of
- * Fastify that adds a schema of its own silently falls back to Fastify's default validator, which
- * drops unknown properties and turns text into numbers.
+ * Schemas that others refer to by `$id`, in any order. One that is missing here is missing from the OpenAPI document.
+ *
+ * The app adds all of them before its first scope. Do not add a schema within a scope: Fastify would silently give that scope its
+ * default validator, which drops unknown properties and turns text into numbers.
  */
 export const SHARED_SCHEMAS: readonly TSchema[] = [
   Attempt,

@@ -66,7 +66,8 @@ export function taskRoutes(app: HttpApp): void {
     response: { 200: viewOf(Task), ...refusals(400, 413, 415, 429) },
     handler: ({ params, body, bodyText, operations }) => {
       const { inputSchema = null, batch: _batch, hasFailureHook: _hook, ...options } = body;
-      const exact = memberOf(exactJson(body, bodyText), "inputSchema");
+      // In `body`, a number such as 9007199254740993 is already rounded. So the schema is read from the request's text, with all digits.
+      const exactSchema = memberOf(exactJson(body, bodyText), "inputSchema");
       const { notify, limits, ...task } = withoutNulls(options);
       return operations.taskPut(
         {
@@ -74,8 +75,9 @@ export function taskRoutes(app: HttpApp): void {
           ...task,
           notify: notify?.length ? notify : undefined,
           limits: limits?.length ? limits : undefined,
-          inputSchema: inputSchema === null ? undefined : JSON.stringify(exact),
+          inputSchema: inputSchema === null ? undefined : JSON.stringify(exactSchema),
         },
+        // Limits that are omitted or null stay as they are. Only an empty list deletes them.
         { keepsLimits: limits === undefined },
       );
     },

@@ -42,7 +42,7 @@ export async function importCrontab(file: string, flags: CrontabFlags): Promise<
     );
   const { lines, warnings, problems } = readCrontab(text, { isSystem, prefix });
   for (const warning of warnings) warn(warning);
-  // An import without such a line would look complete, and `--prune` would delete the line's schedule.
+  // If a line that cannot be read were skipped, the import would look complete, and `--prune` would delete that line's schedule.
   refuseProblems(problems.map((problem) => ({ file, ...problem })));
   if (lines.length === 0) note(`${file} has no lines to import.`);
   const fileTag = fileTagOf(file === STDIN ? file : `${hostname()}:${absolute}`);
@@ -64,10 +64,12 @@ export async function importCrontab(file: string, flags: CrontabFlags): Promise<
         problemsOf(file, { ...line, entry: entries[index] ?? line.entry }),
       ),
     );
+  // A dry run works without a server, so it does not wait for one.
+  const connectTimeoutMs = flags.dryRun && 0;
   const present = await useClient(
     flags,
     (client) => presentSchedules(client, prefix),
-    flags.dryRun && 0,
+    connectTimeoutMs,
   ).catch((error: unknown) => {
     // A wrong file is wrong without a server, too.
     check(plan([]));
@@ -80,7 +82,7 @@ export async function importCrontab(file: string, flags: CrontabFlags): Promise<
   const planned = plan(present);
   check(planned);
   if (flags.prune === undefined) refuseDoubles(planned);
-  const pruned = tellLeft(planned.left, flags);
+  const pruned = chooseToPrune(planned.left, flags);
   if (flags.dryRun)
     return lines.length === 0 ? undefined : writeJson({ schedules: planned.entries });
   if (lines.length + pruned.length > 0) await apply({ ...planned, left: pruned }, fileTag, flags);
@@ -91,6 +93,7 @@ interface Plan {
   readonly entries: readonly ScheduleEntry[];
   /** The names of the entries that have no schedule yet. */
   readonly created: readonly string[];
+  /** The schedules on the server that an earlier import of this file has made, and whose lines are gone. */
   readonly left: readonly Present[];
 }
 
@@ -108,7 +111,10 @@ function localZone(): string {
   return Intl.DateTimeFormat().resolvedOptions().timeZone ?? "UTC";
 }
 
-/** Cron uses the zone of its machine. A schedule that exists keeps its own. */
+/**
+ * Cron uses the zone of its machine. A schedule that exists keeps its own zone, or an import from another machine would shift its times.
+ * UTC is the default of schedules, so it is stored only if the user has named it.
+ */
 function withZone(
   entry: ScheduleEntry,
   stored: Present | undefined,
@@ -128,8 +134,8 @@ function withZone(
   };
 }
 
-/** @returns those to take out of this file */
-function tellLeft(left: readonly Present[], { prune }: CrontabFlags): readonly Present[] {
+/** Prints what happens to each schedule whose line is gone. @returns all of them with `--prune`, and otherwise none */
+function chooseToPrune(left: readonly Present[], { prune }: CrontabFlags): readonly Present[] {
   for (const one of left) {
     const start = `The line of the schedule ${one.name} is no longer in this file`;
     if (!prune) warn(`${start}, but it still runs. Add --prune to remove it.`);

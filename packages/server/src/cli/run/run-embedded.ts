@@ -58,6 +58,7 @@ export async function runEmbedded(): Promise<ExitCode> {
     // asynchronously, which never happens during an exit, so the file would stay.
     process.once("exit", () => holders.listener.close().emit("close"));
     const election = await elect(directory, holders.listener);
+    // The application connects to `hold`, the socket of the election's winner. That keeps the winner running, so a loser can exit.
     print({ directory, hold: election.socket });
     if (!election.isWon) return EXIT.ok;
 
@@ -104,6 +105,7 @@ async function lead(host: Host, { link, socket }: Election): Promise<void> {
   outliveRejections(logger);
   for (const file of Object.values(sockets)) await rm(file, { force: true });
   const onError = (): void => stopping.abort();
+  // Cleaners of temporary folders delete old files. Without the election's `link` and `socket`, no new process could find this server.
   void runEvery({ signal: stopping.signal, intervalMs: TOUCH_INTERVAL_MS, onError }, async () => {
     // The result is ignored, because these sockets do not exist until the server listens or forwards.
     await touch(Object.values(sockets));
@@ -167,6 +169,7 @@ async function serve(host: Host, replica?: Replica): Promise<void> {
     : undefined;
   try {
     if (server.firstKey !== undefined) note(firstKeyText(server.firstKey));
+    // Guests are the replicas that run no server, and forward to this one.
     await replica?.openToGuests();
     const proof = replica?.outboxProof ?? (await proofOf(server.databaseUrl));
     if (!signal.aborted) host.onReady(server.databaseUrl, proof);
@@ -183,6 +186,7 @@ async function serve(host: Host, replica?: Replica): Promise<void> {
   }
 }
 
+/** The SQL that checks a transaction of the application. See `Ready.outboxProof`. */
 async function proofOf(databaseUrl: string): Promise<string> {
   const pool = openPlainPool(databaseUrl);
   try {

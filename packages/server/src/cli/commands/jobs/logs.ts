@@ -11,9 +11,9 @@ import { note, writeLine, writeViewLine } from "../../output/output.ts";
 type Flags = ClientFlags & { readonly follow?: true; readonly attempt?: number };
 
 const ATTEMPT_MAX = 100_000;
-const LOOK_MS = 500;
+const PAUSE_MS_MIN = 500;
 /** The pause after a read is this multiple of its duration, so that following a long log stays cheap. */
-const LOOK_PAUSE_FACTOR = 5;
+const PAUSE_FACTOR = 5;
 
 /** `baton logs` */
 export function createCommand(): Command {
@@ -40,11 +40,11 @@ async function follow(client: Client, id: string, flags: Flags): Promise<number>
     const startedAtMs = performance.now();
     printedCount += await printNew(client, id, flags, printedCount);
     if (state === "succeeded" || state === "dead" || state === "cancelled") return printedCount;
-    await sleep(Math.max(LOOK_MS, LOOK_PAUSE_FACTOR * (performance.now() - startedAtMs)));
+    await sleep(Math.max(PAUSE_MS_MIN, PAUSE_FACTOR * (performance.now() - startedAtMs)));
   }
 }
 
-/** Prints all lines but the first `skipCount`; returns how many. */
+/** Prints all lines but the first `skipCount`. @returns how many it has printed */
 async function printNew(
   client: Client,
   id: string,

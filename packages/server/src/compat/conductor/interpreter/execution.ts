@@ -37,7 +37,7 @@ export type EndStatus = "COMPLETED" | "FAILED" | "TIMED_OUT" | "TERMINATED";
 export interface Memo {
   /** The number of the latest task. Numbers are never used twice. */
   count: number;
-  /** Where tasks must be scheduled that follow no other. */
+  /** Paths of tasks to schedule that no predecessor triggers: the first task, and those that a repair creates again. */
   due: Path[];
   /** The scripts that switches and loops wait for, by the keys of their paths. */
   scripts: Record<string, { readonly jobId: string; value?: unknown; problem?: string }>;
@@ -51,14 +51,14 @@ export interface Memo {
   failedReferences?: readonly string[] | undefined;
   failedNames?: readonly string[] | undefined;
   retriedMs?: number | undefined;
-  /** Of its latest end, also while it runs again. */
+  /** When the execution last ended. It stays set while a repaired execution runs again. */
   endMs?: number | undefined;
   isPaused?: boolean | undefined;
   /** A decision that is synchronous in Conductor is still in progress: it waits for a script, or has used up its budget. */
   isDeciding?: true | undefined;
   /** The failure workflow of its latest failure, until it is recovered itself. */
   follower?: { readonly id: string; readonly atMs: number } | undefined;
-  /** See secrets.ts. */
+  /** A random mark that tells the definition's references to secrets from the same text in an input. See secrets.ts. */
   seal?: string | undefined;
   /** How many mocks of each reference are used up. */
   mocked?: Record<string, number> | undefined;
@@ -127,7 +127,7 @@ export class Execution {
   /** The tasks that have changed, each with its status before the decision. */
   readonly changed = new Map<Task, Status | undefined>();
 
-  /** From its end in this decision on. */
+  /** The execution's output. It is set only if the execution has ended in this decision. */
   output: Payload | undefined;
   /** The code of the error with which Baton has given the run up. */
   brokenCode: string | undefined;
@@ -155,7 +155,7 @@ export class Execution {
     return this.host.state.jobDefaults?.priority ?? 0;
   }
 
-  /** Schedules give their runs queues only. */
+  /** A run that was not started through Conductor's API has no `taskToDomain`, so the queues of its jobs serve as domains. */
   get taskToDomain(): Readonly<Record<string, string>> {
     return this.given.taskToDomain ?? this.host.state.jobDefaults?.queues ?? {};
   }
@@ -201,6 +201,7 @@ export class Execution {
 
   /** Ends a task whose job or child run may still be at work. */
   stop(task: Task, end: TaskEnd): void {
+    // With `isCalled`, the job has ended already, and the task only waits for an update (`asyncComplete`).
     if (task.jobId !== undefined && task.isCalled !== true) this.host.cancelJob(task.jobId);
     if (task.child !== undefined) this.host.cancelRun(task.child.id);
     this.end(task, end);
@@ -215,25 +216,27 @@ export class Execution {
 
   /** The retries, timeouts and input template of a task. Without a definition, only a SIMPLE task outside of a dynamic fork is retried. */
   async policyOf(
-    { type, fork, isPolled, name: polledName }: Pick<Task, "type" | "fork" | "isPolled" | "name">,
+    { type, fork, isPolled, name: chosenName }: Pick<Task, "type" | "fork" | "isPolled" | "name">,
     { name, taskDefinition }: ConductorTask,
   ): Promise<ConductorTaskDef> {
     if (taskDefinition) return taskDefinition;
     const none = { name: name ?? "", retryCount: 0, responseTimeoutSeconds: 0 };
     if (isOperator(type)) return none;
-    const own = await this.#registered(name ?? "");
-    if (own !== undefined && (own !== NATIVE || isPolled === true)) return own;
-    const polled = type === "DYNAMIC" ? await this.#registered(polledName) : undefined;
-    // Conductor goes by the name of a DYNAMIC task itself, and not by that of the task that it has chosen.
-    if (polled === NATIVE || (polled !== undefined && (fork ?? this.memo.isLegacy))) return polled;
+    // Conductor goes by the name in the workflow's definition, also for a DYNAMIC task that has chosen a task of another name.
+    const declared = await this.#registered(name ?? "");
+    if (declared !== undefined && (declared !== NATIVE || isPolled === true)) return declared;
+    // Failing that, the chosen task counts if it was defined with Baton's own API, or in a dynamic fork or a legacy execution.
+    const chosen = type === "DYNAMIC" ? await this.#registered(chosenName) : undefined;
+    if (chosen === NATIVE || (chosen !== undefined && (fork ?? this.memo.isLegacy))) return chosen;
     if (type !== "SIMPLE") return none;
+    // Without `retryCount`, Conductor's default applies.
     return fork === undefined ? { name: none.name } : { name: none.name, retryCount: 0 };
   }
 
   /** Whether another attempt of a task that has failed could repeat an effect that must happen at most once. */
   async isInDoubt({ isInDoubt, isPolled, jobId, name }: Task): Promise<boolean> {
     if (isPolled !== true || jobId === undefined) return false;
-    // A timeout or a termination ends the task without waiting for its job.
+    // `isInDoubt` is unset if a timeout or a termination has ended the task before its job. That job may still have had its effect.
     return isInDoubt ?? isAtMostOnce(await this.host.taskDefinition(name));
   }
 
