@@ -71,8 +71,9 @@ async function countOf(
 }
 
 async function twoServers(cleanup: Pick<TestContext, "after">) {
-  const first = await aServer(cleanup);
-  const second = await aServer(cleanup, { DATABASE_URL: first.databaseUrl });
+  const settings = { BATON_SECRETS_KEY: "ab".repeat(32) };
+  const first = await aServer(cleanup, settings);
+  const second = await aServer(cleanup, { ...settings, DATABASE_URL: first.databaseUrl });
   const connection = { connectionString: first.databaseUrl };
   const one = `http://127.0.0.1:${first.httpPort}`;
   assert.ok((await send(one, aChange("PUT /tasks/t", {}))).status < 300);
