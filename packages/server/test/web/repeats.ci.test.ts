@@ -136,11 +136,11 @@ describe("a change with a request id", () => {
   }
 
   it("succeeds again where a new request would fail its precondition or find nothing", async () => {
-    const put = aChange("PUT /secrets/a", { value: "v", tasks: ["t"] }, { "if-none-match": "*" });
+    const put = aChange("PUT /secrets/a", { value: "secret", tasks: ["t"] }, { "if-none-match": "*" });
     const remove = aChange("DELETE /secrets/a");
 
     const created = await send(site.one, put);
-    assert.equal(created.status, 200);
+    assert.equal(created.status, 200, created.text);
     assert.deepEqual(await send(site.other, put), created);
 
     const removed = await send(site.one, remove);
@@ -189,7 +189,7 @@ describe("a change with a request id", () => {
   });
 
   it("is finished and recorded after its client has disconnected", async () => {
-    const put = aChange("PUT /secrets/b", { value: "v", tasks: ["t"] }, { "if-none-match": "*" });
+    const put = aChange("PUT /secrets/b", { value: "secret", tasks: ["t"] }, { "if-none-match": "*" });
 
     const { repeat } = await onServer(site.connection, async (client) => {
       await client.query("begin; lock table baton.secret in exclusive mode");
@@ -241,7 +241,7 @@ describe("a change whose outcome was not recorded", () => {
 
   it("is tried again after an error of the server only if it has a receipt", async (t) => {
     const { one, other, execute } = await twoServers(testCleanup(t));
-    const put = aChange("PUT /secrets/a", { value: "v", tasks: ["t"] });
+    const put = aChange("PUT /secrets/a", { value: "secret", tasks: ["t"] });
     const submit = aChange("POST /jobs", { task: "t" });
     const tables = ["baton.secret", "baton.receipt"];
     for (const table of tables)
