@@ -180,8 +180,11 @@ export interface Client {
     filter?: JobFilter,
     options?: { readonly includePayloads?: boolean | undefined },
   ): AsyncIterable<Job>;
-  /** How many jobs match, by state. */
-  countJobs(filter?: JobFilter): Promise<JobCounts>;
+  /** How many jobs match, by state. `includeKinds` also tells which kinds of job a change by this filter would touch. */
+  countJobs(
+    filter?: JobFilter,
+    options?: { readonly includeKinds?: boolean | undefined },
+  ): Promise<JobCounts>;
   /** The dead jobs that match, grouped by their error. */
   errors(filter?: JobFilter, options?: LimitOfGroups): Promise<ErrorGroups>;
   /** One page of the jobs and runs that match a query such as `4711` or `input.orderId=4711`, newest first. */

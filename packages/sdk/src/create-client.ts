@@ -422,12 +422,19 @@ export class BatonClient implements Client {
     return this.#page(filter, options);
   }
 
-  countJobs(filter: JobFilter = {}): Promise<JobCounts> {
-    return this.#count(filter, this.#safe);
+  countJobs(
+    filter: JobFilter = {},
+    options?: { readonly includeKinds?: boolean | undefined },
+  ): Promise<JobCounts> {
+    return this.#count(filter, this.#safe, options?.includeKinds);
   }
 
-  async #count(filter: JobFilter, options: UnaryOptions): Promise<JobCounts> {
-    const request = { filter: toWireFilter(filter) };
+  async #count(
+    filter: JobFilter,
+    options: UnaryOptions,
+    includeKinds?: boolean,
+  ): Promise<JobCounts> {
+    const request = { filter: toWireFilter(filter), includeKinds };
     return toJobCounts(await this.#call(this.#services.jobs.count, request, options));
   }
 
@@ -516,12 +523,16 @@ export class BatonClient implements Client {
       filter: toChangeFilter(filter, "redrive"),
       limit: options.limit,
     };
-    const { inDoubtCount, ...result } = await this.#call(
+    const { inDoubtCount, repairedCount, ...result } = await this.#call(
       this.#services.jobs.redrive,
       request,
       this.#once,
     );
-    return inDoubtCount === undefined ? result : { ...result, inDoubtCount };
+    return {
+      ...result,
+      ...(inDoubtCount !== undefined && { inDoubtCount }),
+      ...(repairedCount !== undefined && { repairedCount }),
+    };
   }
 
   async workers(): Promise<readonly WorkerView[]> {

@@ -150,6 +150,7 @@ export type {
   Hold,
   Job,
   JobCounts,
+  JobKindCount,
   JobError,
   JobEvent,
   JobFilter,

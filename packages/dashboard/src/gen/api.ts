@@ -155,6 +155,8 @@ export type BulkChange = {
     readonly idPrefix?: string | null;
     /** Code of the latest error, or the fingerprint of an error group. */
     readonly errorCode?: string | null;
+    /** True: only unfinished jobs that have had a failed or lost attempt, in any state. False: only the others. */
+    readonly isRetrying?: boolean | null;
     readonly finishedAfter?: string | null;
     readonly finishedBefore?: string | null;
   };
@@ -209,6 +211,8 @@ export type BulkChangeWithJobs = {
     readonly idPrefix?: string | null;
     /** Code of the latest error, or the fingerprint of an error group. */
     readonly errorCode?: string | null;
+    /** True: only unfinished jobs that have had a failed or lost attempt, in any state. False: only the others. */
+    readonly isRetrying?: boolean | null;
     readonly finishedAfter?: string | null;
     readonly finishedBefore?: string | null;
   };
@@ -253,7 +257,7 @@ export type BulkChangeWithJobs = {
     readonly kind: "job" | "run" | "event" | "schedule" | "undelivered" | null;
     /** Of an app event. */
     readonly name: string | null;
-    readonly reason: "changed_meanwhile" | "step_of_run" | "unique_key_in_use" | "set_aside" | "in_doubt" | "past_deadline" | "ordered" | "limit_reached" | "system_queue" | "blocks_key" | "hook_unfinished" | "unfinished" | "unresolved" | "shared" | "event_needed" | "needs_erasure" | "starter_kept";
+    readonly reason: "changed_meanwhile" | "step_of_run" | "unique_key_in_use" | "set_aside" | "in_doubt" | "past_deadline" | "ordered" | "limit_reached" | "system_queue" | "blocks_key" | "hook_unfinished" | "unfinished" | "unresolved" | "shared" | "event_needed" | "needs_erasure" | "starter_kept" | "repaired";
   })[];
 };
 
@@ -481,7 +485,7 @@ export type ErrorGroups = {
   readonly items: readonly ({
     readonly task: string;
     readonly code: string;
-    /** As `errorCode` of a filter, it matches exactly this group. */
+    /** As `errorCode` of a filter, it matches this group, and the retrying jobs with its error. */
     readonly fingerprint: string;
     readonly count: number;
     /** Those that are steps of runs. Retry their runs to repeat them. */
@@ -748,6 +752,16 @@ export type JobCounts = {
   };
   /** More jobs may match: counting stopped at 1,000,000, or earlier when quick. */
   readonly isPartial: boolean;
+  /** With includeKinds: the same jobs by kind and task, with the range of their start times. */
+  readonly kinds: readonly ({
+    /** retrying: it waits for another attempt. repaired: it is dead, and a copy has taken over. Otherwise the state, so scheduled means delayed on purpose. */
+    readonly kind: "waiting" | "scheduled" | "queued" | "running" | "succeeded" | "dead" | "cancelled" | "retrying" | "repaired";
+    /** Absent: all but the 10 tasks with the most such jobs. */
+    readonly task: string | null;
+    readonly count: number;
+    readonly firstRunAt: string | null;
+    readonly lastRunAt: string | null;
+  })[] | null;
 };
 
 /** A change of a job's state. */
@@ -1044,6 +1058,8 @@ export type RedrivePreview = {
   readonly stepCount: number;
   /** Skipped, because they may have had their effects. */
   readonly inDoubtCount: number;
+  /** Skipped, because copies have taken over. */
+  readonly repairedCount: number;
   /** Skipped, because an unfinished job or another match has the same unique key. */
   readonly duplicateCount: number;
   /** More jobs may match: counting stopped at 1,000,000. */

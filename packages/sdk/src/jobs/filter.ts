@@ -15,6 +15,7 @@ const FIELDS = [
   "createdBefore",
   "jobIds",
   "errorCode",
+  "isRetrying",
   "finishedAfter",
   "finishedBefore",
 ];
@@ -59,6 +60,7 @@ export function toWireFilter(filter: JobFilter): WireJobFilter {
     tag: filter.tag,
     jobIds: [...(filter.jobIds ?? [])],
     errorCode: filter.errorCode,
+    isRetrying: filter.isRetrying,
     ...bounds,
   };
 }

@@ -75,6 +75,8 @@ export interface JobFilter {
   readonly jobIds?: readonly string[] | undefined;
   /** Code of the latest error, or the fingerprint of an error group. */
   readonly errorCode?: string | undefined;
+  /** True: only unfinished jobs that have had a failed or lost attempt, in any state. False: only the others. */
+  readonly isRetrying?: boolean | undefined;
   /** The two bounds of the finish time match only finished jobs. */
   readonly finishedAfter?: Date | string | undefined;
   readonly finishedBefore?: Date | string | undefined;
@@ -85,7 +87,12 @@ export interface JobCounts {
   readonly counts: Readonly<Record<JobState, number>>;
   /** More than 1,000,000 jobs match, and counting stopped there. */
   readonly isPartial: boolean;
+  /** With `includeKinds`: the same jobs by kind and task. */
+  readonly kinds?: readonly JobKindCount[];
 }
+
+/** The jobs of one kind and task among those that were counted. */
+export interface JobKindCount extends View<wire.JobKindCount> {}
 
 /** Dead jobs of one task with one error code, whose messages differ only in numbers, ids and addresses. */
 export interface ErrorGroup extends View<wire.ErrorGroup> {
@@ -203,7 +210,12 @@ export interface Quota extends View<wire.Quota> {}
 export interface CancelManyResult extends View<wire.CancelResponse> {}
 
 /** What a redrive by filter did. */
-export interface RedriveManyResult extends Omit<View<wire.RedriveResponse>, "inDoubtCount"> {
+export interface RedriveManyResult extends Omit<
+  View<wire.RedriveResponse>,
+  "inDoubtCount" | "repairedCount"
+> {
   /** Matching jobs that stay dead because they are in doubt. Absent: none, or `hasMore` is true. */
   readonly inDoubtCount?: number;
+  /** The same for jobs whose work a copy has taken over. */
+  readonly repairedCount?: number;
 }

@@ -92,6 +92,7 @@ const KIND_BY_NAME: ReadonlyMap<string, Kind> = new Map([
     "storedBytesMax",
   ]),
   ...named(TEXT, ["jobId", "task", "tag", "name", "description", "reason", "cursor", "errorCode"]),
+  ...named(OPTION_KINDS.boolean, ["isRetrying", "includeKinds"]),
   ...named(TEXTS, ["states", "queues", "jobIds", "tasks"]),
   ...named(INSTANT, ["createdAfter", "createdBefore", "finishedAfter", "finishedBefore"]),
 ]);

@@ -1,11 +1,12 @@
 /** Cancel and redrive of many jobs by filter: how many, really, and then in bounded steps with progress. */
 import { createInterface } from "node:readline/promises";
 
-import type { Client, JobFilter } from "@baton/sdk";
+import type { Client, JobFilter, JobKindCount } from "@baton/sdk";
 import type { Command } from "commander";
 
 import { filterText, isFiltered, type FilterFlags } from "./input/filter-options.ts";
 import { parseInteger } from "./input/option-values.ts";
+import { jobKindsText } from "./output/job-kinds-text.ts";
 import { note } from "./output/output.ts";
 import { openProgress } from "./output/progress.ts";
 import { usageError } from "../base/shell/cli-error.ts";
@@ -104,8 +105,13 @@ export async function confirmedCount(
   flags: FilterFlags & ManyFlags,
   change: Question,
 ): Promise<number | undefined> {
-  const counted = await countJobs(client, change.filter);
-  return counted === 0 || (await isConfirmed(flags, change, counted)) ? counted : undefined;
+  const { counts, kinds = [] } = await client.countJobs(change.filter, {
+    includeKinds: !flags.yes,
+  });
+  const counted = Object.values(counts).reduce((sum, count) => sum + count, 0);
+  return counted === 0 || (await isConfirmed(flags, change, { counted, kinds }))
+    ? counted
+    : undefined;
 }
 
 type Question = Pick<ManyChange, "verb" | "kind" | "filter">;
@@ -126,21 +132,19 @@ export function requireScope(
   );
 }
 
-async function countJobs(client: Client, filter: JobFilter): Promise<number> {
-  const { counts } = await client.countJobs(filter);
-  return Object.values(counts).reduce((sum, count) => sum + count, 0);
-}
-
 async function isConfirmed(
   flags: FilterFlags & ManyFlags,
   change: Question,
-  counted: number,
+  { counted, kinds }: { readonly counted: number; readonly kinds: readonly JobKindCount[] },
 ): Promise<boolean> {
   const what = `${change.verb} ${filterText(flags, change.kind)} (${atMost(Math.min(counted, flags.limit))})`;
   if (flags.yes) return true;
+  const matches = jobKindsText(kinds, change.verb === "redrive");
   if (!process.stdin.isTTY) {
-    throw usageError(`This would ${what}. Expected --yes, because the session is not interactive.`);
+    const message = `This would ${what}. Expected --yes, because the session is not interactive.`;
+    throw usageError(`${message} The filter matches ${matches.join("; ")}.`);
   }
+  note(["The filter matches:", ...matches].join("\n  "));
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   try {
     const answer = await terminal.question(`${what[0]?.toUpperCase()}${what.slice(1)}? [y/N] `);

@@ -15,6 +15,7 @@ import { debouncePrune } from "./submit/store/debounce.ts";
 import { idempotencyPrune } from "./submit/store/job-enqueue.ts";
 import { jobMinutePrune } from "./diagnosis/store/job-minute.ts";
 import { checkpointPrune } from "./jobs/store/job-checkpoint.ts";
+import { workCopyPrune } from "./jobs/store/work-copy.ts";
 import { receiptPrune } from "./jobs/store/receipt.ts";
 import { inactivePrune } from "./limits/store/inactive-limit.ts";
 import { memberPrune } from "./limits/store/limit-member.ts";
@@ -68,6 +69,7 @@ export const pruneJobs: Prune = (db, retention) => {
       await untilDone((limit) => deletedSweep(db, limit));
       await untilDone((limit) => deletedPrune(db, limit));
     },
+    work_copy: () => untilDone((limit) => workCopyPrune(db, limit)),
     set_aside: () => quarantinePrune(db, days),
     undelivered: () => undeliveredPrune(db, days, isLimited),
     incident: () => incidentPrune(db, days, isLimited).then(() => dismissalPrune(db, days)),

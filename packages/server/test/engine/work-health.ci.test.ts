@@ -239,6 +239,7 @@ describe("the preview of a redrive", () => {
       matchedCount: 7,
       stepCount: 1,
       inDoubtCount: 1,
+      repairedCount: 0,
       duplicateCount: 2,
       isPartial: false,
     });

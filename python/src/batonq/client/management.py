@@ -48,7 +48,9 @@ class JobFilter(TypedDict, total=False):
     tag: str
     job_ids: Sequence[str]
     error_code: str
-    """Code of the latest error."""
+    """Code of the latest error, or the fingerprint of an error group."""
+    is_retrying: bool
+    """Whether the job is unfinished and has had a failed or lost attempt."""
     created_after: datetime
     created_before: datetime
     finished_after: datetime

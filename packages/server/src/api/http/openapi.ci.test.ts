@@ -192,7 +192,7 @@ function fullOperations(): Operations {
       isDeadExact: true,
     }),
     redrivePreview: async () => ({
-      ...{ matchedCount: 4, stepCount: 1, inDoubtCount: 1, duplicateCount: 1 },
+      ...{ matchedCount: 4, stepCount: 1, inDoubtCount: 1, repairedCount: 0, duplicateCount: 1 },
       isPartial: false,
     }),
     errorList: async () => ({

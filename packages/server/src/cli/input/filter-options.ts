@@ -24,6 +24,7 @@ export interface FilterFlags {
   readonly createdAfter?: Date;
   readonly createdBefore?: Date;
   readonly error?: string;
+  readonly retrying?: boolean;
   readonly finishedAfter?: Date;
   readonly finishedBefore?: Date;
 }
@@ -40,6 +41,11 @@ export function withFilterOptions(command: Command, states: readonly JobState[])
       `only jobs in one of these states, separated by commas: ${states.join(", ")}`,
       parseChoices(states),
     );
+  }
+  if (states.includes("scheduled")) {
+    command
+      .option("--retrying", "only unfinished jobs that have had a failed or lost attempt")
+      .option("--no-retrying", "only the other jobs, such as those that were delayed on purpose");
   }
   return command
     .option("--queue <name>", "only jobs of this queue")
@@ -81,6 +87,7 @@ export function filterOf(flags: FilterFlags): JobFilter {
     createdAfter: flags.createdAfter,
     createdBefore: flags.createdBefore,
     errorCode: flags.error,
+    isRetrying: flags.retrying,
     finishedAfter: flags.finishedAfter,
     finishedBefore: flags.finishedBefore,
   });
@@ -104,6 +111,7 @@ export function filterText(flags: FilterFlags, kind: string): string {
     parts.push(`accepted before ${flags.createdBefore.toISOString()}`);
   }
   if (flags.error !== undefined) parts.push(`with error ${flags.error}`);
+  if (flags.retrying !== undefined) parts.push(`that are ${flags.retrying ? "" : "not "}retrying`);
   if (flags.finishedAfter !== undefined) {
     parts.push(`ended after ${flags.finishedAfter.toISOString()}`);
   }

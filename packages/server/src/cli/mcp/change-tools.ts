@@ -143,7 +143,12 @@ function repairing(name: RepairName, given: z.infer<typeof Decisions>, step: str
 /** The redrive of a run's job repairs that run, so the user must see the run's steps, or why the server would refuse. */
 async function readRedrive(client: Client, id: string): Promise<Target> {
   const job = await readJob(client, id);
-  if (job.state !== "dead" || job.runId === undefined) return job;
+  if (job.state !== "dead") return job;
+  if (job.runId === undefined) {
+    const { kinds } = await client.countJobs({ jobIds: [id] }, { includeKinds: true });
+    const isRepaired = kinds?.some(({ kind }) => kind === "repaired") === true;
+    return isRepaired ? { ...job, refusal: "A copy has taken over its work." } : job;
+  }
   return client.planRedrive(id).then(
     (plan) => withPlan(job, plan),
     (error: unknown) => ({ ...job, ...refused(id, error) }),

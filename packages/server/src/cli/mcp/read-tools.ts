@@ -92,7 +92,13 @@ export const READ_TOOLS: readonly ClientTool[] = [
   clientTool({
     name: "list_jobs",
     description: "Lists jobs, newest first. A job that has failed for good is dead.",
-    input: { states: z.array(z.enum(JOB_STATES)).optional(), ...JOB_FILTER, limit, cursor },
+    input: {
+      states: z.array(z.enum(JOB_STATES)).optional(),
+      isRetrying: z.boolean().optional().describe("unfinished, after a failed attempt"),
+      ...JOB_FILTER,
+      limit,
+      cursor,
+    },
     run: (client, { limit: count, cursor: from, ...filter }) =>
       client.listJobs(filter, { limit: count, cursor: from }),
   }),

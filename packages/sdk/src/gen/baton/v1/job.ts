@@ -498,11 +498,16 @@ export interface JobFilter {
     | string
     | undefined;
   /** A change refuses a filter without conditions, unless this is true. Conditions still apply, and reads ignore it. */
-  all?: boolean | undefined;
+  all?:
+    | boolean
+    | undefined;
+  /** True: only unfinished jobs that have had a failed or lost attempt, in any state. False: only the others. */
+  isRetrying?: boolean | undefined;
 }
 
 export interface CountJobsRequest {
   filter: JobFilter | undefined;
+  includeKinds?: boolean | undefined;
 }
 
 export interface CountJobsResponse {
@@ -510,6 +515,19 @@ export interface CountJobsResponse {
   counts: StateCount[];
   /** True when more than 1,000,000 jobs match; counting stops there. */
   isPartial: boolean;
+  /** With include_kinds: the same jobs by kind and task. */
+  kinds: JobKindCount[];
+}
+
+export interface JobKindCount {
+  /** retrying: it waits for another attempt. repaired: it is dead, and a copy has taken over. Otherwise the state, so scheduled means delayed on purpose. */
+  kind: string;
+  /** Absent: all but the 10 tasks with the most such jobs. */
+  task?: string | undefined;
+  count: number;
+  /** The range of the start times of those that are scheduled. */
+  firstRunAt: Date | undefined;
+  lastRunAt: Date | undefined;
 }
 
 export interface StateCount {
@@ -700,7 +718,11 @@ export interface RedriveResponse {
   redrivenCount: number;
   hasMore: boolean;
   /** Matching jobs that stay dead because they are in doubt. Absent: none, or has_more is set. */
-  inDoubtCount?: number | undefined;
+  inDoubtCount?:
+    | number
+    | undefined;
+  /** The same for jobs whose work a copy has taken over. */
+  repairedCount?: number | undefined;
 }
 
 export interface WatchRequest {
@@ -4162,6 +4184,7 @@ function createBaseJobFilter(): JobFilter {
     finishedBefore: undefined,
     idPrefix: undefined,
     all: undefined,
+    isRetrying: undefined,
   };
 }
 
@@ -4202,6 +4225,9 @@ export const JobFilter: MessageFns<JobFilter> = {
     }
     if (message.all !== undefined) {
       writer.uint32(96).bool(message.all);
+    }
+    if (message.isRetrying !== undefined) {
+      writer.uint32(104).bool(message.isRetrying);
     }
     return writer;
   },
@@ -4315,6 +4341,14 @@ export const JobFilter: MessageFns<JobFilter> = {
             message.all = reader.bool();
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.isRetrying = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4344,18 +4378,22 @@ export const JobFilter: MessageFns<JobFilter> = {
     message.finishedBefore = object.finishedBefore ?? undefined;
     message.idPrefix = object.idPrefix ?? undefined;
     message.all = object.all ?? undefined;
+    message.isRetrying = object.isRetrying ?? undefined;
     return message;
   },
 };
 
 function createBaseCountJobsRequest(): CountJobsRequest {
-  return { filter: undefined };
+  return { filter: undefined, includeKinds: undefined };
 }
 
 export const CountJobsRequest: MessageFns<CountJobsRequest> = {
   encode(message: CountJobsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.filter !== undefined) {
       JobFilter.encode(message.filter, writer.uint32(10).fork()).join();
+    }
+    if (message.includeKinds !== undefined) {
+      writer.uint32(16).bool(message.includeKinds);
     }
     return writer;
   },
@@ -4381,6 +4419,14 @@ export const CountJobsRequest: MessageFns<CountJobsRequest> = {
             message.filter = JobFilter.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.includeKinds = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4401,12 +4447,13 @@ export const CountJobsRequest: MessageFns<CountJobsRequest> = {
     message.filter = (object.filter !== undefined && object.filter !== null)
       ? JobFilter.fromPartial(object.filter)
       : undefined;
+    message.includeKinds = object.includeKinds ?? undefined;
     return message;
   },
 };
 
 function createBaseCountJobsResponse(): CountJobsResponse {
-  return { counts: [], isPartial: false };
+  return { counts: [], isPartial: false, kinds: [] };
 }
 
 export const CountJobsResponse: MessageFns<CountJobsResponse> = {
@@ -4416,6 +4463,9 @@ export const CountJobsResponse: MessageFns<CountJobsResponse> = {
     }
     if (message.isPartial !== false) {
       writer.uint32(16).bool(message.isPartial);
+    }
+    for (const v of message.kinds ?? []) {
+      JobKindCount.encode(v!, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -4449,6 +4499,14 @@ export const CountJobsResponse: MessageFns<CountJobsResponse> = {
             message.isPartial = reader.bool();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.kinds.push(JobKindCount.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4468,6 +4526,110 @@ export const CountJobsResponse: MessageFns<CountJobsResponse> = {
     const message = createBaseCountJobsResponse();
     message.counts = object.counts?.map((e) => StateCount.fromPartial(e)) || [];
     message.isPartial = object.isPartial ?? false;
+    message.kinds = object.kinds?.map((e) => JobKindCount.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseJobKindCount(): JobKindCount {
+  return { kind: "", task: undefined, count: 0, firstRunAt: undefined, lastRunAt: undefined };
+}
+
+export const JobKindCount: MessageFns<JobKindCount> = {
+  encode(message: JobKindCount, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.kind !== "") {
+      writer.uint32(10).string(message.kind);
+    }
+    if (message.task !== undefined) {
+      writer.uint32(18).string(message.task);
+    }
+    if (message.count !== 0) {
+      writer.uint32(24).int64(message.count);
+    }
+    if (message.firstRunAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.firstRunAt), writer.uint32(34).fork()).join();
+    }
+    if (message.lastRunAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.lastRunAt), writer.uint32(42).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): JobKindCount {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseJobKindCount();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.kind = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.task = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.count = longToNumber(reader.int64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.firstRunAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.lastRunAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<JobKindCount>, I>>(base?: I): JobKindCount {
+    return JobKindCount.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<JobKindCount>, I>>(object: I): JobKindCount {
+    const message = createBaseJobKindCount();
+    message.kind = object.kind ?? "";
+    message.task = object.task ?? undefined;
+    message.count = object.count ?? 0;
+    message.firstRunAt = object.firstRunAt ?? undefined;
+    message.lastRunAt = object.lastRunAt ?? undefined;
     return message;
   },
 };
@@ -5839,7 +6001,7 @@ export const RedriveRequest: MessageFns<RedriveRequest> = {
 };
 
 function createBaseRedriveResponse(): RedriveResponse {
-  return { redrivenCount: 0, hasMore: false, inDoubtCount: undefined };
+  return { redrivenCount: 0, hasMore: false, inDoubtCount: undefined, repairedCount: undefined };
 }
 
 export const RedriveResponse: MessageFns<RedriveResponse> = {
@@ -5852,6 +6014,9 @@ export const RedriveResponse: MessageFns<RedriveResponse> = {
     }
     if (message.inDoubtCount !== undefined) {
       writer.uint32(24).int32(message.inDoubtCount);
+    }
+    if (message.repairedCount !== undefined) {
+      writer.uint32(32).int32(message.repairedCount);
     }
     return writer;
   },
@@ -5893,6 +6058,14 @@ export const RedriveResponse: MessageFns<RedriveResponse> = {
             message.inDoubtCount = reader.int32();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.repairedCount = reader.int32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5913,6 +6086,7 @@ export const RedriveResponse: MessageFns<RedriveResponse> = {
     message.redrivenCount = object.redrivenCount ?? 0;
     message.hasMore = object.hasMore ?? false;
     message.inDoubtCount = object.inDoubtCount ?? undefined;
+    message.repairedCount = object.repairedCount ?? undefined;
     return message;
   },
 };

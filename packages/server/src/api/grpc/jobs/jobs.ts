@@ -107,12 +107,14 @@ export function jobMethods(context: MethodContext, payloadBytesMax: number): rea
         });
         return { ...page, jobs: page.items.map((job) => jobMessage(job)) };
       },
-      count: async ({ filter }, operations) => {
-        const { counts, isPartial } = await forDisplay(operations).jobCount(
-          jobFilterFromMessage(filter),
-        );
+      count: async ({ filter, includeKinds }, operations) => {
+        const {
+          counts,
+          isPartial,
+          kinds = [],
+        } = await forDisplay(operations).jobCount(jobFilterFromMessage(filter), { includeKinds });
         const states = Object.entries(counts).map(([state, count]) => ({ state, count }));
-        return { counts: states.filter(({ count }) => count > 0), isPartial };
+        return { counts: states.filter(({ count }) => count > 0), isPartial, kinds };
       },
       listErrors: ({ filter, limit }, operations) =>
         forDisplay(operations).errorList(jobFilterFromMessage(filter), limit),

@@ -175,6 +175,9 @@ export function jobChangeRoutes(app: HttpApp): void {
                 "Matching jobs that stay dead because they are in doubt. Absent: none, or hasMore is true.",
             }),
           ),
+          repairedCount: Type.Optional(
+            Type.Integer({ description: "The same for jobs whose work a copy has taken over." }),
+          ),
         }),
       ),
       ...refusals(400, 415),

@@ -52,6 +52,9 @@ export function jobCountRoutes(app: HttpApp): void {
             "Fast count for dashboards: stops at 10,000 jobs and scans only the latest 100,000 finished ones.",
         }),
       ),
+      includeKinds: Type.Optional(
+        Type.Boolean({ description: "Also counts them by kind and task." }),
+      ),
     },
     response: {
       200: viewOf(JobCountsSchema),
@@ -60,6 +63,7 @@ export function jobCountRoutes(app: HttpApp): void {
     handler: async (request) =>
       forDisplay(request.operations).jobCount(filterOfQuery(request.query), {
         isQuick: request.query.quick ?? false,
+        ...(request.query.includeKinds && { includeKinds: true }),
       }),
   });
 }

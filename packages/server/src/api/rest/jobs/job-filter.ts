@@ -1,7 +1,7 @@
 /** Filters of jobs, in query strings and in bodies. */
 import { type Static, Type } from "@fastify/type-provider-typebox";
 import { optional } from "../../../base/schema.ts";
-import { Filter, type JobFilter } from "../../../engine/jobs/domain/job-filter.ts";
+import { Filter, IS_RETRYING, type JobFilter } from "../../../engine/jobs/domain/job-filter.ts";
 import { State } from "../../../engine/jobs/domain/job-view.ts";
 import { withoutNulls } from "../../http/view-json.ts";
 import { parseOptionalInstantOrAge } from "../../../requests/instant.ts";
@@ -29,6 +29,7 @@ export const filterQuery = {
     Type.String({ description: "The first characters of the id, at least 8." }),
   ),
   errorCode: Type.Optional(Type.String({ description: ERROR_CODE })),
+  isRetrying: Type.Optional(Type.Boolean({ description: IS_RETRYING })),
   finishedAfter: Type.Optional(Type.String({ description: FINISHED })),
   finishedBefore: Type.Optional(Type.String({ description: FINISHED })),
 };
@@ -76,6 +77,7 @@ export function filterOfQuery(query: Static<typeof FilterQuery>): JobFilter {
     jobIds: query.jobId,
     idPrefix: query.idPrefix,
     errorCode: query.errorCode,
+    ...(query.isRetrying !== undefined && { isRetrying: query.isRetrying }),
     ...(query.hideEndedFunctions &&
       (query.task ?? query.jobId ?? query.idPrefix) === undefined && { hideEndedFunctions: true }),
   };

@@ -136,6 +136,7 @@ async function redriveOne(client: Client, id: string, flags: RedriveFlags): Prom
 async function redriveMany(client: Client, flags: RedriveFlags): Promise<void> {
   const filter = { ...filterOf(flags), states: ["dead"] } as const;
   let inDoubtCount = 0;
+  let repairedCount = 0;
   const result = await changeMany(client, flags, {
     verb: "redrive",
     kind: "dead",
@@ -145,19 +146,27 @@ async function redriveMany(client: Client, flags: RedriveFlags): Promise<void> {
       const limit = Math.min(STEP_JOBS, jobsMax);
       const step = await client.redriveMany(filter, { limit });
       inDoubtCount = step.inDoubtCount ?? 0;
+      repairedCount = step.repairedCount ?? 0;
       return { changedCount: step.redrivenCount, hasMore: step.hasMore };
     },
   });
   if (result === undefined) return;
   const { changedCount: redrivenCount, hasMore } = result;
   if (flags.json)
-    return writeJson({ redrivenCount, hasMore, ...(inDoubtCount > 0 && { inDoubtCount }) });
+    return writeJson({
+      redrivenCount,
+      hasMore,
+      ...(inDoubtCount > 0 && { inDoubtCount }),
+      ...(repairedCount > 0 && { repairedCount }),
+    });
   await writeLine(`Redriven: ${countText(redrivenCount, "job")}.`);
+  if (repairedCount > 0)
+    note(`Left out: ${countText(repairedCount, "job")} whose work a copy has taken over.`);
   if (inDoubtCount > 0)
     note(
       `Left out: ${countText(inDoubtCount, "job")} in doubt. If one had no effect, redrive it by its id.`,
     );
-  else if (redrivenCount === 0)
+  else if (redrivenCount + repairedCount === 0)
     note(`For steps of runs, use "${hintText({ name: "runs change retry" }, flags)}".`);
   if (hasMore) note("There are more that match: repeat the command, or set a higher --limit.");
 }

@@ -45,6 +45,7 @@ export const SKIP_REASONS = [
   "event_needed",
   "needs_erasure",
   "starter_kept",
+  "repaired",
 ] as const;
 export type SkipReason = (typeof SKIP_REASONS)[number];
 

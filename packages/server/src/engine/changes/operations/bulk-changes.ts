@@ -130,7 +130,7 @@ async function begin(
   const { counts, isPartial } =
     kind === "erase"
       ? { counts: { queued: 0 }, isPartial: true }
-      : await countQuickly(context, filter);
+      : await countQuickly(context, { ...filter, includeRepaired: kind === "redrive" });
   const matchedCount = Object.values(counts).reduce((sum, one) => sum + one, 0);
   // The id is made outside the retry, so that a repeated insert cannot begin a second change.
   const id = newJobId(Date.now());

@@ -177,7 +177,7 @@ export const JOB_CHANGES = {
       };
     },
   }),
-  /** Puts a dead job back to its queue, unless its owner repeats the work. @throws AppError job_not_found, job_not_dead */
+  /** Puts a dead job back to its queue, unless its owner repeats the work. @throws AppError job_not_found, job_not_dead, change_refused */
   redrive: operation({
     ...OF_JOB,
     permission: "jobs:redrive",
@@ -205,7 +205,7 @@ export const JOB_CHANGES = {
       announce({ queuedLaneIds: laneIds, changedJobIds: [jobId] });
     },
   }),
-  /** Redrives up to `limit` dead jobs that match. Steps of runs, jobs in doubt and jobs whose unique key is taken stay dead. */
+  /** Redrives up to `limit` dead jobs that match. Steps of runs, jobs in doubt or with a copy, and jobs whose unique key is taken stay dead. */
   redriveMany: operation({
     ...OF_FILTER,
     permission: "jobs:redrive",

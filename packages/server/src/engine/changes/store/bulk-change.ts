@@ -285,7 +285,7 @@ export function deadFind(
   return tx.query(sql`
     select job.id, job.run_id, job.unique_key, ${isInDoubt} as is_in_doubt
       from baton.job_dead as job
-     where ${filterConditions(change.namespaceId, change.filter, false)} and job.id > ${change.after}
+     where ${filterConditions(change.namespaceId, { ...change.filter, includeRepaired: true }, false)} and job.id > ${change.after}
      order by job.id
      limit ${limit}`);
 }

@@ -5,7 +5,7 @@
  * locked before their jobs, because they react to the end (jobs/transactions/job-owner.ts).
  *
  * A redrive moves a dead job's row back to `baton.job`. The job's unique key was free while it was dead, so another job may have taken
- * it. The job then stays dead.
+ * it. The job then stays dead. So does a job whose work a copy has taken over (jobs/store/work-copy.ts).
  *
  * The engine cancels jobs here too (`cancelJobsIn`): those of a run that ends, those that a newer tick replaces, and those that a limit
  * drops or replaces. A dead step is not redriven here: its run repeats it (`JobOwner.redrive`).
@@ -21,6 +21,7 @@ import type { JobFilter } from "../../jobs/domain/job-filter.ts";
 import * as store from "../../jobs/store/job-change.ts";
 import { jobIsThere } from "../../jobs/store/job-read.ts";
 import { ownerOf } from "../../jobs/store/owner.ts";
+import { jobCopies } from "../../jobs/store/work-copy.ts";
 import { mergeEffects, type Effects } from "../../jobs/transactions/effects.ts";
 import { endIdleJobs } from "../../outcomes/transactions/end-jobs.ts";
 import { lockOwners, type JobOwners } from "../../jobs/transactions/job-owner.ts";
@@ -127,7 +128,7 @@ export type LimitRedriven = (
  * Puts a dead job back to its queue.
  *
  * @param callerTasks of a restricted caller, who must not learn the ids of other tasks' jobs
- * @throws AppError job_not_found, job_not_dead, unique_conflict
+ * @throws AppError job_not_found, job_not_dead, unique_conflict, change_refused
  */
 export function redriveJob(
   database: Database,
@@ -160,7 +161,7 @@ export function checkRedrive(
   );
 }
 
-/** @returns its unique key @throws AppError job_not_found, job_not_dead */
+/** @returns its unique key @throws AppError job_not_found, job_not_dead, change_refused */
 async function lockDead(tx: Db, namespaceId: number, jobId: string): Promise<string | null> {
   const job = await lockMoving(tx, namespaceId, jobId, [store.finishedLock, store.jobLock]);
   // Only the row of a finished job is read with `unique_key`. The first test only narrows the type, because a live job is never dead.
@@ -171,12 +172,19 @@ async function lockDead(tx: Db, namespaceId: number, jobId: string): Promise<str
       { jobId, state: job.state },
     );
   }
+  const copyId = (await jobCopies(tx, [jobId])).get(jobId.toLowerCase());
+  if (copyId !== undefined)
+    throw new AppError(
+      "change_refused",
+      `Cannot redrive job ${jobId}: its copy ${copyId} has taken over its work. If that copy is dead, redrive it. To do the work once more, submit a new job.`,
+      { jobId, reason: "repaired", copyId },
+    );
   return job.unique_key;
 }
 
 /**
- * Redrives up to `limit` dead jobs that match, oldest first. Jobs stay dead if they are steps of runs, are in doubt, or a live job has
- * taken their unique key.
+ * Redrives up to `limit` dead jobs that match, oldest first. Jobs stay dead if they are steps of runs, are in doubt, have a copy, or a
+ * live job has taken their unique key.
  *
  * @returns their lanes, one for each job
  * @throws AppError invalid_argument
@@ -187,21 +195,25 @@ export function redriveJobs(
   namespaceId: number,
   filter: JobFilter,
   limit: number | undefined,
-): Promise<{
-  readonly laneIds: readonly number[];
-  readonly hasMore: boolean;
-  readonly inDoubtCount?: number;
-}> {
+): Promise<
+  { readonly laneIds: readonly number[]; readonly hasMore: boolean } & Partial<store.LeftOut>
+> {
   const most = checkLimit(limit);
   // Only refuses. The statements below ignore the filter's states, so without this a filter for queued jobs would redrive dead ones.
   statesWithin(filter, ["dead"], "redrive");
   return database.transaction(async (tx) => {
     const { moved, hasMore } = await redriveFound(tx, limitRedriven, namespaceId, filter, most);
-    // Callers repeat this while `hasMore` is true. Jobs in doubt are counted only in the last call, because the count reads all dead jobs
-    // that match.
-    const inDoubtCount = hasMore ? 0 : await store.deadCountInDoubt(tx, namespaceId, filter);
+    // Callers repeat this while `hasMore` is true. The jobs that stay dead are counted only in the last call, because the count reads all
+    // dead jobs that match.
     const laneIds = moved.map((row) => row.lane_id);
-    return { laneIds, hasMore, ...(inDoubtCount > 0 && { inDoubtCount }) };
+    if (hasMore) return { laneIds, hasMore };
+    const { inDoubtCount, repairedCount } = await store.deadCountLeftOut(tx, namespaceId, filter);
+    return {
+      laneIds,
+      hasMore,
+      ...(inDoubtCount > 0 && { inDoubtCount }),
+      ...(repairedCount > 0 && { repairedCount }),
+    };
   });
 }
 
@@ -217,10 +229,16 @@ export async function redriveFound(
   readonly hasMore: boolean;
 }> {
   const locked = await store.deadLockMany(tx, namespaceId, filter, most + 1);
+  // A copy may have committed between the snapshot of that statement and its lock.
+  const copies = await jobCopies(
+    tx,
+    locked.map(({ id }) => id),
+  );
   // Only an optimisation. Two dead jobs of a lane can have one unique key, and only one can be live. `redriveLocked` would leave out the
   // second too, but only after a series of failed inserts.
   const keys = new Set<string>();
-  const chosen = locked.slice(0, most).filter(({ lane_id: laneId, unique_key: uniqueKey }) => {
+  const chosen = locked.slice(0, most).filter(({ id, lane_id: laneId, unique_key: uniqueKey }) => {
+    if (copies.has(id)) return false;
     if (uniqueKey === null) return true;
     const key = `${laneId} ${uniqueKey}`;
     const isFirst = !keys.has(key);

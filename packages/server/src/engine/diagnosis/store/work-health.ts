@@ -3,6 +3,7 @@
  * `baton.task_minute`. Every other part reads a bounded number of rows, because an incident is when most people have these pages open.
  */
 import { sql, type Db, type Statement } from "../../../db/sql.ts";
+import { isRetrying } from "../../jobs/store/job-filter.ts";
 import { inNamespace } from "../../jobs/store/namespace.ts";
 import { isOpen } from "../../workers/store/worker.ts";
 import {
@@ -42,8 +43,8 @@ export function bucketOf(period: HealthPeriod, at: Statement): Statement {
 }
 
 /**
- * A relation of the unfinished jobs that have come back from an attempt, with the columns `queue`, `task`, `run_id`, `failures` and
- * `is_cut_off`. A job that has only snoozed has no failures. The lanes with such jobs share the bound equally, or a flood in one lane would
+ * A relation of the unfinished jobs that have come back from an attempt, with the columns `queue`, `task`, `run_id`, `failures`,
+ * `is_retrying` and `is_cut_off`. A job that has only snoozed is not retrying. The lanes with such jobs share the bound equally, or a flood in one lane would
  * hide the retries of all others. `is_cut_off` marks the last job that was read of a lane which has used up its share.
  *
  * @param task absent: all tasks
@@ -58,10 +59,10 @@ export function returnedJobs(namespaceId: number, most: number, task?: string): 
        where lane.namespace_id = ${namespaceId} ${task === undefined ? sql`` : sql`and lane.task = ${task}`}
     ),
     share as materialized (select greatest(1, ${most}::integer / greatest(count(*), 1)) as most from troubled)
-    select lane.queue, lane.task, job.run_id, job.failures, job.place = (select most from share) as is_cut_off
+    select lane.queue, lane.task, job.run_id, job.failures, job.is_retrying, job.place = (select most from share) as is_cut_off
       from troubled as lane
      cross join lateral (
-             select job.run_id, job.failure_count + job.lost_count as failures,
+             select job.run_id, job.failure_count + job.lost_count as failures, ${isRetrying} as is_retrying,
                     row_number() over (order by job.returned_at rows unbounded preceding) as place
                from baton.job
               where ${isReturned}
@@ -70,7 +71,7 @@ export function returnedJobs(namespaceId: number, most: number, task?: string): 
 }
 
 /** Aggregates rows of {@link returnedJobs}. */
-export const RETRY_SUMS = sql`count(*) filter (where failures > 0) as retrying, sum(failures)::bigint as failed_attempts`;
+export const RETRY_SUMS = sql`count(*) filter (where is_retrying) as retrying, sum(failures)::bigint as failed_attempts`;
 
 /** The columns of a view that come from {@link RETRY_SUMS}. */
 export const RETRY_COLUMNS = sql`coalesce(retrying, 0) as retrying, coalesce(failed_attempts, 0) as "failedAttempts"`;

@@ -4,6 +4,9 @@ import { BULK_JOBS_MAX } from "../../../base/limits.ts";
 import { instant, optional, type View } from "../../../base/schema.ts";
 import { State } from "./job-view.ts";
 
+export const IS_RETRYING =
+  "True: only unfinished jobs that have had a failed or lost attempt, in any state. False: only the others.";
+
 export const Filter = Type.Object(
   {
     states: optional(Type.Array(State, { description: "Any of these." })),
@@ -21,6 +24,7 @@ export const Filter = Type.Object(
         description: "Code of the latest error, or the fingerprint of an error group.",
       }),
     ),
+    isRetrying: optional(Type.Boolean({ description: IS_RETRYING })),
     finishedAfter: optional(instant()),
     finishedBefore: optional(instant()),
   },
@@ -35,4 +39,6 @@ export type JobFilter = View<typeof Filter> & {
    * jobs, so a bulk change with the same filter changes only jobs that its user has seen.
    */
   readonly hideEndedFunctions?: boolean | undefined;
+  /** A fingerprint also matches the jobs that a copy has taken out of its group, so that a redrive can report them as skipped. */
+  readonly includeRepaired?: boolean | undefined;
 };

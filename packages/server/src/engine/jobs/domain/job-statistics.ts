@@ -4,12 +4,38 @@ import { Type } from "typebox";
 import { instant, optional, resource, type View } from "../../../base/schema.ts";
 import { JOB_STATES } from "./job.ts";
 
+/** For each kind, this many tasks are counted by name. */
+export const KIND_TASKS_MAX = 10;
+
+export const JobKindCount = resource({
+  kind: Type.Enum([...JOB_STATES, "retrying", "repaired"], {
+    type: "string",
+    description:
+      "retrying: it waits for another attempt. repaired: it is dead, and a copy has taken over. Otherwise the state, so scheduled means delayed on purpose.",
+  }),
+  task: optional(
+    Type.String({
+      description: `Absent: all but the ${KIND_TASKS_MAX} tasks with the most such jobs.`,
+    }),
+  ),
+  count: Type.Integer(),
+  firstRunAt: optional(instant()),
+  lastRunAt: optional(instant()),
+});
+export type JobKindCount = View<typeof JobKindCount>;
+
 export const JobCountsSchema = resource(
   {
     counts: Type.Record(Type.Enum(JOB_STATES, { type: "string" }), Type.Integer()),
     isPartial: Type.Boolean({
       description: "More jobs may match: counting stopped at 1,000,000, or earlier when quick.",
     }),
+    kinds: optional(
+      Type.Array(JobKindCount, {
+        description:
+          "With includeKinds: the same jobs by kind and task, with the range of their start times.",
+      }),
+    ),
   },
   { $id: "JobCounts" },
 );
@@ -22,6 +48,7 @@ export const RedrivePreviewSchema = resource(
     inDoubtCount: Type.Integer({
       description: "Skipped, because they may have had their effects.",
     }),
+    repairedCount: Type.Integer({ description: "Skipped, because copies have taken over." }),
     duplicateCount: Type.Integer({
       description: "Skipped, because an unfinished job or another match has the same unique key.",
     }),
@@ -35,7 +62,8 @@ export const ErrorGroup = resource({
   task: Type.String(),
   code: Type.String(),
   fingerprint: Type.String({
-    description: "As `errorCode` of a filter, it matches exactly this group.",
+    description:
+      "As `errorCode` of a filter, it matches this group, and the retrying jobs with its error.",
   }),
   count: Type.Integer(),
   stepCount: Type.Integer({

@@ -88,15 +88,15 @@ export const JOB_LISTS = {
     run: async (
       context: EngineContext,
       filter: JobFilter,
-      options?: { readonly isQuick?: boolean },
+      options?: { readonly isQuick?: boolean; readonly includeKinds?: boolean | undefined },
     ): Promise<JobCounts> => {
       refuse(checkFilter(filter));
       // The TypeScript SDK waits for a bulk by counting its jobs again and again.
       if (filter.jobIds !== undefined)
         context.watchers.waits.note(context.namespaceId, filter.jobIds);
       return options?.isQuick === true
-        ? countQuickly(context, filter)
-        : countExactly(context, filter);
+        ? countQuickly(context, filter, options.includeKinds)
+        : countExactly(context, filter, options?.includeKinds);
     },
   }),
   /** How many dead jobs match, and how many of them a redrive by this filter would skip. */
@@ -192,20 +192,31 @@ async function jobPage(
 function countExactly(
   { reads, namespaceId }: EngineContext,
   filter: JobFilter,
+  includeKinds?: boolean,
 ): Promise<JobCounts> {
-  return read(reads, () => jobCount(reads, namespaceId, filter, { most: EXACT_COUNT_MAX }));
+  return read(reads, () =>
+    jobCount(reads, namespaceId, filter, { most: EXACT_COUNT_MAX, includeKinds }),
+  );
 }
 
 /**
  * Counts within the bounds for screens. `isPartial` says if a bound was reached, or if there are older finished jobs that were not looked
  * at.
  */
-export async function countQuickly(context: EngineContext, filter: JobFilter): Promise<JobCounts> {
-  if (!scansHistory(filter)) return countExactly(context, filter);
+export async function countQuickly(
+  context: EngineContext,
+  filter: JobFilter,
+  includeKinds?: boolean,
+): Promise<JobCounts> {
+  if (!scansHistory(filter)) return countExactly(context, filter, includeKinds);
   const { reads, namespaceId } = context;
   const [found, older] = await Promise.all([
     read(reads, () =>
-      jobCount(reads, namespaceId, filter, { most: COUNT_MAX, latest: QUICK_COUNT_JOBS }),
+      jobCount(reads, namespaceId, filter, {
+        most: COUNT_MAX,
+        latest: QUICK_COUNT_JOBS,
+        includeKinds,
+      }),
     ),
     read(reads, () => finishedJobBelow(reads, namespaceId, undefined, QUICK_COUNT_JOBS)),
   ]);
@@ -213,7 +224,8 @@ export async function countQuickly(context: EngineContext, filter: JobFilter): P
 }
 
 /** Whether a filter makes PostgreSQL look through the history. */
-function scansHistory({ states = [], jobIds, idPrefix }: JobFilter): boolean {
+function scansHistory({ states = [], jobIds, idPrefix, isRetrying }: JobFilter): boolean {
+  if (isRetrying === true) return false;
   return (
     jobIds === undefined && idPrefix === undefined && (states.length === 0 || states.some(isFinal))
   );

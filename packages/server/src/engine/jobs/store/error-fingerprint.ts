@@ -1,7 +1,7 @@
 /**
  * SQL expressions that sort dead jobs into error groups. Jobs are in one group if they have the same fingerprint: the same task, error
- * code and message, apart from words such as ids. A dead job is in no group if its run was repaired since, or if it only repeats the
- * failure of another job. Otherwise one failure would be listed twice, or stay listed after its repair.
+ * code and message, apart from words such as ids. A dead job is in no group if its run was repaired since, if a copy has taken over, or
+ * if it only repeats the failure of another job. Otherwise one failure would be listed twice, or stay listed after its repair.
  *
  * Conditions are on a row called `job`. Its column `step` packs an execution and a step number, which is the remainder by `STEP_NUMBERS`. A
  * row of `baton.function_record` is an entry in a durable function's history. Its `head` is JSON text with the step's name, state and
@@ -15,6 +15,7 @@ import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { readableJson, sql, type Statement } from "../../../db/sql.ts";
 import { FINGERPRINT_PREFIX } from "../domain/error-fingerprint.ts";
 import { FUNCTION_TASK_PREFIX } from "../domain/job.ts";
+import { isJobCopied, isRunCopied } from "./work-copy.ts";
 
 /** The code or the message of an error; empty without one. */
 export function errorMember(error: Statement, name: "code" | "message"): Statement {
@@ -54,8 +55,10 @@ export function fingerprintOf(task: Statement, code: Statement, message: Stateme
  * - one that names this step by its number;
  * - any other rerun, redrive or skip of a step, or a command to an interpreted run, once the run has succeeded. Such a command may have no
  *   step number, as in a durable function. Without the test for success, repairing one step would hide the other dead steps of the run.
+ *
+ * A copy of its run counts as a repair too.
  */
-export const isUnrepaired = sql`(job.run_id is null or not exists (
+export const isUnrepaired = sql`(job.run_id is null or not ${isRunCopied(sql`job.run_id`)} and not exists (
   select from baton.run_command as command
    where command.run_id = job.run_id and command.at >= job.finished_at
      and (command.kind = any(${RUN_REPAIRS}::text[])
@@ -102,14 +105,22 @@ const isConsequence = sql`case
   then (select strpos(head, '"state":"failed"') > 0 and (strpos(head, '"decision":') > 0 or ${hasDeadWork})
           ${latestRecord(sql`(select substring(output from ${FIRST_CAUSE}::text) ${latestRecord(sql`'"(failure)"'`)})`)}) end`;
 
-/** Whether a dead job belongs to an error group. */
-export const isGrouped = sql`${isUnrepaired} and (${isConsequence}) is not true`;
+const isGroupedUnlessCopied = sql`${isUnrepaired} and (${isConsequence}) is not true`;
 
-/** The condition that a job is in the group of this fingerprint. */
-export function isInErrorGroup(fingerprint: string): Statement {
+/** Whether a dead job belongs to an error group. */
+export const isGrouped = sql`not ${isJobCopied} and ${isGroupedUnlessCopied}`;
+
+/** The condition that a finished job is in the group of this fingerprint. */
+export function isInErrorGroup(fingerprint: string, includeCopied = false): Statement {
+  const isMember = includeCopied ? isGroupedUnlessCopied : isGrouped;
+  return sql`case when job.state = 'dead' then ${hasFingerprint(fingerprint)} and ${isMember} end`;
+}
+
+/** The condition that the latest error of a job has this fingerprint. */
+export function hasFingerprint(fingerprint: string): Statement {
   const task = sql`(select task from baton.lane where lane.id = job.lane_id)`;
   const own = fingerprintOf(task, errorMember(sql`job.error`, "code"), errorMessageStart);
-  return sql`case when job.state = 'dead' then ${own} = ${fingerprint} and ${isGrouped} end`;
+  return sql`${own} = ${fingerprint}`;
 }
 
 /**

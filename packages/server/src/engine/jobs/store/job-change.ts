@@ -21,6 +21,7 @@ import { rarerConditions } from "./job-filter.ts";
 import { hasNoOwner, ownerColumns, type OwnerColumns } from "./owner.ts";
 import { awaitsTick, TICK_POLL } from "./awaited-tick.ts";
 import { hasCode } from "./error-fingerprint.ts";
+import { isJobCopied } from "./work-copy.ts";
 
 export interface LockedJob {
   readonly id: string;
@@ -158,22 +159,26 @@ export function deadKeyHolders(
  */
 export const isInDoubt = sql`(${hasCode(sql`job.error`, IN_DOUBT)} and job.error::text like '%"isInDoubt":true%')`;
 
-/** Counts the jobs that {@link deadLockMany} leaves out for being in doubt. */
-export async function deadCountInDoubt(
+/** Counts the jobs that {@link deadLockMany} leaves out because they are in doubt, or because a copy has taken over. */
+export async function deadCountLeftOut(
   db: Db,
   namespaceId: number,
   filter: JobFilter,
-): Promise<number> {
-  const [row] = await db.query<{ readonly count: number }>(sql`
-    select count(*) as count
-      from baton.job_dead as job
-     where ${filterConditions(namespaceId, filter, false)} and job.run_id is null and ${isInDoubt}`);
-  return row?.count ?? 0;
+): Promise<LeftOut> {
+  const [row] = await db.query<LeftOut>(sql`
+    select count(*) filter (where is_in_doubt and not is_copied) as "inDoubtCount", count(*) filter (where is_copied) as "repairedCount"
+      from (select ${isInDoubt} as is_in_doubt, ${isJobCopied} as is_copied
+              from baton.job_dead as job
+             where ${filterConditions(namespaceId, { ...filter, includeRepaired: true }, false)} and job.run_id is null
+            offset 0) as job`);
+  return row ?? { inDoubtCount: 0, repairedCount: 0 };
 }
 
+export type LeftOut = Pick<RedrivePreview, "inDoubtCount" | "repairedCount">;
+
 /**
- * Locks the dead jobs that a redrive by filter may repeat, oldest first. It leaves out steps of runs, jobs in doubt, whose effect could
- * happen twice, and jobs whose unique key a live job has taken.
+ * Locks the dead jobs that a redrive by filter may repeat, oldest first. It leaves out steps of runs, jobs in doubt or with a copy, whose
+ * effect could happen twice, and jobs whose unique key a live job has taken.
  *
  * The unique index would keep the last kind dead anyway. But those jobs would use up `limit` in every call, so a caller that repeats the
  * redrive while it has more might never reach the later jobs.
@@ -193,6 +198,7 @@ export function deadLockMany(
        -- A step runs again when its run is retried.
        and job.run_id is null
        and not ${isInDoubt}
+       and not ${isJobCopied}
        -- A case keeps this from becoming a join with the whole table: few jobs have a key, and those look it up.
        and case when job.unique_key is null then true
                 else not exists (${keyHolders})
@@ -213,17 +219,19 @@ export async function deadCountSkipped(
     select count(*) as "matchedCount", count(*) >= ${most} as "isPartial",
            count(*) filter (where fate = 'step') as "stepCount",
            count(*) filter (where fate = 'doubt') as "inDoubtCount",
+           count(*) filter (where fate = 'repaired') as "repairedCount",
            -- Of several dead jobs with one free key, one is redriven.
            count(*) filter (where fate in ('key_taken', 'key_free'))
              - count(distinct (lane_id, unique_key)) filter (where fate = 'key_free') as "duplicateCount"
       from (select job.lane_id, job.unique_key,
                    case when job.run_id is not null then 'step'
+                        when ${isJobCopied} then 'repaired'
                         when ${isInDoubt} then 'doubt'
                         when job.unique_key is null then 'plain'
                         when exists (${keyHolders}) then 'key_taken'
                         else 'key_free' end as fate
               from baton.job_dead as job
-             where ${filterConditions(namespaceId, filter, false)}
+             where ${filterConditions(namespaceId, { ...filter, includeRepaired: true }, false)}
              limit ${most}) as job`);
   if (row === undefined) throw new Error("an aggregate gave no row");
   return row;

@@ -1,14 +1,21 @@
-/** Conditions of filters on ids, errors and the time of the end, on a row called `job`. */
+/** Conditions of filters on ids, errors, retries and the time of the end, on a row called `job`. */
 import { jobIdsFrom, jobIdTimeMs } from "../../../base/job-id.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import { isFingerprint } from "../domain/error-fingerprint.ts";
 import type { JobFilter } from "../domain/job-filter.ts";
-import { FUNCTION_LANES, isInErrorGroup } from "./error-fingerprint.ts";
+import { FUNCTION_LANES, hasFingerprint, isInErrorGroup } from "./error-fingerprint.ts";
+
+/**
+ * The condition that a live `job` is retrying. Filters and figures share it, so that a figure leads to the jobs that it counts. The state
+ * says nothing: a retry is `queued` once it is due, and a job that was delayed on purpose is `scheduled` too. A job that has only snoozed
+ * has come back without a failure. `returned_at` has the index `job_returned`.
+ */
+export const isRetrying = sql`(job.returned_at is not null and job.failure_count + job.lost_count > 0)`;
 
 /** @param isLive whether the row is of the table of live jobs */
 export function rarerConditions(filter: JobFilter, isLive: boolean): Statement {
   return sql`${prefixCondition(filter)} ${idCondition(filter, isLive)} ${errorCondition(filter, isLive)} ${finishedConditions(filter, isLive)}
-    ${filter.hideEndedFunctions && !isLive ? NO_ENDED_FUNCTION : sql``}`;
+    ${retryCondition(filter, isLive)} ${filter.hideEndedFunctions && !isLive ? NO_ENDED_FUNCTION : sql``}`;
 }
 
 const NO_ENDED_FUNCTION = sql`and (job.run_id is null or job.state = 'dead' or job.lane_id not in ${FUNCTION_LANES})`;
@@ -35,10 +42,18 @@ function idCondition({ jobIds }: JobFilter, isLive: boolean): Statement {
 /** The code of a row's error, as JSON text without quotes. `->>` fails for errors that contain a NUL. */
 const errorCodeText = sql`substring(job.error::text from '^\\{"code"\\s*:\\s*"((?:[^"\\\\]|\\\\.)*)"')`;
 
-function errorCondition({ errorCode }: JobFilter, isLive: boolean): Statement {
+function retryCondition(filter: JobFilter, isLive: boolean): Statement {
+  if (filter.isRetrying === undefined) return sql``;
+  const condition = isLive ? isRetrying : sql`false`;
+  return filter.isRetrying ? sql`and ${condition}` : sql`and not ${condition}`;
+}
+
+function errorCondition({ errorCode, includeRepaired }: JobFilter, isLive: boolean): Statement {
   if (errorCode === undefined) return sql``;
   if (isFingerprint(errorCode))
-    return isLive ? sql`and false` : sql`and ${isInErrorGroup(errorCode)}`;
+    return isLive
+      ? sql`and ${isRetrying} and case when ${isRetrying} then ${hasFingerprint(errorCode)} end`
+      : sql`and ${isInErrorGroup(errorCode, includeRepaired)}`;
   return sql`and ${errorCodeText} = ${JSON.stringify(errorCode).slice(1, -1)}`;
 }
 

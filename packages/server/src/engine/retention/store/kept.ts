@@ -14,6 +14,7 @@ import {
   isGrouped,
 } from "../../jobs/store/error-fingerprint.ts";
 import { expiryOf } from "../../jobs/store/event.ts";
+import { isJobCopied, isRunCopied } from "../../jobs/store/work-copy.ts";
 import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
 import { dismissedAt } from "../../risks/store/dismissal.ts";
 import { isAsked, listedWork, namespaceName, type RiskRow } from "../../risks/store/risk.ts";
@@ -56,7 +57,7 @@ const isListedDead = sql`exists (
               when exists (select from baton.known_error as known
                             where known.namespace_id = lane.namespace_id and known.at >= job.finished_at
                               and known.fingerprint = (select ${fingerprintOf(sql`lane.task`, errorMember(sql`job.error`, "code"), errorMessageStart)})) then false
-              when job.run_id is null then true
+              when job.run_id is null then not ${isJobCopied}
               else ${isGrouped} and not ${isOfConductor(sql`job.run_id`)} end)`;
 
 /** The sources that can be large. History expires by whole days, so one review a day is enough for them. */
@@ -71,7 +72,7 @@ export const DAILY_SOURCES: readonly Source[] = [
   },
   {
     rows: listedWork,
-    neededOn: sql`case when not ${isOfConductor(sql`job.id`)} then ${today} end`,
+    neededOn: sql`case when not ${isOfConductor(sql`job.id`)} and not (${isRunCopied(sql`job.id`)} and job.kind = 'runs_failed') then ${today} end`,
     isListed: true,
   },
 ];

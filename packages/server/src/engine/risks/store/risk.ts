@@ -90,8 +90,8 @@ const isOpen = isUndismissed(sql`incident`, sql`incident.kind`, sql`incident.sub
 const subjectId = sql`case when kind in ('runs_failed', 'messages_unread', 'repair_warned', 'cancelled_in_doubt')
                          and subject ~ '^[0-9a-f-]{36}$' then subject::uuid end`;
 
-/** Selects the `id`, `namespace_id` and `at` of the jobs and runs that are in the list of risks through an incident. */
-export const listedWork = sql`select ${subjectId} as id, namespace_id, at from baton.incident where ${subjectId} is not null and ${isOpen}`;
+/** Selects the `id`, `kind`, `namespace_id` and `at` of the jobs and runs that are in the list of risks through an incident. */
+export const listedWork = sql`select ${subjectId} as id, kind, namespace_id, at from baton.incident where ${subjectId} is not null and ${isOpen}`;
 
 /** Whether the list of risks has one of these subjects of a kept kind. */
 export async function incidentIsListed(

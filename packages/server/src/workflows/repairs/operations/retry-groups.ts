@@ -3,6 +3,8 @@
  * "the charge has happened", said about a charge that timed out, would also ship the orders whose charges were refunded.
  */
 import { AppError } from "../../../base/errors.ts";
+import { withRetry } from "../../../db/retry.ts";
+import { runCopy } from "../../../engine/jobs/store/work-copy.ts";
 import type { WorkflowContext } from "../../context.ts";
 import {
   decisionFinder,
@@ -105,7 +107,11 @@ async function examine(
   const plan = await tryPlan(context, run, UNANSWERED);
   if (typeof plan === "string") {
     // A refusal such as a full limit can be over by the time of the retry. So a dry run without answers does not report it.
-    return isPlain && run.state !== "running" ? {} : { refusal: plan };
+    const mayPass =
+      isPlain &&
+      run.state !== "running" &&
+      (await withRetry(context.db, () => runCopy(context.db, run.id))) === undefined;
+    return mayPass ? {} : { refusal: plan };
   }
   if (run.state === "running" && !isPausedToAsk(plan))
     return { refusal: "It is running, and has not paused to ask a question." };

@@ -6,6 +6,7 @@ import { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { repairCountRead } from "../../../engine/jobs/store/repair-count.ts";
+import { runCopiesForget, runCopy } from "../../../engine/jobs/store/work-copy.ts";
 import type { Approver } from "../../approvals/domain/approvers.ts";
 import { lockRun, type ChangedRun } from "../../decisions/transactions/change-runs.ts";
 import { deciderOf, isGraph } from "../../decisions/transactions/deciders/choose-decider.ts";
@@ -77,6 +78,8 @@ export async function admitRepair(
       throw new RefusedChange(
         `Run ${runId} is superseded: its parent ${row.parent_id}, or a run above it, has repeated or skipped its work. To do that work again, rerun a step or restart the run.`,
       );
+    if (repair.kind === "rerun") await runCopiesForget(tx, runId);
+    else if (wasOver) await refuseCopied(tx, runId);
     await resumeEventsOrRefuse(tx, dependencies, { row, program });
     await reclaimUniqueKey(tx, row);
     if (wasOver) await requireOwnRoom(tx, dependencies, row);
@@ -84,6 +87,15 @@ export async function admitRepair(
   }
   const startsAgain = wasOver && !hasLeftovers(row.state);
   return { row, program, repair, repairCount, startsAgain, wasOver };
+}
+
+/** A retry of a failed order whose copy has shipped would ship it again. Only a rerun or a restart asks for that. @throws RefusedChange */
+async function refuseCopied(tx: Db, runId: string): Promise<void> {
+  const copyId = await runCopy(tx, runId);
+  if (copyId === undefined) return;
+  throw new RefusedChange(
+    `Run ${runId} is repaired: the copy ${copyId} has taken over its work. If that copy has failed, retry it. To do the work once more, rerun a step or restart the run.`,
+  );
 }
 
 /**

@@ -9,6 +9,7 @@ import { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/effects.ts";
+import { runCopiesForget } from "../../../engine/jobs/store/work-copy.ts";
 import type { Approver } from "../../approvals/domain/approvers.ts";
 import { impliedSchemaOf } from "../../definitions/domain/program.ts";
 import { limitOfRun } from "../../definitions/domain/run-limit.ts";
@@ -81,6 +82,7 @@ export function restartRun(run: ChangedRun, restart: Restart): Promise<Effects> 
     // would notice that only once a replacement with the same input has started.
     await runCommandSupersede(tx, runId);
     await runDescendantsForget(tx, runId);
+    await runCopiesForget(tx, runId);
     if (latest !== undefined) {
       // The state begins anew for the latest program, but `executions` goes on counting. A graph derives its idempotency keys after a
       // restart from that count, so a second such restart would otherwise reuse the keys of the first, and a provider would ignore its

@@ -2,6 +2,7 @@
 import { sql, type Db } from "../../../db/sql.ts";
 import { FOUND_MAX, type RiskQuery } from "../../../engine/risks/domain/risk-list.ts";
 import { errorText, isUnrepaired } from "../../../engine/jobs/store/error-fingerprint.ts";
+import { isRunCopied } from "../../../engine/jobs/store/work-copy.ts";
 import {
   dayAgo,
   incidentInsert,
@@ -82,7 +83,7 @@ export async function runsFailedNote(tx: Db, ids: readonly string[]): Promise<vo
 }
 
 /**
- * The runs that {@link runsFailedNote} has recorded, unless they were retried, dismissed or deleted since.
+ * The runs that {@link runsFailedNote} has recorded, unless they were retried, copied, dismissed or deleted since.
  *
  * The hour around the incident lets PostgreSQL skip the other daily partitions of finished runs.
  */
@@ -99,5 +100,6 @@ export function runsFailed(
      cross join lateral (
              select workflow, error from baton.run_finished
               where id = subject::uuid and finished_at between at - interval '1 hour' and at + interval '1 hour' and outcome = 'failed'
+                and not ${isRunCopied(sql`run_finished.id`)}
               limit 1) as run`);
 }

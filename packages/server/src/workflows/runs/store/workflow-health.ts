@@ -52,12 +52,12 @@ export async function workflowHealthList(
         from by_bucket
        group by workflow
     ),
-    returned as materialized (select run_id, failures, is_cut_off from ${returnedJobs(namespaceId, bounds.rows)} as job),
+    returned as materialized (select run_id, failures, is_retrying, is_cut_off from ${returnedJobs(namespaceId, bounds.rows)} as job),
     retries as (
       select workflow, ${RETRY_SUMS}
         from returned
        cross join lateral (select workflow from baton.run where run.id = returned.run_id limit 1) as run
-       where returned.run_id is not null and failures > 0 and ${isAsked}
+       where returned.run_id is not null and is_retrying and ${isAsked}
        group by workflow
     )
     select (select count(*) from newest) as run_count,
