@@ -147,6 +147,30 @@ CREATE OR REPLACE FUNCTION baton.instance_id()
  LANGUAGE sql
 AS $function$select concat_ws('/', baton.database_id(), baton.timeline(), extract(epoch from pg_postmaster_start_time()))$function$;
 
+CREATE OR REPLACE FUNCTION baton.job_copy_add(copy uuid, copy_lane integer, made_at timestamp with time zone, original uuid)
+ RETURNS void
+ LANGUAGE plpgsql
+AS $function$
+declare
+  lanes integer[] := array(select lane.id from baton.lane join baton.lane as own using (namespace_id, task) where own.id = copy_lane);
+begin
+  -- A redrive inserts the copy again.
+  if exists (select from baton.work_copy where copy_id = copy) then return; end if;
+  if not exists (select from baton.job where id = original and lane_id = any(lanes) and run_id is null and created_at < made_at
+                 union all
+                 select from baton.job_dead where id = original and lane_id = any(lanes) and run_id is null and created_at < made_at)
+  then return; end if;
+  -- A redrive locks a dead job before it looks for copies, so it cannot overlook one that is about to commit.
+  insert into baton.work_copy (original_id, copy_id, top_id)
+  select id, copy, id
+    from (select id from baton.job_dead
+           where id = any(original || array(select baton.work_copy_relatives(original))) and created_at < made_at
+           order by id
+             for key share) as dead
+   union
+  select original, copy, original;
+end $function$;
+
 CREATE OR REPLACE FUNCTION baton.job_expiry_note()
  RETURNS trigger
  LANGUAGE plpgsql
@@ -163,6 +187,15 @@ begin
   return null;
 end
 $function$;
+
+CREATE OR REPLACE FUNCTION baton.job_note_copy()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+begin
+  perform baton.job_copy_add(new.id, new.lane_id, new.created_at, baton.work_copy_original(new.tags));
+  return null;
+end $function$;
 
 CREATE OR REPLACE FUNCTION baton.job_note_link()
  RETURNS trigger
@@ -629,6 +662,36 @@ begin
   execute format('drop table baton.%I', child);
 end $function$;
 
+CREATE OR REPLACE FUNCTION baton.run_note_copy()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+declare
+  original uuid := baton.work_copy_original(new.tags);
+begin
+  if exists (select from baton.work_copy where copy_id = new.id) then return null; end if;
+  if not exists (select from (select namespace_id, workflow, parent_id, created_at from baton.run where id = original
+                              union all
+                              select namespace_id, workflow, parent_id, created_at from baton.run_finished
+                               where id = original and outcome <> 'succeeded') as run
+                  where namespace_id = new.namespace_id and workflow = new.workflow and parent_id is null and created_at < new.created_at)
+  then return null; end if;
+  insert into baton.work_copy (original_id, copy_id, top_id)
+  with recursive failed as (
+    select id from baton.run_finished
+     where id = any(original || array(select baton.work_copy_relatives(original))) and outcome <> 'succeeded' and created_at < new.created_at
+     order by id
+       for key share
+  ), tree (id, top_id) as (
+    (select id, id from failed union select original, original)
+    union all
+    select child.id, top_id
+      from tree cross join lateral (select id from baton.run_finished where parent_id = tree.id and outcome = 'failed' offset 0) as child
+  )
+  select id, new.id, top_id from tree limit 10000;
+  return null;
+end $function$;
+
 CREATE OR REPLACE FUNCTION baton.run_note_pin()
  RETURNS trigger
  LANGUAGE plpgsql
@@ -714,6 +777,33 @@ begin
      order by position, job_id
      limit 1);
 end $function$;
+
+CREATE OR REPLACE FUNCTION baton.work_copy_note_done()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+begin
+  update baton.work_copy set is_done = true where copy_id = new.id;
+  return null;
+end $function$;
+
+CREATE OR REPLACE FUNCTION baton.work_copy_original(tags text[])
+ RETURNS uuid
+ LANGUAGE sql
+ IMMUTABLE
+AS $function$
+  select substr(tag, 9)::uuid from unnest(tags) as tag where tag ~ '^copy-of:[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$' limit 1
+$function$;
+
+CREATE OR REPLACE FUNCTION baton.work_copy_relatives(original uuid)
+ RETURNS SETOF uuid
+ LANGUAGE sql
+ STABLE
+AS $function$
+  (select top_id from baton.work_copy where copy_id = original order by top_id desc limit 100)
+  union
+  (select copy_id from baton.work_copy where original_id = original order by copy_id desc limit 100)
+$function$;
 
 CREATE OR REPLACE FUNCTION baton.work_ended_at(work_id uuid, since timestamp with time zone)
  RETURNS timestamp with time zone
@@ -2534,6 +2624,15 @@ CREATE INDEX webhook_delivery_expiring ON baton.webhook_delivery USING btree (at
 CREATE INDEX webhook_delivery_list ON baton.webhook_delivery USING btree (namespace_id, webhook, number);
 CREATE INDEX webhook_delivery_work ON baton.webhook_delivery USING btree (COALESCE(job_id, run_id));
 
+create table baton.work_copy (
+  original_id uuid not null,
+  copy_id uuid not null,
+  top_id uuid not null,
+  is_done boolean default false not null,
+  constraint work_copy_pkey PRIMARY KEY (original_id, copy_id)
+);
+CREATE INDEX work_copy_copy ON baton.work_copy USING btree (copy_id);
+
 create table baton.work_expiry (
   id uuid not null,
   delete_at timestamp with time zone not null,
@@ -2722,9 +2821,13 @@ CREATE TRIGGER audit_is_append_only BEFORE DELETE OR UPDATE ON baton.audit FOR E
 
 CREATE TRIGGER job_scope_key BEFORE INSERT ON baton.job FOR EACH ROW WHEN ((new.unique_key IS NOT NULL)) EXECUTE FUNCTION baton.job_scope_key();
 
+CREATE TRIGGER note_copy AFTER INSERT ON baton.job FOR EACH ROW WHEN (((new.tags IS NOT NULL) AND (new.run_id IS NULL) AND ((new.tags)::text ~~ '%copy-of:%'::text))) EXECUTE FUNCTION baton.job_note_copy();
+
 CREATE TRIGGER note_link AFTER INSERT OR UPDATE OF input ON baton.job FOR EACH ROW WHEN ((new.options ? 'startedBy'::text)) EXECUTE FUNCTION baton.job_note_link();
 
 CREATE TRIGGER job_expiry_note AFTER INSERT ON baton.job_finished FOR EACH ROW WHEN (((new.options ?| '{retentionMs,deadRetentionMs}'::text[]) AND (new.run_id IS NULL))) EXECUTE FUNCTION baton.job_expiry_note();
+
+CREATE TRIGGER note_copy_done AFTER INSERT ON baton.job_finished FOR EACH ROW WHEN (((new.tags IS NOT NULL) AND ((new.tags)::text ~~ '%copy-of:%'::text) AND ((new.state = 'succeeded'::baton.job_state) OR ((new.state = 'cancelled'::baton.job_state) AND ((new.error)::text ~~ '%"isInDoubt":true%'::text))))) EXECUTE FUNCTION baton.work_copy_note_done();
 
 CREATE TRIGGER note_failure_hooks AFTER INSERT ON baton.job_finished REFERENCING NEW TABLE AS ended FOR EACH STATEMENT EXECUTE FUNCTION baton.failure_hook_note();
 
@@ -2738,9 +2841,13 @@ CREATE TRIGGER require_home BEFORE INSERT ON baton.namespace FOR EACH ROW EXECUT
 
 CREATE TRIGGER delete_entry BEFORE INSERT ON baton.receipt FOR EACH ROW WHEN ((new.request_id >= 'ffffffff-0000-0000-0000-000000000000'::uuid)) EXECUTE FUNCTION baton.outbox_delete_entry();
 
+CREATE TRIGGER note_copy AFTER INSERT ON baton.run FOR EACH ROW WHEN (((new.tags IS NOT NULL) AND (new.parent_id IS NULL) AND ((new.tags)::text ~~ '%copy-of:%'::text))) EXECUTE FUNCTION baton.run_note_copy();
+
 CREATE TRIGGER note_pin AFTER UPDATE OF pinned_version ON baton.run FOR EACH ROW WHEN ((old.pinned_version IS DISTINCT FROM new.pinned_version)) EXECUTE FUNCTION baton.run_note_pin();
 
 CREATE TRIGGER note_rules AFTER INSERT ON baton.run REFERENCING NEW TABLE AS added FOR EACH STATEMENT EXECUTE FUNCTION baton.run_note_rules();
+
+CREATE TRIGGER note_copy_done AFTER INSERT ON baton.run_finished FOR EACH ROW WHEN (((new.tags IS NOT NULL) AND ((new.tags)::text ~~ '%copy-of:%'::text) AND (new.outcome = 'succeeded'::baton.run_state))) EXECUTE FUNCTION baton.work_copy_note_done();
 
 CREATE TRIGGER require_schema BEFORE INSERT OR UPDATE OF renewed_at ON baton.server FOR EACH ROW EXECUTE FUNCTION baton.server_require_schema();
 

@@ -18,6 +18,7 @@ describe("jobFilterFromMessage", () => {
       createdBefore: AT,
       jobIds: ["1", "2"],
       idPrefix: "0190a6b2",
+      isRetrying: false,
       errorCode: "SmtpError",
       finishedAfter: AT,
       finishedBefore: AT,

@@ -368,6 +368,7 @@ describe("JobService.List", () => {
           createdBefore: undefined,
           jobIds: undefined,
           idPrefix: undefined,
+          isRetrying: undefined,
           errorCode: undefined,
           finishedAfter: undefined,
           finishedBefore: undefined,
@@ -503,7 +504,12 @@ describe("JobService.Redrive", () => {
       RedriveRequest.fromPartial({ jobId: JOB_ID }),
     );
 
-    assert.deepEqual(answer, { redrivenCount: 1, hasMore: false, inDoubtCount: undefined });
+    assert.deepEqual(answer, {
+      redrivenCount: 1,
+      hasMore: false,
+      inDoubtCount: undefined,
+      repairedCount: undefined,
+    });
     assert.deepEqual(asked, [JOB_ID]);
   });
 
@@ -517,7 +523,12 @@ describe("JobService.Redrive", () => {
       RedriveRequest.fromPartial({ filter: { all: true } }),
     );
 
-    assert.deepEqual(answer, { redrivenCount: 9, hasMore: true, inDoubtCount: undefined });
+    assert.deepEqual(answer, {
+      redrivenCount: 9,
+      hasMore: true,
+      inDoubtCount: undefined,
+      repairedCount: undefined,
+    });
   });
 
   it("refuses a request about nothing", async () => {

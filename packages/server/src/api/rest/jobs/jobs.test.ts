@@ -125,7 +125,7 @@ describe("GET /api/v1/jobs", () => {
     [
       "stat=dead",
       "unknown query parameter stat; known are state, queue, task, tag, createdAfter, " +
-        "createdBefore, jobId, idPrefix, errorCode, finishedAfter, finishedBefore, hideEndedFunctions, limit, cursor, includePayloads, searchMs",
+        "createdBefore, jobId, idPrefix, errorCode, isRetrying, finishedAfter, finishedBefore, hideEndedFunctions, limit, cursor, includePayloads, searchMs",
     ],
     ["limit=0", "query parameter limit must be at least 1, got 0"],
     ["limit=1001", "query parameter limit must be at most 1000, got 1001"],

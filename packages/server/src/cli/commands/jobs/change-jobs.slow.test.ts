@@ -122,9 +122,50 @@ describe("commands that change jobs", () => {
       );
       assert.equal((await job.get()).state, "scheduled");
     });
+
+    it("tells retrying jobs from delayed ones, and changes only those that were asked for", async () => {
+      const tags = ["kinds"];
+      const delayed = await client.enqueue("echo", 1, { tags, delay: "3d" });
+      const retry = { strategy: "fixed", base: "1h", jitter: "none" } as const;
+      const retrying = await client.enqueue(
+        "test_sleep",
+        { durationMs: 0, failTimes: 1 },
+        { tags, retry },
+      );
+      for await (const { state } of retrying.watch()) if (state === "scheduled") break;
+
+      const { stderr } = await baton("cancel", "--tag", "kinds");
+      const others = await baton("list", "--tag", "kinds", "--no-retrying", "--json");
+      await baton("cancel", "--tag", "kinds", "--retrying", "--yes");
+
+      assert.match(
+        stderr,
+        /1 job of test_sleep: retrying, due .*1 job of echo: delayed on purpose, due /s,
+      );
+      assert.deepEqual(
+        [delayed, retrying].map(({ id }) => others.stdout.includes(id)),
+        [true, false],
+      );
+      assert.deepEqual(
+        [(await delayed.get()).state, (await retrying.get()).state],
+        ["scheduled", "cancelled"],
+      );
+    });
   });
 
   describe("dlq", () => {
+    it("leaves out and reports a job that a copy has repaired", async () => {
+      const id = await aDeadJob("copied");
+      await (
+        await client.enqueue("test_sleep", { durationMs: 0 }, { tags: [`copy-of:${id}`] })
+      ).result();
+
+      const { stdout, stderr } = await baton("dlq", "redrive", "--tag", "copied", "--yes");
+
+      assert.equal(stdout, "Redriven: 0 jobs.\n");
+      assert.match(stderr, /Left out: 1 job whose work a copy has taken over/);
+    });
+
     it("lists dead jobs with why they died", async () => {
       const id = await aDeadJob("dlq");
 
