@@ -51,7 +51,7 @@ async function takePictures(): Promise<void> {
     unresolved: { path: `runs/${unresolved}`, shows: "Unresolved steps", height: 830 },
     conversation: { path: `runs/${conversation}`, shows: "Approve", height: 1_060 },
     overview: { path: "", shows: "SMTP 451", height: 1_335 },
-    tasks: { path: "tasks", shows: "43 dead", height: 900 },
+    tasks: { path: "tasks", shows: "43 died", height: 900 },
   };
   for (const [name, { path, shows, height, colorScheme }] of Object.entries(pictures)) {
     const viewport = { width: 1_280, height };

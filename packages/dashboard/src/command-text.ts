@@ -18,6 +18,7 @@ export function cliText(
 ): string {
   const flags = Object.entries(filter).flatMap(([name, value]) => {
     if (name === "hasUnresolved" && value === "true") return "--unresolved";
+    if (name === "isRetrying" && value !== undefined) return value ? "--retrying" : "--no-retrying";
     const flag =
       name === "errorCode"
         ? "error"

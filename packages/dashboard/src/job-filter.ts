@@ -13,6 +13,7 @@ export const STATES = [
 
 export interface JobFilter extends Readonly<Partial<Record<(typeof TEXTS)[number], string>>> {
   readonly state?: readonly string[];
+  readonly isRetrying?: boolean;
   /** Any of these. Not in addresses, which would be too long. */
   readonly jobId?: readonly string[];
 }
@@ -32,7 +33,15 @@ const TEXTS = [
 /** Reads the filter from what stands in an address; anything else is left out. */
 export function filterOf(search: Readonly<Record<string, unknown>>): JobFilter {
   const state = [search["state"] ?? []].flat().filter((value) => typeof value === "string");
-  return { ...(state.length > 0 && { state }), ...textsOf(search, TEXTS) };
+  // An address gives a text, and a link gives a boolean.
+  const isRetrying = [true, false].find(
+    (one) => one === search["isRetrying"] || `${one}` === search["isRetrying"],
+  );
+  return {
+    ...(state.length > 0 && { state }),
+    ...(isRetrying !== undefined && { isRetrying }),
+    ...textsOf(search, TEXTS),
+  };
 }
 
 export function parseSearch(text: string): Record<string, string | string[]> {
@@ -49,7 +58,7 @@ export function searchText(search: Readonly<Record<string, unknown>>): string {
   const parameters = new URLSearchParams();
   for (const [name, value] of Object.entries(search)) {
     for (const one of [value ?? []].flat()) {
-      if (typeof one === "string") parameters.append(name, one);
+      if (typeof one === "string" || typeof one === "boolean") parameters.append(name, `${one}`);
     }
   }
   const text = parameters.toString();

@@ -2,7 +2,7 @@
 import type { JobFilter } from "./job-filter.ts";
 
 export interface Meaning {
-  readonly kind: "task" | "queue" | "tag" | "id" | "search";
+  readonly kind: "task" | "queue" | "tag" | "error" | "state" | "id" | "search";
   readonly text: string;
   /** The jobs that are meant; undefined for a search, and for the one job or run with this id. */
   readonly filter: JobFilter | undefined;
@@ -16,6 +16,8 @@ const NAMES_MAX = 5;
 const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 /** From 8 characters on the server finds ids by their first ones. */
 const ID_START = /^[0-9a-f]{8}(-[0-9a-f-]*)?$/i;
+/** Codes are names of classes or constants, or fingerprints. */
+const ERROR_CODE = /^[\w.$-]+$/;
 
 /** The likeliest meaning first; a tag can be any text. */
 export function meaningsOf(
@@ -31,6 +33,8 @@ export function meaningsOf(
       .slice(0, NAMES_MAX)
       .map(({ name }): Meaning => ({ kind, text: name, filter: { [kind]: name } }));
   const tag = { kind: "tag", text, filter: { tag: text } } as const;
+  const error = { kind: "error", text, filter: { errorCode: text } } as const;
+  const retrying = { kind: "state", text: "retrying", filter: { isRetrying: true } } as const;
   const search = { kind: "search", text, filter: undefined } as const;
   return [
     ...(ID_START.test(text)
@@ -38,7 +42,9 @@ export function meaningsOf(
       : []),
     ...named("task", tasks),
     ...named("queue", queues),
+    ...(text.length >= 3 && retrying.text.startsWith(text.toLowerCase()) ? [retrying] : []),
     // Tags mostly have a colon. Any other text is rather a part of something.
     ...(text.includes(":") ? [tag, search] : [search, tag]),
+    ...(ERROR_CODE.test(text) ? [error] : []),
   ];
 }

@@ -187,7 +187,7 @@ const routes = [
     getParentRoute,
     path: "/errors/$fingerprint",
     component: lazy(() => import("./screens/errors/error.tsx"), "ErrorScreen"),
-    validateSearch: texts("task"),
+    validateSearch: texts("task", "finishedAfter"),
   }),
   createRoute({
     getParentRoute,

@@ -155,7 +155,7 @@ describe("a day with troubles", { skip: whyNoBrowser() }, () => {
 
     assert.deepEqual((await cellsOf(row(/^send-invoice/))).slice(1, 4), [
       "124",
-      "25% 31 dead",
+      "25% 31 died still dead",
       "0",
     ]);
     assert.deepEqual((await cellsOf(row(/^deliver-webhook/))).slice(1, 4), [
@@ -177,7 +177,7 @@ describe("a day with troubles", { skip: whyNoBrowser() }, () => {
     await page.getByRole("searchbox", { name: "Find a task or workflow" }).fill("INVOICE");
     await row(/^deliver-webhook/).waitFor({ state: "detached" });
     await page.getByRole("link", { name: "send-invoice" }).click();
-    await page.getByText("31 dead jobs").waitFor();
+    await page.getByText("31 jobs died").waitFor();
     await checkScreen(page, "task");
   });
 

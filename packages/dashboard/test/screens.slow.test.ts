@@ -122,8 +122,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     await page.getByText('"sent": true').waitFor();
     await page.getByRole("link", { name: /^copy of/ }).click();
     await page.getByRole("row", { name: /succeeded mail/ }).waitFor();
-    await page.getByRole("button", { name: "Try again" }).click();
-    await page.getByText("the work is done twice.").waitFor();
+    await page.getByText("Repaired by a copy").waitFor();
   });
 
   it("shows on the next screen what failed before the screen was opened", async (test) => {

@@ -79,7 +79,9 @@ def test_changes_and_deletes_the_jobs_of_a_filter(baton, client):
     jobs = [client.enqueue(thumbnail, {"asset": n}, tags=["user:7"], delay="1h") for n in (4, 5)]
     bulk = client.bulk_changes
 
-    assert bulk.wait(bulk.change({"tag": "user:7"}, delay=0).id).changed_count == 2
+    assert bulk.wait(bulk.change({"is_retrying": True}, delay=0).id).changed_count == 0
+    delayed = {"tag": "user:7", "is_retrying": False}
+    assert bulk.wait(bulk.change(delayed, delay=0).id).changed_count == 2
     assert [job.result("1m") for job in jobs] == [4, 5]
     deleted = bulk.wait(bulk.delete({"tag": "user:7"}, reason="erasure").id, timeout="1m")
 

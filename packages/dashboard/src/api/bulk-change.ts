@@ -4,54 +4,93 @@ import type { BulkKind } from "../frozen-filter.ts";
 import type {
   BulkChange,
   BulkChangeWithJobs,
-  Job,
   JobCounts,
   JobPage,
   RedrivePreview,
 } from "../gen/api.ts";
 import type { JobFilter } from "../job-filter.ts";
-import { call, get, parse } from "./client.ts";
+import { get, parse } from "./client.ts";
 import { items, type JobChange } from "./queries.ts";
 import type { Send } from "./use-change.ts";
 
 const SAMPLE_JOBS = 4;
+/** The ids that one request names. With more, its URL would be longer than the 8 kB that proxies allow. */
+const NAMED_JOBS_MAX = 150;
+
+export type JobKindCount = NonNullable<JobCounts["kinds"]>[number];
 
 /** What a change would do. */
 export interface DryRun {
   readonly count: number;
   /** There may be more. */
   readonly isPartial: boolean;
+  readonly kinds: readonly JobKindCount[];
   readonly sample: JobPage["items"];
   /** Only for a redrive: the jobs that match the filter but will be skipped. `count` does not include these jobs. */
-  readonly skipped?: RedrivePreview;
-}
-
-/** What a change of jobs that are on the screen would do. */
-export function dryRunOf(jobs: readonly Job[]): DryRun {
-  return { count: jobs.length, isPartial: false, sample: jobs.slice(0, SAMPLE_JOBS) };
+  readonly skipped?: RedrivePreview | undefined;
 }
 
 /** @param filter frozen */
-export async function dryRun(filter: JobFilter, signal: AbortSignal): Promise<DryRun> {
-  const [countText, pageText] = await Promise.all([
-    call("GET", "jobs/count", { query: { ...filter }, signal }),
-    call("GET", "jobs", { query: { ...filter, limit: SAMPLE_JOBS }, signal }),
+export async function dryRun(
+  kind: BulkKind,
+  filter: JobFilter,
+  signal: AbortSignal,
+): Promise<DryRun> {
+  const [first = filter, ...others] = partsOf(filter);
+  const [{ items: sample }, counts] = await Promise.all([
+    get<JobPage>("jobs", { query: { ...first, limit: SAMPLE_JOBS }, signal }),
+    countsOf(kind, first, signal),
   ]);
-  const { counts, isPartial } = parse<JobCounts>(countText);
-  const count = Object.values(counts).reduce((sum, one) => sum + one, 0);
-  return { count, isPartial, sample: parse<JobPage>(pageText).items };
+  let sum = counts;
+  for (const part of others) sum = added(sum, await countsOf(kind, part, signal));
+  return { ...sum, sample };
 }
 
-/** A redrive skips some of the jobs that match, so only the server can tell how many will run again. @param filter frozen */
-export async function redriveDryRun(filter: JobFilter, signal: AbortSignal): Promise<DryRun> {
+function partsOf(filter: JobFilter): readonly JobFilter[] {
+  const { jobId = [] } = filter;
+  return Array.from({ length: Math.ceil(jobId.length / NAMED_JOBS_MAX) }, (_, index) => ({
+    ...filter,
+    jobId: jobId.slice(index * NAMED_JOBS_MAX, (index + 1) * NAMED_JOBS_MAX),
+  }));
+}
+
+type Counts = Omit<DryRun, "sample">;
+
+/** A redrive skips some of the jobs that match, so only the server can tell how many will run again. */
+async function countsOf(kind: BulkKind, filter: JobFilter, signal: AbortSignal): Promise<Counts> {
   const { state: _dead, ...query } = filter;
-  const [skipped, { items: sample }] = await Promise.all([
-    get<RedrivePreview>("jobs/redrive-preview", { query, signal }),
-    get<JobPage>("jobs", { query: { ...filter, limit: SAMPLE_JOBS }, signal }),
+  const [{ kinds, isPartial }, skipped] = await Promise.all([
+    get<JobCounts>("jobs/count", { query: { ...filter, includeKinds: true }, signal }),
+    kind === "redrive" ? get<RedrivePreview>("jobs/redrive-preview", { query, signal }) : undefined,
   ]);
-  const { matchedCount, stepCount, inDoubtCount, duplicateCount, isPartial } = skipped;
-  const count = matchedCount - stepCount - inDoubtCount - duplicateCount;
-  return { count, isPartial, sample, skipped };
+  const count =
+    skipped === undefined
+      ? (kinds ?? []).reduce((sum, one) => sum + one.count, 0)
+      : SKIPS.reduce((rest, name) => rest - skipped[name], skipped.matchedCount);
+  return { count, isPartial, kinds: kinds ?? [], skipped };
+}
+
+const SKIPS = ["stepCount", "inDoubtCount", "repairedCount", "duplicateCount"] as const;
+
+function added(one: Counts, other: Counts): Counts {
+  const skipped = one.skipped && { ...one.skipped };
+  for (const name of ["matchedCount", ...SKIPS] as const)
+    if (skipped !== undefined) skipped[name] += other.skipped?.[name] ?? 0;
+  const groups = Map.groupBy([...one.kinds, ...other.kinds], ({ kind, task }) => `${kind} ${task}`);
+  const kinds = [...groups.values()].map((same) =>
+    same.reduce((a, b) => {
+      const times = [a, b]
+        .flatMap((own) => [own.firstRunAt ?? [], own.lastRunAt ?? []].flat())
+        .sort();
+      return {
+        ...a,
+        count: a.count + b.count,
+        firstRunAt: times[0] ?? null,
+        lastRunAt: times.at(-1) ?? null,
+      };
+    }),
+  );
+  return { count: one.count + other.count, isPartial: false, kinds, skipped };
 }
 
 /**

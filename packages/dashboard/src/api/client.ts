@@ -41,7 +41,9 @@ export function addressOf(path: string, query: Query = {}): URL {
   return url;
 }
 
-export type Query = Readonly<Record<string, string | number | readonly string[] | undefined>>;
+export type Query = Readonly<
+  Record<string, string | number | boolean | readonly string[] | undefined>
+>;
 
 export interface CallOptions {
   readonly query?: Query;

@@ -25,8 +25,10 @@ const OVER_MS = 20_000;
 export const PAGE_STEPS = 10_000;
 
 /** Runs of a filter, newest first, page by page. */
-export const runPages = (filter: RunFilter, limit = PAGE_ROWS) =>
-  pagesOf<RunPage>(["runs", filter, limit], "runs", { ...filter, limit });
+export const runPages = (
+  filter: RunFilter & { readonly hideRepaired?: boolean },
+  limit = PAGE_ROWS,
+) => pagesOf<RunPage>(["runs", filter, limit], "runs", { ...filter, limit });
 
 /** A run whose payloads are JSON text, exactly as the server has them. */
 export interface RunDetails {
@@ -157,8 +159,9 @@ export async function startRun(
   name: string,
   version: number | undefined,
   input: string,
+  tags?: readonly string[],
 ): Promise<string> {
-  const body = `${JSON.stringify({ workflow: name, version }).slice(0, -1)},"input":${input}}`;
+  const body = `${JSON.stringify({ workflow: name, version, tags }).slice(0, -1)},"input":${input}}`;
   return parse<{ readonly runId: string }>(await send("POST", "runs", { body })).runId;
 }
 

@@ -85,7 +85,7 @@ function Overview() {
       <TaskFlow />
       {open.length > 0 && (
         <Section title="What failed" beside={<Link to="/errors">All errors</Link>}>
-          <ErrorTable groups={open.slice(0, SHOWN_ERRORS)} />
+          <ErrorTable groups={open.slice(0, SHOWN_ERRORS)} finishedAfter={SINCE} />
         </Section>
       )}
       {may("runs:read") && <FailedRuns />}
@@ -211,11 +211,7 @@ function Retrying() {
       ) : (
         <>
           <dd className={styles.warning}>
-            <Link
-              to="/jobs"
-              search={{ state: ["scheduled"] }}
-              aria-label={`${count} retrying jobs`}
-            >
+            <Link to="/jobs" search={{ isRetrying: true }} aria-label={`${count} retrying jobs`}>
               {count}
             </Link>
           </dd>

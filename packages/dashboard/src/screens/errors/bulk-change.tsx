@@ -146,6 +146,7 @@ const SKIP_WORDS: Readonly<Record<BulkChangeWithJobs["skipped"][number]["reason"
   step_of_run: "The job is a step of a run. Retry or cancel the run instead",
   unique_key_in_use: "Another unfinished job has its unique key",
   in_doubt: "The job may have had its effect. Check the effect, then use the job's own page",
+  repaired: "A copy has taken over the job's work",
   past_deadline: "The job would reach its deadline before the new time",
   ordered: "Other ordered limits apply in the new queue",
   limit_reached: "A limit of the new queue refuses the job",

@@ -2,13 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
 
-import {
-  beginBulkChange,
-  type DryRun,
-  dryRun,
-  dryRunOf,
-  redriveDryRun,
-} from "../../api/bulk-change.ts";
+import { beginBulkChange, type DryRun, dryRun } from "../../api/bulk-change.ts";
 import { serverNow } from "../../api/client.ts";
 import type { Send } from "../../api/use-change.ts";
 import { type BulkKind, frozenFilter } from "../../frozen-filter.ts";
@@ -24,6 +18,7 @@ import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
 import { ChangeFields, changeOf, NO_CHANGE } from "../jobs/change-fields.tsx";
 import styles from "./bulk-dialog.module.css";
+import { JobKinds } from "./job-kinds.tsx";
 import { FilterWords } from "../jobs/filter-words.tsx";
 
 const WORDS = {
@@ -72,8 +67,7 @@ export function BulkDialog({ kind, filter: asked, jobs, onClose }: BulkDialogPro
   });
   const preview = useQuery({
     queryKey: ["dry run", kind, filter],
-    queryFn: ({ signal }) => (kind === "redrive" ? redriveDryRun : dryRun)(filter, signal),
-    ...(jobs !== undefined && kind !== "redrive" && { initialData: () => dryRunOf(jobs) }),
+    queryFn: ({ signal }) => dryRun(kind, filter, signal),
     staleTime: "static",
     gcTime: 0,
   });
@@ -125,7 +119,13 @@ export function BulkDialog({ kind, filter: asked, jobs, onClose }: BulkDialogPro
   );
 }
 
-function SkippedJobs({ matchedCount, stepCount, inDoubtCount, duplicateCount }: RedrivePreview) {
+function SkippedJobs({
+  matchedCount,
+  stepCount,
+  inDoubtCount,
+  repairedCount,
+  duplicateCount,
+}: RedrivePreview) {
   const reasons = (
     [
       [
@@ -136,6 +136,7 @@ function SkippedJobs({ matchedCount, stepCount, inDoubtCount, duplicateCount }: 
         inDoubtCount,
         "A job in doubt may already have had its effect. Check the effect, then redrive the job from its own page.",
       ],
+      [repairedCount, "A copy has taken over the work, so a redrive would do it twice."],
       [
         duplicateCount,
         "Another job has the same unique key, and only one of them can be unfinished at a time.",
@@ -158,8 +159,8 @@ function SkippedJobs({ matchedCount, stepCount, inDoubtCount, duplicateCount }: 
 }
 
 function Preview({ kind, data }: { readonly kind: BulkKind; readonly data: DryRun }) {
-  const { count, isPartial, sample } = data;
-  const matchedCount = data.skipped?.matchedCount ?? count;
+  const { count, isPartial, kinds, sample } = data;
+  const matchedCount = kinds.reduce((sum, one) => sum + one.count, 0);
   const words = WORDS[kind];
   return (
     <>
@@ -167,13 +168,16 @@ function Preview({ kind, data }: { readonly kind: BulkKind; readonly data: DryRu
         This will {kind} <strong>{numberText(count)}</strong>
         {isPartial && " or more"} {count === 1 ? "job" : "jobs"}. {words.effect}
       </p>
+      <JobKinds kinds={kinds} />
       {data.skipped && <SkippedJobs {...data.skipped} />}
       <ul className={styles.sample} aria-label="Some of the jobs that match">
         {sample.map((job) => (
           <li key={job.id}>
             <StateMark state={job.state} />
             <span className={table.noWrap}>{job.task}</span>
-            <Time at={job.createdAt} />
+            <span className={table.noWrap}>
+              {job.runAt === null ? "created" : "starts"} <Time at={job.runAt ?? job.createdAt} />
+            </span>
             {job.error !== null && (
               <span className={styles.message}>{visibleText(job.error.message.slice(0, 200))}</span>
             )}

@@ -24,8 +24,14 @@ export function sourceOf({ task, workflow }: ErrorGroup): string {
   return workflow === null ? task : `workflow ${workflow}`;
 }
 
+interface ErrorTableProps {
+  readonly groups: readonly ErrorGroup[];
+  /** The period that the groups count. Their pages keep it, and so show the same jobs. */
+  readonly finishedAfter: string;
+}
+
 /** What jobs died of: a row for each group, which leads to its page. */
-export function ErrorTable({ groups }: { readonly groups: readonly ErrorGroup[] }) {
+export function ErrorTable({ groups, finishedAfter }: ErrorTableProps) {
   return (
     <Table
       heads={[
@@ -38,13 +44,19 @@ export function ErrorTable({ groups }: { readonly groups: readonly ErrorGroup[] 
       ]}
     >
       {groups.map((group) => (
-        <ErrorRow key={group.fingerprint} group={group} />
+        <ErrorRow key={group.fingerprint} group={group} finishedAfter={finishedAfter} />
       ))}
     </Table>
   );
 }
 
-function ErrorRow({ group }: { readonly group: ErrorGroup }) {
+function ErrorRow({
+  group,
+  finishedAfter,
+}: {
+  readonly group: ErrorGroup;
+  readonly finishedAfter: string;
+}) {
   const { fingerprint, code, message, known, trend } = group;
   const most = Math.max(1, ...trend);
   return (
@@ -53,7 +65,7 @@ function ErrorRow({ group }: { readonly group: ErrorGroup }) {
         <Link
           to="/errors/$fingerprint"
           params={{ fingerprint }}
-          search={{ task: group.task }}
+          search={{ task: group.task, finishedAfter }}
           className={table.rowLink}
           data-row
         >

@@ -4,13 +4,13 @@ import { useState } from "react";
 
 import { errors, isOpen, markKnown, unmarkKnown, type ErrorGroup } from "../../api/errors.ts";
 import { useMay } from "../../api/identity.ts";
-import { jobs } from "../../api/queries.ts";
+import { counts, jobs } from "../../api/queries.ts";
 import { runPages } from "../../api/runs.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { BarChart } from "../../parts/bar-chart.tsx";
 import { Button } from "../../parts/button.tsx";
 import { ChangeButton } from "../../parts/change-button.tsx";
-import { numberText } from "../../parts/count-text.ts";
+import { counted, numberText } from "../../parts/count-text.ts";
 import { Field } from "../../parts/fields.tsx";
 import { FormDialog } from "../../parts/form-dialog.tsx";
 import { Empty, Note } from "../../parts/note.tsx";
@@ -26,8 +26,29 @@ const SHOWN_JOBS = 20;
 /** One group of errors: since when, how often, and its jobs. */
 export function ErrorScreen() {
   const { fingerprint: errorCode } = useParams({ from: "/errors/$fingerprint" });
-  const { task } = useSearch({ from: "/errors/$fingerprint" });
-  const filter = { errorCode, ...(task !== undefined && { task }) };
+  const { task, finishedAfter } = useSearch({ from: "/errors/$fingerprint" });
+  const ofError = { errorCode, ...(task !== undefined && { task }) };
+  const filter = { ...ofError, ...(finishedAfter !== undefined && { finishedAfter }) };
+  const retrying = { ...ofError, isRetrying: true };
+  const { data: found } = useQuery(counts(retrying, false));
+  const retryingCount = Object.values(found?.counts ?? {}).reduce((sum, one) => sum + one, 0);
+  const retryingLink = retryingCount > 0 && (
+    <Link to="/jobs" search={retrying}>
+      {counted(retryingCount, "retrying job", found?.isPartial)}
+    </Link>
+  );
+  const period = finishedAfter !== undefined && (
+    <>
+      the last {visibleText(finishedAfter)} ·{" "}
+      <Link
+        to="/errors/$fingerprint"
+        params={{ fingerprint: errorCode }}
+        search={task === undefined ? {} : { task }}
+      >
+        all times
+      </Link>
+    </>
+  );
   const { data, error } = useQuery(errors(filter));
   const latest =
     useInfiniteQuery(jobs({ ...filter, state: ["dead"] }, SHOWN_JOBS)).data?.pages[0]?.items ?? [];
@@ -44,12 +65,23 @@ export function ErrorScreen() {
         <Empty title="No dead job has this error">
           <p>The jobs were repaired, or retention has deleted them.</p>
         </Empty>
+        <FactList facts={{ Period: period, "Same error": retryingLink }} />
       </Page>
     );
   }
   const { known, trend } = group;
   const facts = {
-    [group.workflow === null ? "Dead jobs" : "Failed runs"]: numberText(group.count),
+    ...(group.workflow === null
+      ? {
+          "Dead jobs": (
+            <Link to="/jobs" search={{ ...filter, state: ["dead"] }}>
+              {numberText(group.count)}
+            </Link>
+          ),
+        }
+      : { "Failed runs": numberText(group.count) }),
+    Period: period,
+    "Same error": retryingLink,
     "First seen": <ExactTime at={group.firstAt} />,
     "Last seen": <ExactTime at={group.lastAt} />,
     Fingerprint: <code>{group.fingerprint}</code>,

@@ -53,29 +53,39 @@ export function Errors() {
       }
     >
       {data.items.length === 0 ? (
-        <Empty title={`No job died in ${age}`}>
+        <Empty title={`No job died in ${age}, or all are repaired`}>
           <p>
             This page lists only dead jobs. Jobs that are failing but still have attempts left are
             shown as retrying under Tasks.
           </p>
         </Empty>
       ) : (
-        <Groups groups={data.items} />
+        <Groups groups={data.items} finishedAfter={finishedAfter} />
       )}
       {data.isPartial && <p>Only the latest 100,000 dead jobs are counted.</p>}
     </Page>
   );
 }
 
-function Groups({ groups }: { readonly groups: readonly ErrorGroup[] }) {
+function Groups({
+  groups,
+  finishedAfter,
+}: {
+  readonly groups: readonly ErrorGroup[];
+  readonly finishedAfter: string;
+}) {
   const open = groups.filter(isOpen);
   const known = groups.filter((group) => !isOpen(group));
   return (
     <>
-      {open.length > 0 ? <ErrorTable groups={open} /> : <Empty title="Only known errors" />}
+      {open.length > 0 ? (
+        <ErrorTable groups={open} finishedAfter={finishedAfter} />
+      ) : (
+        <Empty title="Only known errors" />
+      )}
       {known.length > 0 && (
         <Section title="Known">
-          <ErrorTable groups={known} />
+          <ErrorTable groups={known} finishedAfter={finishedAfter} />
         </Section>
       )}
     </>

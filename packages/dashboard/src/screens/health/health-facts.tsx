@@ -84,7 +84,7 @@ function Figures({ health, task }: { readonly health: WorkHealth; readonly task?
         <dt>Failure rate</dt>
         <dd>{failureRateText(succeeded, failed) ?? "–"}</dd>
         <dd className={styles.beside}>
-          {counted(failed, task === undefined ? "failed run" : "dead job")}
+          {task === undefined ? counted(failed, "failed run") : `${counted(failed, "job")} died`}
         </dd>
       </div>
       <div>
@@ -93,7 +93,7 @@ function Figures({ health, task }: { readonly health: WorkHealth; readonly task?
           {task === undefined || retrying === 0 ? (
             retryingText
           ) : (
-            <Link to="/jobs" search={{ task, state: ["scheduled"] }}>
+            <Link to="/jobs" search={{ task, isRetrying: true }}>
               {retryingText}
             </Link>
           )}

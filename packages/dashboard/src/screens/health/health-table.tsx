@@ -20,7 +20,7 @@ export interface HealthRow {
   readonly link: LinkProps;
   /** Absent: it has had no work in the period. */
   readonly health: WorkHealth | undefined;
-  /** Leads to its dead jobs or failed runs. */
+  /** Leads to its failed runs, or to those of its jobs that are still dead. */
   readonly failedLink: LinkProps;
   readonly retryingLink?: LinkProps | undefined;
   /** Below the name. */
@@ -53,7 +53,7 @@ export function HealthTable({ of, rows, hasFigures }: HealthTableProps) {
               </Link>
               {row.remarks}
             </td>
-            {hasFigures && <Figures {...row} failedWord={of === "Task" ? "dead" : "failed"} />}
+            {hasFigures && <Figures {...row} failedWord={of === "Task" ? "died" : "failed"} />}
           </tr>
         ))}
       </Table>
@@ -85,7 +85,16 @@ function Figures(props: HealthRow & { readonly failedWord: string }) {
         <span className={failed > 0 ? styles.bad : table.soft}>
           {failureRateText(succeeded, failed) ?? "–"}
         </span>
-        {failed > 0 && (
+        {/* A redriven job still counts as a death of the period, so that figure has no list. */}
+        {failed > 0 && failedWord === "died" && (
+          <>
+            <span className={`${table.soft} ${styles.detail}`}>{numberText(failed)} died</span>
+            <Link {...failedLink} className={`${table.above} ${styles.detail}`}>
+              still dead
+            </Link>
+          </>
+        )}
+        {failed > 0 && failedWord === "failed" && (
           <Link {...failedLink} className={`${table.above} ${styles.detail}`}>
             {numberText(failed)} {failedWord}
           </Link>
@@ -121,14 +130,18 @@ export function Retrying({ retrying, failedAttempts, isRetryingExact, link }: Re
   const attempts = counted(failedAttempts, "failed attempt", !isRetryingExact);
   return (
     <>
-      <span className={styles.warning}>{count}</span>
       {link === undefined ? (
-        <span className={`${table.soft} ${styles.detail}`}>{attempts}</span>
+        <span className={styles.warning}>{count}</span>
       ) : (
-        <Link {...link} className={`${table.above} ${styles.detail}`}>
-          {attempts}
+        <Link
+          {...link}
+          className={`${table.above} ${styles.warning}`}
+          aria-label={`${count} retrying`}
+        >
+          {count}
         </Link>
       )}
+      <span className={`${table.soft} ${styles.detail}`}>{attempts}</span>
     </>
   );
 }

@@ -11,6 +11,7 @@ const FILTER_WORDS: Readonly<Record<string, string>> = {
   tag: "tag",
   idPrefix: "id",
   errorCode: "error",
+  isRetrying: "retrying",
   createdAfter: "created after",
   createdBefore: "created before",
   jobId: "jobs",
@@ -33,11 +34,16 @@ export function FilterWords({ filter }: { readonly filter: JobFilter | RunFilter
             {typeof value === "string" && /After|Before/.test(name) && /^\d{4}-/.test(value) ? (
               <ExactTime at={value} />
             ) : (
-              visibleText(name === "jobId" ? "chosen one by one" : [value].flat().join(", "))
+              valueText(name, value)
             )}
           </dd>
         </div>
       ))}
     </dl>
   );
+}
+
+function valueText(name: string, value: string | boolean | readonly string[]): string {
+  if (typeof value === "boolean") return value ? "yes" : "no";
+  return name === "jobId" ? "chosen one by one" : visibleText([value].flat().join(", "));
 }

@@ -21,7 +21,7 @@ interface JobFlowProps {
   readonly children?: ReactNode;
 }
 
-/** Finished jobs, attempts, backlog, wait and duration over time. Each red bar leads to its dead jobs. */
+/** Finished jobs, attempts, backlog, wait and duration over time. Each red bar leads to those of its jobs that are still dead. */
 export function JobFlow({ of = {}, beside, children }: JobFlowProps) {
   const { period, title, spanMs } = usePeriod();
   const enabled = !useLacks("queues:read");
@@ -73,7 +73,7 @@ function Charts({ history, spanMs, of }: ChartsProps) {
     const search = { state: ["dead"], finishedAfter: step.at, finishedBefore: endOf(step), ...of };
     return {
       values: [doneCount(step) + step.dead, step.dead],
-      title: `${numberText(doneCount(step))} done, ${numberText(step.dead)} died`,
+      title: `${numberText(doneCount(step))} done, ${numberText(step.dead)} died${step.dead === 0 ? "" : ". Show those that are still dead"}`,
       link: step.dead === 0 ? undefined : { to: "/jobs", search },
     };
   });

@@ -4,24 +4,19 @@ import { Link } from "@tanstack/react-router";
 
 import { RUN_REPAIRS, STEP_REPAIRS } from "../../../../sdk/src/portable/repair-kinds.ts";
 import { useLacks } from "../../api/identity.ts";
+import { getJobs } from "../../api/job-list.ts";
 import { jobs } from "../../api/queries.ts";
 import { runHistory } from "../../api/run-triage.ts";
-import type { Job, RunHistory } from "../../gen/api.ts";
+import type { Job, JobCounts, RunHistory } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
+import { refreshMs } from "../../live/follow.ts";
 import { Note } from "../../parts/note.tsx";
 import { Section } from "../../parts/page.tsx";
 import { Time } from "../../parts/time.tsx";
 import { JobTable } from "./job-table.tsx";
 
-const COPY_OF = "copy-of:";
-const TAGS_MAX = 16;
+export const COPY_OF = "copy-of:";
 const COPIES_SHOWN = 5;
-
-/** The tags of a copy, of which one names its original, if there is room for it. */
-export function copyTags(tags: readonly string[], originalId: string): readonly string[] {
-  const own = tags.filter((tag) => !tag.startsWith(COPY_OF));
-  return own.length < TAGS_MAX ? [...own, COPY_OF + originalId] : own;
-}
 
 export function originalOf(tag: string): string | undefined {
   return tag.startsWith(COPY_OF) ? tag.slice(COPY_OF.length) : undefined;
@@ -31,6 +26,8 @@ export interface Repair {
   /** The command that has repeated or skipped this step since. */
   readonly command: RunHistory["items"][number] | undefined;
   readonly copies: readonly Job[];
+  /** A copy has taken over. That can be a copy of a copy, or one that is no longer kept, so only the server knows. */
+  readonly isCopied: boolean;
 }
 
 export function useRepair(job: Job | undefined): Repair {
@@ -44,17 +41,28 @@ export function useRepair(job: Job | undefined): Repair {
     ...jobs({ tag: COPY_OF + (job?.id ?? ""), task: job?.task ?? "" }, COPIES_SHOWN),
     enabled: job !== undefined && job.finishedAt !== null && job.runId === null,
   });
+  const query = { jobId: job?.id, task: job?.task, includeKinds: true };
+  const { data: found } = useQuery({
+    queryKey: ["jobs", "kinds", query],
+    queryFn: ({ signal }) => getJobs<JobCounts>("jobs/count", { query, signal }),
+    refetchInterval: refreshMs,
+    enabled: isDead && job.runId === null,
+  });
   const command = history?.items.find(
     ({ at, kind, step }) =>
       at >= (job?.finishedAt ?? "") &&
       (RUN_REPAIRS.includes(kind) || (STEP_REPAIRS.includes(kind) && step === job?.step?.name)),
   );
-  return { command: isDead ? command : undefined, copies: copies?.pages[0]?.items ?? [] };
+  return {
+    command: isDead ? command : undefined,
+    copies: copies?.pages[0]?.items ?? [],
+    isCopied: isDead && found?.kinds?.[0]?.kind === "repaired",
+  };
 }
 
 export function RepairNote({
   job,
-  repair: { command, copies },
+  repair: { command, copies, isCopied },
 }: {
   readonly job: Job;
   readonly repair: Repair;
@@ -74,10 +82,20 @@ export function RepairNote({
     );
   }
   return (
-    copies.length > 0 && (
-      <Section title="Copies">
-        <JobTable jobs={copies} />
-      </Section>
-    )
+    <>
+      {isCopied && (
+        <Note look="plain" title="Repaired by a copy">
+          <p>
+            A copy has taken over the work of this job, so the job cannot be tried again. To do the
+            work once more, run another copy.
+          </p>
+        </Note>
+      )}
+      {copies.length > 0 && (
+        <Section title="Copies">
+          <JobTable jobs={copies} />
+        </Section>
+      )}
+    </>
   );
 }

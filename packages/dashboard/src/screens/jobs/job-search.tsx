@@ -8,7 +8,7 @@ import type { JobFilter } from "../../job-filter.ts";
 import { meaningsOf } from "../../job-meanings.ts";
 import { Combobox } from "../../parts/combobox.tsx";
 
-/** One field for an id, a task, a queue or a tag: it offers what the text can mean. */
+/** One field for an id, a task, a queue, a tag or an error code: it offers what the text can mean. */
 export function JobSearch({ onFilter }: { readonly onFilter: (part: JobFilter) => void }) {
   const navigate = useNavigate();
   const may = useMay();
@@ -24,7 +24,7 @@ export function JobSearch({ onFilter }: { readonly onFilter: (part: JobFilter) =
   });
   return (
     <Combobox
-      label="Search by id, task, queue, tag or any text"
+      label="Search by id, task, queue, tag, error or any text"
       icon={<Search size={16} aria-hidden="true" />}
       isSearch
       offersFor={(typed) =>

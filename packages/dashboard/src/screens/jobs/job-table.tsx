@@ -40,7 +40,7 @@ export function JobTable({ jobs, onShown, choice }: JobTableProps) {
             {choice !== undefined && (
               <th className={styles.choose}>
                 <ChooseBox
-                  label="Choose all jobs that are shown"
+                  label="Choose the jobs that are loaded"
                   isChosen={choice.ids.size > 0 && choice.ids.size === jobs.length}
                   onChange={choice.chooseAll}
                 />

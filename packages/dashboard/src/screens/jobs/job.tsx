@@ -14,7 +14,7 @@ import { Button, buttonClass, Guarded } from "../../parts/button.tsx";
 import { ChangeFault } from "../../parts/change-button.tsx";
 import { CopyAs } from "../../parts/copy-as.tsx";
 import { Copy } from "../../parts/copy.tsx";
-import { FormDialog, ReasonDialog } from "../../parts/form-dialog.tsx";
+import { ReasonDialog } from "../../parts/form-dialog.tsx";
 import { JsonView } from "../../parts/json-view.tsx";
 import { lazyPart } from "../../parts/lazy-part.tsx";
 import { Note } from "../../parts/note.tsx";
@@ -147,27 +147,30 @@ function Trouble({ job }: { readonly job: JobWithAttempts }) {
   return (
     <Note look={isDead ? "bad" : "warning"} title={visibleText(error.code)}>
       <p className={styles.message}>{visibleText(error.message)}</p>
+      {error.code !== "" && (
+        <p>
+          <Link to="/jobs" search={{ task: job.task, errorCode: error.code }}>
+            All jobs of this task with this error code
+          </Link>
+        </p>
+      )}
     </Note>
   );
 }
 
 function Actions({ job, repair }: { readonly job: JobWithAttempts; readonly repair: Repair }) {
-  const [isRepeating, setRepeating] = useState(false);
-  const isCopied = repair.copies.some(({ state }) => state !== "dead" && state !== "cancelled");
   const runId = job.step === null ? null : job.runId;
   const [isCancelling, setCancelling] = useState(false);
   const redrive = useChange();
   const isOver = FINAL_STATES.includes(job.state);
   return (
     <>
-      {job.state === "dead" && repair.command === undefined && (
+      {job.state === "dead" && repair.command === undefined && !repair.isCopied && (
         <Button
           needs="jobs:redrive"
           aria-keyshortcuts="a"
-          look={isCopied ? "plain" : "main"}
-          onClick={() =>
-            isCopied ? setRepeating(true) : redrive.start((send) => redriveJob(send, job.id))
-          }
+          look="main"
+          onClick={() => redrive.start((send) => redriveJob(send, job.id))}
           disabled={redrive.isBusy}
         >
           <RotateCw size={16} aria-hidden="true" />
@@ -199,20 +202,6 @@ function Actions({ job, repair }: { readonly job: JobWithAttempts; readonly repa
             ? "Repair in its run"
             : "Open its run"}
         </Link>
-      )}
-      {isRepeating && (
-        <FormDialog
-          title="Run the original too?"
-          action="Try again"
-          isDanger
-          onClose={() => setRepeating(false)}
-          onSubmit={(send) => redriveJob(send, job.id)}
-        >
-          <p>
-            A copy of this job has succeeded, or has not finished yet. If you run the original too,
-            the work is done twice.
-          </p>
-        </FormDialog>
       )}
       {job.error !== null && (
         <Link aria-keyshortcuts="d" to="/compare" search={{ a: job.id }} className={buttonClass()}>

@@ -115,6 +115,7 @@ function FilterBar({ filter }: { readonly filter: JobFilter }) {
             )}
           </Chip>
         ))}
+        <RetryingChip filter={filter} />
         {found?.isPartial === true && !isExact && (
           <Button look="quiet" onClick={() => setExact(true)}>
             Count all
@@ -132,6 +133,29 @@ function FilterBar({ filter }: { readonly filter: JobFilter }) {
         />
       </div>
     </div>
+  );
+}
+
+/** Retrying is no state, so this chip narrows the chosen states instead of adding one. */
+function RetryingChip({ filter }: { readonly filter: JobFilter }) {
+  const navigate = useNavigate({ from: "/jobs" });
+  const { isRetrying, ...others } = filter;
+  const { data } = useQuery({
+    ...counts({ ...others, isRetrying: true }, false),
+    placeholderData: keepPreviousData,
+  });
+  const count = Object.values(data?.counts ?? {}).reduce((sum, one) => sum + one, 0);
+  const search = isRetrying === undefined ? { ...others, isRetrying: true } : others;
+  return (
+    <Chip isOn={isRetrying !== undefined} onClick={() => void navigate({ search })}>
+      {isRetrying === false ? "not retrying" : <StateMark state="retrying" />}
+      {isRetrying !== false && count > 0 && (
+        <span className={table.faint}>
+          {data?.isPartial === true && "at least "}
+          {numberText(count)}
+        </span>
+      )}
+    </Chip>
   );
 }
 
@@ -260,7 +284,12 @@ function Rows({ filter, pages, query }: RowsProps) {
         </div>
       )}
       {jobs.length > 0 && <JobTable jobs={jobs} onShown={onShown} choice={choice} />}
-      <ChosenBar jobs={jobs} choice={choice} />
+      <ChosenBar
+        jobs={jobs}
+        choice={choice}
+        filter={filter}
+        hasMore={hasNextPage || newCount > 0}
+      />
       <div className={table.more}>
         {searchedBackTo !== null && (
           <span>

@@ -14,6 +14,7 @@ import {
 import { formatJson, visibleText } from "../../json/format-json.ts";
 import { jsonFault } from "../../json/json-fault.ts";
 import { exampleOf } from "../../json/schema.ts";
+import { refreshMs } from "../../live/follow.ts";
 import { Form, Submit, useForm } from "../../parts/form.tsx";
 import { JsonEditor } from "../../parts/json-editor.tsx";
 import { NameField, UnknownNames } from "../../parts/name-field.tsx";
@@ -24,7 +25,7 @@ import { Select } from "../../parts/select.tsx";
 import { durationText } from "../../parts/time-text.ts";
 import { SchemaFields } from "../schema-fields.tsx";
 import { PRIORITIES } from "./change-fields.tsx";
-import { copyTags } from "./job-repair.tsx";
+import { useCopyTags, type Original } from "./copy-tags.tsx";
 import styles from "./new-job.module.css";
 
 const TextDiff = lazy(async () => ({
@@ -42,7 +43,8 @@ export function NewJobScreen() {
   const originalJob = useQuery({
     ...job(from ?? ""),
     enabled: from !== undefined,
-    refetchInterval: false,
+    // Someone may redrive the original while this form is open.
+    refetchInterval: refreshMs,
   });
   const error = known.error ?? original.error ?? originalJob.error;
   const isReady =
@@ -76,9 +78,8 @@ export function NewJobScreen() {
           key={from}
           tasks={known.data}
           taskName={task}
-          originalId={from}
           original={original.data}
-          isOriginalOver={originalJob.data?.job.finishedAt !== null}
+          originalJob={originalJob.data?.job}
         />
       )}
     </Page>
@@ -89,9 +90,7 @@ interface FormProps {
   readonly tasks: readonly ListedTask[];
   readonly taskName: string | undefined;
   readonly original: JobSpec | undefined;
-  readonly originalId: string | undefined;
-  /** Until then, only the original can have its unique key. */
-  readonly isOriginalOver: boolean;
+  readonly originalJob: Original | undefined;
 }
 
 /** The form's own fields, and the conflict rule, which the copy sets. */
@@ -144,13 +143,10 @@ function keptText(name: string, value: object | string | number | boolean): stri
     .join(", ");
 }
 
-function JobForm({
-  tasks: known,
-  taskName,
-  original: earlier,
-  originalId,
-  isOriginalOver,
-}: FormProps) {
+function JobForm({ tasks: known, taskName, original: earlier, originalJob }: FormProps) {
+  // Until then, only the original can have its unique key.
+  const [isOriginalOver] = useState(originalJob?.finishedAt !== null);
+  const copy = useCopyTags(originalJob, earlier?.body.tags ?? []);
   const hasLostKey = !isOriginalOver && (earlier?.body.uniqueKey ?? null) !== null;
   const original =
     earlier && hasLostKey ? { ...earlier, body: { ...earlier.body, uniqueKey: null } } : earlier;
@@ -174,9 +170,7 @@ function JobForm({
       const { id } = await submitJob(send, {
         body: {
           ...original?.body,
-          ...(originalId !== undefined && {
-            tags: copyTags(original?.body.tags ?? [], originalId),
-          }),
+          ...(originalJob !== undefined && { tags: copy.tags }),
           task: name,
           queue: queue.trim() || null,
           priority: numberOf(priority) ?? 0,
@@ -248,6 +242,7 @@ function JobForm({
           </label>
         )}
         {original !== undefined && <Kept body={original.body} hasLostKey={hasLostKey} />}
+        {name === earlier?.body.task && copy.fields}
         <Submit form={form} faultTitle="The job was not accepted">
           <Play size={16} aria-hidden="true" />
           Run

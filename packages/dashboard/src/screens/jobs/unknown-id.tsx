@@ -50,8 +50,8 @@ function KeptUntil({ id, what }: UnknownIdProps) {
   if (untilMs > serverNow()) {
     return (
       <p>
-        The id is from {madeAt}, and {what}s of that time are still kept. It may belong to another
-        namespace or to another Baton.
+        It has been deleted, by a person or because it had a retention of its own, or it is not in
+        this namespace. The id is from {madeAt}, and other {what}s of that time are still kept.
       </p>
     );
   }

@@ -1,12 +1,13 @@
 import { useQuery } from "@tanstack/react-query";
-import { Link, useParams } from "@tanstack/react-router";
+import { Link, linkOptions, useParams } from "@tanstack/react-router";
 import { queueHealth } from "../../api/health.ts";
 import { explanation, queues, workers } from "../../api/queries.ts";
 import type { Explanation, Queue } from "../../gen/api.ts";
-import { countText, numberText } from "../../parts/count-text.ts";
+import { countText } from "../../parts/count-text.ts";
 import { Empty } from "../../parts/note.tsx";
 import { FactList, Page, Unread } from "../../parts/page.tsx";
 import { Time } from "../../parts/time.tsx";
+import { Retrying } from "../health/health-table.tsx";
 import { JobFlow } from "../jobs/job-flow.tsx";
 import { Forecast, HoldList } from "./holds.tsx";
 import { LatestJobs } from "./latest-jobs.tsx";
@@ -87,12 +88,21 @@ function Facts({ queue, why }: FactsProps) {
     Running: countText(queue.runningCount),
     "At a limit": countText(queue.waitingCount),
     Scheduled: countText(queue.scheduledCount),
-    Retrying: health ? numberText(health.retrying) + (health.isRetryingExact ? "" : "+") : null,
+    Retrying: health ? (
+      <Retrying
+        {...health}
+        link={linkOptions({ to: "/jobs", search: { queue: name, isRetrying: true } })}
+      />
+    ) : null,
     Dead: health ? <DeadCount health={health} isExact={troubled.isDeadExact} /> : null,
     Oldest: oldestQueuedAt !== null && <Time at={oldestQueuedAt} />,
     Starts: rateText(why?.startedPerSecond),
     Arrivals: rateText(why?.arrivedPerSecond),
-    Workers: <Link to="/cluster">{serving.length}</Link>,
+    Workers: (
+      <>
+        {serving.length} · <Link to="/cluster">all workers</Link>
+      </>
+    ),
   };
   return <FactList facts={facts} />;
 }

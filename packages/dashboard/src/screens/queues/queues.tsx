@@ -107,7 +107,7 @@ function QueueRow({ queue, health, isDeadExact }: QueueRowProps) {
         {health && (
           <Retrying
             {...health}
-            link={linkOptions({ to: "/jobs", search: { queue: name, state: ["scheduled"] } })}
+            link={linkOptions({ to: "/jobs", search: { queue: name, isRetrying: true } })}
           />
         )}
       </td>

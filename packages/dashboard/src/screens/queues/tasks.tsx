@@ -101,7 +101,7 @@ function taskRow(name: string, health: WorkHealth | undefined, period: string): 
       to: "/jobs",
       search: { task: name, state: ["dead"], finishedAfter: period },
     }),
-    retryingLink: linkOptions({ to: "/jobs", search: { task: name, state: ["scheduled"] } }),
+    retryingLink: linkOptions({ to: "/jobs", search: { task: name, isRetrying: true } }),
   };
 }
 

@@ -45,7 +45,7 @@ export function Decisions({ run, except }: DecisionsProps) {
       ))}
       {waiting.length > SHOWN_MAX && (
         <li>
-          <Link to="/approvals">and {waiting.length - SHOWN_MAX} more</Link>
+          and {waiting.length - SHOWN_MAX} more, under <Link to="/approvals">Approvals</Link>
         </li>
       )}
     </ul>

@@ -17,6 +17,7 @@ import { ExactTime, Time } from "../../parts/time.tsx";
 import { failureText } from "../../run/failure-text.ts";
 import { nameOf } from "../workflows/run-list.tsx";
 import { SearchField } from "./search-field.tsx";
+import styles from "./search.module.css";
 import filters from "../jobs/jobs.module.css";
 
 const ENOUGH_HITS = 20;
@@ -105,24 +106,24 @@ function Hits(address: SearchAddress) {
 
 const COLUMNS: Readonly<Record<string, (hit: Hit) => ReactNode>> = {
   Name: (hit) => (
-    <>
-      <Link {...linkOf(hit)} className={`${table.rowLink} ${table.noWrap}`} data-row>
+    <div className={styles.name}>
+      <Link {...linkOf(hit)} className={table.rowLink} data-row>
         {nameOf({ workflow: hit.name })}
       </Link>
       <div className={`${table.small} ${table.noWrap}`}>
         {kindOf(hit)} {hit.kind !== "event" && <ShortId id={hit.id} />}
       </div>
-    </>
+    </div>
   ),
   State: (hit) => <StateMark state={activityText(hit)} />,
   Match: ({ field, step, excerpt, error }) => (
-    <>
+    <div className={styles.match}>
       <div className={table.small}>
         {step === null ? field : `result of ${visibleText(step)}`}:{" "}
         <code>{visibleText(excerpt)}</code>
       </div>
       {error !== null && field !== "error" && <div className={table.bad}>{failureText(error)}</div>}
-    </>
+    </div>
   ),
   Created: ({ createdAt }) => <Time at={createdAt} />,
 };

@@ -8,10 +8,12 @@ import type { WorkflowDetails } from "../../gen/api.ts";
 import { formatJson, visibleText } from "../../json/format-json.ts";
 import { jsonFault } from "../../json/json-fault.ts";
 import { exampleOf } from "../../json/schema.ts";
+import { refreshMs } from "../../live/follow.ts";
 import { Form, Submit, useForm } from "../../parts/form.tsx";
 import { JsonEditor } from "../../parts/json-editor.tsx";
 import { Page, Unread } from "../../parts/page.tsx";
 import { descriptionOf, inputSchemaOf } from "../../run/definition.ts";
+import { useCopyTags, type Original } from "../jobs/copy-tags.tsx";
 import { SchemaFields } from "../schema-fields.tsx";
 import styles from "../jobs/new-job.module.css";
 
@@ -26,7 +28,8 @@ export function StartRun() {
   const original = useQuery({
     ...runQuery(from ?? ""),
     enabled: from !== undefined,
-    refetchInterval: false,
+    // Someone may retry the original while this form is open.
+    refetchInterval: refreshMs,
   });
   const error = found.error ?? original.error;
   if (found.data === undefined || (from !== undefined && original.data === undefined)) {
@@ -45,6 +48,7 @@ export function StartRun() {
         workflow={found.data.workflow}
         schemaText={rawMembers(found.data.definition).get("inputSchema")}
         begun={original.data?.input}
+        original={original.data?.run.parentId === null ? original.data.run : undefined}
       />
     </Page>
   );
@@ -55,9 +59,17 @@ interface FormProps {
   readonly schemaText: string | undefined;
   /** JSON text. */
   readonly begun: string | undefined;
+  /** Absent too for a child run, whose work only its parent can replace. */
+  readonly original: Original | undefined;
 }
 
-function RunForm({ workflow: { name, version, definition }, schemaText, begun }: FormProps) {
+function RunForm({
+  workflow: { name, version, definition },
+  schemaText,
+  begun,
+  original,
+}: FormProps) {
+  const copy = useCopyTags(original);
   const navigate = useNavigate();
   const schema = inputSchemaOf(definition);
   const [input, setInput] = useState(() =>
@@ -68,7 +80,7 @@ function RunForm({ workflow: { name, version, definition }, schemaText, begun }:
     needs: "runs:start",
     obstacle: fault !== undefined && "Correct the input.",
     onSubmit: async (send) => {
-      const id = await startRun(send, name, version, input);
+      const id = await startRun(send, name, version, input, original && copy.tags);
       await navigate({ to: "/runs/$id", params: { id } });
     },
   });
@@ -82,6 +94,7 @@ function RunForm({ workflow: { name, version, definition }, schemaText, begun }:
         <p className={styles.fault} role="status">
           {fault}
         </p>
+        {copy.fields}
         <Submit form={form} faultTitle="The run was not started">
           <Play size={16} aria-hidden="true" />
           Start

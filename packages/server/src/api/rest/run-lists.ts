@@ -59,7 +59,13 @@ export function runListRoutes(app: HttpApp): void {
   route("GET /runs", {
     operationId: "listRuns",
     summary: "Runs, newest first",
-    query: { ...filterQuery, ...paging() },
+    query: {
+      ...filterQuery,
+      hideRepaired: Type.Optional(
+        Type.Boolean({ description: "Leaves out the runs whose work a copy has taken over." }),
+      ),
+      ...paging(),
+    },
     response: { 200: viewOf(RunPage), ...refusals(400) },
     handler: ({ query: { limit, cursor, state, ...filter }, operations }) =>
       forDisplay(operations).runList({

@@ -32,7 +32,7 @@ export const HEALTH_BOUNDS: HealthBounds = { rows: 50_000, minutes: 150_000 };
 const UNSERVED_NAMES_MAX = 3;
 
 /** The start of a period's first bucket. */
-export function periodStart(period: HealthPeriod): Statement {
+function periodStart(period: HealthPeriod): Statement {
   const { stepMs, count } = BUCKETS[period];
   return sql`(date_trunc('minute', baton.clock()) + interval '1 minute' - ${stepMs * count}::float8 * interval '1 ms')`;
 }

@@ -39,7 +39,10 @@ export const RunFilterSchema = Type.Object(
     description: "All given conditions must match. An empty object matches every run.",
   },
 );
-export type RunFilter = View<typeof RunFilterSchema>;
+export type RunFilter = View<typeof RunFilterSchema> & {
+  /** Leaves out the runs whose work a copy has taken over; only for lists. */
+  readonly hideRepaired?: boolean | undefined;
+};
 
 export interface RunSelection extends RunFilter {
   /** Only runs that are no step of another. */

@@ -5,6 +5,7 @@
 import { readableJson, sql, type Statement, type Db } from "../../../db/sql.ts";
 import { isUnrepaired } from "../../../engine/jobs/store/error-fingerprint.ts";
 import { filterConditions } from "../../../engine/jobs/store/job-change.ts";
+import { isRunCopied } from "../../../engine/jobs/store/work-copy.ts";
 import type { RunSelection } from "../domain/run-filter.ts";
 import type { RunOutcome } from "../domain/run-view.ts";
 import { activityOfRun, finishedColumns, liveColumns, type RunListRow } from "./run-read.ts";
@@ -93,6 +94,7 @@ function finishedConditions(namespaceId: number, filter: RunSelection): Statemen
     return sql`false`;
   return sql`${conditions(namespaceId, filter)}
     ${given(states, sql`outcome = any(${states}::baton.run_state[])`)}
+    ${filter.hideRepaired === true ? sql`and not ${isRunCopied(sql`run_finished.id`)}` : sql``}
     ${given(finishedAfter, sql`finished_at >= ${finishedAfter}`)}
     ${given(finishedBefore, sql`finished_at < ${finishedBefore}`)}`;
 }

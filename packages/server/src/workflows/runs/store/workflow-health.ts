@@ -1,6 +1,7 @@
 /** The statement that reads the figures of all workflows at once. No statistics are kept of runs, so it sums up the newest finished runs. */
 import { sql, type Db } from "../../../db/sql.ts";
 import {
+  BUCKETS,
   HEALTH_ITEMS_MAX,
   healthListOf,
   type HealthQuery,
@@ -9,7 +10,6 @@ import {
 } from "../../../engine/diagnosis/domain/work-health.ts";
 import {
   bucketOf,
-  periodStart,
   RETRY_COLUMNS,
   RETRY_SUMS,
   returnedJobs,
@@ -29,20 +29,23 @@ export async function workflowHealthList(
   bounds: HealthBounds,
 ): Promise<WorkHealthList> {
   const isAsked = name === undefined ? sql`true` : sql`workflow = ${name}`;
+  // The first bucket begins up to a minute later. The figures cover the whole period, like the list of runs that they lead to.
+  const { stepMs, count } = BUCKETS[period];
+  const start = sql`(baton.clock() - ${stepMs * count}::float8 * interval '1 ms')`;
   const [answer] = await db.query<{ rows: readonly HealthRow[] | null; run_count: number }>(sql`
     with newest as materialized (
       select workflow, outcome, finished_at, date_part('epoch', finished_at - created_at) * 1000 as duration_ms
         from baton.run_finished
-       where namespace_id = ${namespaceId} and finished_at >= (select date_trunc('day', ${periodStart(period)}, 'UTC'))
+       where namespace_id = ${namespaceId} and finished_at >= (select date_trunc('day', ${start}, 'UTC'))
        order by id desc
        limit ${bounds.rows}
     ),
     by_bucket as (
-      select workflow, ${bucketOf(period, sql`finished_at`)} as bucket, count(*) as finished,
+      select workflow, greatest(${bucketOf(period, sql`finished_at`)}, 0) as bucket, count(*) as finished,
              count(*) filter (where outcome = 'succeeded') as succeeded, count(*) filter (where outcome = 'failed') as failed,
              sum(duration_ms) as duration_ms, max(duration_ms) as longest_ms
         from newest
-       where finished_at >= (select ${periodStart(period)}) and ${isAsked}
+       where finished_at >= (select ${start}) and ${isAsked}
        group by 1, 2
     ),
     flow as (
