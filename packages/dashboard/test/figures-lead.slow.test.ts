@@ -123,7 +123,9 @@ describe("figures in the dashboard", { skip: whyNoBrowser() }, () => {
       await client.runs.wait((await client.runs.start(order, fate)).id);
     await client.runs.start(order, "fails");
     await client.runs.start(order, "waits");
-    await client.runs.pause((await client.runs.start(order, "waits")).id);
+    const paused = await client.runs.start(order, "waits");
+    await until(async () => (await client.runs.get(paused.id)).activity === "waiting");
+    await client.runs.pause(paused.id);
     await until(async () => (await count({ isRetrying: true, states: ["scheduled"] })) === 10);
 
     // Retries that are due, but held by a pause, are queued. So are the new jobs beside them.
@@ -170,7 +172,7 @@ describe("figures in the dashboard", { skip: whyNoBrowser() }, () => {
         "/tasks 2 failed",
         "/tasks/send-mail 10",
         "/queues 3 retrying",
-        "/queues 7 dead in default",
+        "/queues 9 dead in default",
       ],
       ...[
         "/queues/held 3 retrying",

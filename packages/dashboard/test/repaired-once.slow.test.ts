@@ -165,6 +165,7 @@ describe("work that a copy has repaired", { skip: whyNoBrowser() }, () => {
     assert.equal(await failed.locator("[data-row]").count(), 1);
     await go(page, "runs?workflow=order");
     await press(page, "Retry all failed ones");
+    await page.getByText("1 run cannot be retried here").click();
     await page
       .getByRole("dialog")
       .getByText(/has taken over its work/)

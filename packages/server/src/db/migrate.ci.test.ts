@@ -7,6 +7,7 @@ import { describe, it, type TestContext } from "node:test";
 import { aDatabase, anEmptyDatabaseConnection } from "../../test/database.ts";
 import { bulkChangeNext } from "../engine/changes/store/bulk-change.ts";
 import { isShutOut, serverStart } from "../engine/cluster/store/server.ts";
+import { jobCopies } from "../engine/jobs/store/work-copy.ts";
 import { settingList } from "../settings/store/setting.ts";
 import { RESUME_KINDS } from "../workflows/runs/store/timer.ts";
 import { openDatabase, type Database } from "./db.ts";
@@ -286,6 +287,24 @@ describe("0300-offline-one-release", () => {
 
     assert.notEqual(await bulkChangeNext(database), undefined);
     assert.equal((await settingList(database)).values["BATON_RETENTION_DEAD_DAYS"], null);
+  });
+
+  it("links the copies of dead jobs to their originals, unless they were cancelled", async (t) => {
+    const database = await aDatabaseOf05(t);
+    const id = (last: number) => `01a20122-bd31-7000-9dd7-a4100fe46f8${last}`;
+    await database.query(
+      sql`insert into baton.lane (namespace_id, queue, task) values (1, 'default', 'mail')`,
+    );
+    const jobs = [["dead"], ["dead"], ["succeeded", 0], ["cancelled", 1]] as const;
+    for (const [index, [state, original]] of jobs.entries())
+      await database.query(sql`
+        insert into baton.job_finished (id, created_at, lane_id, attempt, max_attempts, failure_count, lost_count, state, priority, input, tags)
+        select ${id(index)}, baton.clock(), id, 1, 1, 0, 0, ${state}, 0, 'null', ${original === undefined ? null : [`copy-of:${id(original)}`]}::text[]
+          from baton.lane where task = 'mail'`);
+
+    await migrate(database);
+
+    assert.deepEqual([...(await jobCopies(database, [id(0), id(1)]))], [[id(0), id(2)]]);
   });
 
   async function aDatabaseOf05(t: TestContext): Promise<Database> {

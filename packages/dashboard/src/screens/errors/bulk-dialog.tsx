@@ -175,7 +175,7 @@ function Preview({ kind, data }: { readonly kind: BulkKind; readonly data: DryRu
           <li key={job.id}>
             <StateMark state={job.state} />
             <span className={table.noWrap}>{job.task}</span>
-            <span className={table.noWrap}>
+            <span className={`${table.noWrap} ${styles.when}`}>
               {job.runAt === null ? "created" : "starts"} <Time at={job.runAt ?? job.createdAt} />
             </span>
             {job.error !== null && (

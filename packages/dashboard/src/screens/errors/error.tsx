@@ -37,18 +37,6 @@ export function ErrorScreen() {
       {counted(retryingCount, "retrying job", found?.isPartial)}
     </Link>
   );
-  const period = finishedAfter !== undefined && (
-    <>
-      the last {visibleText(finishedAfter)} ·{" "}
-      <Link
-        to="/errors/$fingerprint"
-        params={{ fingerprint: errorCode }}
-        search={task === undefined ? {} : { task }}
-      >
-        all times
-      </Link>
-    </>
-  );
   const { data, error } = useQuery(errors(filter));
   const latest =
     useInfiniteQuery(jobs({ ...filter, state: ["dead"] }, SHOWN_JOBS)).data?.pages[0]?.items ?? [];
@@ -58,6 +46,20 @@ export function ErrorScreen() {
       ?.items ?? [];
   if (data === undefined) return <Unread title="Error" error={error} />;
   const above = <Link to="/errors">Errors</Link>;
+  const related = {
+    Period: finishedAfter !== undefined && `the last ${visibleText(finishedAfter)}`,
+    "Earlier jobs": finishedAfter !== undefined && (
+      <Link
+        to="/errors/$fingerprint"
+        params={{ fingerprint: errorCode }}
+        search={task === undefined ? {} : { task }}
+        activeOptions={{ exact: true }}
+      >
+        Include them
+      </Link>
+    ),
+    "Same error": retryingLink,
+  };
   const [group] = data.items;
   if (group === undefined) {
     return (
@@ -65,7 +67,7 @@ export function ErrorScreen() {
         <Empty title="No dead job has this error">
           <p>The jobs were repaired, or retention has deleted them.</p>
         </Empty>
-        <FactList facts={{ Period: period, "Same error": retryingLink }} />
+        <FactList facts={related} />
       </Page>
     );
   }
@@ -80,8 +82,7 @@ export function ErrorScreen() {
           ),
         }
       : { "Failed runs": numberText(group.count) }),
-    Period: period,
-    "Same error": retryingLink,
+    ...related,
     "First seen": <ExactTime at={group.firstAt} />,
     "Last seen": <ExactTime at={group.lastAt} />,
     Fingerprint: <code>{group.fingerprint}</code>,

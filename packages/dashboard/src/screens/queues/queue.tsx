@@ -98,11 +98,7 @@ function Facts({ queue, why }: FactsProps) {
     Oldest: oldestQueuedAt !== null && <Time at={oldestQueuedAt} />,
     Starts: rateText(why?.startedPerSecond),
     Arrivals: rateText(why?.arrivedPerSecond),
-    Workers: (
-      <>
-        {serving.length} · <Link to="/cluster">all workers</Link>
-      </>
-    ),
+    Workers: String(serving.length),
   };
   return <FactList facts={facts} />;
 }
