@@ -24,13 +24,14 @@ export type Site = Awaited<ReturnType<typeof aSite>>;
 export async function aSite(cleanup: ReturnType<typeof suiteCleanup>, tasks: readonly Task[]) {
   await ensureDashboard(ROOT, process.execPath);
   let apiKey = randomBytes(32).toString("hex");
-  const { address, httpPort, databaseUrl } = await aServer(cleanup, {
+  const settings = {
     BATON_ACCESS: "on",
     BATON_ADMIN_KEY: apiKey,
     BATON_SECRETS_KEY: randomBytes(32).toString("hex"),
     BATON_METRICS_PORT: "off",
     BATON_SYSTEM_WORKER: "off",
-  });
+  };
+  const { address, httpPort, databaseUrl } = await aServer(cleanup, settings);
   const origin = `http://127.0.0.1:${httpPort}`;
   const api = async <Answer>(method: string, path: string, body?: object): Promise<Answer> => {
     const response = await fetch(`${origin}/api/v1/${path}`, {
@@ -71,7 +72,19 @@ export async function aSite(cleanup: ReturnType<typeof suiteCleanup>, tasks: rea
     const storageState = { cookies, origins: [] };
     return aVisit(test, browser, `${origin}/ui/${path}`, { storageState, ...options });
   };
-  return { address, origin, databaseUrl, apiKey, api, aKey, client, webhook, browser, visit };
+  return {
+    address,
+    origin,
+    settings,
+    databaseUrl,
+    apiKey,
+    api,
+    aKey,
+    client,
+    webhook,
+    browser,
+    visit,
+  };
 }
 
 /** A channel on this machine, and the bodies that it has received. */

@@ -90,6 +90,7 @@ describe("managing in the dashboard", { skip: whyNoBrowser() }, () => {
     await untilAlert(page, 'Limit "shops" already exists');
     assert.deepEqual(await counts(), [3]);
 
+    page.once("dialog", (question) => void question.accept());
     await confirm(page, "Back");
     await click(page, "Edit shops");
     await put(4);
@@ -258,6 +259,7 @@ describe("managing in the dashboard", { skip: whyNoBrowser() }, () => {
     await untilRow(page, /token all tasks.*by ada/);
     await create();
     await untilAlert(page, 'Secret "token" already exists');
+    page.once("dialog", (question) => void question.accept());
     await confirm(page, "Back");
     await click(page, "Replace token");
     await page.getByLabel("Value").fill("the second made-up value");

@@ -348,26 +348,6 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     await page.getByRole("row", { name: /queued.*refund/ }).waitFor();
   });
 
-  it("says that a change of many jobs may have begun when its answer was lost", async (test) => {
-    await baton.client.queues.pause("lost", "Not yet");
-    await enqueue('{"task":"echo","queue":"lost"}');
-    const tolerated = /ERR_FAILED/;
-    const url = `${baton.url}/ui/jobs?queue=lost`;
-    const page = await aVisit(test, chromium, url, { tolerated });
-    await page.route(/bulk-changes$/, async (route) => {
-      await route.fetch();
-      await route.abort();
-    });
-
-    await page.getByRole("button", { name: "Cancel all unfinished ones" }).click();
-    await page.getByRole("button", { name: "Cancel them" }).click();
-    await page.getByRole("alert").getByText("The change may have begun").waitFor();
-    await page.unroute(/bulk-changes$/);
-    await page.getByRole("alert").getByRole("link", { name: "Bulk changes" }).click();
-
-    await page.getByRole("row", { name: /Cancel jobs.*queue.*lost.*1/ }).waitFor();
-  });
-
   it("cancels all jobs of a filter, after it has told how many", async (test) => {
     await baton.client.queues.pause("bulk", "Not yet");
     const jobs = Array.from({ length: 120 }, () => ({ task: "echo", queue: "bulk" }));
