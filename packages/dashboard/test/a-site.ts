@@ -31,7 +31,7 @@ export async function aSite(cleanup: ReturnType<typeof suiteCleanup>, tasks: rea
     BATON_METRICS_PORT: "off",
     BATON_SYSTEM_WORKER: "off",
   };
-  const { address, httpPort, databaseUrl } = await aServer(cleanup, settings);
+  const { address, httpPort, databaseUrl, skipTime } = await aServer(cleanup, settings);
   const origin = `http://127.0.0.1:${httpPort}`;
   const api = async <Answer>(method: string, path: string, body?: object): Promise<Answer> => {
     const response = await fetch(`${origin}/api/v1/${path}`, {
@@ -73,17 +73,8 @@ export async function aSite(cleanup: ReturnType<typeof suiteCleanup>, tasks: rea
     return aVisit(test, browser, `${origin}/ui/${path}`, { storageState, ...options });
   };
   return {
-    address,
-    origin,
-    settings,
-    databaseUrl,
-    apiKey,
-    api,
-    aKey,
-    client,
-    webhook,
-    browser,
-    visit,
+    ...{ address, origin, settings, databaseUrl, skipTime, apiKey },
+    ...{ api, aKey, client, webhook, browser, visit },
   };
 }
 
