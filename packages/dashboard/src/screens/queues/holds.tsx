@@ -9,7 +9,7 @@ import { Copy } from "../../parts/copy.tsx";
 import { Note } from "../../parts/note.tsx";
 import { ExactTime, Time } from "../../parts/time.tsx";
 import { isMismatchPause } from "./mismatch-pause.ts";
-import { ResumeButton } from "./pause-button.tsx";
+import { ResumeButton } from "./resume-button.tsx";
 import styles from "./holds.module.css";
 
 /** What the reasons are about: the names of what can be resumed. */

@@ -1,13 +1,13 @@
-import { Pause, Play } from "lucide-react";
+import { Pause } from "lucide-react";
 import { useState } from "react";
-import { pause, type PauseTarget, resume } from "../../api/queries.ts";
+import { pause, type PauseTarget } from "../../api/queries.ts";
 import type { Send } from "../../api/use-change.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
-import { ChangeButton } from "../../parts/change-button.tsx";
 import { ReasonDialog } from "../../parts/form-dialog.tsx";
 import dialog from "../../parts/dialog.module.css";
 import { Select } from "../../parts/select.tsx";
+import { ResumeButton } from "./resume-button.tsx";
 import styles from "./pause-button.module.css";
 
 /** What a pause does, for the user who is about to begin it. */
@@ -65,24 +65,6 @@ export function PauseButton({ isPaused, ...props }: PauseButtonProps) {
         <PauseDialog target={{ kind, name }} action={words} onClose={() => setAsking(false)} />
       )}
     </>
-  );
-}
-
-interface ResumeButtonProps extends PauseTarget {
-  readonly shortcut?: string | undefined;
-}
-
-export function ResumeButton({ kind, name, shortcut }: ResumeButtonProps) {
-  return (
-    <ChangeButton
-      needs="holds:change"
-      aria-keyshortcuts={shortcut}
-      aria-label={`Resume ${visibleText(name)}`}
-      onPress={(send) => resume(send, { kind, name })}
-    >
-      <Play size={14} aria-hidden="true" />
-      Resume
-    </ChangeButton>
   );
 }
 

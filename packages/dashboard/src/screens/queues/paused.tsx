@@ -10,7 +10,8 @@ import { Page, Unread } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
 import { ExactTime, Time } from "../../parts/time.tsx";
 import { isMismatchPause, isQuestionPause, withoutHeldAdvice } from "./mismatch-pause.ts";
-import { PauseButton, ResumeButton } from "./pause-button.tsx";
+import { PauseButton } from "./pause-button.tsx";
+import { ResumeButton } from "./resume-button.tsx";
 import styles from "./paused.module.css";
 
 /** Everything that is paused: by whom, why and until when. */

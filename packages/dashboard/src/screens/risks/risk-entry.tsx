@@ -6,7 +6,7 @@ import { visibleText } from "../../json/format-json.ts";
 import { Copy } from "../../parts/copy.tsx";
 import { numberText } from "../../parts/count-text.ts";
 import { Time } from "../../parts/time.tsx";
-import { ResumeButton } from "../queues/pause-button.tsx";
+import { ResumeButton } from "../queues/resume-button.tsx";
 import { DismissButton } from "./dismiss-button.tsx";
 import { DismissManyButton } from "./dismiss-many-button.tsx";
 import { SubjectLink, type Subject } from "./subject-link.tsx";
