@@ -13,6 +13,7 @@ import { OUTBOX_ORDER } from "./operations/outbox-order.ts";
 import { PULL_QUEUE_OPERATIONS, returnPulledOnce } from "./operations/pull-queue.ts";
 import { RECORDS } from "./operations/records.ts";
 import { SEARCH } from "./operations/search.ts";
+import { SECRET_LIST } from "./operations/secret-list.ts";
 import { searchSegmentPrune } from "./store/search-index.ts";
 import { DueBatches } from "../engine/background/dispatch/due-batches.ts";
 import { untilDone } from "../engine/background/dispatch/pruner.ts";
@@ -21,6 +22,7 @@ import { jobIdBefore } from "../base/job-id.ts";
 import { clockMs } from "../db/clock.ts";
 import { expiredWork } from "./dispatch/delete-expired.ts";
 import { workLinkPrune } from "./store/erasure.ts";
+import { requestRecordPrune, responsePrune } from "./store/request-record.ts";
 import { eraserOf } from "./transactions/erase.ts";
 
 export const APP_OPERATIONS = {
@@ -29,6 +31,7 @@ export const APP_OPERATIONS = {
   ...VERSION_CHOICES,
   ...HOLDS,
   ...SEARCH,
+  ...SECRET_LIST,
   ...KEY_ROTATION,
   ...RECORDS,
   ...OUTBOX_ORDER,
@@ -68,6 +71,10 @@ export function appModule(engine: Engine, workflows: Workflows, schedules: Sched
     },
     prune: (pool, { finishedDays }) => ({
       search_segment: () => searchSegmentPrune(pool, finishedDays),
+      request_record: async () => {
+        await untilDone((limit) => requestRecordPrune(pool, limit));
+        await untilDone((limit) => responsePrune(pool, limit));
+      },
       work_link: async () => {
         const beforeId = jobIdBefore((await clockMs(pool)) - finishedDays * DAY_MS);
         await untilDone((limit) => workLinkPrune(pool, beforeId, limit));

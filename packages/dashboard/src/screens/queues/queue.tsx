@@ -3,6 +3,7 @@ import { Link, linkOptions, useParams } from "@tanstack/react-router";
 import { queueHealth } from "../../api/health.ts";
 import { explanation, queues, workers } from "../../api/queries.ts";
 import type { Explanation, Queue } from "../../gen/api.ts";
+import { buttonClass } from "../../parts/button.tsx";
 import { countText } from "../../parts/count-text.ts";
 import { Empty } from "../../parts/note.tsx";
 import { FactList, Page, Unread } from "../../parts/page.tsx";
@@ -27,10 +28,15 @@ export function QueueScreen() {
       title={name}
       above={<Link to="/queues">Queues</Link>}
       actions={
-        // What resumes it stands beside the reason.
-        queue?.isPaused === false && (
-          <PauseButton kind="queue" name={name} isPaused={false} shortcut="p" />
-        )
+        <>
+          <Link to="/limits" className={buttonClass("quiet")}>
+            Limits
+          </Link>
+          {/* What resumes it stands beside the reason. */}
+          {queue?.isPaused === false && (
+            <PauseButton kind="queue" name={name} isPaused={false} shortcut="p" />
+          )}
+        </>
       }
     >
       {queue === undefined ? (
@@ -76,8 +82,8 @@ interface FactsProps {
 
 function Facts({ queue, why }: FactsProps) {
   const { name, oldestQueuedAt } = queue;
-  const { data: connected = [] } = useQuery(workers);
-  const serving = connected.filter(
+  const { data: connected } = useQuery(workers);
+  const serving = connected?.filter(
     ({ state, queues: taken }) =>
       state === "active" && (taken.length === 0 || taken.includes(name)),
   );
@@ -98,7 +104,7 @@ function Facts({ queue, why }: FactsProps) {
     Oldest: oldestQueuedAt !== null && <Time at={oldestQueuedAt} />,
     Starts: rateText(why?.startedPerSecond),
     Arrivals: rateText(why?.arrivedPerSecond),
-    Workers: String(serving.length),
+    Workers: serving === undefined ? "–" : String(serving.length),
   };
   return <FactList facts={facts} />;
 }
