@@ -311,7 +311,9 @@ describe("0300-offline-one-release", () => {
     const database = await aDatabaseOf05(t);
     const id = (last: number) => `01a20122-bd31-7000-9dd7-a4100fe46f8${last}`;
     await database.query(
-      sql`insert into baton.lane (namespace_id, queue, task) values (1, 'default', 'mail')`,
+      sql`
+      insert into baton.queue (namespace_id, name) values (1, 'mails');
+      insert into baton.lane (namespace_id, queue, task) values (1, 'mails', 'mail')`,
     );
     const jobs = [["dead"], ["dead"], ["succeeded", 0], ["cancelled", 1]] as const;
     for (const [index, [state, original]] of jobs.entries())

@@ -45,8 +45,8 @@ export function bucketOf(period: HealthPeriod, at: Statement): Statement {
 
 /**
  * A relation of the unfinished jobs that have come back from an attempt, with the columns `queue`, `task`, `run_id`, `failures`,
- * `is_retrying` and `is_cut_off`. A job that has only snoozed is not retrying. The lanes with such jobs share the bound equally, or a flood in one lane would
- * hide the retries of all others. `is_cut_off` marks the last job that was read of a lane which has used up its share.
+ * `is_retrying` and `is_cut_off`. A job that has only snoozed is not retrying. The lanes with such jobs share the bound equally, or a flood
+ * in one lane would hide the retries of all others. `is_cut_off` marks the last job that was read of a lane which has used up its share.
  *
  * @param task absent: all tasks
  */
