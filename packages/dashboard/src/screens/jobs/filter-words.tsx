@@ -43,7 +43,7 @@ export function FilterWords({ filter }: { readonly filter: JobFilter | RunFilter
   );
 }
 
-function valueText(name: string, value: string | boolean | readonly string[]): string {
+function valueText(name: string, value: unknown): string {
   if (typeof value === "boolean") return value ? "yes" : "no";
   return name === "jobId" ? "chosen one by one" : visibleText([value].flat().join(", "));
 }
