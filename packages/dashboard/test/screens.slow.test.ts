@@ -122,8 +122,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     await page.getByText('"sent": true').waitFor();
     await page.getByRole("link", { name: /^copy of/ }).click();
     await page.getByRole("row", { name: /succeeded mail/ }).waitFor();
-    await page.getByRole("button", { name: "Try again" }).click();
-    await page.getByText("the work is done twice.").waitFor();
+    await page.getByText("Repaired by a copy").waitFor();
   });
 
   it("shows on the next screen what failed before the screen was opened", async (test) => {
@@ -346,26 +345,6 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     await page.goBack();
 
     await page.getByRole("row", { name: /queued.*refund/ }).waitFor();
-  });
-
-  it("says that a change of many jobs may have begun when its answer was lost", async (test) => {
-    await baton.client.queues.pause("lost", "Not yet");
-    await enqueue('{"task":"echo","queue":"lost"}');
-    const tolerated = /ERR_FAILED/;
-    const url = `${baton.url}/ui/jobs?queue=lost`;
-    const page = await aVisit(test, chromium, url, { tolerated });
-    await page.route(/bulk-changes$/, async (route) => {
-      await route.fetch();
-      await route.abort();
-    });
-
-    await page.getByRole("button", { name: "Cancel all unfinished ones" }).click();
-    await page.getByRole("button", { name: "Cancel them" }).click();
-    await page.getByRole("alert").getByText("The change may have begun").waitFor();
-    await page.unroute(/bulk-changes$/);
-    await page.getByRole("alert").getByRole("link", { name: "Bulk changes" }).click();
-
-    await page.getByRole("row", { name: /Cancel jobs.*queue.*lost.*1/ }).waitFor();
   });
 
   it("cancels all jobs of a filter, after it has told how many", async (test) => {

@@ -1,13 +1,14 @@
 import { useQuery } from "@tanstack/react-query";
-import { Link, useParams } from "@tanstack/react-router";
+import { Link, linkOptions, useParams } from "@tanstack/react-router";
 import { queueHealth } from "../../api/health.ts";
 import { explanation, queues, workers } from "../../api/queries.ts";
 import type { Explanation, Queue } from "../../gen/api.ts";
 import { buttonClass } from "../../parts/button.tsx";
-import { countText, numberText } from "../../parts/count-text.ts";
+import { countText } from "../../parts/count-text.ts";
 import { Empty } from "../../parts/note.tsx";
 import { FactList, Page, Unread } from "../../parts/page.tsx";
 import { Time } from "../../parts/time.tsx";
+import { Retrying } from "../health/health-table.tsx";
 import { JobFlow } from "../jobs/job-flow.tsx";
 import { Forecast, HoldList } from "./holds.tsx";
 import { LatestJobs } from "./latest-jobs.tsx";
@@ -93,12 +94,17 @@ function Facts({ queue, why }: FactsProps) {
     Running: countText(queue.runningCount),
     "At a limit": countText(queue.waitingCount),
     Scheduled: countText(queue.scheduledCount),
-    Retrying: health ? numberText(health.retrying) + (health.isRetryingExact ? "" : "+") : null,
+    Retrying: health ? (
+      <Retrying
+        {...health}
+        link={linkOptions({ to: "/jobs", search: { queue: name, isRetrying: true } })}
+      />
+    ) : null,
     Dead: health ? <DeadCount health={health} isExact={troubled.isDeadExact} /> : null,
     Oldest: oldestQueuedAt !== null && <Time at={oldestQueuedAt} />,
     Starts: rateText(why?.startedPerSecond),
     Arrivals: rateText(why?.arrivedPerSecond),
-    Workers: serving === undefined ? "–" : <Link to="/cluster">{serving.length}</Link>,
+    Workers: serving === undefined ? "–" : String(serving.length),
   };
   return <FactList facts={facts} />;
 }
