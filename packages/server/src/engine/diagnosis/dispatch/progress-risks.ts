@@ -75,7 +75,8 @@ function byTask(found: readonly Found[]): readonly Found[] {
   for (const one of found) {
     const key = JSON.stringify([one.kind, one.namespace, one.task]);
     const first = subjects.get(key);
-    const count = (first?.count ?? 0) + (one.count ?? 1);
+    // Each lane has counted the retrying jobs of the whole task.
+    const count = (one.kind === "jobs_failing" ? 0 : (first?.count ?? 0)) + (one.count ?? 1);
     const isCountExact = first?.isCountExact !== false && one.isCountExact !== false;
     subjects.set(key, { ...one, ...first, count, isCountExact });
   }

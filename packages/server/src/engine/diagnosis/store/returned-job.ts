@@ -1,6 +1,7 @@
 /** Reads the jobs whose attempts keep coming back: they fail and are retried, or they snooze. */
 import { sql, type Db } from "../../../db/sql.ts";
 import { errorText } from "../../jobs/store/error-fingerprint.ts";
+import { isRetrying } from "../../jobs/store/job-filter.ts";
 import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
 import { isAsked, isAskedTask, namespaceName } from "../../risks/store/risk.ts";
 import { RETURNS, type ReturnedJobs } from "../domain/returned-jobs.ts";
@@ -88,7 +89,10 @@ export interface ReturnedCounts {
   readonly error: string | null;
 }
 
-/** Counts the jobs of these lanes that have failed or keep snoozing, up to 1,000 in each. */
+/**
+ * Counts the jobs of these lanes that keep snoozing, and the retrying jobs of their tasks, each up to 1,000. The latter include other lanes,
+ * such as a paused one, because the subject leads to the list of all retrying jobs of its task.
+ */
 export function returnedCounts(
   db: Db,
   lanes: readonly Pick<ReturnedLane, "laneId" | "failingId">[],
@@ -97,12 +101,18 @@ export function returnedCounts(
     select given.lane_id as "laneId", counted.*, (select ${errorText(sql`error`)} from baton.job where id = given.job_id) as error
       from unnest(${lanes.map((one) => one.laneId)}::integer[], ${lanes.map((one) => one.failingId)}::text[]::uuid[]) as given(lane_id, job_id)
      cross join lateral (
-             select count(*) filter (where failures > 0) as "failingCount",
-                    count(*) filter (where snoozes >= ${RETURNS.snoozesMin}) as "snoozingCount",
+             select count(*) filter (where is_retrying) as "failingCount",
+                    count(*) filter (where lane_id = given.lane_id and snoozes >= ${RETURNS.snoozesMin}) as "snoozingCount",
                     count(*) < ${FOUND_MAX} as "isCountExact"
-               from (select ${failures} as failures, ${snoozes} as snoozes
-                       from baton.job
-                      where job.lane_id = given.lane_id and job.returned_at is not null
-                      order by job.returned_at
+               from (select job.*
+                       from (select lane.id from baton.lane join baton.lane as own using (namespace_id, task)
+                              where own.id = given.lane_id
+                              order by lane.id <> own.id) as lane
+                      cross join lateral (
+                              select job.lane_id, ${isRetrying} as is_retrying, ${snoozes} as snoozes
+                                from baton.job
+                               where job.lane_id = lane.id and job.returned_at is not null
+                               order by job.returned_at
+                               limit ${FOUND_MAX}) as job
                       limit ${FOUND_MAX}) as job) as counted`);
 }
