@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import type { TestContext } from "node:test";
 
-import { createClient, createWorker, durable, Fatal, task } from "@baton/sdk";
+import { createClient, createWorker, durable, Fatal, task, type WorkflowContext } from "@baton/sdk";
 
 import { until } from "../../server/test/until.ts";
 import type { Site } from "./a-site.ts";
@@ -58,13 +58,13 @@ export async function aNamespace(test: TestContext, site: Site) {
     deploy,
     aDelayedJob: async () => (await client.enqueue("echo", null, { delay: "1d", tags: ["t"] })).id,
     aWaitingRun: () => aRun({ paid: { wait: { signal: "paid" } } }),
-    aFailedRun: async (options: object = {}) =>
-      (await client.runs.wait(await aRun({ charge: { task: "fail", ...options } }))).id,
-    /** Its step `charge` is in doubt. */
+    aFailedRun: async () => (await client.runs.wait(await aRun({ charge: { task: "fail" } }))).id,
+    /** The compensation of its step `charge` has failed. */
     anUnresolvedRun: async () => {
-      const charge = () => Promise.reject(new Error("The response was lost"));
-      const run: Parameters<typeof durable>[0]["run"] = (_, ctx) =>
-        ctx.step("charge", charge, { idempotent: false });
+      const run = async (_: unknown, ctx: WorkflowContext) => {
+        await ctx.step("charge", () => 30, { compensate: fail });
+        fail();
+      };
       await start({ source: "pay", workflows: [durable({ name: "pay", run })] });
       return (await client.runs.wait((await client.runs.start("pay", null)).id)).id;
     },

@@ -162,28 +162,31 @@ export const ENTRIES: readonly Entry[] = [
     arrange: (own) => aBulkChange(own, { kind: "cancel", filter: { task: "echo" } }),
     // A real change would be over before the page has loaded.
     prepare: async (page) => {
-      await page.route(
-        /bulk-changes\/[^/]+$/,
-        async (route) => {
-          const json = { ...(await (await route.fetch()).json()), state: "running" };
-          await route.fulfill({ json });
-        },
-        { times: 1 },
-      );
+      const url = page.url().replace("/ui/bulk/", "/api/v1/bulk-changes/");
+      const json = { ...(await (await page.request.get(url)).json()), state: "running" };
+      await page.route(url, (route) => route.fulfill({ json }));
       await page.reload();
-      await page.route(/bulk-changes\/[^/]+$/, () => {});
     },
     button: "Stop",
     effect: ["audit", /"operation":"\w*[sS]top\w*"/g, 1],
   },
   {
-    name: "an erasure",
+    name: "the dry run of an erasure",
     source: "errors/erase-button.tsx",
     page: "bulk",
     opens: ["Erase a tag"],
     types: { Tag: "t" },
     button: "Show what would be erased",
-    effect: ONE_BULK_CHANGE,
+  },
+  {
+    name: "an erasure",
+    source: "errors/erase-button.tsx",
+    page: "bulk/ID",
+    arrange: (own) => aBulkChange(own, { kind: "erase", filter: { tag: "t" }, isDryRun: true }),
+    opens: ["Erase"],
+    types: REASON,
+    button: "Erase it",
+    effect: ["bulk-changes", /An outage/g, 1],
   },
   {
     name: "the mark of a known error",
@@ -240,7 +243,7 @@ export const ENTRIES: readonly Entry[] = [
   },
   {
     name: "the end of a pause",
-    source: "queues/pause-button.tsx",
+    source: "queues/resume-button.tsx",
     page: "paused",
     arrange: (own) => own.client.holds.pause("task", "echo"),
     button: "Resume echo",
@@ -432,7 +435,7 @@ export const ENTRIES: readonly Entry[] = [
   {
     name: "a schedule",
     source: "schedules/schedule-edit.tsx",
-    page: "schedules/new?task=echo",
+    page: "schedule-editor?task=echo",
     types: { Name: "report" },
     button: "Save",
     effect: ["schedules", /"name":"report"/g, 1],

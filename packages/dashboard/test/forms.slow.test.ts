@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it, type TestContext } from "node:test";
 
+import { task } from "@baton/sdk";
 import type { Locator, Page } from "playwright-core";
 
 import { suiteCleanup } from "../../server/test/suite.ts";
@@ -43,7 +44,7 @@ describe("the forms of the dashboard", { skip: whyNoBrowser() }, () => {
   const cleanup = suiteCleanup();
   let site: Site;
   before(async () => {
-    site = await aSite(cleanup, []);
+    site = await aSite(cleanup, [task({ name: "idle", run: () => null })]);
   });
 
   const open = (test: TestContext, name: string, isBlank = false) =>

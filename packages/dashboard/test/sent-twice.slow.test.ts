@@ -4,6 +4,7 @@ import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { before, describe, it, type TestContext } from "node:test";
 
+import { task } from "@baton/sdk";
 import type { Locator, Page, Route } from "playwright-core";
 
 import { suiteCleanup } from "../../server/test/suite.ts";
@@ -67,7 +68,7 @@ describe("a change that is sent twice", { skip: whyNoBrowser() }, () => {
   const cleanup = suiteCleanup();
   let site: Site;
   before(async () => {
-    site = await aSite(cleanup, []);
+    site = await aSite(cleanup, [task({ name: "idle", run: () => null })]);
   });
 
   async function open(test: TestContext, wanted: Entry | string) {

@@ -26,11 +26,20 @@ export function Dialog({ title, look = "plain", onClose, children }: DialogProps
       ref={dialog}
       className={`${styles.dialog} ${look === "plain" ? "" : styles[look]}`}
       aria-label={title}
+      // Left to the browser, a second Escape would close the dialog for a moment, whatever the user has answered.
+      onKeyDown={(event) => {
+        if (event.key !== "Escape" || event.nativeEvent.isComposing) return;
+        const isTaken = event.defaultPrevented;
+        event.preventDefault();
+        event.stopPropagation();
+        if (!isTaken) onClose();
+      }}
+      // Other ways to close it: the Back gesture of a phone, and Escape while nothing has the focus.
       onCancel={(event) => {
         event.preventDefault();
         onClose();
       }}
-      // Browsers close a dialog at the second Escape, whatever the page says.
+      // Browsers let a page prevent only the first of those.
       onClose={({ currentTarget }) =>
         currentTarget.isConnected && !currentTarget.open && currentTarget.showModal()
       }

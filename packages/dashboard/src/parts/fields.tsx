@@ -23,7 +23,7 @@ export interface FieldProps extends Pick<
 /** It has no maximum length, at which a browser would cut pasted text. The server says when a text is too long. */
 export function Field({ label, onChange, isRequired, fault, hint, ...attributes }: FieldProps) {
   const id = useId();
-  useObstacle(fault && `Correct the field “${label}”.`);
+  useObstacle(fault && `Correct the field “${label.split(/:| \(/)[0]}”.`);
   return (
     <div>
       <label>
