@@ -11,11 +11,13 @@ import { Mark } from "./mark.tsx";
 import { NamespaceChoice } from "./namespace-choice.tsx";
 import { Places, PlaceTabs } from "./place-links.tsx";
 import { PLACES } from "./places.ts";
-import { ShortcutSheet } from "./shortcut-sheet.tsx";
 import { SignOut } from "./signed-in.tsx";
 import styles from "./shell.module.css";
 
 const Palette = lazy(async () => ({ default: (await import("./palette.tsx")).Palette }));
+const ShortcutSheet = lazy(async () => ({
+  default: (await import("./shortcut-sheet.tsx")).ShortcutSheet,
+}));
 const BulkDialog = lazy(async () => ({
   default: (await import("../screens/errors/bulk-dialog.tsx")).BulkDialog,
 }));
@@ -84,8 +86,8 @@ export function Shell() {
           ) : (
             <BulkDialog {...bulk} onClose={() => askBulk(undefined)} />
           ))}
+        {isSheetOpen && <ShortcutSheet onClose={() => setSheetOpen(false)} />}
       </Suspense>
-      {isSheetOpen && <ShortcutSheet onClose={() => setSheetOpen(false)} />}
     </div>
   );
 }

@@ -3,10 +3,16 @@ import { useState } from "react";
 import { visibleText } from "../../json/format-json.ts";
 import { Button } from "../../parts/button.tsx";
 import { counted } from "../../parts/count-text.ts";
-import { FormDialog } from "../../parts/form-dialog.tsx";
+import { lazyPart } from "../../parts/lazy-part.tsx";
 import { dismissedBefore, dismissedName } from "./dismissed-name.ts";
 import type { Subject } from "./subject-link.tsx";
 import styles from "./risk-list.module.css";
+
+/** The first screen has this button, and must not load the forms. */
+const FormDialog = lazyPart(
+  "the dialog",
+  async () => (await import("../../parts/form-dialog.tsx")).FormDialog,
+);
 
 interface DismissButtonProps {
   readonly kind: string;

@@ -5,12 +5,17 @@ import type { Risk } from "../../gen/api.ts";
 import { visibleText } from "../../json/format-json.ts";
 import { Copy } from "../../parts/copy.tsx";
 import { numberText } from "../../parts/count-text.ts";
+import { lazyPart } from "../../parts/lazy-part.tsx";
 import { Time } from "../../parts/time.tsx";
 import { ResumeButton } from "../queues/resume-button.tsx";
 import { DismissButton } from "./dismiss-button.tsx";
-import { DismissManyButton } from "./dismiss-many-button.tsx";
 import { SubjectLink, type Subject } from "./subject-link.tsx";
 import styles from "./risk-list.module.css";
+
+const DismissManyButton = lazyPart(
+  "the button that dismisses many",
+  async () => (await import("./dismiss-many-button.tsx")).DismissManyButton,
+);
 
 /** Of an entry that is not expanded. */
 const SUBJECTS_SHOWN = 3;
