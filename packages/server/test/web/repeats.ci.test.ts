@@ -136,7 +136,11 @@ describe("a change with a request id", () => {
   }
 
   it("succeeds again where a new request would fail its precondition or find nothing", async () => {
-    const put = aChange("PUT /secrets/a", { value: "secret", tasks: ["t"] }, { "if-none-match": "*" });
+    const put = aChange(
+      "PUT /secrets/a",
+      { value: "secret", tasks: ["t"] },
+      { "if-none-match": "*" },
+    );
     const remove = aChange("DELETE /secrets/a");
 
     const created = await send(site.one, put);
@@ -189,7 +193,11 @@ describe("a change with a request id", () => {
   });
 
   it("is finished and recorded after its client has disconnected", async () => {
-    const put = aChange("PUT /secrets/b", { value: "secret", tasks: ["t"] }, { "if-none-match": "*" });
+    const put = aChange(
+      "PUT /secrets/b",
+      { value: "secret", tasks: ["t"] },
+      { "if-none-match": "*" },
+    );
 
     const { repeat } = await onServer(site.connection, async (client) => {
       await client.query("begin; lock table baton.secret in exclusive mode");
