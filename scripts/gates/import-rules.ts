@@ -114,7 +114,7 @@ export const IMPORT_RULES: readonly ImportRule[] = [
         "embed",
       ],
       ...[
-        "db/{check-database,db,errors,migrate,plain-pool}.ts",
+        "db/{check-database,connection-string,db,errors,migrate,plain-pool}.ts",
         "db/{application,embedded,login}",
         "{schedules,workflows}/**/domain",
       ],

@@ -410,7 +410,7 @@ export const RESPONSE_BYTES_MAX = 256 * 1024;
 /** How many responses above 4 KiB are kept for one caller. Small requests could otherwise fill the disk with copies of a large response. */
 export const LARGE_RESPONSES_MAX = 100;
 /** Repeats wait for the first request until it has run for this long. By then, it would have given up on its database. */
-export const REQUEST_RUNNING_MS_MAX = DATABASE_WAIT_MS_MAX;
+export const REQUEST_RUNNING_MS_MAX = DATABASE_WAIT_MS_MAX + SECOND_MS;
 
 /** Checking one input against its schema. An ordinary check of the largest input takes a tenth of this. */
 export const INPUT_CHECK_MS_MAX = 200;

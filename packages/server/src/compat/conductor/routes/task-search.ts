@@ -92,6 +92,7 @@ export async function findTasks(
   let cursor: string | undefined;
   // A filter takes a limited number of ids, so the jobs of a large execution are listed in parts.
   let someIds: string[] | undefined;
+  const hasMore = (): boolean => cursor !== undefined || (jobIds?.length ?? 0) > 0;
   do {
     if (cursor === undefined) someIds = jobIds?.splice(0, LIST_LIMIT_MAX);
     const options = { filter: { ...filter, jobIds: someIds }, includePayloads: true };
@@ -107,7 +108,7 @@ export async function findTasks(
         found.push({ job, workflowId: id, task });
     }
     cursor = page.nextCursor;
-  } while ((cursor !== undefined || (jobIds?.length ?? 0) > 0) && found.length <= HITS_MAX);
+  } while (hasMore() && found.length <= HITS_MAX);
   const order = comparing(sort);
   return found.toSorted((left, right) => order(left.task, right.task));
 }
