@@ -4,6 +4,7 @@ import { RouterProvider } from "@tanstack/react-router";
 import { StrictMode } from "react";
 import { createRoot } from "react-dom/client";
 import { followServer } from "./live/follow.ts";
+import { readUnlessHeld } from "./live/held.ts";
 import { ignoreDoublePresses } from "./parts/double-press.ts";
 import { applyLook } from "./preferences.ts";
 import { router } from "./router.tsx";
@@ -15,7 +16,7 @@ ignoreDoublePresses();
 const queryClient = new QueryClient({
   defaultOptions: {
     // Lists are asked again anyway; what was there before stays on the screen meanwhile.
-    queries: { retry: false, networkMode: "always", staleTime: 500 },
+    queries: { retry: false, networkMode: "always", staleTime: 500, persister: readUnlessHeld },
   },
 });
 

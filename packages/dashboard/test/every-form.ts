@@ -177,6 +177,7 @@ export const ENTRIES: readonly Entry[] = [
     opens: ["Erase a tag"],
     types: { Tag: "t" },
     button: "Show what would be erased",
+    effect: ONE_BULK_CHANGE,
   },
   {
     name: "an erasure",

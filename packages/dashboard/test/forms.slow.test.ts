@@ -8,6 +8,7 @@ import type { Locator, Page } from "playwright-core";
 import { suiteCleanup } from "../../server/test/suite.ts";
 import type { Job, Limit, Schedule } from "../src/gen/api.ts";
 import { whyNoBrowser } from "./a-browser.ts";
+import { aNamespace } from "./a-namespace.ts";
 import { aSite, checkScreen, type Site } from "./a-site.ts";
 import { buttonIn, ENTRIES, fieldIn, openEntry, typeInto } from "./every-form.ts";
 
@@ -93,6 +94,38 @@ describe("the forms of the dashboard", { skip: whyNoBrowser() }, () => {
     await page.keyboard.press("Escape");
 
     await scope.waitFor({ state: "detached" });
+  });
+
+  it("keeps its text when someone else removes its row, and says that the page is old", async (test) => {
+    const { own, page, scope, button, withId } = await open(test, "an approval");
+    const payload = { isApproved: false };
+    await own.api("POST", withId("runs/ID/signals/approval:ask"), { payload });
+
+    await button.click();
+
+    await scope.getByRole("alert").waitFor();
+    await scope.getByText("may be out of date").waitFor();
+    assert.equal(await fieldIn(scope, "Comment").inputValue(), "Checked");
+    page.once("dialog", (question) => void question.accept());
+    await buttonIn(scope, "Back").click();
+    await page.getByText("Nothing waits for a decision").waitFor();
+  });
+
+  it("keeps its text while the user signs in again", async (test) => {
+    const own = await aNamespace(test, site);
+    const page = await site.visit(test, own.within("limits"), { tolerated: /401/ });
+    await buttonIn(page, "New limit").click();
+    await fieldIn(page.getByRole("dialog"), "Name").fill("shops");
+    await page.context().clearCookies();
+    await buttonIn(page, "Save").click();
+
+    await page.getByLabel("API key").fill(site.apiKey);
+    assert.equal(await page.getByRole("heading", { name: "Limits" }).count(), 0);
+    await checkScreen(page, "sign in again");
+    await buttonIn(page, "Sign in").click();
+    await buttonIn(page, "Save").click();
+
+    await buttonIn(page, "Delete shops").waitFor();
   });
 
   it("asks before the browser's Back leaves a form", async (test) => {

@@ -1,7 +1,8 @@
 /** Keeps what is on the screen up to date: by the browser's one stream, or by asking again where there is none. */
-import type { QueryClient } from "@tanstack/react-query";
+import { hashKey, type QueryClient } from "@tanstack/react-query";
 import { addressOf, connectionStore, NAMESPACE, parse, SHARED_MS } from "../api/client.ts";
 import type { Summary } from "../gen/api.ts";
+import { withholds } from "./held.ts";
 import { keepTogether, readSoon } from "./together.ts";
 
 const POLL_MS = 5_000;
@@ -45,7 +46,7 @@ export function followServer(client: QueryClient): void {
     if (wasLive && !isLive) lookNow();
     if (typeof data !== "string") return;
     const summary = parse<Summary>(data);
-    client.setQueryData(["queues"], summary.queues);
+    if (!withholds(hashKey(["queues"]))) client.setQueryData(["queues"], summary.queues);
     const nowPaused = summary.queues.flatMap(({ name, isPaused }) => (isPaused ? name : []));
     if (paused !== undefined && paused !== nowPaused.join(" ")) {
       void client.invalidateQueries({ queryKey: ["holds"] });

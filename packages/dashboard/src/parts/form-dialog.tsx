@@ -8,6 +8,7 @@ import { Button } from "./button.tsx";
 import { Dialog } from "./dialog.tsx";
 import { Field } from "./fields.tsx";
 import { Form, Submit, useForm, type FormOptions } from "./form.tsx";
+import { useHeldPage } from "./use-held-page.ts";
 import styles from "./dialog.module.css";
 
 interface FormDialogProps extends FormOptions {
@@ -36,6 +37,9 @@ export function FormDialog(props: FormDialogProps) {
   });
   const { change } = form;
   const { status } = change;
+  const isPageOld = useHeldPage(
+    status === "idle" ? form.isEdited : status === "pending" || status === "failed",
+  );
   const close = () => form.mayLeave() && onClose();
   const showsProgress =
     progress !== undefined && (status === "failed" ? change.now().hasBegun : status !== "idle");
@@ -62,6 +66,7 @@ export function FormDialog(props: FormDialogProps) {
           {hasAction ? action : undefined}
         </Submit>
       </Form>
+      {isPageOld && <p className={styles.held}>The page behind this form may be out of date.</p>}
     </Dialog>
   );
 }

@@ -21,6 +21,7 @@ export interface FormState {
   readonly change: Change;
   readonly obstacle: string | undefined;
   readonly link: FormLink;
+  readonly isEdited: boolean;
   readonly submit: (event: SubmitEvent) => void;
   /** Asks the user, if leaving would lose something. */
   readonly mayLeave: () => boolean;
@@ -30,12 +31,14 @@ export interface FormState {
 export function useForm({ onSubmit, needs, ...options }: FormOptions): FormState {
   const change = useChange();
   const isUnsaved = useRef(false);
+  const [isEdited, setEdited] = useState(false);
   const [isAsSent, setAsSent] = useState(false);
   const [obstacles, setObstacles] = useState<Readonly<Record<string, string | undefined>>>({});
   const link = useMemo<FormLink>(
     () => ({
       edit: () => {
         isUnsaved.current = true;
+        setEdited(true);
         setAsSent(false);
       },
       setObstacle: (id, reason) => setObstacles((before) => ({ ...before, [id]: reason })),
@@ -76,7 +79,7 @@ export function useForm({ onSubmit, needs, ...options }: FormOptions): FormState
     shouldBlockFn: () => !mayLeave(),
     enableBeforeUnload: () => change.now().isSending || loss() !== undefined,
   });
-  return { change, obstacle, link, submit, mayLeave };
+  return { change, obstacle, link, isEdited, submit, mayLeave };
 }
 
 interface FormProps {

@@ -45,11 +45,38 @@ export function SignedIn({ children }: { readonly children: ReactNode }) {
     url.searchParams.set("namespace", own);
     window.location.replace(url);
   }, [own]);
-  if (!isFetched || own !== undefined) return null;
-  return isUnknown ? <SignIn /> : children;
+  // The screens hold what one person may see, so another person starts afresh.
+  const [firstName, setFirstName] = useState<string>();
+  if (firstName === undefined && data !== undefined) setFirstName(data.name);
+  const isOther = firstName !== undefined && firstName !== data?.name;
+  useEffect(() => {
+    if (isOther) window.location.reload();
+  }, [isOther]);
+  if (!isFetched || own !== undefined || isOther) return null;
+  if (isUnknown && data === undefined) return <SignIn isAgain={false} />;
+  // When a session ends, the screen stays mounted and keeps what was typed. Only a modal dialog can be used above its open dialogs.
+  return (
+    <>
+      <div hidden={isUnknown}>{children}</div>
+      {isUnknown && (
+        <dialog
+          ref={showModal}
+          className={styles.again}
+          aria-label="Sign in"
+          onClose={({ currentTarget }) => showModal(currentTarget)}
+        >
+          <SignIn isAgain />
+        </dialog>
+      )}
+    </>
+  );
 }
 
-function SignIn() {
+function showModal(dialog: HTMLDialogElement | null): void {
+  if (dialog?.isConnected === true) dialog.showModal();
+}
+
+function SignIn({ isAgain }: { readonly isAgain: boolean }) {
   const [apiKey, setApiKey] = useState("");
   const { data } = useQuery(ways);
   const page = window.location.href.slice(PAGES.href.length);
@@ -60,8 +87,8 @@ function SignIn() {
   const signIn = useChange();
   const submit = async (send: Send) => {
     await send("POST", "session", { body: JSON.stringify({ apiKey: apiKey.trim() }) });
-    // Everything that was refused is asked for again, the stream of changes included.
-    window.location.reload();
+    // Everything that was refused is asked for again, the stream of changes included. A reload would lose what a form holds.
+    if (!isAgain) window.location.reload();
   };
   const error = signIn.failure?.error ?? failure;
   return (
@@ -80,7 +107,11 @@ function SignIn() {
           <Mark /> Sign in to Baton
         </h1>
         {data?.hasSingleSignOn === true && (
-          <a className={buttonClass("main")} href={addressOf("session/begin", { page }).href}>
+          <a
+            className={buttonClass("main")}
+            href={addressOf("session/begin", { page }).href}
+            target={isAgain ? "_blank" : undefined}
+          >
             Sign in with your organization
           </a>
         )}

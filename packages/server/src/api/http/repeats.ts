@@ -31,6 +31,8 @@ export interface RepeatConfig {
   readonly lostSecretAdvice?: string;
   /** The handler makes its change with `writeOnce` or `changeOnce`, so it can run again if the outcome is unknown. */
   readonly hasReceipt?: true;
+  /** A request with `isDryRun` stores a report, so it uses its id as any other change does. */
+  readonly storesDryRuns?: true;
 }
 
 declare module "fastify" {
@@ -99,7 +101,9 @@ export class Repeats {
     app.addHook("onRoute", (route) => {
       if (route.method === "GET" || route.config?.repeat?.isReadOnly) return;
       const schema = { ...route.schema, [TAKES_REQUEST_ID]: true };
-      const hasDryRuns = memberOf(memberOf(schema.body, "properties"), "isDryRun") !== undefined;
+      const hasDryRuns =
+        route.config?.repeat?.storesDryRuns !== true &&
+        memberOf(memberOf(schema.body, "properties"), "isDryRun") !== undefined;
       const { handler } = route;
       route.schema = schema;
       route.handler = function (request, reply) {

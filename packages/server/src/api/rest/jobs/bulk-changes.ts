@@ -26,6 +26,7 @@ export function bulkChangeRoutes(app: HttpApp): void {
       "Runs in the background; GET /bulk-changes/{id} shows the progress. Jobs that are submitted " +
       "or become dead again after the start are excluded.",
     calls: ["bulkCancel", "bulkRedrive", "bulkChange", "bulkDelete", "bulkErase"],
+    repeat: { storesDryRuns: true },
     body: closed({
       kind: Type.Enum(BULK_CHANGE_KINDS, { type: "string" }),
       filter: FilterBody,
