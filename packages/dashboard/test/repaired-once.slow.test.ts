@@ -116,6 +116,27 @@ describe("work that a copy has repaired", { skip: whyNoBrowser() }, () => {
     await page.getByText("The original has been tried again since").waitFor();
   });
 
+  it("asks also if the form has not seen the redrive before the press", async (test) => {
+    const [id = ""] = await deadJobs(["bob"]);
+    const page = await site.visit(test, "");
+    await openCopy(page, `jobs/${id}`);
+    const pressed = Promise.withResolvers<void>();
+    await page.route(`**/api/v1/jobs/${id}*`, (route) =>
+      pressed.promise.then(() => route.continue()),
+    );
+    await site.client.redrive(id);
+
+    await press(page, "Run");
+    pressed.resolve();
+
+    await page.getByText("The original has just changed").waitFor();
+    await page.getByRole("checkbox", { name: /^Run the copy too/ }).check();
+    assert.deepEqual(await Array.fromAsync(site.client.jobs({ tag: `copy-of:${id}` })), []);
+    await press(page, "Run");
+    await page.getByRole("link", { name: /^copy of/ }).waitFor();
+    await until(() => sent.filter((to) => to === "bob").length === 2);
+  });
+
   it("stays linked to an original with the most tags, and not to one that the copy does not replace", async (test) => {
     const tags = Array.from({ length: 16 }, (_, index) => `tag-${index}`);
     const [full, template] = await deadJobs(["full", "template"], tags);

@@ -1,6 +1,8 @@
 /** What the forms that copy a job and a run have in common: the tag by which the copy takes over from its original. */
 import { useState, type ReactNode } from "react";
 
+import { isGone, parse } from "../../api/client.ts";
+import type { Send } from "../../api/use-change.ts";
 import { Consent } from "../../parts/fields.tsx";
 import { useObstacle } from "../../parts/form-context.ts";
 import { Select } from "../../parts/select.tsx";
@@ -16,14 +18,31 @@ export interface Original {
   readonly finishedAt: string | null;
 }
 
+interface Copy {
+  readonly tags: readonly string[];
+  readonly fields: ReactNode;
+  /**
+   * Reads the original at the press, because the form sees a redrive only at its next refresh.
+   *
+   * @throws if the work may be done twice, and the form has not asked about that. It then reads the original again, and asks.
+   */
+  readonly check?: (send: Send, path: "jobs" | "runs") => Promise<void>;
+}
+
+/** Why a copy that replaces its original may repeat the original's work. */
+function warningOf(opened: Original, now: Original): string | undefined {
+  if (opened.finishedAt !== null && now.finishedAt !== opened.finishedAt)
+    return "The original has been tried again since you opened this form.";
+  if (now.state === "succeeded") return "The original has succeeded since you opened this form.";
+  if (now.finishedAt !== null) return undefined;
+  return "The original has not finished. Cancel it, or both may do the work.";
+}
+
 /**
  * @param original as it is now; absent if the form copies nothing
  * @param kept the tags that the copy gets from it
  */
-export function useCopyTags(
-  original: Original | undefined,
-  kept: readonly string[] = [],
-): { readonly tags: readonly string[]; readonly fields: ReactNode } {
+export function useCopyTags(original: Original | undefined, kept: readonly string[] = []): Copy {
   const [opened] = useState(original);
   // A copy of healthy work is mostly other work. If it took over, a later failure of the original would not be listed.
   const [isReplacing, setReplacing] = useState(
@@ -35,8 +54,18 @@ export function useCopyTags(
   const isFull = own.length >= TAGS_MAX;
   const link = COPY_OF + original.id;
   if (opened.state === "succeeded") return { tags: isFull ? own : [...own, link], fields: null };
-  const isRepeated = opened.finishedAt !== null && original.finishedAt !== opened.finishedAt;
+  const warning = warningOf(opened, original);
   return {
+    // It reads also when the answer is not needed, because each press of a form must make the same requests.
+    check: async (send, path) => {
+      const text = await send("GET", `${path}/${original.id}`).catch((error: unknown) => {
+        if (error instanceof Error && isGone(error)) return undefined;
+        throw error;
+      });
+      if (text === undefined || !isReplacing || warning !== undefined) return;
+      if (warningOf(opened, parse<Original>(text)) !== undefined)
+        throw new Error("The original has just changed, so the work might be done twice.");
+    },
     tags: isReplacing ? [...own.filter((tag) => tag !== leftOut), link] : own,
     fields: (
       <>
@@ -49,14 +78,11 @@ export function useCopyTags(
           This copy replaces the original, which then counts as repaired and is not tried again
         </label>
         {isReplacing && isFull && <LeftOutTag tags={own} value={leftOut} onChange={setLeftOut} />}
-        {isReplacing && isRepeated && (
+        {isReplacing && warning !== undefined && (
           <Consent
-            warning="The original has been tried again since you opened this form."
+            warning={warning}
             consent="Run the copy too, although the work may be done twice"
           />
-        )}
-        {isReplacing && opened.finishedAt === null && (
-          <p>The original has not finished. Cancel it, or both may do the work.</p>
         )}
       </>
     ),
