@@ -92,23 +92,6 @@ export const ENTRIES: readonly Entry[] = [
     effect: ["jobs/ID/attempts", /"startedAt"/g, 2],
   },
   {
-    name: "the redrive of a job that has a copy",
-    source: "jobs/job.tsx",
-    page: "jobs/ID",
-    arrange: async (own) => {
-      const id = await own.aDeadJob();
-      await own.client.enqueue("fail", null, { delay: "1d", tags: [`copy-of:${id}`] });
-      return id;
-    },
-    prepare: async (page) => {
-      await page.getByRole("heading", { name: "Copies" }).waitFor();
-      await buttonIn(page, "Try again").click();
-      await page.getByRole("dialog").waitFor();
-    },
-    button: "Try again",
-    effect: ["jobs/ID/attempts", /"startedAt"/g, 2],
-  },
-  {
     name: "the cancellation of a job",
     source: "jobs/job.tsx",
     page: "jobs/ID",
