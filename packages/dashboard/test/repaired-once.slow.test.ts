@@ -137,6 +137,20 @@ describe("work that a copy has repaired", { skip: whyNoBrowser() }, () => {
     await until(() => sent.filter((to) => to === "bob").length === 2);
   });
 
+  it("asks if someone else has made a copy while the form was open", async (test) => {
+    const [id = ""] = await deadJobs(["eve"]);
+    const page = await site.visit(test, "");
+    await openCopy(page, `jobs/${id}`);
+    await (await site.client.enqueue(mail, "eve", { tags: [`copy-of:${id}`] })).result();
+
+    await press(page, "Run");
+
+    await page.getByRole("checkbox", { name: /^Run the copy too/ }).check();
+    assert.equal((await Array.fromAsync(site.client.jobs({ tag: `copy-of:${id}` }))).length, 1);
+    await press(page, "Run");
+    await until(() => sent.filter((to) => to === "eve").length === 2);
+  });
+
   it("stays linked to an original with the most tags, and not to one that the copy does not replace", async (test) => {
     const tags = Array.from({ length: 16 }, (_, index) => `tag-${index}`);
     const [full, template] = await deadJobs(["full", "template"], tags);

@@ -9,6 +9,8 @@ create table baton.work_copy (
   top_id      uuid    not null,
   -- The copy has succeeded, or was cancelled after it may have had its effect.
   is_done     boolean not null default false,
+  -- The original was rerun or restarted since. The row stays, so that the copy is not retried while the original does the work.
+  is_void     boolean not null default false,
   primary key (original_id, copy_id)
 );
 create index work_copy_copy on baton.work_copy (copy_id);
@@ -19,19 +21,19 @@ $$;
 
 -- Suppose that a first copy has failed too, and a second one is made of it or of the original. The second copy takes over from both.
 create function baton.work_copy_relatives(original uuid) returns setof uuid language sql stable as $$
-  (select top_id from baton.work_copy where copy_id = original order by top_id desc limit 100)
+  (select top_id from baton.work_copy where copy_id = original and not is_void order by top_id desc limit 100)
   union
   (select copy_id from baton.work_copy where original_id = original order by copy_id desc limit 100)
 $$;
 
 -- Any caller can use the tag, so only a copy with the same namespace and task counts. An original is older than its copy, or two jobs could
--- hide each other's failures.
+-- hide each other's failures. A debounced copy is as old as its latest input.
 create function baton.job_copy_add(copy uuid, copy_lane integer, made_at timestamptz, original uuid) returns void language plpgsql as $$
 declare
   lanes integer[] := array(select lane.id from baton.lane join baton.lane as own using (namespace_id, task) where own.id = copy_lane);
 begin
   -- A redrive inserts the copy again.
-  if exists (select from baton.work_copy where copy_id = copy) then return; end if;
+  if copy = original or exists (select from baton.work_copy where copy_id = copy) then return; end if;
   if not exists (select from baton.job where id = original and lane_id = any(lanes) and run_id is null and created_at < made_at
                  union all
                  select from baton.job_dead where id = original and lane_id = any(lanes) and run_id is null and created_at < made_at)
@@ -49,7 +51,10 @@ end $$;
 
 create function baton.job_note_copy() returns trigger language plpgsql as $$
 begin
-  perform baton.job_copy_add(new.id, new.lane_id, new.created_at, baton.work_copy_original(new.tags));
+  -- Debouncing has given the job other work, so its earlier links end in both directions.
+  if tg_op = 'UPDATE' then delete from baton.work_copy where copy_id = new.id or original_id = new.id; end if;
+  perform baton.job_copy_add(new.id, new.lane_id, case when tg_op = 'UPDATE' then baton.clock() else new.created_at end,
+                             baton.work_copy_original(new.tags));
   return null;
 end $$;
 
@@ -57,18 +62,20 @@ end $$;
 create function baton.run_note_copy() returns trigger language plpgsql as $$
 declare
   original uuid := baton.work_copy_original(new.tags);
+  made_at timestamptz := case when tg_op = 'UPDATE' then baton.clock() else new.created_at end;
 begin
-  if exists (select from baton.work_copy where copy_id = new.id) then return null; end if;
+  if tg_op = 'UPDATE' then delete from baton.work_copy where copy_id = new.id or original_id = new.id; end if;
+  if new.id = original then return null; end if;
   if not exists (select from (select namespace_id, workflow, parent_id, created_at from baton.run where id = original
                               union all
                               select namespace_id, workflow, parent_id, created_at from baton.run_finished
                                where id = original and outcome <> 'succeeded') as run
-                  where namespace_id = new.namespace_id and workflow = new.workflow and parent_id is null and created_at < new.created_at)
+                  where namespace_id = new.namespace_id and workflow = new.workflow and parent_id is null and created_at < made_at)
   then return null; end if;
   insert into baton.work_copy (original_id, copy_id, top_id)
   with recursive failed as (
     select id from baton.run_finished
-     where id = any(original || array(select baton.work_copy_relatives(original))) and outcome <> 'succeeded' and created_at < new.created_at
+     where id = any(original || array(select baton.work_copy_relatives(original))) and outcome <> 'succeeded' and created_at < made_at
      order by id
        for key share
   ), tree (id, top_id) as (
@@ -90,12 +97,21 @@ end $$;
 create trigger note_copy after insert on baton.job for each row
   when (new.tags is not null and new.run_id is null and new.tags::text like '%copy-of:%')
   execute function baton.job_note_copy();
+create trigger note_copy_replaced after update of tags on baton.job for each row
+  when (new.run_id is null and (old.tags::text like '%copy-of:%' or new.tags::text like '%copy-of:%')
+        and baton.work_copy_original(old.tags) is distinct from baton.work_copy_original(new.tags))
+  execute function baton.job_note_copy();
 create trigger note_copy_done after insert on baton.job_finished for each row
   when (new.tags is not null and new.tags::text like '%copy-of:%'
         and (new.state = 'succeeded' or new.state = 'cancelled' and new.error::text like '%"isInDoubt":true%'))
   execute function baton.work_copy_note_done();
+-- A retry inserts a run again, with a later revision. It must not take over then, because its original may have been rerun since.
 create trigger note_copy after insert on baton.run for each row
-  when (new.tags is not null and new.parent_id is null and new.tags::text like '%copy-of:%')
+  when (new.tags is not null and new.parent_id is null and new.revision = 1 and new.tags::text like '%copy-of:%')
+  execute function baton.run_note_copy();
+create trigger note_copy_replaced after update of tags on baton.run for each row
+  when (new.parent_id is null and (old.tags::text like '%copy-of:%' or new.tags::text like '%copy-of:%')
+        and baton.work_copy_original(old.tags) is distinct from baton.work_copy_original(new.tags))
   execute function baton.run_note_copy();
 create trigger note_copy_done after insert on baton.run_finished for each row
   when (new.tags is not null and new.tags::text like '%copy-of:%' and new.outcome = 'succeeded')

@@ -7,7 +7,7 @@ import { describe, it, type TestContext } from "node:test";
 import { aDatabase, anEmptyDatabaseConnection } from "../../test/database.ts";
 import { bulkChangeNext } from "../engine/changes/store/bulk-change.ts";
 import { isShutOut, serverStart } from "../engine/cluster/store/server.ts";
-import { jobCopies } from "../engine/jobs/store/work-copy.ts";
+import { jobRivals } from "../engine/jobs/store/work-copy.ts";
 import { settingList } from "../settings/store/setting.ts";
 import { workflowVersionMax } from "../workflows/definitions/store/workflow.ts";
 import { RESUME_KINDS } from "../workflows/runs/store/timer.ts";
@@ -324,7 +324,8 @@ describe("0300-offline-one-release", () => {
 
     await migrate(database);
 
-    assert.deepEqual([...(await jobCopies(database, [id(0), id(1)]))], [[id(0), id(2)]]);
+    const rivals = await jobRivals(database, [id(0), id(1)]);
+    assert.deepEqual([...rivals], [[id(0), { id: id(2), role: "copy" }]]);
   });
 
   async function aDatabaseOf05(t: TestContext): Promise<Database> {

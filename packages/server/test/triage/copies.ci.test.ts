@@ -125,6 +125,34 @@ describe("a dead job with a copy", () => {
     assert.deepEqual(await failures(), [one, other]);
   });
 
+  it("is repaired by a debounced job only while that job has the tag", async (t) => {
+    const { operations, job, failures } = await aStage(t);
+    const debounce = { key: "ada", delayMs: HOUR_MS };
+    const submit = (original?: string) =>
+      operations.submit([{ task: "mail", input: "null", tags: tagsOf(original), debounce }]);
+    await submit();
+    const original = await job(DEATH);
+
+    await submit(original);
+    assert.deepEqual(await failures(), []);
+    await submit();
+    assert.deepEqual(await failures(), [original]);
+  });
+
+  it("keeps its dead copy from being redriven while it is unfinished itself", async (t) => {
+    const { operations, job, failures } = await aStage(t);
+    const originalId = await job();
+    const jobId = await job(DEATH, originalId);
+
+    assert.deepEqual(await failures(), [jobId]);
+    await assert.rejects(operations.redrive(jobId), {
+      details: { jobId, reason: "repaired", originalId },
+    });
+    assert.equal((await operations.redriveMany({ task: "mail" }, undefined)).repairedCount, 1);
+    await operations.cancel(originalId, undefined);
+    await operations.redrive(jobId);
+  });
+
   it("is not repaired by a job of another task", async (t) => {
     const { job, failures } = await aStage(t);
     const original = await job(DEATH);
@@ -185,5 +213,36 @@ describe("a failed run with a copy", () => {
     await play(DEATH);
 
     await until(async () => (await failures()).length === 1);
+  });
+
+  it("is not repaired again by the retry of a copy from before its rerun", async (t) => {
+    const { operations, play, run } = await aStage(t);
+    const original = await run(DEATH);
+    const copy = await run(DEATH, original);
+    await operations.runRerun(original, "a", undefined);
+    await play(DEATH);
+    await until(async () => (await operations.runGet(original)).state === "failed");
+
+    await operations.runRetry(copy);
+
+    const { items } = await operations.runList({
+      filter: { states: ["failed"], hideRepaired: true },
+    });
+    assert.deepEqual(
+      items.map(({ id }) => id),
+      [original],
+    );
+  });
+
+  it("keeps its copy from being retried while it runs again, and after it has succeeded", async (t) => {
+    const { operations, play, run } = await aStage(t);
+    const original = await run(DEATH);
+    const copy = await run(DEATH, original);
+
+    await operations.runRerun(original, "a", undefined);
+    await assert.rejects(operations.runRetry(copy), /is unfinished or has succeeded/);
+    await play(SUCCESS);
+    await until(async () => (await operations.runGet(original)).state === "succeeded");
+    await assert.rejects(operations.runRetry(copy), /is unfinished or has succeeded/);
   });
 });

@@ -18,15 +18,20 @@ export interface Original {
   readonly finishedAt: string | null;
 }
 
+/** Only a copy with the task or workflow of its original takes over. */
+type Scope = { readonly task: string | undefined } | { readonly workflow: string };
+
+const COPIED = "Another copy of the original is unfinished or has succeeded.";
+
 interface Copy {
   readonly tags: readonly string[];
   readonly fields: ReactNode;
   /**
-   * Reads the original at the press, because the form sees a redrive only at its next refresh.
+   * Reads the original and its copies at the press, because the form sees a redrive only at its next refresh.
    *
    * @throws if the work may be done twice, and the form has not asked about that. It then reads the original again, and asks.
    */
-  readonly check?: (send: Send, path: "jobs" | "runs") => Promise<void>;
+  readonly check?: (send: Send, path: "jobs" | "runs", scope: Scope) => Promise<void>;
 }
 
 /** Why a copy that replaces its original may repeat the original's work. */
@@ -49,21 +54,28 @@ export function useCopyTags(original: Original | undefined, kept: readonly strin
     opened !== undefined && (opened.finishedAt !== null || opened.error !== null),
   );
   const [leftOut, setLeftOut] = useState("");
+  const [isCopied, setCopied] = useState(false);
   if (original === undefined || opened === undefined) return { tags: kept, fields: null };
   const own = kept.filter((tag) => !tag.startsWith(COPY_OF));
   const isFull = own.length >= TAGS_MAX;
   const link = COPY_OF + original.id;
   if (opened.state === "succeeded") return { tags: isFull ? own : [...own, link], fields: null };
-  const warning = warningOf(opened, original);
+  const warning = warningOf(opened, original) ?? (isCopied ? COPIED : undefined);
   return {
     // It reads also when the answer is not needed, because each press of a form must make the same requests.
-    check: async (send, path) => {
+    check: async (send, path, scope) => {
       const text = await send("GET", `${path}/${original.id}`).catch((error: unknown) => {
         if (error instanceof Error && isGone(error)) return undefined;
         throw error;
       });
-      if (text === undefined || !isReplacing || warning !== undefined) return;
-      if (warningOf(opened, parse<Original>(text)) !== undefined)
+      const copies = await send("GET", path, { query: { ...scope, tag: link } });
+      if (!isReplacing || warning !== undefined) return;
+      const { items } = parse<{ readonly items: readonly Original[] }>(copies);
+      if (items.some(({ state, finishedAt }) => finishedAt === null || state === "succeeded")) {
+        setCopied(true);
+        throw new Error("The original already has a copy, so the work might be done twice.");
+      }
+      if (text !== undefined && warningOf(opened, parse<Original>(text)) !== undefined)
         throw new Error("The original has just changed, so the work might be done twice.");
     },
     tags: isReplacing ? [...own.filter((tag) => tag !== leftOut), link] : own,

@@ -33,7 +33,7 @@ import { finishedFind } from "../store/job-delete.ts";
 import { changeWaiting, type ChangedJobs, type MoveToQueue } from "./change-waiting.ts";
 import { deleteJobs } from "./delete-jobs.ts";
 import { jobFind } from "../../jobs/store/job-change.ts";
-import { jobCopies } from "../../jobs/store/work-copy.ts";
+import { jobRivals } from "../../jobs/store/work-copy.ts";
 import { cancelFound, redriveFound, statesWithin, type LimitRedriven } from "./change-jobs.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
 import type { JobOwners } from "../../jobs/transactions/job-owner.ts";
@@ -158,7 +158,7 @@ async function redriveStep(
     );
     const changedJobIds = moved.map((job) => job.id);
     const queuedLaneIds = [...new Set(moved.map((job) => job.lane_id))];
-    const copies = await jobCopies(savepoint, jobIds);
+    const copies = await jobRivals(savepoint, jobIds);
     return stepOf(jobs, changedJobIds, { queuedLaneIds, changedJobIds }, (job) => {
       // The reason is inferred from the row as it was found. A job with a unique key gets `unique_key_in_use` even if it was left out because
       // another transaction had it locked.

@@ -21,7 +21,7 @@ import type { JobFilter } from "../../jobs/domain/job-filter.ts";
 import * as store from "../../jobs/store/job-change.ts";
 import { jobIsThere } from "../../jobs/store/job-read.ts";
 import { ownerOf } from "../../jobs/store/owner.ts";
-import { jobCopies } from "../../jobs/store/work-copy.ts";
+import { jobRivals } from "../../jobs/store/work-copy.ts";
 import { mergeEffects, type Effects } from "../../jobs/transactions/effects.ts";
 import { endIdleJobs } from "../../outcomes/transactions/end-jobs.ts";
 import { lockOwners, type JobOwners } from "../../jobs/transactions/job-owner.ts";
@@ -172,7 +172,14 @@ async function lockDead(tx: Db, namespaceId: number, jobId: string): Promise<str
       { jobId, state: job.state },
     );
   }
-  const copyId = (await jobCopies(tx, [jobId])).get(jobId.toLowerCase());
+  const rival = (await jobRivals(tx, [jobId])).get(jobId.toLowerCase());
+  if (rival?.role === "original")
+    throw new AppError(
+      "change_refused",
+      `Cannot redrive job ${jobId}: it is a copy, and its original ${rival.id} is unfinished or has succeeded. To do the work once more, submit a new job.`,
+      { jobId, reason: "repaired", originalId: rival.id },
+    );
+  const copyId = rival?.id;
   if (copyId !== undefined)
     throw new AppError(
       "change_refused",
@@ -230,7 +237,7 @@ export async function redriveFound(
 }> {
   const locked = await store.deadLockMany(tx, namespaceId, filter, most + 1);
   // A copy may have committed between the snapshot of that statement and its lock.
-  const copies = await jobCopies(
+  const copies = await jobRivals(
     tx,
     locked.map(({ id }) => id),
   );

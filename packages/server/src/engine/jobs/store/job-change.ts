@@ -21,7 +21,7 @@ import { rarerConditions } from "./job-filter.ts";
 import { hasNoOwner, ownerColumns, type OwnerColumns } from "./owner.ts";
 import { awaitsTick, TICK_POLL } from "./awaited-tick.ts";
 import { hasCode } from "./error-fingerprint.ts";
-import { isJobCopied } from "./work-copy.ts";
+import { hasJobRival } from "./work-copy.ts";
 
 export interface LockedJob {
   readonly id: string;
@@ -167,7 +167,7 @@ export async function deadCountLeftOut(
 ): Promise<LeftOut> {
   const [row] = await db.query<LeftOut>(sql`
     select count(*) filter (where is_in_doubt and not is_copied) as "inDoubtCount", count(*) filter (where is_copied) as "repairedCount"
-      from (select ${isInDoubt} as is_in_doubt, ${isJobCopied} as is_copied
+      from (select ${isInDoubt} as is_in_doubt, ${hasJobRival} as is_copied
               from baton.job_dead as job
              where ${filterConditions(namespaceId, { ...filter, includeRepaired: true }, false)} and job.run_id is null
             offset 0) as job`);
@@ -198,7 +198,7 @@ export function deadLockMany(
        -- A step runs again when its run is retried.
        and job.run_id is null
        and not ${isInDoubt}
-       and not ${isJobCopied}
+       and not ${hasJobRival}
        -- A case keeps this from becoming a join with the whole table: few jobs have a key, and those look it up.
        and case when job.unique_key is null then true
                 else not exists (${keyHolders})
@@ -225,7 +225,7 @@ export async function deadCountSkipped(
              - count(distinct (lane_id, unique_key)) filter (where fate = 'key_free') as "duplicateCount"
       from (select job.lane_id, job.unique_key,
                    case when job.run_id is not null then 'step'
-                        when ${isJobCopied} then 'repaired'
+                        when ${hasJobRival} then 'repaired'
                         when ${isInDoubt} then 'doubt'
                         when job.unique_key is null then 'plain'
                         when exists (${keyHolders}) then 'key_taken'

@@ -4,7 +4,7 @@
  */
 import { AppError } from "../../../base/errors.ts";
 import { withRetry } from "../../../db/retry.ts";
-import { runCopy } from "../../../engine/jobs/store/work-copy.ts";
+import { runRival } from "../../../engine/jobs/store/work-copy.ts";
 import type { WorkflowContext } from "../../context.ts";
 import {
   decisionFinder,
@@ -110,7 +110,7 @@ async function examine(
     const mayPass =
       isPlain &&
       run.state !== "running" &&
-      (await withRetry(context.db, () => runCopy(context.db, run.id))) === undefined;
+      (await withRetry(context.db, () => runRival(context.db, run.id))) === undefined;
     return mayPass ? {} : { refusal: plan };
   }
   if (run.state === "running" && !isPausedToAsk(plan))

@@ -6,7 +6,7 @@ import { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { repairCountRead } from "../../../engine/jobs/store/repair-count.ts";
-import { runCopiesForget, runCopy } from "../../../engine/jobs/store/work-copy.ts";
+import { runCopiesForget, runCopiesLock, runRival } from "../../../engine/jobs/store/work-copy.ts";
 import type { Approver } from "../../approvals/domain/approvers.ts";
 import { lockRun, type ChangedRun } from "../../decisions/transactions/change-runs.ts";
 import { deciderOf, isGraph } from "../../decisions/transactions/deciders/choose-decider.ts";
@@ -91,10 +91,15 @@ export async function admitRepair(
 
 /** A retry of a failed order whose copy has shipped would ship it again. Only a rerun or a restart asks for that. @throws RefusedChange */
 async function refuseCopied(tx: Db, runId: string): Promise<void> {
-  const copyId = await runCopy(tx, runId);
-  if (copyId === undefined) return;
+  await runCopiesLock(tx, runId);
+  const rival = await runRival(tx, runId);
+  if (rival === undefined) return;
+  const reason =
+    rival.role === "copy"
+      ? `is repaired: the copy ${rival.id} has taken over its work. If that copy has failed, retry it`
+      : `is a copy, and its original ${rival.id} is unfinished or has succeeded`;
   throw new RefusedChange(
-    `Run ${runId} is repaired: the copy ${copyId} has taken over its work. If that copy has failed, retry it. To do the work once more, rerun a step or restart the run.`,
+    `Run ${runId} ${reason}. To do the work once more, rerun a step or restart the run.`,
   );
 }
 
