@@ -19,7 +19,7 @@ export interface Original {
 }
 
 /** Only a copy with the task or workflow of its original takes over. */
-type Scope = { readonly task: string | undefined } | { readonly workflow: string };
+type Scope = { readonly task: string } | { readonly workflow: string };
 
 const COPIED = "Another copy of the original is unfinished or has succeeded.";
 
