@@ -155,7 +155,7 @@ declare
   lanes integer[] := array(select lane.id from baton.lane join baton.lane as own using (namespace_id, task) where own.id = copy_lane);
 begin
   -- A redrive inserts the copy again.
-  if exists (select from baton.work_copy where copy_id = copy) then return; end if;
+  if copy = original or exists (select from baton.work_copy where copy_id = copy) then return; end if;
   if not exists (select from baton.job where id = original and lane_id = any(lanes) and run_id is null and created_at < made_at
                  union all
                  select from baton.job_dead where id = original and lane_id = any(lanes) and run_id is null and created_at < made_at)
@@ -193,7 +193,10 @@ CREATE OR REPLACE FUNCTION baton.job_note_copy()
  LANGUAGE plpgsql
 AS $function$
 begin
-  perform baton.job_copy_add(new.id, new.lane_id, new.created_at, baton.work_copy_original(new.tags));
+  -- Debouncing has given the job other work, so its earlier links end in both directions.
+  if tg_op = 'UPDATE' then delete from baton.work_copy where copy_id = new.id or original_id = new.id; end if;
+  perform baton.job_copy_add(new.id, new.lane_id, case when tg_op = 'UPDATE' then baton.clock() else new.created_at end,
+                             baton.work_copy_original(new.tags));
   return null;
 end $function$;
 
@@ -668,18 +671,20 @@ CREATE OR REPLACE FUNCTION baton.run_note_copy()
 AS $function$
 declare
   original uuid := baton.work_copy_original(new.tags);
+  made_at timestamptz := case when tg_op = 'UPDATE' then baton.clock() else new.created_at end;
 begin
-  if exists (select from baton.work_copy where copy_id = new.id) then return null; end if;
+  if tg_op = 'UPDATE' then delete from baton.work_copy where copy_id = new.id or original_id = new.id; end if;
+  if new.id = original then return null; end if;
   if not exists (select from (select namespace_id, workflow, parent_id, created_at from baton.run where id = original
                               union all
                               select namespace_id, workflow, parent_id, created_at from baton.run_finished
                                where id = original and outcome <> 'succeeded') as run
-                  where namespace_id = new.namespace_id and workflow = new.workflow and parent_id is null and created_at < new.created_at)
+                  where namespace_id = new.namespace_id and workflow = new.workflow and parent_id is null and created_at < made_at)
   then return null; end if;
   insert into baton.work_copy (original_id, copy_id, top_id)
   with recursive failed as (
     select id from baton.run_finished
-     where id = any(original || array(select baton.work_copy_relatives(original))) and outcome <> 'succeeded' and created_at < new.created_at
+     where id = any(original || array(select baton.work_copy_relatives(original))) and outcome <> 'succeeded' and created_at < made_at
      order by id
        for key share
   ), tree (id, top_id) as (
@@ -800,7 +805,7 @@ CREATE OR REPLACE FUNCTION baton.work_copy_relatives(original uuid)
  LANGUAGE sql
  STABLE
 AS $function$
-  (select top_id from baton.work_copy where copy_id = original order by top_id desc limit 100)
+  (select top_id from baton.work_copy where copy_id = original and not is_void order by top_id desc limit 100)
   union
   (select copy_id from baton.work_copy where original_id = original order by copy_id desc limit 100)
 $function$;
@@ -2665,6 +2670,7 @@ create table baton.work_copy (
   copy_id uuid not null,
   top_id uuid not null,
   is_done boolean default false not null,
+  is_void boolean default false not null,
   constraint work_copy_pkey PRIMARY KEY (original_id, copy_id)
 );
 CREATE INDEX work_copy_copy ON baton.work_copy USING btree (copy_id);
@@ -2867,6 +2873,8 @@ CREATE TRIGGER job_scope_key BEFORE INSERT ON baton.job FOR EACH ROW WHEN ((new.
 
 CREATE TRIGGER note_copy AFTER INSERT ON baton.job FOR EACH ROW WHEN (((new.tags IS NOT NULL) AND (new.run_id IS NULL) AND ((new.tags)::text ~~ '%copy-of:%'::text))) EXECUTE FUNCTION baton.job_note_copy();
 
+CREATE TRIGGER note_copy_replaced AFTER UPDATE OF tags ON baton.job FOR EACH ROW WHEN (((new.run_id IS NULL) AND (((old.tags)::text ~~ '%copy-of:%'::text) OR ((new.tags)::text ~~ '%copy-of:%'::text)) AND (baton.work_copy_original(old.tags) IS DISTINCT FROM baton.work_copy_original(new.tags)))) EXECUTE FUNCTION baton.job_note_copy();
+
 CREATE TRIGGER note_link AFTER INSERT OR UPDATE OF input ON baton.job FOR EACH ROW WHEN ((new.options ? 'startedBy'::text)) EXECUTE FUNCTION baton.job_note_link();
 
 CREATE TRIGGER job_expiry_note AFTER INSERT ON baton.job_finished FOR EACH ROW WHEN (((new.options ?| '{retentionMs,deadRetentionMs}'::text[]) AND (new.run_id IS NULL))) EXECUTE FUNCTION baton.job_expiry_note();
@@ -2885,7 +2893,9 @@ CREATE TRIGGER require_home BEFORE INSERT ON baton.namespace FOR EACH ROW EXECUT
 
 CREATE TRIGGER delete_entry BEFORE INSERT ON baton.receipt FOR EACH ROW WHEN ((new.request_id >= 'ffffffff-0000-0000-0000-000000000000'::uuid)) EXECUTE FUNCTION baton.outbox_delete_entry();
 
-CREATE TRIGGER note_copy AFTER INSERT ON baton.run FOR EACH ROW WHEN (((new.tags IS NOT NULL) AND (new.parent_id IS NULL) AND ((new.tags)::text ~~ '%copy-of:%'::text))) EXECUTE FUNCTION baton.run_note_copy();
+CREATE TRIGGER note_copy AFTER INSERT ON baton.run FOR EACH ROW WHEN (((new.tags IS NOT NULL) AND (new.parent_id IS NULL) AND (new.revision = 1) AND ((new.tags)::text ~~ '%copy-of:%'::text))) EXECUTE FUNCTION baton.run_note_copy();
+
+CREATE TRIGGER note_copy_replaced AFTER UPDATE OF tags ON baton.run FOR EACH ROW WHEN (((new.parent_id IS NULL) AND (((old.tags)::text ~~ '%copy-of:%'::text) OR ((new.tags)::text ~~ '%copy-of:%'::text)) AND (baton.work_copy_original(old.tags) IS DISTINCT FROM baton.work_copy_original(new.tags)))) EXECUTE FUNCTION baton.run_note_copy();
 
 CREATE TRIGGER note_pin AFTER UPDATE OF pinned_version ON baton.run FOR EACH ROW WHEN ((old.pinned_version IS DISTINCT FROM new.pinned_version)) EXECUTE FUNCTION baton.run_note_pin();
 
