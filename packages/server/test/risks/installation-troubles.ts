@@ -64,6 +64,10 @@ const anOpenTransaction = (age: string) =>
     );
     await other.query("begin; select pg_current_xact_id()");
     await client.enqueue("idle", null, { delay: "1d" });
+    // A writer that began before this job and commits after the update would put a young event first, and the risk would vanish.
+    const otherWriters = `select from pg_stat_activity
+      where datname = current_database() and backend_xid is not null and application_name <> 'forgetful'`;
+    await until(async () => (await query(otherWriters)).rowCount === 0);
     await query(
       "update baton.event set at = at - $1::interval where sequence >= baton.event_horizon()",
       age,
