@@ -114,6 +114,11 @@ function HoldText({ held: { runAt = null }, hold }: HoldTextProps) {
           It ends <Time at={until} />.
         </>
       )}
+      {LIMITED.includes(kind) && (
+        <Link to="/limits" className={styles.link}>
+          Open the limits
+        </Link>
+      )}
     </>
   );
 }
@@ -121,18 +126,13 @@ function HoldText({ held: { runAt = null }, hold }: HoldTextProps) {
 /** Kinds whose limit can be changed on the page of limits. */
 const LIMITED: readonly string[] = ["limit_reached", "rate_limited"];
 
-/** The message, with a link to its limit, or to what comes first in an ordered key. */
+/** The message, with a link to what comes first in an ordered key. */
 function Reason({ hold }: { readonly hold: Hold }) {
   const { jobId, event, eventId } = hold.blocker ?? {};
   const text = reasonOf(hold);
   return (
     <>
       {visibleText(jobId ? text.replaceAll(jobId, jobId.slice(-8)) : text)}
-      {LIMITED.includes(hold.kind) && (
-        <Link to="/limits" className={styles.link}>
-          Open the limits
-        </Link>
-      )}
       {jobId && (
         <Link to="/jobs/$id" params={{ id: jobId }} className={styles.link}>
           Open the job that comes first
@@ -164,6 +164,7 @@ const SHORT_REASONS: Readonly<Record<string, string>> = {
   batch_filling: "It waits for its batch to fill",
   crash_suspected: "It is isolated after worker crashes",
   limit_reached: "Its limit is reached",
+  rate_limited: "Its rate limit is reached",
   turn_awaited: "An earlier job of its key comes first",
   key_blocked: "A dead job blocks its key",
 };
