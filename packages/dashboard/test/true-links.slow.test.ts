@@ -216,7 +216,7 @@ describe("links and times in the dashboard", { skip: whyNoBrowser() }, () => {
     const screens = {
       [`jobs/${job.id}`]: "connecting",
       [`jobs?finishedBefore=${until.toISOString()}`]: "Took",
-      [`compare?a=${job.id}`]: "Worked",
+      [`compare?a=${job.id}&b=${job.id}`]: "Worked",
       [`errors/${errors.items[0]?.fingerprint}`]: "First seen",
       [`runs/${runId}?view=table&step=book`]: /\d\d:\d\d:\d\d\.\d{3}/,
       "workflows/order": "since",

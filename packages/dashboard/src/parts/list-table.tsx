@@ -55,7 +55,10 @@ export function ListTable<Row>({ rows, columns, actions, keyOf }: ListTableProps
       {rows.map((row, index) => (
         <tr key={keyOf(row, index)} className={table.row}>
           {cells.map(([name, cell], place) => (
-            <td key={name} className={`${table.text} ${place === 0 ? table.wide : table.soft}`}>
+            <td
+              key={name}
+              className={`${table.text} ${place === 0 ? `${table.wide} ${table.words}` : table.soft}`}
+            >
               {cell(row)}
             </td>
           ))}

@@ -22,8 +22,8 @@ export function NamespaceChoice() {
     allowed ??
     (homed.length > 0 ? homed.map(({ namespace }) => namespace) : all.map(({ name }) => name));
   const current = NAMESPACE ?? DEFAULT;
-  if (known.length < 2 && current === DEFAULT) return null;
   const names = [...new Set([current, ...known])].sort();
+  if (names.length < 2 && current === DEFAULT) return null;
   const choose = (name: string) => {
     const url = new URL(PAGES);
     // The proxy of several installations leads to the home of a namespace that is named.

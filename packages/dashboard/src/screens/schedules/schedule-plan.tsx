@@ -47,7 +47,7 @@ export function SchedulePlan({ name, rule }: SchedulePlanProps) {
   return (
     <section className={styles.plan} aria-label="Plan">
       <h2>{data.summary}</h2>
-      {name !== undefined && (
+      {name !== undefined && ticks.length > 0 && (
         <p className={styles.counts}>
           {isChanged
             ? (["removed", "added", "kept"] as const).map((change) => (
@@ -58,7 +58,9 @@ export function SchedulePlan({ name, rule }: SchedulePlanProps) {
             : "The same ticks as now."}
         </p>
       )}
-      {ticks.length === 0 && <p>It never ticks.</p>}
+      {ticks.length === 0 && (
+        <p>{data.until === undefined ? "It never ticks." : "It has no tick in this period."}</p>
+      )}
       <ol className={styles.ticks}>
         {ticks.slice(0, SHOWN_TICKS).map(({ change, tick }) => (
           <TickItem
