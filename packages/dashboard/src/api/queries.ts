@@ -38,6 +38,7 @@ import type { Send } from "./use-change.ts";
 
 const POLL_MS = 5_000;
 const COUNT_MS = 60_000;
+const SMALL_COUNT_MS = 15_000;
 /** Servers write their counts some seconds after a change, so the read that follows the change can miss them. */
 const HISTORY_MS = 20_000;
 const WATCH_MS = 1_500;
@@ -124,7 +125,9 @@ export const counts = (filter: JobFilter, isExact: boolean) =>
     queryKey: ["counts", filter, isExact],
     queryFn: ({ signal }) =>
       getJobs<JobCounts>("jobs/count", { query: { ...filter, quick: String(!isExact) }, signal }),
-    refetchInterval: COUNT_MS,
+    // The live feed does not announce every change, such as a deletion, so a small count is also polled often.
+    refetchInterval: ({ state }) =>
+      isExact || state.data?.isPartial !== false ? COUNT_MS : SMALL_COUNT_MS,
     staleTime: POLL_MS,
   });
 
