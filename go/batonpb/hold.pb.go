@@ -539,7 +539,9 @@ type Explanation struct {
 	// The first and the latest 19 app events of the job or run. Empty without app_events:read for all tasks.
 	Events []*RelatedEvent `protobuf:"bytes,10,rep,name=events,proto3" json:"events,omitempty"`
 	// Of the job's latest 20 attempts, oldest first.
-	Batches       []*AttemptBatch `protobuf:"bytes,11,rep,name=batches,proto3" json:"batches,omitempty"`
+	Batches []*AttemptBatch `protobuf:"bytes,11,rep,name=batches,proto3" json:"batches,omitempty"`
+	// The schedule or webhook that has started the job or run. Needs schedules:read or webhooks:read. An app event is in events.
+	Starter       *Starter `protobuf:"bytes,12,opt,name=starter,proto3" json:"starter,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -651,6 +653,77 @@ func (x *Explanation) GetBatches() []*AttemptBatch {
 	return nil
 }
 
+func (x *Explanation) GetStarter() *Starter {
+	if x != nil {
+		return x.Starter
+	}
+	return nil
+}
+
+// A schedule, or a delivery to a webhook.
+type Starter struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// schedule or webhook.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// Absent: the schedule was deleted.
+	Name *string `protobuf:"bytes,2,opt,name=name,proto3,oneof" json:"name,omitempty"`
+	// The sender's id of a webhook's delivery.
+	DeliveryId    *string `protobuf:"bytes,3,opt,name=delivery_id,json=deliveryId,proto3,oneof" json:"delivery_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Starter) Reset() {
+	*x = Starter{}
+	mi := &file_baton_v1_hold_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Starter) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Starter) ProtoMessage() {}
+
+func (x *Starter) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_hold_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Starter.ProtoReflect.Descriptor instead.
+func (*Starter) Descriptor() ([]byte, []int) {
+	return file_baton_v1_hold_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Starter) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Starter) GetName() string {
+	if x != nil && x.Name != nil {
+		return *x.Name
+	}
+	return ""
+}
+
+func (x *Starter) GetDeliveryId() string {
+	if x != nil && x.DeliveryId != nil {
+		return *x.DeliveryId
+	}
+	return ""
+}
+
 // An app event that was meant for a job or run.
 type RelatedEvent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -668,7 +741,7 @@ type RelatedEvent struct {
 
 func (x *RelatedEvent) Reset() {
 	*x = RelatedEvent{}
-	mi := &file_baton_v1_hold_proto_msgTypes[10]
+	mi := &file_baton_v1_hold_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -680,7 +753,7 @@ func (x *RelatedEvent) String() string {
 func (*RelatedEvent) ProtoMessage() {}
 
 func (x *RelatedEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_hold_proto_msgTypes[10]
+	mi := &file_baton_v1_hold_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -693,7 +766,7 @@ func (x *RelatedEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelatedEvent.ProtoReflect.Descriptor instead.
 func (*RelatedEvent) Descriptor() ([]byte, []int) {
-	return file_baton_v1_hold_proto_rawDescGZIP(), []int{10}
+	return file_baton_v1_hold_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RelatedEvent) GetName() string {
@@ -754,7 +827,7 @@ type AttemptBatch struct {
 
 func (x *AttemptBatch) Reset() {
 	*x = AttemptBatch{}
-	mi := &file_baton_v1_hold_proto_msgTypes[11]
+	mi := &file_baton_v1_hold_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -766,7 +839,7 @@ func (x *AttemptBatch) String() string {
 func (*AttemptBatch) ProtoMessage() {}
 
 func (x *AttemptBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_hold_proto_msgTypes[11]
+	mi := &file_baton_v1_hold_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -779,7 +852,7 @@ func (x *AttemptBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptBatch.ProtoReflect.Descriptor instead.
 func (*AttemptBatch) Descriptor() ([]byte, []int) {
-	return file_baton_v1_hold_proto_rawDescGZIP(), []int{11}
+	return file_baton_v1_hold_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *AttemptBatch) GetAttempt() int32 {
@@ -821,7 +894,7 @@ type OtherItem struct {
 
 func (x *OtherItem) Reset() {
 	*x = OtherItem{}
-	mi := &file_baton_v1_hold_proto_msgTypes[12]
+	mi := &file_baton_v1_hold_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -833,7 +906,7 @@ func (x *OtherItem) String() string {
 func (*OtherItem) ProtoMessage() {}
 
 func (x *OtherItem) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_hold_proto_msgTypes[12]
+	mi := &file_baton_v1_hold_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -846,7 +919,7 @@ func (x *OtherItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OtherItem.ProtoReflect.Descriptor instead.
 func (*OtherItem) Descriptor() ([]byte, []int) {
-	return file_baton_v1_hold_proto_rawDescGZIP(), []int{12}
+	return file_baton_v1_hold_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *OtherItem) GetJobId() string {
@@ -879,7 +952,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_baton_v1_hold_proto_msgTypes[13]
+	mi := &file_baton_v1_hold_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -891,7 +964,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_hold_proto_msgTypes[13]
+	mi := &file_baton_v1_hold_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -904,7 +977,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_baton_v1_hold_proto_rawDescGZIP(), []int{13}
+	return file_baton_v1_hold_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Forecast) GetAt() *timestamppb.Timestamp {
@@ -943,7 +1016,7 @@ type ListRisksRequest struct {
 
 func (x *ListRisksRequest) Reset() {
 	*x = ListRisksRequest{}
-	mi := &file_baton_v1_hold_proto_msgTypes[14]
+	mi := &file_baton_v1_hold_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -955,7 +1028,7 @@ func (x *ListRisksRequest) String() string {
 func (*ListRisksRequest) ProtoMessage() {}
 
 func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_hold_proto_msgTypes[14]
+	mi := &file_baton_v1_hold_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -968,7 +1041,7 @@ func (x *ListRisksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRisksRequest.ProtoReflect.Descriptor instead.
 func (*ListRisksRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_hold_proto_rawDescGZIP(), []int{14}
+	return file_baton_v1_hold_proto_rawDescGZIP(), []int{15}
 }
 
 type ListRisksResponse struct {
@@ -981,7 +1054,7 @@ type ListRisksResponse struct {
 
 func (x *ListRisksResponse) Reset() {
 	*x = ListRisksResponse{}
-	mi := &file_baton_v1_hold_proto_msgTypes[15]
+	mi := &file_baton_v1_hold_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -993,7 +1066,7 @@ func (x *ListRisksResponse) String() string {
 func (*ListRisksResponse) ProtoMessage() {}
 
 func (x *ListRisksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_hold_proto_msgTypes[15]
+	mi := &file_baton_v1_hold_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1006,7 +1079,7 @@ func (x *ListRisksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRisksResponse.ProtoReflect.Descriptor instead.
 func (*ListRisksResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_hold_proto_rawDescGZIP(), []int{15}
+	return file_baton_v1_hold_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListRisksResponse) GetRisks() []*Risk {
@@ -1033,7 +1106,7 @@ type Risk struct {
 	Since *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=since,proto3" json:"since,omitempty"`
 	// The sum of all its subjects' counts. Counting is bounded.
 	Count int64 `protobuf:"varint,8,opt,name=count,proto3" json:"count,omitempty"`
-	// The latest 10.
+	// The 10 that affect the most work.
 	Subjects []*RiskSubject `protobuf:"bytes,9,rep,name=subjects,proto3" json:"subjects,omitempty"`
 	// For many subjects at once.
 	Repairs []*RiskRepair `protobuf:"bytes,10,rep,name=repairs,proto3" json:"repairs,omitempty"`
@@ -1047,7 +1120,7 @@ type Risk struct {
 
 func (x *Risk) Reset() {
 	*x = Risk{}
-	mi := &file_baton_v1_hold_proto_msgTypes[16]
+	mi := &file_baton_v1_hold_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1059,7 +1132,7 @@ func (x *Risk) String() string {
 func (*Risk) ProtoMessage() {}
 
 func (x *Risk) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_hold_proto_msgTypes[16]
+	mi := &file_baton_v1_hold_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1072,7 +1145,7 @@ func (x *Risk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Risk.ProtoReflect.Descriptor instead.
 func (*Risk) Descriptor() ([]byte, []int) {
-	return file_baton_v1_hold_proto_rawDescGZIP(), []int{16}
+	return file_baton_v1_hold_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Risk) GetKind() string {
@@ -1208,7 +1281,7 @@ type RiskSubject struct {
 
 func (x *RiskSubject) Reset() {
 	*x = RiskSubject{}
-	mi := &file_baton_v1_hold_proto_msgTypes[17]
+	mi := &file_baton_v1_hold_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1220,7 +1293,7 @@ func (x *RiskSubject) String() string {
 func (*RiskSubject) ProtoMessage() {}
 
 func (x *RiskSubject) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_hold_proto_msgTypes[17]
+	mi := &file_baton_v1_hold_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1233,7 +1306,7 @@ func (x *RiskSubject) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RiskSubject.ProtoReflect.Descriptor instead.
 func (*RiskSubject) Descriptor() ([]byte, []int) {
-	return file_baton_v1_hold_proto_rawDescGZIP(), []int{17}
+	return file_baton_v1_hold_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RiskSubject) GetName() string {
@@ -1446,7 +1519,7 @@ type RiskRepair struct {
 
 func (x *RiskRepair) Reset() {
 	*x = RiskRepair{}
-	mi := &file_baton_v1_hold_proto_msgTypes[18]
+	mi := &file_baton_v1_hold_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1458,7 +1531,7 @@ func (x *RiskRepair) String() string {
 func (*RiskRepair) ProtoMessage() {}
 
 func (x *RiskRepair) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_hold_proto_msgTypes[18]
+	mi := &file_baton_v1_hold_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1471,7 +1544,7 @@ func (x *RiskRepair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RiskRepair.ProtoReflect.Descriptor instead.
 func (*RiskRepair) Descriptor() ([]byte, []int) {
-	return file_baton_v1_hold_proto_rawDescGZIP(), []int{18}
+	return file_baton_v1_hold_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RiskRepair) GetSummary() string {
@@ -1531,7 +1604,7 @@ const file_baton_v1_hold_proto_rawDesc = "" +
 	"\x0eResumeResponse\"8\n" +
 	"\x0eExplainRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"\xfd\x03\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\xaa\x04\n" +
 	"\vExplanation\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -1544,10 +1617,18 @@ const file_baton_v1_hold_proto_rawDesc = "" +
 	"\x05risks\x18\t \x03(\v2\x0e.baton.v1.RiskR\x05risks\x12.\n" +
 	"\x06events\x18\n" +
 	" \x03(\v2\x16.baton.v1.RelatedEventR\x06events\x120\n" +
-	"\abatches\x18\v \x03(\v2\x16.baton.v1.AttemptBatchR\abatchesB\x10\n" +
+	"\abatches\x18\v \x03(\v2\x16.baton.v1.AttemptBatchR\abatches\x12+\n" +
+	"\astarter\x18\f \x01(\v2\x11.baton.v1.StarterR\astarterB\x10\n" +
 	"\x0e_waiting_countB\x15\n" +
 	"\x13_started_per_secondB\x15\n" +
-	"\x13_arrived_per_second\"\xb4\x01\n" +
+	"\x13_arrived_per_second\"u\n" +
+	"\aStarter\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x17\n" +
+	"\x04name\x18\x02 \x01(\tH\x00R\x04name\x88\x01\x01\x12$\n" +
+	"\vdelivery_id\x18\x03 \x01(\tH\x01R\n" +
+	"deliveryId\x88\x01\x01B\a\n" +
+	"\x05_nameB\x0e\n" +
+	"\f_delivery_id\"\xb4\x01\n" +
 	"\fRelatedEvent\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12*\n" +
@@ -1676,7 +1757,7 @@ func file_baton_v1_hold_proto_rawDescGZIP() []byte {
 	return file_baton_v1_hold_proto_rawDescData
 }
 
-var file_baton_v1_hold_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_baton_v1_hold_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_baton_v1_hold_proto_goTypes = []any{
 	(*DismissRiskRequest)(nil),    // 0: baton.v1.DismissRiskRequest
 	(*DismissRiskResponse)(nil),   // 1: baton.v1.DismissRiskResponse
@@ -1688,58 +1769,60 @@ var file_baton_v1_hold_proto_goTypes = []any{
 	(*ResumeResponse)(nil),        // 7: baton.v1.ResumeResponse
 	(*ExplainRequest)(nil),        // 8: baton.v1.ExplainRequest
 	(*Explanation)(nil),           // 9: baton.v1.Explanation
-	(*RelatedEvent)(nil),          // 10: baton.v1.RelatedEvent
-	(*AttemptBatch)(nil),          // 11: baton.v1.AttemptBatch
-	(*OtherItem)(nil),             // 12: baton.v1.OtherItem
-	(*Forecast)(nil),              // 13: baton.v1.Forecast
-	(*ListRisksRequest)(nil),      // 14: baton.v1.ListRisksRequest
-	(*ListRisksResponse)(nil),     // 15: baton.v1.ListRisksResponse
-	(*Risk)(nil),                  // 16: baton.v1.Risk
-	(*RiskSubject)(nil),           // 17: baton.v1.RiskSubject
-	(*RiskRepair)(nil),            // 18: baton.v1.RiskRepair
-	(*timestamppb.Timestamp)(nil), // 19: google.protobuf.Timestamp
-	(*Hold)(nil),                  // 20: baton.v1.Hold
+	(*Starter)(nil),               // 10: baton.v1.Starter
+	(*RelatedEvent)(nil),          // 11: baton.v1.RelatedEvent
+	(*AttemptBatch)(nil),          // 12: baton.v1.AttemptBatch
+	(*OtherItem)(nil),             // 13: baton.v1.OtherItem
+	(*Forecast)(nil),              // 14: baton.v1.Forecast
+	(*ListRisksRequest)(nil),      // 15: baton.v1.ListRisksRequest
+	(*ListRisksResponse)(nil),     // 16: baton.v1.ListRisksResponse
+	(*Risk)(nil),                  // 17: baton.v1.Risk
+	(*RiskSubject)(nil),           // 18: baton.v1.RiskSubject
+	(*RiskRepair)(nil),            // 19: baton.v1.RiskRepair
+	(*timestamppb.Timestamp)(nil), // 20: google.protobuf.Timestamp
+	(*Hold)(nil),                  // 21: baton.v1.Hold
 }
 var file_baton_v1_hold_proto_depIdxs = []int32{
-	19, // 0: baton.v1.DismissRiskRequest.before:type_name -> google.protobuf.Timestamp
+	20, // 0: baton.v1.DismissRiskRequest.before:type_name -> google.protobuf.Timestamp
 	4,  // 1: baton.v1.ListHoldsResponse.pauses:type_name -> baton.v1.Pause
-	19, // 2: baton.v1.Pause.at:type_name -> google.protobuf.Timestamp
-	19, // 3: baton.v1.Pause.until:type_name -> google.protobuf.Timestamp
-	19, // 4: baton.v1.PauseRequest.until:type_name -> google.protobuf.Timestamp
-	20, // 5: baton.v1.Explanation.holds:type_name -> baton.v1.Hold
-	13, // 6: baton.v1.Explanation.forecast:type_name -> baton.v1.Forecast
-	16, // 7: baton.v1.Explanation.risks:type_name -> baton.v1.Risk
-	10, // 8: baton.v1.Explanation.events:type_name -> baton.v1.RelatedEvent
-	11, // 9: baton.v1.Explanation.batches:type_name -> baton.v1.AttemptBatch
-	19, // 10: baton.v1.RelatedEvent.at:type_name -> google.protobuf.Timestamp
-	12, // 11: baton.v1.AttemptBatch.others:type_name -> baton.v1.OtherItem
-	19, // 12: baton.v1.Forecast.at:type_name -> google.protobuf.Timestamp
-	19, // 13: baton.v1.Forecast.earliest_at:type_name -> google.protobuf.Timestamp
-	19, // 14: baton.v1.Forecast.latest_at:type_name -> google.protobuf.Timestamp
-	16, // 15: baton.v1.ListRisksResponse.risks:type_name -> baton.v1.Risk
-	19, // 16: baton.v1.Risk.since:type_name -> google.protobuf.Timestamp
-	17, // 17: baton.v1.Risk.subjects:type_name -> baton.v1.RiskSubject
-	18, // 18: baton.v1.Risk.repairs:type_name -> baton.v1.RiskRepair
-	19, // 19: baton.v1.RiskSubject.since:type_name -> google.protobuf.Timestamp
-	18, // 20: baton.v1.RiskSubject.repairs:type_name -> baton.v1.RiskRepair
-	18, // 21: baton.v1.RiskSubject.dismissal:type_name -> baton.v1.RiskRepair
-	2,  // 22: baton.v1.HoldService.List:input_type -> baton.v1.ListHoldsRequest
-	5,  // 23: baton.v1.HoldService.Pause:input_type -> baton.v1.PauseRequest
-	6,  // 24: baton.v1.HoldService.Resume:input_type -> baton.v1.ResumeRequest
-	8,  // 25: baton.v1.HoldService.Explain:input_type -> baton.v1.ExplainRequest
-	14, // 26: baton.v1.HoldService.ListRisks:input_type -> baton.v1.ListRisksRequest
-	0,  // 27: baton.v1.HoldService.DismissRisk:input_type -> baton.v1.DismissRiskRequest
-	3,  // 28: baton.v1.HoldService.List:output_type -> baton.v1.ListHoldsResponse
-	4,  // 29: baton.v1.HoldService.Pause:output_type -> baton.v1.Pause
-	7,  // 30: baton.v1.HoldService.Resume:output_type -> baton.v1.ResumeResponse
-	9,  // 31: baton.v1.HoldService.Explain:output_type -> baton.v1.Explanation
-	15, // 32: baton.v1.HoldService.ListRisks:output_type -> baton.v1.ListRisksResponse
-	1,  // 33: baton.v1.HoldService.DismissRisk:output_type -> baton.v1.DismissRiskResponse
-	28, // [28:34] is the sub-list for method output_type
-	22, // [22:28] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	20, // 2: baton.v1.Pause.at:type_name -> google.protobuf.Timestamp
+	20, // 3: baton.v1.Pause.until:type_name -> google.protobuf.Timestamp
+	20, // 4: baton.v1.PauseRequest.until:type_name -> google.protobuf.Timestamp
+	21, // 5: baton.v1.Explanation.holds:type_name -> baton.v1.Hold
+	14, // 6: baton.v1.Explanation.forecast:type_name -> baton.v1.Forecast
+	17, // 7: baton.v1.Explanation.risks:type_name -> baton.v1.Risk
+	11, // 8: baton.v1.Explanation.events:type_name -> baton.v1.RelatedEvent
+	12, // 9: baton.v1.Explanation.batches:type_name -> baton.v1.AttemptBatch
+	10, // 10: baton.v1.Explanation.starter:type_name -> baton.v1.Starter
+	20, // 11: baton.v1.RelatedEvent.at:type_name -> google.protobuf.Timestamp
+	13, // 12: baton.v1.AttemptBatch.others:type_name -> baton.v1.OtherItem
+	20, // 13: baton.v1.Forecast.at:type_name -> google.protobuf.Timestamp
+	20, // 14: baton.v1.Forecast.earliest_at:type_name -> google.protobuf.Timestamp
+	20, // 15: baton.v1.Forecast.latest_at:type_name -> google.protobuf.Timestamp
+	17, // 16: baton.v1.ListRisksResponse.risks:type_name -> baton.v1.Risk
+	20, // 17: baton.v1.Risk.since:type_name -> google.protobuf.Timestamp
+	18, // 18: baton.v1.Risk.subjects:type_name -> baton.v1.RiskSubject
+	19, // 19: baton.v1.Risk.repairs:type_name -> baton.v1.RiskRepair
+	20, // 20: baton.v1.RiskSubject.since:type_name -> google.protobuf.Timestamp
+	19, // 21: baton.v1.RiskSubject.repairs:type_name -> baton.v1.RiskRepair
+	19, // 22: baton.v1.RiskSubject.dismissal:type_name -> baton.v1.RiskRepair
+	2,  // 23: baton.v1.HoldService.List:input_type -> baton.v1.ListHoldsRequest
+	5,  // 24: baton.v1.HoldService.Pause:input_type -> baton.v1.PauseRequest
+	6,  // 25: baton.v1.HoldService.Resume:input_type -> baton.v1.ResumeRequest
+	8,  // 26: baton.v1.HoldService.Explain:input_type -> baton.v1.ExplainRequest
+	15, // 27: baton.v1.HoldService.ListRisks:input_type -> baton.v1.ListRisksRequest
+	0,  // 28: baton.v1.HoldService.DismissRisk:input_type -> baton.v1.DismissRiskRequest
+	3,  // 29: baton.v1.HoldService.List:output_type -> baton.v1.ListHoldsResponse
+	4,  // 30: baton.v1.HoldService.Pause:output_type -> baton.v1.Pause
+	7,  // 31: baton.v1.HoldService.Resume:output_type -> baton.v1.ResumeResponse
+	9,  // 32: baton.v1.HoldService.Explain:output_type -> baton.v1.Explanation
+	16, // 33: baton.v1.HoldService.ListRisks:output_type -> baton.v1.ListRisksResponse
+	1,  // 34: baton.v1.HoldService.DismissRisk:output_type -> baton.v1.DismissRiskResponse
+	29, // [29:35] is the sub-list for method output_type
+	23, // [23:29] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_baton_v1_hold_proto_init() }
@@ -1751,15 +1834,16 @@ func file_baton_v1_hold_proto_init() {
 	file_baton_v1_hold_proto_msgTypes[0].OneofWrappers = []any{}
 	file_baton_v1_hold_proto_msgTypes[9].OneofWrappers = []any{}
 	file_baton_v1_hold_proto_msgTypes[10].OneofWrappers = []any{}
-	file_baton_v1_hold_proto_msgTypes[16].OneofWrappers = []any{}
+	file_baton_v1_hold_proto_msgTypes[11].OneofWrappers = []any{}
 	file_baton_v1_hold_proto_msgTypes[17].OneofWrappers = []any{}
+	file_baton_v1_hold_proto_msgTypes[18].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_baton_v1_hold_proto_rawDesc), len(file_baton_v1_hold_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   19,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -2496,7 +2496,9 @@ type JobFilter struct {
 	// The first characters of the id, at least 8. Servers of schema 0075 and before ignore it.
 	IdPrefix *string `protobuf:"bytes,11,opt,name=id_prefix,json=idPrefix,proto3,oneof" json:"id_prefix,omitempty"`
 	// A change refuses a filter without conditions, unless this is true. Conditions still apply, and reads ignore it.
-	All           *bool `protobuf:"varint,12,opt,name=all,proto3,oneof" json:"all,omitempty"`
+	All *bool `protobuf:"varint,12,opt,name=all,proto3,oneof" json:"all,omitempty"`
+	// True: only unfinished jobs that have had a failed or lost attempt, in any state. False: only the others.
+	IsRetrying    *bool `protobuf:"varint,13,opt,name=is_retrying,json=isRetrying,proto3,oneof" json:"is_retrying,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2615,9 +2617,17 @@ func (x *JobFilter) GetAll() bool {
 	return false
 }
 
+func (x *JobFilter) GetIsRetrying() bool {
+	if x != nil && x.IsRetrying != nil {
+		return *x.IsRetrying
+	}
+	return false
+}
+
 type CountJobsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Filter        *JobFilter             `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
+	IncludeKinds  *bool                  `protobuf:"varint,2,opt,name=include_kinds,json=includeKinds,proto3,oneof" json:"include_kinds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2659,12 +2669,21 @@ func (x *CountJobsRequest) GetFilter() *JobFilter {
 	return nil
 }
 
+func (x *CountJobsRequest) GetIncludeKinds() bool {
+	if x != nil && x.IncludeKinds != nil {
+		return *x.IncludeKinds
+	}
+	return false
+}
+
 type CountJobsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// States without jobs are left out.
 	Counts []*StateCount `protobuf:"bytes,1,rep,name=counts,proto3" json:"counts,omitempty"`
 	// True when more than 1,000,000 jobs match; counting stops there.
-	IsPartial     bool `protobuf:"varint,2,opt,name=is_partial,json=isPartial,proto3" json:"is_partial,omitempty"`
+	IsPartial bool `protobuf:"varint,2,opt,name=is_partial,json=isPartial,proto3" json:"is_partial,omitempty"`
+	// With include_kinds: the same jobs by kind and task.
+	Kinds         []*JobKindCount `protobuf:"bytes,3,rep,name=kinds,proto3" json:"kinds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2713,6 +2732,92 @@ func (x *CountJobsResponse) GetIsPartial() bool {
 	return false
 }
 
+func (x *CountJobsResponse) GetKinds() []*JobKindCount {
+	if x != nil {
+		return x.Kinds
+	}
+	return nil
+}
+
+type JobKindCount struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// retrying: it waits for another attempt. repaired: it is dead, and a copy has taken over. Otherwise the state, so scheduled means delayed on purpose.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// Absent: all but the 10 tasks with the most such jobs.
+	Task  *string `protobuf:"bytes,2,opt,name=task,proto3,oneof" json:"task,omitempty"`
+	Count int64   `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	// The range of the start times of those that are scheduled.
+	FirstRunAt    *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=first_run_at,json=firstRunAt,proto3" json:"first_run_at,omitempty"`
+	LastRunAt     *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=last_run_at,json=lastRunAt,proto3" json:"last_run_at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobKindCount) Reset() {
+	*x = JobKindCount{}
+	mi := &file_baton_v1_job_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobKindCount) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobKindCount) ProtoMessage() {}
+
+func (x *JobKindCount) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_job_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobKindCount.ProtoReflect.Descriptor instead.
+func (*JobKindCount) Descriptor() ([]byte, []int) {
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *JobKindCount) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *JobKindCount) GetTask() string {
+	if x != nil && x.Task != nil {
+		return *x.Task
+	}
+	return ""
+}
+
+func (x *JobKindCount) GetCount() int64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *JobKindCount) GetFirstRunAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.FirstRunAt
+	}
+	return nil
+}
+
+func (x *JobKindCount) GetLastRunAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.LastRunAt
+	}
+	return nil
+}
+
 type StateCount struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	State         string                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
@@ -2723,7 +2828,7 @@ type StateCount struct {
 
 func (x *StateCount) Reset() {
 	*x = StateCount{}
-	mi := &file_baton_v1_job_proto_msgTypes[36]
+	mi := &file_baton_v1_job_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2735,7 +2840,7 @@ func (x *StateCount) String() string {
 func (*StateCount) ProtoMessage() {}
 
 func (x *StateCount) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_job_proto_msgTypes[36]
+	mi := &file_baton_v1_job_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2748,7 +2853,7 @@ func (x *StateCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateCount.ProtoReflect.Descriptor instead.
 func (*StateCount) Descriptor() ([]byte, []int) {
-	return file_baton_v1_job_proto_rawDescGZIP(), []int{36}
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *StateCount) GetState() string {
@@ -2777,7 +2882,7 @@ type ListErrorsRequest struct {
 
 func (x *ListErrorsRequest) Reset() {
 	*x = ListErrorsRequest{}
-	mi := &file_baton_v1_job_proto_msgTypes[37]
+	mi := &file_baton_v1_job_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2789,7 +2894,7 @@ func (x *ListErrorsRequest) String() string {
 func (*ListErrorsRequest) ProtoMessage() {}
 
 func (x *ListErrorsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_job_proto_msgTypes[37]
+	mi := &file_baton_v1_job_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2802,7 +2907,7 @@ func (x *ListErrorsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErrorsRequest.ProtoReflect.Descriptor instead.
 func (*ListErrorsRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_job_proto_rawDescGZIP(), []int{37}
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListErrorsRequest) GetFilter() *JobFilter {
@@ -2830,7 +2935,7 @@ type ListErrorsResponse struct {
 
 func (x *ListErrorsResponse) Reset() {
 	*x = ListErrorsResponse{}
-	mi := &file_baton_v1_job_proto_msgTypes[38]
+	mi := &file_baton_v1_job_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2842,7 +2947,7 @@ func (x *ListErrorsResponse) String() string {
 func (*ListErrorsResponse) ProtoMessage() {}
 
 func (x *ListErrorsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_job_proto_msgTypes[38]
+	mi := &file_baton_v1_job_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2855,7 +2960,7 @@ func (x *ListErrorsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErrorsResponse.ProtoReflect.Descriptor instead.
 func (*ListErrorsResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_job_proto_rawDescGZIP(), []int{38}
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ListErrorsResponse) GetGroups() []*ErrorGroup {
@@ -2901,7 +3006,7 @@ type ErrorGroup struct {
 
 func (x *ErrorGroup) Reset() {
 	*x = ErrorGroup{}
-	mi := &file_baton_v1_job_proto_msgTypes[39]
+	mi := &file_baton_v1_job_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2913,7 +3018,7 @@ func (x *ErrorGroup) String() string {
 func (*ErrorGroup) ProtoMessage() {}
 
 func (x *ErrorGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_job_proto_msgTypes[39]
+	mi := &file_baton_v1_job_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2926,7 +3031,7 @@ func (x *ErrorGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorGroup.ProtoReflect.Descriptor instead.
 func (*ErrorGroup) Descriptor() ([]byte, []int) {
-	return file_baton_v1_job_proto_rawDescGZIP(), []int{39}
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ErrorGroup) GetTask() string {
@@ -3033,7 +3138,7 @@ type KnownError struct {
 
 func (x *KnownError) Reset() {
 	*x = KnownError{}
-	mi := &file_baton_v1_job_proto_msgTypes[40]
+	mi := &file_baton_v1_job_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3045,7 +3150,7 @@ func (x *KnownError) String() string {
 func (*KnownError) ProtoMessage() {}
 
 func (x *KnownError) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_job_proto_msgTypes[40]
+	mi := &file_baton_v1_job_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3058,7 +3163,7 @@ func (x *KnownError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownError.ProtoReflect.Descriptor instead.
 func (*KnownError) Descriptor() ([]byte, []int) {
-	return file_baton_v1_job_proto_rawDescGZIP(), []int{40}
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *KnownError) GetAt() *timestamppb.Timestamp {
@@ -3106,7 +3211,7 @@ type SearchRequest struct {
 
 func (x *SearchRequest) Reset() {
 	*x = SearchRequest{}
-	mi := &file_baton_v1_job_proto_msgTypes[41]
+	mi := &file_baton_v1_job_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3118,7 +3223,7 @@ func (x *SearchRequest) String() string {
 func (*SearchRequest) ProtoMessage() {}
 
 func (x *SearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_job_proto_msgTypes[41]
+	mi := &file_baton_v1_job_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3131,7 +3236,7 @@ func (x *SearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRequest.ProtoReflect.Descriptor instead.
 func (*SearchRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_job_proto_rawDescGZIP(), []int{41}
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SearchRequest) GetQuery() string {
@@ -3184,7 +3289,7 @@ type SearchResponse struct {
 
 func (x *SearchResponse) Reset() {
 	*x = SearchResponse{}
-	mi := &file_baton_v1_job_proto_msgTypes[42]
+	mi := &file_baton_v1_job_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3196,7 +3301,7 @@ func (x *SearchResponse) String() string {
 func (*SearchResponse) ProtoMessage() {}
 
 func (x *SearchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_job_proto_msgTypes[42]
+	mi := &file_baton_v1_job_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3209,7 +3314,7 @@ func (x *SearchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchResponse.ProtoReflect.Descriptor instead.
 func (*SearchResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_job_proto_rawDescGZIP(), []int{42}
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SearchResponse) GetItems() []*SearchHit {
@@ -3270,7 +3375,7 @@ type SearchHit struct {
 
 func (x *SearchHit) Reset() {
 	*x = SearchHit{}
-	mi := &file_baton_v1_job_proto_msgTypes[43]
+	mi := &file_baton_v1_job_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3282,7 +3387,7 @@ func (x *SearchHit) String() string {
 func (*SearchHit) ProtoMessage() {}
 
 func (x *SearchHit) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_job_proto_msgTypes[43]
+	mi := &file_baton_v1_job_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3295,7 +3400,7 @@ func (x *SearchHit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchHit.ProtoReflect.Descriptor instead.
 func (*SearchHit) Descriptor() ([]byte, []int) {
-	return file_baton_v1_job_proto_rawDescGZIP(), []int{43}
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *SearchHit) GetKind() string {
@@ -3396,7 +3501,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_baton_v1_job_proto_msgTypes[44]
+	mi := &file_baton_v1_job_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3408,7 +3513,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_job_proto_msgTypes[44]
+	mi := &file_baton_v1_job_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3421,7 +3526,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_job_proto_rawDescGZIP(), []int{44}
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ListJobsRequest) GetFilter() *JobFilter {
@@ -3465,7 +3570,7 @@ type ListJobsResponse struct {
 
 func (x *ListJobsResponse) Reset() {
 	*x = ListJobsResponse{}
-	mi := &file_baton_v1_job_proto_msgTypes[45]
+	mi := &file_baton_v1_job_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3477,7 +3582,7 @@ func (x *ListJobsResponse) String() string {
 func (*ListJobsResponse) ProtoMessage() {}
 
 func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_job_proto_msgTypes[45]
+	mi := &file_baton_v1_job_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3490,7 +3595,7 @@ func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsResponse.ProtoReflect.Descriptor instead.
 func (*ListJobsResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_job_proto_rawDescGZIP(), []int{45}
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ListJobsResponse) GetJobs() []*Job {
@@ -3529,7 +3634,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_baton_v1_job_proto_msgTypes[46]
+	mi := &file_baton_v1_job_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3541,7 +3646,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_job_proto_msgTypes[46]
+	mi := &file_baton_v1_job_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3554,7 +3659,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_job_proto_rawDescGZIP(), []int{46}
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *CancelRequest) GetJobId() string {
@@ -3599,7 +3704,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_baton_v1_job_proto_msgTypes[47]
+	mi := &file_baton_v1_job_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3611,7 +3716,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_job_proto_msgTypes[47]
+	mi := &file_baton_v1_job_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3624,7 +3729,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_job_proto_rawDescGZIP(), []int{47}
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *CancelResponse) GetCancelledCount() int64 {
@@ -3664,7 +3769,7 @@ type RedriveRequest struct {
 
 func (x *RedriveRequest) Reset() {
 	*x = RedriveRequest{}
-	mi := &file_baton_v1_job_proto_msgTypes[48]
+	mi := &file_baton_v1_job_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3676,7 +3781,7 @@ func (x *RedriveRequest) String() string {
 func (*RedriveRequest) ProtoMessage() {}
 
 func (x *RedriveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_job_proto_msgTypes[48]
+	mi := &file_baton_v1_job_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3689,7 +3794,7 @@ func (x *RedriveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveRequest.ProtoReflect.Descriptor instead.
 func (*RedriveRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_job_proto_rawDescGZIP(), []int{48}
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RedriveRequest) GetJobId() string {
@@ -3732,14 +3837,16 @@ type RedriveResponse struct {
 	RedrivenCount int64                  `protobuf:"varint,1,opt,name=redriven_count,json=redrivenCount,proto3" json:"redriven_count,omitempty"`
 	HasMore       bool                   `protobuf:"varint,2,opt,name=has_more,json=hasMore,proto3" json:"has_more,omitempty"`
 	// Matching jobs that stay dead because they are in doubt. Absent: none, or has_more is set.
-	InDoubtCount  *int32 `protobuf:"varint,3,opt,name=in_doubt_count,json=inDoubtCount,proto3,oneof" json:"in_doubt_count,omitempty"`
+	InDoubtCount *int32 `protobuf:"varint,3,opt,name=in_doubt_count,json=inDoubtCount,proto3,oneof" json:"in_doubt_count,omitempty"`
+	// The same for jobs whose work a copy has taken over.
+	RepairedCount *int32 `protobuf:"varint,4,opt,name=repaired_count,json=repairedCount,proto3,oneof" json:"repaired_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RedriveResponse) Reset() {
 	*x = RedriveResponse{}
-	mi := &file_baton_v1_job_proto_msgTypes[49]
+	mi := &file_baton_v1_job_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3751,7 +3858,7 @@ func (x *RedriveResponse) String() string {
 func (*RedriveResponse) ProtoMessage() {}
 
 func (x *RedriveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_job_proto_msgTypes[49]
+	mi := &file_baton_v1_job_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3764,7 +3871,7 @@ func (x *RedriveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedriveResponse.ProtoReflect.Descriptor instead.
 func (*RedriveResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_job_proto_rawDescGZIP(), []int{49}
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RedriveResponse) GetRedrivenCount() int64 {
@@ -3788,6 +3895,13 @@ func (x *RedriveResponse) GetInDoubtCount() int32 {
 	return 0
 }
 
+func (x *RedriveResponse) GetRepairedCount() int32 {
+	if x != nil && x.RepairedCount != nil {
+		return *x.RepairedCount
+	}
+	return 0
+}
+
 type WatchRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	JobId  string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -3802,7 +3916,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_baton_v1_job_proto_msgTypes[50]
+	mi := &file_baton_v1_job_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3814,7 +3928,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_job_proto_msgTypes[50]
+	mi := &file_baton_v1_job_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3827,7 +3941,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_job_proto_rawDescGZIP(), []int{50}
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *WatchRequest) GetJobId() string {
@@ -3871,7 +3985,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_baton_v1_job_proto_msgTypes[51]
+	mi := &file_baton_v1_job_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3883,7 +3997,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_job_proto_msgTypes[51]
+	mi := &file_baton_v1_job_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3896,7 +4010,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_job_proto_rawDescGZIP(), []int{51}
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *WatchResponse) GetSequence() int64 {
@@ -3934,7 +4048,7 @@ type ListLogsRequest struct {
 
 func (x *ListLogsRequest) Reset() {
 	*x = ListLogsRequest{}
-	mi := &file_baton_v1_job_proto_msgTypes[52]
+	mi := &file_baton_v1_job_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3946,7 +4060,7 @@ func (x *ListLogsRequest) String() string {
 func (*ListLogsRequest) ProtoMessage() {}
 
 func (x *ListLogsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_job_proto_msgTypes[52]
+	mi := &file_baton_v1_job_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3959,7 +4073,7 @@ func (x *ListLogsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLogsRequest.ProtoReflect.Descriptor instead.
 func (*ListLogsRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_job_proto_rawDescGZIP(), []int{52}
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ListLogsRequest) GetJobId() string {
@@ -4000,7 +4114,7 @@ type ListLogsResponse struct {
 
 func (x *ListLogsResponse) Reset() {
 	*x = ListLogsResponse{}
-	mi := &file_baton_v1_job_proto_msgTypes[53]
+	mi := &file_baton_v1_job_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4012,7 +4126,7 @@ func (x *ListLogsResponse) String() string {
 func (*ListLogsResponse) ProtoMessage() {}
 
 func (x *ListLogsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_job_proto_msgTypes[53]
+	mi := &file_baton_v1_job_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4025,7 +4139,7 @@ func (x *ListLogsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLogsResponse.ProtoReflect.Descriptor instead.
 func (*ListLogsResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_job_proto_rawDescGZIP(), []int{53}
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ListLogsResponse) GetLines() []*LogLine {
@@ -4057,7 +4171,7 @@ type LogLine struct {
 
 func (x *LogLine) Reset() {
 	*x = LogLine{}
-	mi := &file_baton_v1_job_proto_msgTypes[54]
+	mi := &file_baton_v1_job_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4069,7 +4183,7 @@ func (x *LogLine) String() string {
 func (*LogLine) ProtoMessage() {}
 
 func (x *LogLine) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_job_proto_msgTypes[54]
+	mi := &file_baton_v1_job_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4082,7 +4196,7 @@ func (x *LogLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogLine.ProtoReflect.Descriptor instead.
 func (*LogLine) Descriptor() ([]byte, []int) {
-	return file_baton_v1_job_proto_rawDescGZIP(), []int{54}
+	return file_baton_v1_job_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *LogLine) GetAttempt() int32 {
@@ -4384,7 +4498,7 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"\x11ChangeJobResponse\")\n" +
 	"\x10DeleteJobRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\"\x13\n" +
-	"\x11DeleteJobResponse\"\xb0\x04\n" +
+	"\x11DeleteJobResponse\"\xe6\x04\n" +
 	"\tJobFilter\x12\x16\n" +
 	"\x06states\x18\x01 \x03(\tR\x06states\x12\x19\n" +
 	"\x05queue\x18\x02 \x01(\tH\x00R\x05queue\x88\x01\x01\x12\x17\n" +
@@ -4399,20 +4513,34 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"\x0ffinished_before\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\x0efinishedBefore\x12 \n" +
 	"\tid_prefix\x18\v \x01(\tH\x04R\bidPrefix\x88\x01\x01\x12\x15\n" +
-	"\x03all\x18\f \x01(\bH\x05R\x03all\x88\x01\x01B\b\n" +
+	"\x03all\x18\f \x01(\bH\x05R\x03all\x88\x01\x01\x12$\n" +
+	"\vis_retrying\x18\r \x01(\bH\x06R\n" +
+	"isRetrying\x88\x01\x01B\b\n" +
 	"\x06_queueB\a\n" +
 	"\x05_taskB\x06\n" +
 	"\x04_tagB\r\n" +
 	"\v_error_codeB\f\n" +
 	"\n" +
 	"_id_prefixB\x06\n" +
-	"\x04_all\"?\n" +
+	"\x04_allB\x0e\n" +
+	"\f_is_retrying\"{\n" +
 	"\x10CountJobsRequest\x12+\n" +
-	"\x06filter\x18\x01 \x01(\v2\x13.baton.v1.JobFilterR\x06filter\"`\n" +
+	"\x06filter\x18\x01 \x01(\v2\x13.baton.v1.JobFilterR\x06filter\x12(\n" +
+	"\rinclude_kinds\x18\x02 \x01(\bH\x00R\fincludeKinds\x88\x01\x01B\x10\n" +
+	"\x0e_include_kinds\"\x8e\x01\n" +
 	"\x11CountJobsResponse\x12,\n" +
 	"\x06counts\x18\x01 \x03(\v2\x14.baton.v1.StateCountR\x06counts\x12\x1d\n" +
 	"\n" +
-	"is_partial\x18\x02 \x01(\bR\tisPartial\"8\n" +
+	"is_partial\x18\x02 \x01(\bR\tisPartial\x12,\n" +
+	"\x05kinds\x18\x03 \x03(\v2\x16.baton.v1.JobKindCountR\x05kinds\"\xd4\x01\n" +
+	"\fJobKindCount\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x17\n" +
+	"\x04task\x18\x02 \x01(\tH\x00R\x04task\x88\x01\x01\x12\x14\n" +
+	"\x05count\x18\x03 \x01(\x03R\x05count\x12<\n" +
+	"\ffirst_run_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"firstRunAt\x12:\n" +
+	"\vlast_run_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\tlastRunAtB\a\n" +
+	"\x05_task\"8\n" +
 	"\n" +
 	"StateCount\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x14\n" +
@@ -4517,12 +4645,14 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"\frepair_count\x18\x05 \x01(\x05H\x02R\vrepairCount\x88\x01\x01B\b\n" +
 	"\x06_limitB\x14\n" +
 	"\x12_require_decisionsB\x0f\n" +
-	"\r_repair_count\"\x91\x01\n" +
+	"\r_repair_count\"\xd0\x01\n" +
 	"\x0fRedriveResponse\x12%\n" +
 	"\x0eredriven_count\x18\x01 \x01(\x03R\rredrivenCount\x12\x19\n" +
 	"\bhas_more\x18\x02 \x01(\bR\ahasMore\x12)\n" +
-	"\x0ein_doubt_count\x18\x03 \x01(\x05H\x00R\finDoubtCount\x88\x01\x01B\x11\n" +
-	"\x0f_in_doubt_count\"\xdc\x01\n" +
+	"\x0ein_doubt_count\x18\x03 \x01(\x05H\x00R\finDoubtCount\x88\x01\x01\x12*\n" +
+	"\x0erepaired_count\x18\x04 \x01(\x05H\x01R\rrepairedCount\x88\x01\x01B\x11\n" +
+	"\x0f_in_doubt_countB\x11\n" +
+	"\x0f_repaired_count\"\xdc\x01\n" +
 	"\fWatchRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12+\n" +
 	"\x06filter\x18\x02 \x01(\v2\x13.baton.v1.JobFilterR\x06filter\x12*\n" +
@@ -4588,7 +4718,7 @@ func file_baton_v1_job_proto_rawDescGZIP() []byte {
 	return file_baton_v1_job_proto_rawDescData
 }
 
-var file_baton_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
+var file_baton_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
 var file_baton_v1_job_proto_goTypes = []any{
 	(*JobSpec)(nil),                 // 0: baton.v1.JobSpec
 	(*Debounce)(nil),                // 1: baton.v1.Debounce
@@ -4626,36 +4756,37 @@ var file_baton_v1_job_proto_goTypes = []any{
 	(*JobFilter)(nil),               // 33: baton.v1.JobFilter
 	(*CountJobsRequest)(nil),        // 34: baton.v1.CountJobsRequest
 	(*CountJobsResponse)(nil),       // 35: baton.v1.CountJobsResponse
-	(*StateCount)(nil),              // 36: baton.v1.StateCount
-	(*ListErrorsRequest)(nil),       // 37: baton.v1.ListErrorsRequest
-	(*ListErrorsResponse)(nil),      // 38: baton.v1.ListErrorsResponse
-	(*ErrorGroup)(nil),              // 39: baton.v1.ErrorGroup
-	(*KnownError)(nil),              // 40: baton.v1.KnownError
-	(*SearchRequest)(nil),           // 41: baton.v1.SearchRequest
-	(*SearchResponse)(nil),          // 42: baton.v1.SearchResponse
-	(*SearchHit)(nil),               // 43: baton.v1.SearchHit
-	(*ListJobsRequest)(nil),         // 44: baton.v1.ListJobsRequest
-	(*ListJobsResponse)(nil),        // 45: baton.v1.ListJobsResponse
-	(*CancelRequest)(nil),           // 46: baton.v1.CancelRequest
-	(*CancelResponse)(nil),          // 47: baton.v1.CancelResponse
-	(*RedriveRequest)(nil),          // 48: baton.v1.RedriveRequest
-	(*RedriveResponse)(nil),         // 49: baton.v1.RedriveResponse
-	(*WatchRequest)(nil),            // 50: baton.v1.WatchRequest
-	(*WatchResponse)(nil),           // 51: baton.v1.WatchResponse
-	(*ListLogsRequest)(nil),         // 52: baton.v1.ListLogsRequest
-	(*ListLogsResponse)(nil),        // 53: baton.v1.ListLogsResponse
-	(*LogLine)(nil),                 // 54: baton.v1.LogLine
-	nil,                             // 55: baton.v1.Wants.RequiresEntry
-	nil,                             // 56: baton.v1.Wants.PrefersEntry
-	(*timestamppb.Timestamp)(nil),   // 57: google.protobuf.Timestamp
+	(*JobKindCount)(nil),            // 36: baton.v1.JobKindCount
+	(*StateCount)(nil),              // 37: baton.v1.StateCount
+	(*ListErrorsRequest)(nil),       // 38: baton.v1.ListErrorsRequest
+	(*ListErrorsResponse)(nil),      // 39: baton.v1.ListErrorsResponse
+	(*ErrorGroup)(nil),              // 40: baton.v1.ErrorGroup
+	(*KnownError)(nil),              // 41: baton.v1.KnownError
+	(*SearchRequest)(nil),           // 42: baton.v1.SearchRequest
+	(*SearchResponse)(nil),          // 43: baton.v1.SearchResponse
+	(*SearchHit)(nil),               // 44: baton.v1.SearchHit
+	(*ListJobsRequest)(nil),         // 45: baton.v1.ListJobsRequest
+	(*ListJobsResponse)(nil),        // 46: baton.v1.ListJobsResponse
+	(*CancelRequest)(nil),           // 47: baton.v1.CancelRequest
+	(*CancelResponse)(nil),          // 48: baton.v1.CancelResponse
+	(*RedriveRequest)(nil),          // 49: baton.v1.RedriveRequest
+	(*RedriveResponse)(nil),         // 50: baton.v1.RedriveResponse
+	(*WatchRequest)(nil),            // 51: baton.v1.WatchRequest
+	(*WatchResponse)(nil),           // 52: baton.v1.WatchResponse
+	(*ListLogsRequest)(nil),         // 53: baton.v1.ListLogsRequest
+	(*ListLogsResponse)(nil),        // 54: baton.v1.ListLogsResponse
+	(*LogLine)(nil),                 // 55: baton.v1.LogLine
+	nil,                             // 56: baton.v1.Wants.RequiresEntry
+	nil,                             // 57: baton.v1.Wants.PrefersEntry
+	(*timestamppb.Timestamp)(nil),   // 58: google.protobuf.Timestamp
 }
 var file_baton_v1_job_proto_depIdxs = []int32{
-	57, // 0: baton.v1.JobSpec.run_at:type_name -> google.protobuf.Timestamp
+	58, // 0: baton.v1.JobSpec.run_at:type_name -> google.protobuf.Timestamp
 	3,  // 1: baton.v1.JobSpec.retry:type_name -> baton.v1.RetryPolicy
 	2,  // 2: baton.v1.JobSpec.wants:type_name -> baton.v1.Wants
 	1,  // 3: baton.v1.JobSpec.debounce:type_name -> baton.v1.Debounce
-	55, // 4: baton.v1.Wants.requires:type_name -> baton.v1.Wants.RequiresEntry
-	56, // 5: baton.v1.Wants.prefers:type_name -> baton.v1.Wants.PrefersEntry
+	56, // 4: baton.v1.Wants.requires:type_name -> baton.v1.Wants.RequiresEntry
+	57, // 5: baton.v1.Wants.prefers:type_name -> baton.v1.Wants.PrefersEntry
 	0,  // 6: baton.v1.SubmitManyRequest.jobs:type_name -> baton.v1.JobSpec
 	4,  // 7: baton.v1.SubmitManyResponse.jobs:type_name -> baton.v1.SubmitResponse
 	14, // 8: baton.v1.SubmitManyResponse.refused:type_name -> baton.v1.RefusedBulk
@@ -4664,94 +4795,97 @@ var file_baton_v1_job_proto_depIdxs = []int32{
 	15, // 11: baton.v1.RefusedBulk.jobs:type_name -> baton.v1.RefusedJob
 	17, // 12: baton.v1.SubmitStreamResponse.refused:type_name -> baton.v1.RefusedBatch
 	23, // 13: baton.v1.Job.error:type_name -> baton.v1.JobError
-	57, // 14: baton.v1.Job.created_at:type_name -> google.protobuf.Timestamp
-	57, // 15: baton.v1.Job.run_at:type_name -> google.protobuf.Timestamp
-	57, // 16: baton.v1.Job.started_at:type_name -> google.protobuf.Timestamp
-	57, // 17: baton.v1.Job.finished_at:type_name -> google.protobuf.Timestamp
-	57, // 18: baton.v1.Job.cancel_requested_at:type_name -> google.protobuf.Timestamp
+	58, // 14: baton.v1.Job.created_at:type_name -> google.protobuf.Timestamp
+	58, // 15: baton.v1.Job.run_at:type_name -> google.protobuf.Timestamp
+	58, // 16: baton.v1.Job.started_at:type_name -> google.protobuf.Timestamp
+	58, // 17: baton.v1.Job.finished_at:type_name -> google.protobuf.Timestamp
+	58, // 18: baton.v1.Job.cancel_requested_at:type_name -> google.protobuf.Timestamp
 	24, // 19: baton.v1.Job.attempts:type_name -> baton.v1.Attempt
 	20, // 20: baton.v1.Job.holds:type_name -> baton.v1.Hold
 	19, // 21: baton.v1.Job.step:type_name -> baton.v1.JobStep
-	57, // 22: baton.v1.Hold.since:type_name -> google.protobuf.Timestamp
-	57, // 23: baton.v1.Hold.until:type_name -> google.protobuf.Timestamp
+	58, // 22: baton.v1.Hold.since:type_name -> google.protobuf.Timestamp
+	58, // 23: baton.v1.Hold.until:type_name -> google.protobuf.Timestamp
 	21, // 24: baton.v1.Hold.blocker:type_name -> baton.v1.HoldBlocker
 	22, // 25: baton.v1.Hold.slots:type_name -> baton.v1.HoldSlots
-	57, // 26: baton.v1.Attempt.leased_at:type_name -> google.protobuf.Timestamp
-	57, // 27: baton.v1.Attempt.started_at:type_name -> google.protobuf.Timestamp
-	57, // 28: baton.v1.Attempt.finished_at:type_name -> google.protobuf.Timestamp
+	58, // 26: baton.v1.Attempt.leased_at:type_name -> google.protobuf.Timestamp
+	58, // 27: baton.v1.Attempt.started_at:type_name -> google.protobuf.Timestamp
+	58, // 28: baton.v1.Attempt.finished_at:type_name -> google.protobuf.Timestamp
 	23, // 29: baton.v1.Attempt.error:type_name -> baton.v1.JobError
-	57, // 30: baton.v1.JobChange.run_at:type_name -> google.protobuf.Timestamp
+	58, // 30: baton.v1.JobChange.run_at:type_name -> google.protobuf.Timestamp
 	28, // 31: baton.v1.ChangeJobRequest.change:type_name -> baton.v1.JobChange
-	57, // 32: baton.v1.JobFilter.created_after:type_name -> google.protobuf.Timestamp
-	57, // 33: baton.v1.JobFilter.created_before:type_name -> google.protobuf.Timestamp
-	57, // 34: baton.v1.JobFilter.finished_after:type_name -> google.protobuf.Timestamp
-	57, // 35: baton.v1.JobFilter.finished_before:type_name -> google.protobuf.Timestamp
+	58, // 32: baton.v1.JobFilter.created_after:type_name -> google.protobuf.Timestamp
+	58, // 33: baton.v1.JobFilter.created_before:type_name -> google.protobuf.Timestamp
+	58, // 34: baton.v1.JobFilter.finished_after:type_name -> google.protobuf.Timestamp
+	58, // 35: baton.v1.JobFilter.finished_before:type_name -> google.protobuf.Timestamp
 	33, // 36: baton.v1.CountJobsRequest.filter:type_name -> baton.v1.JobFilter
-	36, // 37: baton.v1.CountJobsResponse.counts:type_name -> baton.v1.StateCount
-	33, // 38: baton.v1.ListErrorsRequest.filter:type_name -> baton.v1.JobFilter
-	39, // 39: baton.v1.ListErrorsResponse.groups:type_name -> baton.v1.ErrorGroup
-	57, // 40: baton.v1.ErrorGroup.first_at:type_name -> google.protobuf.Timestamp
-	57, // 41: baton.v1.ErrorGroup.last_at:type_name -> google.protobuf.Timestamp
-	40, // 42: baton.v1.ErrorGroup.known:type_name -> baton.v1.KnownError
-	57, // 43: baton.v1.KnownError.at:type_name -> google.protobuf.Timestamp
-	43, // 44: baton.v1.SearchResponse.items:type_name -> baton.v1.SearchHit
-	57, // 45: baton.v1.SearchResponse.searched_back_to:type_name -> google.protobuf.Timestamp
-	57, // 46: baton.v1.SearchHit.created_at:type_name -> google.protobuf.Timestamp
-	33, // 47: baton.v1.ListJobsRequest.filter:type_name -> baton.v1.JobFilter
-	18, // 48: baton.v1.ListJobsResponse.jobs:type_name -> baton.v1.Job
-	57, // 49: baton.v1.ListJobsResponse.searched_back_to:type_name -> google.protobuf.Timestamp
-	33, // 50: baton.v1.CancelRequest.filter:type_name -> baton.v1.JobFilter
-	33, // 51: baton.v1.RedriveRequest.filter:type_name -> baton.v1.JobFilter
-	33, // 52: baton.v1.WatchRequest.filter:type_name -> baton.v1.JobFilter
-	57, // 53: baton.v1.WatchResponse.at:type_name -> google.protobuf.Timestamp
-	18, // 54: baton.v1.WatchResponse.job:type_name -> baton.v1.Job
-	54, // 55: baton.v1.ListLogsResponse.lines:type_name -> baton.v1.LogLine
-	57, // 56: baton.v1.LogLine.at:type_name -> google.protobuf.Timestamp
-	0,  // 57: baton.v1.JobService.Submit:input_type -> baton.v1.JobSpec
-	5,  // 58: baton.v1.JobService.SubmitMany:input_type -> baton.v1.SubmitManyRequest
-	5,  // 59: baton.v1.JobService.SubmitGroup:input_type -> baton.v1.SubmitManyRequest
-	5,  // 60: baton.v1.JobService.SubmitStream:input_type -> baton.v1.SubmitManyRequest
-	7,  // 61: baton.v1.JobService.Recover:input_type -> baton.v1.RecoverRequest
-	8,  // 62: baton.v1.JobService.ReleaseReceipts:input_type -> baton.v1.ReleaseReceiptsRequest
-	10, // 63: baton.v1.JobService.GetOrderKeys:input_type -> baton.v1.GetOrderKeysRequest
-	25, // 64: baton.v1.JobService.Get:input_type -> baton.v1.GetJobRequest
-	26, // 65: baton.v1.JobService.Find:input_type -> baton.v1.FindJobRequest
-	44, // 66: baton.v1.JobService.List:input_type -> baton.v1.ListJobsRequest
-	34, // 67: baton.v1.JobService.Count:input_type -> baton.v1.CountJobsRequest
-	37, // 68: baton.v1.JobService.ListErrors:input_type -> baton.v1.ListErrorsRequest
-	41, // 69: baton.v1.JobService.Search:input_type -> baton.v1.SearchRequest
-	46, // 70: baton.v1.JobService.Cancel:input_type -> baton.v1.CancelRequest
-	29, // 71: baton.v1.JobService.Change:input_type -> baton.v1.ChangeJobRequest
-	31, // 72: baton.v1.JobService.Delete:input_type -> baton.v1.DeleteJobRequest
-	48, // 73: baton.v1.JobService.Redrive:input_type -> baton.v1.RedriveRequest
-	48, // 74: baton.v1.JobService.RedriveChecked:input_type -> baton.v1.RedriveRequest
-	50, // 75: baton.v1.JobService.Watch:input_type -> baton.v1.WatchRequest
-	52, // 76: baton.v1.JobService.ListLogs:input_type -> baton.v1.ListLogsRequest
-	4,  // 77: baton.v1.JobService.Submit:output_type -> baton.v1.SubmitResponse
-	6,  // 78: baton.v1.JobService.SubmitMany:output_type -> baton.v1.SubmitManyResponse
-	6,  // 79: baton.v1.JobService.SubmitGroup:output_type -> baton.v1.SubmitManyResponse
-	16, // 80: baton.v1.JobService.SubmitStream:output_type -> baton.v1.SubmitStreamResponse
-	6,  // 81: baton.v1.JobService.Recover:output_type -> baton.v1.SubmitManyResponse
-	9,  // 82: baton.v1.JobService.ReleaseReceipts:output_type -> baton.v1.ReleaseReceiptsResponse
-	12, // 83: baton.v1.JobService.GetOrderKeys:output_type -> baton.v1.GetOrderKeysResponse
-	18, // 84: baton.v1.JobService.Get:output_type -> baton.v1.Job
-	27, // 85: baton.v1.JobService.Find:output_type -> baton.v1.FindJobResponse
-	45, // 86: baton.v1.JobService.List:output_type -> baton.v1.ListJobsResponse
-	35, // 87: baton.v1.JobService.Count:output_type -> baton.v1.CountJobsResponse
-	38, // 88: baton.v1.JobService.ListErrors:output_type -> baton.v1.ListErrorsResponse
-	42, // 89: baton.v1.JobService.Search:output_type -> baton.v1.SearchResponse
-	47, // 90: baton.v1.JobService.Cancel:output_type -> baton.v1.CancelResponse
-	30, // 91: baton.v1.JobService.Change:output_type -> baton.v1.ChangeJobResponse
-	32, // 92: baton.v1.JobService.Delete:output_type -> baton.v1.DeleteJobResponse
-	49, // 93: baton.v1.JobService.Redrive:output_type -> baton.v1.RedriveResponse
-	49, // 94: baton.v1.JobService.RedriveChecked:output_type -> baton.v1.RedriveResponse
-	51, // 95: baton.v1.JobService.Watch:output_type -> baton.v1.WatchResponse
-	53, // 96: baton.v1.JobService.ListLogs:output_type -> baton.v1.ListLogsResponse
-	77, // [77:97] is the sub-list for method output_type
-	57, // [57:77] is the sub-list for method input_type
-	57, // [57:57] is the sub-list for extension type_name
-	57, // [57:57] is the sub-list for extension extendee
-	0,  // [0:57] is the sub-list for field type_name
+	37, // 37: baton.v1.CountJobsResponse.counts:type_name -> baton.v1.StateCount
+	36, // 38: baton.v1.CountJobsResponse.kinds:type_name -> baton.v1.JobKindCount
+	58, // 39: baton.v1.JobKindCount.first_run_at:type_name -> google.protobuf.Timestamp
+	58, // 40: baton.v1.JobKindCount.last_run_at:type_name -> google.protobuf.Timestamp
+	33, // 41: baton.v1.ListErrorsRequest.filter:type_name -> baton.v1.JobFilter
+	40, // 42: baton.v1.ListErrorsResponse.groups:type_name -> baton.v1.ErrorGroup
+	58, // 43: baton.v1.ErrorGroup.first_at:type_name -> google.protobuf.Timestamp
+	58, // 44: baton.v1.ErrorGroup.last_at:type_name -> google.protobuf.Timestamp
+	41, // 45: baton.v1.ErrorGroup.known:type_name -> baton.v1.KnownError
+	58, // 46: baton.v1.KnownError.at:type_name -> google.protobuf.Timestamp
+	44, // 47: baton.v1.SearchResponse.items:type_name -> baton.v1.SearchHit
+	58, // 48: baton.v1.SearchResponse.searched_back_to:type_name -> google.protobuf.Timestamp
+	58, // 49: baton.v1.SearchHit.created_at:type_name -> google.protobuf.Timestamp
+	33, // 50: baton.v1.ListJobsRequest.filter:type_name -> baton.v1.JobFilter
+	18, // 51: baton.v1.ListJobsResponse.jobs:type_name -> baton.v1.Job
+	58, // 52: baton.v1.ListJobsResponse.searched_back_to:type_name -> google.protobuf.Timestamp
+	33, // 53: baton.v1.CancelRequest.filter:type_name -> baton.v1.JobFilter
+	33, // 54: baton.v1.RedriveRequest.filter:type_name -> baton.v1.JobFilter
+	33, // 55: baton.v1.WatchRequest.filter:type_name -> baton.v1.JobFilter
+	58, // 56: baton.v1.WatchResponse.at:type_name -> google.protobuf.Timestamp
+	18, // 57: baton.v1.WatchResponse.job:type_name -> baton.v1.Job
+	55, // 58: baton.v1.ListLogsResponse.lines:type_name -> baton.v1.LogLine
+	58, // 59: baton.v1.LogLine.at:type_name -> google.protobuf.Timestamp
+	0,  // 60: baton.v1.JobService.Submit:input_type -> baton.v1.JobSpec
+	5,  // 61: baton.v1.JobService.SubmitMany:input_type -> baton.v1.SubmitManyRequest
+	5,  // 62: baton.v1.JobService.SubmitGroup:input_type -> baton.v1.SubmitManyRequest
+	5,  // 63: baton.v1.JobService.SubmitStream:input_type -> baton.v1.SubmitManyRequest
+	7,  // 64: baton.v1.JobService.Recover:input_type -> baton.v1.RecoverRequest
+	8,  // 65: baton.v1.JobService.ReleaseReceipts:input_type -> baton.v1.ReleaseReceiptsRequest
+	10, // 66: baton.v1.JobService.GetOrderKeys:input_type -> baton.v1.GetOrderKeysRequest
+	25, // 67: baton.v1.JobService.Get:input_type -> baton.v1.GetJobRequest
+	26, // 68: baton.v1.JobService.Find:input_type -> baton.v1.FindJobRequest
+	45, // 69: baton.v1.JobService.List:input_type -> baton.v1.ListJobsRequest
+	34, // 70: baton.v1.JobService.Count:input_type -> baton.v1.CountJobsRequest
+	38, // 71: baton.v1.JobService.ListErrors:input_type -> baton.v1.ListErrorsRequest
+	42, // 72: baton.v1.JobService.Search:input_type -> baton.v1.SearchRequest
+	47, // 73: baton.v1.JobService.Cancel:input_type -> baton.v1.CancelRequest
+	29, // 74: baton.v1.JobService.Change:input_type -> baton.v1.ChangeJobRequest
+	31, // 75: baton.v1.JobService.Delete:input_type -> baton.v1.DeleteJobRequest
+	49, // 76: baton.v1.JobService.Redrive:input_type -> baton.v1.RedriveRequest
+	49, // 77: baton.v1.JobService.RedriveChecked:input_type -> baton.v1.RedriveRequest
+	51, // 78: baton.v1.JobService.Watch:input_type -> baton.v1.WatchRequest
+	53, // 79: baton.v1.JobService.ListLogs:input_type -> baton.v1.ListLogsRequest
+	4,  // 80: baton.v1.JobService.Submit:output_type -> baton.v1.SubmitResponse
+	6,  // 81: baton.v1.JobService.SubmitMany:output_type -> baton.v1.SubmitManyResponse
+	6,  // 82: baton.v1.JobService.SubmitGroup:output_type -> baton.v1.SubmitManyResponse
+	16, // 83: baton.v1.JobService.SubmitStream:output_type -> baton.v1.SubmitStreamResponse
+	6,  // 84: baton.v1.JobService.Recover:output_type -> baton.v1.SubmitManyResponse
+	9,  // 85: baton.v1.JobService.ReleaseReceipts:output_type -> baton.v1.ReleaseReceiptsResponse
+	12, // 86: baton.v1.JobService.GetOrderKeys:output_type -> baton.v1.GetOrderKeysResponse
+	18, // 87: baton.v1.JobService.Get:output_type -> baton.v1.Job
+	27, // 88: baton.v1.JobService.Find:output_type -> baton.v1.FindJobResponse
+	46, // 89: baton.v1.JobService.List:output_type -> baton.v1.ListJobsResponse
+	35, // 90: baton.v1.JobService.Count:output_type -> baton.v1.CountJobsResponse
+	39, // 91: baton.v1.JobService.ListErrors:output_type -> baton.v1.ListErrorsResponse
+	43, // 92: baton.v1.JobService.Search:output_type -> baton.v1.SearchResponse
+	48, // 93: baton.v1.JobService.Cancel:output_type -> baton.v1.CancelResponse
+	30, // 94: baton.v1.JobService.Change:output_type -> baton.v1.ChangeJobResponse
+	32, // 95: baton.v1.JobService.Delete:output_type -> baton.v1.DeleteJobResponse
+	50, // 96: baton.v1.JobService.Redrive:output_type -> baton.v1.RedriveResponse
+	50, // 97: baton.v1.JobService.RedriveChecked:output_type -> baton.v1.RedriveResponse
+	52, // 98: baton.v1.JobService.Watch:output_type -> baton.v1.WatchResponse
+	54, // 99: baton.v1.JobService.ListLogs:output_type -> baton.v1.ListLogsResponse
+	80, // [80:100] is the sub-list for method output_type
+	60, // [60:80] is the sub-list for method input_type
+	60, // [60:60] is the sub-list for extension type_name
+	60, // [60:60] is the sub-list for extension extendee
+	0,  // [0:60] is the sub-list for field type_name
 }
 
 func init() { file_baton_v1_job_proto_init() }
@@ -4774,25 +4908,27 @@ func file_baton_v1_job_proto_init() {
 	file_baton_v1_job_proto_msgTypes[27].OneofWrappers = []any{}
 	file_baton_v1_job_proto_msgTypes[28].OneofWrappers = []any{}
 	file_baton_v1_job_proto_msgTypes[33].OneofWrappers = []any{}
-	file_baton_v1_job_proto_msgTypes[37].OneofWrappers = []any{}
-	file_baton_v1_job_proto_msgTypes[39].OneofWrappers = []any{}
+	file_baton_v1_job_proto_msgTypes[34].OneofWrappers = []any{}
+	file_baton_v1_job_proto_msgTypes[36].OneofWrappers = []any{}
+	file_baton_v1_job_proto_msgTypes[38].OneofWrappers = []any{}
 	file_baton_v1_job_proto_msgTypes[40].OneofWrappers = []any{}
 	file_baton_v1_job_proto_msgTypes[41].OneofWrappers = []any{}
-	file_baton_v1_job_proto_msgTypes[43].OneofWrappers = []any{}
+	file_baton_v1_job_proto_msgTypes[42].OneofWrappers = []any{}
 	file_baton_v1_job_proto_msgTypes[44].OneofWrappers = []any{}
 	file_baton_v1_job_proto_msgTypes[45].OneofWrappers = []any{}
 	file_baton_v1_job_proto_msgTypes[46].OneofWrappers = []any{}
-	file_baton_v1_job_proto_msgTypes[48].OneofWrappers = []any{}
+	file_baton_v1_job_proto_msgTypes[47].OneofWrappers = []any{}
 	file_baton_v1_job_proto_msgTypes[49].OneofWrappers = []any{}
 	file_baton_v1_job_proto_msgTypes[50].OneofWrappers = []any{}
-	file_baton_v1_job_proto_msgTypes[52].OneofWrappers = []any{}
+	file_baton_v1_job_proto_msgTypes[51].OneofWrappers = []any{}
+	file_baton_v1_job_proto_msgTypes[53].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_baton_v1_job_proto_rawDesc), len(file_baton_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   57,
+			NumMessages:   58,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

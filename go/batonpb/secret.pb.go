@@ -112,7 +112,9 @@ type Secret struct {
 	// The tasks, webhook:<name> and channel:<name> that get the value. Empty: all of them.
 	Tasks []string `protobuf:"bytes,4,rep,name=tasks,proto3" json:"tasks,omitempty"`
 	// In the response to Put: why the value is risky, if it is.
-	Warning       *string `protobuf:"bytes,5,opt,name=warning,proto3,oneof" json:"warning,omitempty"`
+	Warning *string `protobuf:"bytes,5,opt,name=warning,proto3,oneof" json:"warning,omitempty"`
+	// In lists: each channel:<name> and webhook:<name> that refers to it.
+	UsedBy        []string `protobuf:"bytes,6,rep,name=used_by,json=usedBy,proto3" json:"used_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -180,6 +182,13 @@ func (x *Secret) GetWarning() string {
 		return *x.Warning
 	}
 	return ""
+}
+
+func (x *Secret) GetUsedBy() []string {
+	if x != nil {
+		return x.UsedBy
+	}
+	return nil
 }
 
 type PutSecretRequest struct {
@@ -447,7 +456,7 @@ const file_baton_v1_secret_proto_rawDesc = "" +
 	"\x15baton/v1/secret.proto\x12\bbaton.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x14\n" +
 	"\x12ListSecretsRequest\"A\n" +
 	"\x13ListSecretsResponse\x12*\n" +
-	"\asecrets\x18\x01 \x03(\v2\x10.baton.v1.SecretR\asecrets\"\xb7\x01\n" +
+	"\asecrets\x18\x01 \x03(\v2\x10.baton.v1.SecretR\asecrets\"\xd0\x01\n" +
 	"\x06Secret\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x129\n" +
 	"\n" +
@@ -455,7 +464,8 @@ const file_baton_v1_secret_proto_rawDesc = "" +
 	"\n" +
 	"updated_by\x18\x03 \x01(\tR\tupdatedBy\x12\x14\n" +
 	"\x05tasks\x18\x04 \x03(\tR\x05tasks\x12\x1d\n" +
-	"\awarning\x18\x05 \x01(\tH\x00R\awarning\x88\x01\x01B\n" +
+	"\awarning\x18\x05 \x01(\tH\x00R\awarning\x88\x01\x01\x12\x17\n" +
+	"\aused_by\x18\x06 \x03(\tR\x06usedByB\n" +
 	"\n" +
 	"\b_warning\"\x86\x01\n" +
 	"\x10PutSecretRequest\x12\x12\n" +

@@ -457,7 +457,9 @@ type WebhookDelivery struct {
 	RunId        *string `protobuf:"bytes,6,opt,name=run_id,json=runId,proto3,oneof" json:"run_id,omitempty"`
 	ErrorCode    *string `protobuf:"bytes,7,opt,name=error_code,json=errorCode,proto3,oneof" json:"error_code,omitempty"`
 	// Why it was not accepted.
-	Error         *string `protobuf:"bytes,8,opt,name=error,proto3,oneof" json:"error,omitempty"`
+	Error *string `protobuf:"bytes,8,opt,name=error,proto3,oneof" json:"error,omitempty"`
+	// The app event that it has emitted, while that is kept. Needs app_events:read for all tasks.
+	Event         *DeliveredEvent `protobuf:"bytes,9,opt,name=event,proto3" json:"event,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -548,6 +550,90 @@ func (x *WebhookDelivery) GetError() string {
 	return ""
 }
 
+func (x *WebhookDelivery) GetEvent() *DeliveredEvent {
+	if x != nil {
+		return x.Event
+	}
+	return nil
+}
+
+// The app event of a delivery, in its present state.
+type DeliveredEvent struct {
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Name             string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Id               string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	SubscriberCount  int32                  `protobuf:"varint,3,opt,name=subscriber_count,json=subscriberCount,proto3" json:"subscriber_count,omitempty"`
+	PendingCount     int32                  `protobuf:"varint,4,opt,name=pending_count,json=pendingCount,proto3" json:"pending_count,omitempty"`
+	QuarantinedCount int32                  `protobuf:"varint,5,opt,name=quarantined_count,json=quarantinedCount,proto3" json:"quarantined_count,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *DeliveredEvent) Reset() {
+	*x = DeliveredEvent{}
+	mi := &file_baton_v1_webhook_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeliveredEvent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeliveredEvent) ProtoMessage() {}
+
+func (x *DeliveredEvent) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_webhook_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeliveredEvent.ProtoReflect.Descriptor instead.
+func (*DeliveredEvent) Descriptor() ([]byte, []int) {
+	return file_baton_v1_webhook_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *DeliveredEvent) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *DeliveredEvent) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *DeliveredEvent) GetSubscriberCount() int32 {
+	if x != nil {
+		return x.SubscriberCount
+	}
+	return 0
+}
+
+func (x *DeliveredEvent) GetPendingCount() int32 {
+	if x != nil {
+		return x.PendingCount
+	}
+	return 0
+}
+
+func (x *DeliveredEvent) GetQuarantinedCount() int32 {
+	if x != nil {
+		return x.QuarantinedCount
+	}
+	return 0
+}
+
 type ListWebhookDeliveriesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Of the webhook.
@@ -562,7 +648,7 @@ type ListWebhookDeliveriesRequest struct {
 
 func (x *ListWebhookDeliveriesRequest) Reset() {
 	*x = ListWebhookDeliveriesRequest{}
-	mi := &file_baton_v1_webhook_proto_msgTypes[7]
+	mi := &file_baton_v1_webhook_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -574,7 +660,7 @@ func (x *ListWebhookDeliveriesRequest) String() string {
 func (*ListWebhookDeliveriesRequest) ProtoMessage() {}
 
 func (x *ListWebhookDeliveriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_webhook_proto_msgTypes[7]
+	mi := &file_baton_v1_webhook_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -587,7 +673,7 @@ func (x *ListWebhookDeliveriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWebhookDeliveriesRequest.ProtoReflect.Descriptor instead.
 func (*ListWebhookDeliveriesRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_webhook_proto_rawDescGZIP(), []int{7}
+	return file_baton_v1_webhook_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListWebhookDeliveriesRequest) GetName() string {
@@ -628,7 +714,7 @@ type ListWebhookDeliveriesResponse struct {
 
 func (x *ListWebhookDeliveriesResponse) Reset() {
 	*x = ListWebhookDeliveriesResponse{}
-	mi := &file_baton_v1_webhook_proto_msgTypes[8]
+	mi := &file_baton_v1_webhook_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -640,7 +726,7 @@ func (x *ListWebhookDeliveriesResponse) String() string {
 func (*ListWebhookDeliveriesResponse) ProtoMessage() {}
 
 func (x *ListWebhookDeliveriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_webhook_proto_msgTypes[8]
+	mi := &file_baton_v1_webhook_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -653,7 +739,7 @@ func (x *ListWebhookDeliveriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWebhookDeliveriesResponse.ProtoReflect.Descriptor instead.
 func (*ListWebhookDeliveriesResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_webhook_proto_rawDescGZIP(), []int{8}
+	return file_baton_v1_webhook_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListWebhookDeliveriesResponse) GetDeliveries() []*WebhookDelivery {
@@ -713,7 +799,7 @@ const file_baton_v1_webhook_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"*\n" +
 	"\x14DeleteWebhookRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x17\n" +
-	"\x15DeleteWebhookResponse\"\xd8\x02\n" +
+	"\x15DeleteWebhookResponse\"\x88\x03\n" +
 	"\x0fWebhookDelivery\x12*\n" +
 	"\x02at\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12$\n" +
 	"\vdelivery_id\x18\x02 \x01(\tH\x00R\n" +
@@ -724,12 +810,19 @@ const file_baton_v1_webhook_proto_rawDesc = "" +
 	"\x06run_id\x18\x06 \x01(\tH\x02R\x05runId\x88\x01\x01\x12\"\n" +
 	"\n" +
 	"error_code\x18\a \x01(\tH\x03R\terrorCode\x88\x01\x01\x12\x19\n" +
-	"\x05error\x18\b \x01(\tH\x04R\x05error\x88\x01\x01B\x0e\n" +
+	"\x05error\x18\b \x01(\tH\x04R\x05error\x88\x01\x01\x12.\n" +
+	"\x05event\x18\t \x01(\v2\x18.baton.v1.DeliveredEventR\x05eventB\x0e\n" +
 	"\f_delivery_idB\t\n" +
 	"\a_job_idB\t\n" +
 	"\a_run_idB\r\n" +
 	"\v_error_codeB\b\n" +
-	"\x06_error\"\x89\x01\n" +
+	"\x06_error\"\xb1\x01\n" +
+	"\x0eDeliveredEvent\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12)\n" +
+	"\x10subscriber_count\x18\x03 \x01(\x05R\x0fsubscriberCount\x12#\n" +
+	"\rpending_count\x18\x04 \x01(\x05R\fpendingCount\x12+\n" +
+	"\x11quarantined_count\x18\x05 \x01(\x05R\x10quarantinedCount\"\x89\x01\n" +
 	"\x1cListWebhookDeliveriesRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\tR\aoutcome\x12\x19\n" +
@@ -761,7 +854,7 @@ func file_baton_v1_webhook_proto_rawDescGZIP() []byte {
 	return file_baton_v1_webhook_proto_rawDescData
 }
 
-var file_baton_v1_webhook_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_baton_v1_webhook_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_baton_v1_webhook_proto_goTypes = []any{
 	(*Webhook)(nil),                       // 0: baton.v1.Webhook
 	(*ListWebhooksRequest)(nil),           // 1: baton.v1.ListWebhooksRequest
@@ -770,30 +863,32 @@ var file_baton_v1_webhook_proto_goTypes = []any{
 	(*DeleteWebhookRequest)(nil),          // 4: baton.v1.DeleteWebhookRequest
 	(*DeleteWebhookResponse)(nil),         // 5: baton.v1.DeleteWebhookResponse
 	(*WebhookDelivery)(nil),               // 6: baton.v1.WebhookDelivery
-	(*ListWebhookDeliveriesRequest)(nil),  // 7: baton.v1.ListWebhookDeliveriesRequest
-	(*ListWebhookDeliveriesResponse)(nil), // 8: baton.v1.ListWebhookDeliveriesResponse
-	(*timestamppb.Timestamp)(nil),         // 9: google.protobuf.Timestamp
+	(*DeliveredEvent)(nil),                // 7: baton.v1.DeliveredEvent
+	(*ListWebhookDeliveriesRequest)(nil),  // 8: baton.v1.ListWebhookDeliveriesRequest
+	(*ListWebhookDeliveriesResponse)(nil), // 9: baton.v1.ListWebhookDeliveriesResponse
+	(*timestamppb.Timestamp)(nil),         // 10: google.protobuf.Timestamp
 }
 var file_baton_v1_webhook_proto_depIdxs = []int32{
-	9, // 0: baton.v1.Webhook.updated_at:type_name -> google.protobuf.Timestamp
-	0, // 1: baton.v1.ListWebhooksResponse.webhooks:type_name -> baton.v1.Webhook
-	9, // 2: baton.v1.WebhookDelivery.at:type_name -> google.protobuf.Timestamp
-	6, // 3: baton.v1.ListWebhookDeliveriesResponse.deliveries:type_name -> baton.v1.WebhookDelivery
-	1, // 4: baton.v1.WebhookService.List:input_type -> baton.v1.ListWebhooksRequest
-	3, // 5: baton.v1.WebhookService.Get:input_type -> baton.v1.GetWebhookRequest
-	0, // 6: baton.v1.WebhookService.Put:input_type -> baton.v1.Webhook
-	4, // 7: baton.v1.WebhookService.Delete:input_type -> baton.v1.DeleteWebhookRequest
-	7, // 8: baton.v1.WebhookService.ListDeliveries:input_type -> baton.v1.ListWebhookDeliveriesRequest
-	2, // 9: baton.v1.WebhookService.List:output_type -> baton.v1.ListWebhooksResponse
-	0, // 10: baton.v1.WebhookService.Get:output_type -> baton.v1.Webhook
-	0, // 11: baton.v1.WebhookService.Put:output_type -> baton.v1.Webhook
-	5, // 12: baton.v1.WebhookService.Delete:output_type -> baton.v1.DeleteWebhookResponse
-	8, // 13: baton.v1.WebhookService.ListDeliveries:output_type -> baton.v1.ListWebhookDeliveriesResponse
-	9, // [9:14] is the sub-list for method output_type
-	4, // [4:9] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	10, // 0: baton.v1.Webhook.updated_at:type_name -> google.protobuf.Timestamp
+	0,  // 1: baton.v1.ListWebhooksResponse.webhooks:type_name -> baton.v1.Webhook
+	10, // 2: baton.v1.WebhookDelivery.at:type_name -> google.protobuf.Timestamp
+	7,  // 3: baton.v1.WebhookDelivery.event:type_name -> baton.v1.DeliveredEvent
+	6,  // 4: baton.v1.ListWebhookDeliveriesResponse.deliveries:type_name -> baton.v1.WebhookDelivery
+	1,  // 5: baton.v1.WebhookService.List:input_type -> baton.v1.ListWebhooksRequest
+	3,  // 6: baton.v1.WebhookService.Get:input_type -> baton.v1.GetWebhookRequest
+	0,  // 7: baton.v1.WebhookService.Put:input_type -> baton.v1.Webhook
+	4,  // 8: baton.v1.WebhookService.Delete:input_type -> baton.v1.DeleteWebhookRequest
+	8,  // 9: baton.v1.WebhookService.ListDeliveries:input_type -> baton.v1.ListWebhookDeliveriesRequest
+	2,  // 10: baton.v1.WebhookService.List:output_type -> baton.v1.ListWebhooksResponse
+	0,  // 11: baton.v1.WebhookService.Get:output_type -> baton.v1.Webhook
+	0,  // 12: baton.v1.WebhookService.Put:output_type -> baton.v1.Webhook
+	5,  // 13: baton.v1.WebhookService.Delete:output_type -> baton.v1.DeleteWebhookResponse
+	9,  // 14: baton.v1.WebhookService.ListDeliveries:output_type -> baton.v1.ListWebhookDeliveriesResponse
+	10, // [10:15] is the sub-list for method output_type
+	5,  // [5:10] is the sub-list for method input_type
+	5,  // [5:5] is the sub-list for extension type_name
+	5,  // [5:5] is the sub-list for extension extendee
+	0,  // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_baton_v1_webhook_proto_init() }
@@ -803,14 +898,14 @@ func file_baton_v1_webhook_proto_init() {
 	}
 	file_baton_v1_webhook_proto_msgTypes[0].OneofWrappers = []any{}
 	file_baton_v1_webhook_proto_msgTypes[6].OneofWrappers = []any{}
-	file_baton_v1_webhook_proto_msgTypes[7].OneofWrappers = []any{}
+	file_baton_v1_webhook_proto_msgTypes[8].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_baton_v1_webhook_proto_rawDesc), len(file_baton_v1_webhook_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
