@@ -331,6 +331,7 @@ function fullOperations(): Operations {
     }),
     workflowList: async () => ({ items: [aWorkflowView()], nextCursor: "c" }),
     workflowGet: async () => aWorkflowDetails(),
+    workflowVersionNumbers: async () => [{ version: 1, createdAt: AT }],
     runList: async () => ({ items: [aRunView()] }),
     runRetryPlan: async () => ({
       steps: [{ step: "a", action: "run", isNewKey: false }],
