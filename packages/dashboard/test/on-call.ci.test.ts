@@ -74,8 +74,9 @@ describe("on call", { skip: whyNoBrowser() }, () => {
     await until(() => site.webhook.bodies.length > 0);
     const [, url = ""] = /"url":"([^"]+)"/.exec(site.webhook.bodies[0] ?? "") ?? [];
 
-    // Browsers report every answer of 401 as an error.
-    const page = await aVisit(test, site.browser, url, { tolerated: /401/ });
+    // Browsers report every answer of 401 or 404 as an error. A retry discards the failed step, so a refresh of its panel can miss it.
+    const tolerated = /401|404 .*\/steps\/capture$/;
+    const page = await aVisit(test, site.browser, url, { tolerated });
     await page.getByLabel("API key").fill(site.apiKey);
     await page.getByRole("button", { name: "Sign in" }).click();
     await page.getByRole("link", { name: "Show capture" }).click();
