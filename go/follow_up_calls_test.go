@@ -85,6 +85,29 @@ func TestFollowUpsOfSkippedTransactionsAreNotDropped(t *testing.T) {
 	wantJSON(t, l.count("baton.app_event where name = $1", event.Name), "2")
 }
 
+func TestFollowUpOfAPageThatCommitsBeforeItsCheckpointIsCreatedOnce(t *testing.T) {
+	s, l, client, event := newWorkerSite(t), newLedger(t), newClientWith(t, baton.Config{}), baton.Event{Name: uniqueName()}
+	parent := baton.NewTask[int, int]("parent")
+	s.start(baton.WorkerOptions{}, baton.Handle(parent, func(ctx context.Context, job *baton.Job[int]) (int, error) {
+		page := 0
+		_, err := job.LoadCheckpoint(ctx, &page)
+		for ; err == nil && page < 3; page++ {
+			err = pgx.BeginFunc(ctx, l.pool, func(tx pgx.Tx) error { return client.EmitTx(ctx, baton.PgxTx(tx), event) })
+			if err != nil || page == 1 && job.Attempt == 1 {
+				return 0, errors.Join(err, errors.New("again"))
+			}
+			err = job.SaveCheckpoint(ctx, page+1)
+		}
+		return 0, err
+	}))
+
+	resultOf(s, submit(s, parent, 0, quickRetry))
+
+	for l.count("baton_outbox.entry where strpos(options::text, $1) > 0", event.Name) > 0 {
+	}
+	wantJSON(t, l.count("baton.app_event where name = $1", event.Name), "3")
+}
+
 func TestFollowUpOfAGoroutineThatOutlivesItsFailedHandlerIsCreatedOnce(t *testing.T) {
 	s := newWorkerSite(t)
 	child, parent := baton.NewTask[int, int]("child"), baton.NewTask[int, bool]("parent")

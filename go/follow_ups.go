@@ -170,9 +170,9 @@ func (c *followUpCall) takeKey(kind string, lasting proto.Message) (string, erro
 	suffix, _ := all.attempt.KeySuffix.Load().(string)
 	if c.isInOutbox {
 		// The server compares a key's suffix with the time at which the first call with that key arrived. An outbox entry can arrive late,
-		// after the handler has saved its next checkpoint, and a new entry would then be dropped as its duplicate. So for entries the
-		// suffix goes into the hash, which gives each checkpoint its own keys.
-		head, suffix = head+" outbox"+suffix, ""
+		// after the handler has saved its next checkpoint, and a new entry would then be dropped as its duplicate. So the key of an
+		// entry has the latest checkpoint instead, which is also the one from which a retry continues.
+		head, suffix = head+" outbox"+*cmp.Or(all.attempt.Position.Load(), new("")), ""
 	}
 	data, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend([]byte(head+"\n"), lasting)
 	if err != nil {

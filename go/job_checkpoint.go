@@ -39,10 +39,14 @@ func (j *JobInfo) SaveCheckpoint(ctx context.Context, value any) error {
 	j.Heartbeat()
 	// The server ignores a save that arrives after one with a higher number.
 	request := &batonpb.SaveJobCheckpointRequest{JobId: job.JobId, Attempt: job.Attempt, Sequence: j.attempt.NextCheckpoint(), Checkpoint: values.Escape(text)}
-	return j.callForCheckpoint(ctx, func(ctx context.Context, workers batonpb.WorkerServiceClient) error {
+	err = j.callForCheckpoint(ctx, func(ctx context.Context, workers batonpb.WorkerServiceClient) error {
 		_, err := workers.SaveJobCheckpoint(ctx, request)
 		return err
 	})
+	if err == nil && j.attempt.Position.Load() != nil {
+		j.attempt.Position.Store(new(string(text)))
+	}
+	return err
 }
 
 // LoadCheckpoint decodes the job's latest checkpoint into target, which is a pointer. If no attempt has saved one, it returns false and
@@ -61,8 +65,12 @@ func (j *JobInfo) LoadCheckpoint(ctx context.Context, target any) (bool, error) 
 		response, err = workers.LoadJobCheckpoint(ctx, &batonpb.LoadJobCheckpointRequest{JobId: job.JobId, Attempt: job.Attempt})
 		return err
 	})
-	if err != nil || response.Checkpoint == nil {
+	if err != nil {
 		return false, err
+	}
+	if response.Checkpoint == nil {
+		j.attempt.Position.Store(new(""))
+		return false, nil
 	}
 	text, err := values.Open(ctx, response.Checkpoint, j.worker.valueStore(""))
 	if err != nil {
@@ -71,6 +79,7 @@ func (j *JobInfo) LoadCheckpoint(ctx context.Context, target any) (bool, error) 
 	if err := decodeCheckpoint(text, target); err != nil {
 		return false, err
 	}
+	j.attempt.Position.Store(new(string(text)))
 	if response.KeySuffix != nil {
 		j.attempt.KeySuffix.Store(*response.KeySuffix)
 	}

@@ -27,6 +27,8 @@ type Attempt struct {
 	Job *batonpb.LeasedJob
 	// KeySuffix is a string that ends the keys of follow-up jobs, once the handler has loaded the checkpoint of an earlier attempt.
 	KeySuffix atomic.Value
+	// Position is the JSON of the checkpoint that the handler has loaded, or has saved since then. It is nil before the first load.
+	Position atomic.Pointer[string]
 	// OpenTransactions counts the handler's calls of Transaction that are under way.
 	OpenTransactions atomic.Int32
 

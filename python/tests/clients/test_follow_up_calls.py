@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from batonq import BatonError, Key, current_job, current_step, durable, task
+from batonq import BatchItem, BatonError, Key, current_job, current_step, durable, task
 from batonq.outbox import OUTBOX_SQL, Outbox, Relay
 
 from .peers import listed, until
@@ -101,6 +101,43 @@ def test_a_retried_handler_writes_to_the_outbox_once_for_each_call(baton, databa
     assert run.result(60) == ["message", "message", "signal", "signal"]
     assert len(list(baton.client.app_events.list(name="other"))) == 2
     assert [job["task"] for job in listed(baton)].count(notify.name) == 4
+
+
+def test_a_page_that_commits_before_its_checkpoint_writes_to_the_outbox_once(baton, database):
+    @task(**TWICE)
+    def scan() -> None:
+        job = current_job()
+        for page in range(job.load_checkpoint() or 0, 3):
+            with psycopg.connect(database) as tx:
+                Outbox(tx).emit("page")
+            if page == 1 and job.attempt == 1:
+                raise ConnectionError
+            job.save_checkpoint(page + 1)
+
+    baton.worker([scan])
+    with psycopg.connect(database, autocommit=True) as db:
+        db.execute(OUTBOX_SQL)
+        scan.enqueue().result(60)
+        with Relay(lambda: psycopg.connect(database)):
+            until(lambda: not db.execute("select from baton_outbox.entry").rowcount)
+
+    assert len(list(baton.client.app_events.list(name="page"))) == 3
+
+
+def test_a_batch_handler_must_give_its_calls_a_key(baton):
+    @task(batch={"size": 2})
+    def settle(items: list[BatchItem[int, int]]) -> None:
+        for item in items:
+            with pytest.raises(BatonError, match="A batch handler must give"):
+                notify.enqueue(item.input)
+            notify.using(idempotency_key=item.job.idempotency_key).enqueue(item.input)
+            item.succeed(1)
+
+    baton.worker([notify, settle])
+
+    settle.enqueue(5).result(60)
+
+    assert [job["task"] for job in listed(baton)].count(notify.name) == 1
 
 
 def test_each_step_has_keys_of_its_own(baton):

@@ -6,6 +6,7 @@ import { deferred } from "../base/deferred.ts";
 import type { LeasedJob } from "../gen/baton/v1/worker.ts";
 import type { TaskContext } from "../jobs/context.ts";
 import { Snooze } from "../jobs/control-errors.ts";
+import { BatchFollowUps } from "../transport/follow-ups.ts";
 import { Attempt, type Ending } from "../worker/attempt.ts";
 import type { BatchHandler } from "./batch.ts";
 import { callHandler, resultOf } from "./call-handler.ts";
@@ -21,6 +22,7 @@ export class HeldBatch {
   readonly holder: Attempt;
   /** The items that have not ended, in the server's order. */
   readonly items = new Set<Attempt>();
+  readonly followUps = new BatchFollowUps();
   /** The number of items with which the batch has arrived. */
   size = 0;
   readonly #handler: BatchHandler;

@@ -1,6 +1,8 @@
 /** Idempotency keys for a handler's calls. The same call gets the same key in each attempt. See docs/job-reference.md#follow-up-jobs. */
 import { createHash } from "node:crypto";
 
+import { refuse } from "../base/errors.ts";
+
 /** Numbers the calls that have the same content. `free` has the numbers of failed calls for reuse, in ascending order. */
 interface CallNumbers {
   highest: number;
@@ -14,6 +16,8 @@ const AFTER_END_MS = 60_000;
 interface Owner {
   /** From the server, once the handler has loaded the checkpoint of an earlier attempt. */
   readonly keySuffix?: string | undefined;
+  /** The JSON of the checkpoint that the handler has loaded, or has saved since then. */
+  readonly position?: string | undefined;
 }
 
 export interface TakenKey {
@@ -56,12 +60,13 @@ export class FollowUps {
    * Equal calls are numbered, so each takes effect. The server knows the prefix, and does not compare the options of such requests.
    *
    * The server compares the suffix with the time at which the first call arrived. An outbox entry can arrive after a checkpoint that was
-   * saved after its commit, and a new entry would then be dropped as its duplicate. So each checkpoint gives entries other keys.
+   * saved after its commit, and a new entry would then be dropped as its duplicate. So the key of an entry has the latest checkpoint
+   * instead, which is also the one from which a retry continues.
    */
   take(head: string, request: Uint8Array, isInOutbox: boolean): TakenKey {
-    const keySuffix = this.#owner?.keySuffix ?? "";
+    const { keySuffix = "", position = "" } = this.#owner ?? {};
     const hash = createHash("sha256")
-      .update(`${this.#ownKey}\n${head}\n${isInOutbox ? `outbox${keySuffix}` : ""}\n`)
+      .update(`${this.#ownKey}\n${head}\n${isInOutbox ? `outbox${position}` : ""}\n`)
       .update(request)
       .digest("base64url");
     const numbers = this.#numbers?.get(hash) ?? { highest: 0, free: [] };
@@ -74,5 +79,19 @@ export class FollowUps {
         numbers.free.sort((a, b) => a - b);
       },
     };
+  }
+}
+
+/** A batch's retry can have other items, and Baton cannot know which item a call is for. Without a key, each retry would repeat the call. */
+export class BatchFollowUps extends FollowUps {
+  constructor() {
+    super("");
+  }
+
+  override take(): never {
+    refuse(
+      "A batch handler must give each job, run, signal, message and event an idempotencyKey or id, because its retry can have other items. " +
+        "Use item.idempotencyKey of the item that the call is for.",
+    );
   }
 }

@@ -18,7 +18,7 @@ export interface CallingAttempt {
   readonly outlastsLease: boolean;
   /** A call that outlives its attempt stops waiting, because the next attempt makes the same call. */
   readonly isRunning: boolean;
-  /** Absent for a batch, whose retry can have other items, and for the code of a function between its steps. */
+  /** Absent for the code of a function between its steps. */
   readonly followUps?: FollowUps | undefined;
 }
 

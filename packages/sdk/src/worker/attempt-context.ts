@@ -130,6 +130,7 @@ export class AttemptContext implements HandlerContext {
     const saved = this.#sink.checkpoints.save(this.#attempt, json);
     this.heartbeat();
     await saved;
+    if (this.#attempt.position !== undefined) this.#attempt.position = json;
   }
 
   get loadCheckpoint(): HandlerContext["loadCheckpoint"] {

@@ -84,6 +84,8 @@ export class Attempt {
   blocked: JobError | undefined;
   /** Ends the keys of its follow-ups, once its handler has loaded the checkpoint of an earlier attempt. */
   keySuffix: string | undefined;
+  /** The JSON of the checkpoint that its handler has loaded, or has saved since then. Empty if the load has found none. */
+  position: string | undefined;
   /** Undefined for the job of a function, whose steps have their own. */
   readonly followUps: FollowUps | undefined;
   /** What its handler writes to streams. */

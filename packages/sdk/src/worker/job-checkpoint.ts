@@ -53,6 +53,7 @@ export async function loadCheckpoint<Checkpoint>(
   attempt: Attempt,
 ): Promise<Checkpoint | undefined> {
   const json = await store.load(attempt);
+  attempt.position = json ?? "";
   if (json === undefined) return undefined;
   const problem = problemOf(attempt, json);
   if (problem !== undefined) throw new Fatal(problem, { code: "invalid_input" });

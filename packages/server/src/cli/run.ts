@@ -8,14 +8,14 @@ import { describeFailure, failureJson, failureText } from "./failure.ts";
 import { loadEnvFiles } from "./input/env-file.ts";
 import { expandShortIds } from "./input/short-ids.ts";
 import { errorPage, manualLine } from "./output/manual-link.ts";
-import { endWithReader, note } from "./output/output.ts";
+import { note, watchOutput } from "./output/output.ts";
 import { forgetWarnings } from "./output/warnings.ts";
 import { createProgram } from "./program.ts";
 import { holdYoungGeneration } from "./run/bound-heap.ts";
 
 /** @param given arguments after the program's name @returns the name of the command */
 export async function run(given: readonly string[]): Promise<string> {
-  endWithReader();
+  watchOutput();
   forgetWarnings();
   let program: Command | undefined;
   let argv = given;

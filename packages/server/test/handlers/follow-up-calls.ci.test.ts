@@ -149,6 +149,39 @@ for (const [name, anEffect] of Object.entries(EFFECTS)) {
 
       assert.deepEqual([await early.count(), await late.count()], [3, 2]);
     });
+
+    it("takes effect once for each page, if each page commits before its checkpoint", async () => {
+      const { call, count } = await anEffect();
+
+      await handle(async (ctx) => {
+        let { page } = (await ctx.loadCheckpoint<{ page: number }>()) ?? { page: 0 };
+        while (page < 3) {
+          await committed((tx) => call({ tx }));
+          if (page === 1 && ctx.job.attempt === 1) throw new Error("again");
+          await ctx.saveCheckpoint({ page: ++page, $baton: "é" });
+        }
+      });
+
+      assert.equal(await count(), 3);
+    });
+
+    it("is refused in a batch handler, whose retry can have other items", async () => {
+      const { call, count } = await anEffect();
+      const batched = task({
+        ...{ name: randomUUID(), maxAttempts: 2, retry: { baseMs: 1 } },
+        batch: { size: 2 },
+        async run() {
+          await call();
+          throw new Error("again");
+        },
+      });
+      await baton.worker({ tasks: [batched] });
+
+      const job = await baton.client.enqueue(batched, null);
+
+      await assert.rejects(job.result(), /A batch handler must give .* an idempotencyKey or id/);
+      assert.equal(await count(), 0);
+    });
   });
 }
 

@@ -10,9 +10,9 @@ from hashlib import sha256
 from heapq import heappop, heappush
 from threading import Lock
 from time import monotonic
-from typing import Any, Literal
+from typing import Any, Literal, NoReturn
 
-from ..errors import BatonError
+from ..errors import BatonError, refuse
 from ..started_by import started_by
 from .settings import Settings
 from .submissions import Submission
@@ -29,6 +29,8 @@ class FollowUps:
 
     key_suffix = ""
     """The server sends this suffix when the handler loads an earlier attempt's checkpoint."""
+    position: bytes | None = None
+    """The JSON of the checkpoint that the handler has loaded, or has saved since then."""
 
     def __init__(self, own_key: str) -> None:
         self._own_key = own_key
@@ -57,10 +59,11 @@ class FollowUps:
 
         The server compares the suffix with the time at which the first call arrived. An outbox
         entry can arrive after a checkpoint that was saved after its commit, and a new entry would
-        then be dropped as its duplicate. So each checkpoint gives entries other keys.
+        then be dropped as its duplicate. So the key of an entry has the latest checkpoint instead,
+        which is also the one from which a retry continues.
         """
-        suffix = self.key_suffix
-        text = json.dumps([self._own_key, in_outbox and suffix, head], sort_keys=True, default=str)
+        position = in_outbox and (self.position or b"")
+        text = json.dumps([self._own_key, position, head], sort_keys=True, default=str)
         digest = sha256(text.encode() + body).hexdigest()
         with self._lock:
             if self._free.get(digest):
@@ -68,11 +71,22 @@ class FollowUps:
             else:
                 number = self._highest[digest] = self._highest[digest] + 1
         on_failure.callback(self._give_back, digest, number)
-        return f"baton:follow-up:{digest}:{number}{'' if in_outbox else suffix}"
+        return f"baton:follow-up:{digest}:{number}{'' if in_outbox else self.key_suffix}"
 
     def _give_back(self, digest: str, number: int) -> None:
         with self._lock:
             heappush(self._free[digest], number)
+
+
+class BatchFollowUps(FollowUps):
+    """Refuses calls without a key: Baton cannot know which item of a batch a call is for."""
+
+    def take(self, *_call: object) -> NoReturn:  # type: ignore[override]
+        refuse(
+            "A batch handler must give each job, run, signal, message and event an idempotency_key "
+            "or id, because its retry can have other items. Use item.job.idempotency_key of the "
+            "item that the call is for."
+        )
 
 
 FOLLOW_UPS: ContextVar[FollowUps | None] = ContextVar("baton_follow_ups", default=None)

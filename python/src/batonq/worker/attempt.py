@@ -177,8 +177,10 @@ class Attempt(JobState):
             try:
                 if self.checkpoints is not None and not self.is_over:
                     suffix, _, loaded = (await self.checkpoints(text)).partition(b"\n")
-                    if suffix and self._follow_ups:
-                        self._follow_ups.key_suffix = suffix.decode()
+                    follow_ups = self._follow_ups
+                    follow_ups.key_suffix = suffix.decode() or follow_ups.key_suffix
+                    if not text or follow_ups.position is not None:
+                        follow_ups.position = text or loaded
                     return loaded
             except BatonError as error:
                 if error.code != "stale_lease":
@@ -249,7 +251,7 @@ class Attempt(JobState):
         return self._stop_code, str(self.stop_reason)
 
     @cached_property
-    def _follow_ups(self) -> FollowUps | None:
+    def _follow_ups(self) -> FollowUps:
         return FollowUps(self.idempotency_key)
 
     @property
@@ -269,8 +271,7 @@ class Attempt(JobState):
         LOG_TARGET.set(lambda record: self.log.handle(record))
 
     def end_follow_ups(self) -> None:
-        if self._follow_ups:
-            self._follow_ups.end()
+        self._follow_ups.end()
 
     async def settle(self, work: Awaitable[bytes | None]) -> wire.Outcome:
         """Awaits the handler, and returns the attempt's outcome.

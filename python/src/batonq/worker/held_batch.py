@@ -12,6 +12,7 @@ from typing import Any, NoReturn
 
 from ..batch import BatchItem, call_handler
 from ..context import JobContext
+from ..client.follow_ups import BatchFollowUps
 from ..errors import Snooze, refuse
 from ..gen import wire
 from ..tasks import Task
@@ -50,8 +51,8 @@ class _Whole(Attempt):
         refuse("a batch has no idempotency key; use item.job.idempotency_key")
 
     @cached_property
-    def _follow_ups(self) -> None:
-        """None: a retried batch can have other items, so its calls cannot be deduplicated."""
+    def _follow_ups(self) -> BatchFollowUps:
+        return BatchFollowUps("")
 
     @property
     def _started_by(self) -> str:

@@ -80,7 +80,7 @@ export class HandlerRunner {
       const beginBatch = (): Promise<void> =>
         holdingSecrets(attempt, () =>
           withOutageWaits(batch, () => batch.begin(), `batch:${attempt.job.jobId}`),
-        );
+        ).finally(() => batch.followUps.end());
       void (span === undefined ? beginBatch() : span.run(beginBatch));
     }
     const begin = values.needsOpening(attempt.job) ? () => values.opened(attempt, run) : run;

@@ -3,6 +3,7 @@ import { Command } from "commander";
 
 import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { hintText } from "../output/hint-text.ts";
+import type { IcsFlags } from "../import/ics.ts";
 import { note, writeJson, writeLine } from "../output/output.ts";
 import { sheetText, tableText, type Column } from "../output/table.ts";
 import { printable } from "../output/terminal.ts";
@@ -59,10 +60,11 @@ function applyCommand(): Command {
     .argument("<file>", 'YAML or JSON with "calendars", an .ics file, or "-"')
     .option("--name <name>", "name of the calendar of an .ics file (default: the name of the file)")
     .option("--encoding <name>", "of the file, such as windows-1252 or utf-16le (default: utf-8)")
+    .option("--all-day-only", "leave out the events of an .ics file that have a time of day")
     .action(
       async (
         file: string,
-        flags: ClientFlags & { readonly name?: string; readonly encoding?: string },
+        flags: ClientFlags & IcsFlags,
       ) => {
         const { readCalendarFile } = await import("../input/schedule-file.ts");
         const calendars = await readCalendarFile(file, flags);

@@ -19,7 +19,7 @@ import { limitOption } from "../input/list-limit.ts";
 import { runFilterOf, withRunFilter, type RunFilterFlags } from "../input/run-filter-options.ts";
 import { hintText } from "../output/hint-text.ts";
 import { parseJsonText } from "../output/json-text.ts";
-import { note, writeJson, writeLine, writeView, writeViewLine } from "../output/output.ts";
+import { endWithReader, note, writeJson, writeLine, writeView, writeViewLine } from "../output/output.ts";
 import { writeRelations } from "../output/relations.ts";
 import { retryPlanText } from "../output/repair-text.ts";
 import { runLogLineText, runsText, runText } from "../output/run-text.ts";
@@ -187,6 +187,7 @@ function watchCommand(): Command {
 function logsCommand(): Command {
   return withRun("logs", "Prints the log lines of all steps of a run, oldest first.").action(
     async (id: string, flags: ClientFlags) => {
+      endWithReader();
       let count = 0;
       await useClient(flags, async (client) => {
         for await (const line of client.runs.logs(id)) {

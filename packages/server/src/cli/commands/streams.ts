@@ -5,7 +5,7 @@ import { clientCommand, useClient, type ClientFlags } from "../client.ts";
 import { EXIT } from "../exit-codes.ts";
 import { parseInteger } from "../input/option-values.ts";
 import { countText } from "../../base/count-text.ts";
-import { note, writeJsonLine, writeLine, writeView } from "../output/output.ts";
+import { endWithReader, note, writeJsonLine, writeLine, writeView } from "../output/output.ts";
 import { StreamPrinter } from "../output/stream-printer.ts";
 import { tableText, type Column } from "../output/table.ts";
 import { warn } from "../output/warnings.ts";
@@ -62,6 +62,7 @@ function readCommand(): Command {
     .option("--no-follow", "print only what is stored now")
     .action((id: string, name: string, flags: ReadFlags) =>
       useClient({ ...flags, needsValues: true }, async (client) => {
+        endWithReader();
         const { after = 0 } = flags;
         const owner = await ownerOf(client, id);
         const names = (await client.streams.list(owner)).map((stream) => stream.name);

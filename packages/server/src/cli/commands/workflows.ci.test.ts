@@ -48,6 +48,19 @@ describe("baton workflows delete", () => {
   });
 });
 
+it("lets a command that waits exit by its outcome, although its reader has gone", async (t) => {
+  const { address } = await aServer(t);
+  const client = createClient({ address });
+  t.after(() => client.close());
+  await client.tasks.put({ name: "absent" });
+  const job = await client.enqueue("absent", 0, { deadlineMs: 4_000 });
+  const command = startCli(t, ["watch", job.id, "--address", address]);
+
+  command.child.stdout?.destroy();
+
+  assert.match((await command.ended).stderr, /is dead/);
+});
+
 describe("baton workflows validate", () => {
   const cleanup = suiteCleanup();
   const valid = JSON.stringify({ name: "w", steps: { go: { wait: { signal: "go" } } } });

@@ -91,11 +91,14 @@ describe("readCrontab", () => {
     ]);
   });
 
-  it("names what it cannot take over, with its line", () => {
-    const { schedules, warnings } = readCrontab("@reboot /bin/start\n", USER);
+  it("refuses a line for which there can be no schedule", () => {
+    const { problems } = readLines("0 3 * * * /opt/backup\n@REBOOT /bin/start\n", USER);
 
-    assert.deepEqual(schedules, []);
-    assert.deepEqual(warnings, ["line 1: @reboot has no time to run at; left out: /bin/start"]);
+    assert.deepEqual(
+      problems.map(({ line }) => line),
+      [2],
+    );
+    assert.match(problems[0]?.message ?? "", /^@reboot has no time/);
   });
 
   it("reports a line that it cannot read as a problem", () => {

@@ -3,14 +3,13 @@ import { describe, it } from "node:test";
 
 import { readIcs } from "./ics.ts";
 
-const read = (...events: readonly string[]) =>
-  readIcs(
-    [
-      "BEGIN:VCALENDAR",
-      ...events.map((one) => `BEGIN:VEVENT\n${one}\nEND:VEVENT`),
-      "END:VCALENDAR",
-    ].join("\n"),
-  );
+const fileOf = (...events: readonly string[]) =>
+  [
+    "BEGIN:VCALENDAR",
+    ...events.map((one) => `BEGIN:VEVENT\n${one}\nEND:VEVENT`),
+    "END:VCALENDAR",
+  ].join("\n");
+const read = (...events: readonly string[]) => readIcs(fileOf(...events));
 
 describe("an iCalendar file", () => {
   const START = "DTSTART;VALUE=DATE:20271225";
@@ -61,10 +60,14 @@ describe("an iCalendar file", () => {
     assert.deepEqual(days, ["2027-12-27", "2028-12-25"]);
   });
 
-  it("names events that it leaves out, and refuses impossible dates", () => {
-    const { warnings } = read("SUMMARY:Party\nDTSTART:20271217T180000Z\nDTEND:20271217T230000Z");
+  it("refuses an event with a time of day, unless told to leave such events out", () => {
+    const file = fileOf(START, "SUMMARY:Party\nDTSTART:20271217T180000Z\nDTEND:20271217T230000Z");
 
-    assert.deepEqual(warnings, ['"Party" is no all-day event, and is left out.']);
+    assert.throws(() => readIcs(file), /"Party" is not an all-day event.*--all-day-only/);
+    assert.deepEqual(readIcs(file, true).dates, ["2027-12-25"]);
+  });
+
+  it("refuses impossible dates", () => {
     assert.throws(() => read("DTSTART;VALUE=DATE:20270230"), /20270230 is not in the calendar/);
     assert.throws(() => read(`${START}\nRRULE:FREQ=DAILY`), /more than 10000 dates/);
   });

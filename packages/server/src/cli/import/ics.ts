@@ -18,22 +18,29 @@ import { CliError } from "../../base/shell/cli-error.ts";
 /** Some rules that never match keep the library searching. */
 const TIMEOUT_MS = 20_000;
 
-/** @param name default: that of the file @throws CliError invalid_file, file_unreadable */
+export interface IcsFlags {
+  /** Default: the name of the file. */
+  readonly name?: string;
+  readonly encoding?: string;
+  readonly allDayOnly?: boolean;
+}
+
+function nameOf(file: string): string {
+  const { name } = path.parse(file.normalize("NFD"));
+  return name.replaceAll(/\p{M}/gu, "").replaceAll(/[^\w.-]+/g, "-");
+}
+
+/** @throws CliError invalid_file, file_unreadable */
 export async function readIcsFile(
   file: string,
-  encoding: string,
-  name = path
-    .parse(file)
-    .name.normalize("NFD")
-    .replaceAll(/\p{M}/gu, "")
-    .replaceAll(/[^\w.-]+/g, "-"),
+  { name = nameOf(file), encoding = "UTF-8", allDayOnly }: IcsFlags,
 ): Promise<Calendar> {
   const bytes = await readInput(file);
   let read: IcsDays | undefined;
   try {
     const text = decodeText(bytes, encoding, ENCODING_ADVICE);
     // The context is no sandbox. It is used only because its timeout can interrupt synchronous code.
-    runInNewContext("read()", { read: () => (read = readIcs(text)) }, { timeout: TIMEOUT_MS });
+    runInNewContext("read()", { read: () => (read = readIcs(text, allDayOnly)) }, { timeout: TIMEOUT_MS });
   } catch (cause) {
     throw new CliError(
       "invalid_file",
@@ -59,7 +66,7 @@ export interface IcsDays {
 }
 
 /** Recurring events are expanded as far as schedules tick. @throws Error */
-export function readIcs(text: string): IcsDays {
+export function readIcs(text: string, skipsTimedEvents = false): IcsDays {
   if (!/^\s*BEGIN:VCALENDAR/i.test(text)) throw new Error("it does not start with BEGIN:VCALENDAR");
   // The library reads a date as a time unless its property says VALUE=DATE.
   const typed = text.replaceAll(
@@ -90,8 +97,10 @@ export function readIcs(text: string): IcsDays {
       continue;
     const dayCount = dayCountOf(event);
     if (dayCount === undefined) {
-      warnings.push(`${title} is no all-day event, and is left out.`);
-      continue;
+      if (skipsTimedEvents) continue;
+      throw new Error(
+        `${title} is not an all-day event, and a calendar has only whole days. Make it one, or leave out all such events with --all-day-only.`,
+      );
     }
     if ((event.description ?? "").startsWith("Observance"))
       warnings.push("it has observances, which count like public holidays.");

@@ -14,7 +14,7 @@ for (const [what, text, expected] of [
   ["a backslash before a single quote", "A='C:\\a\\'\nB='b'", { A: "C:\\a\\", B: "b" }],
   ["a backslash before a backtick", "A=`C:\\a\\`\nB='#b'", { A: "C:\\a\\", B: "#b" }],
   ["a backslash without quotes", "A=a\\\nB=b", { A: "a\\", B: "b" }],
-  ["a quote in a comment", "A='a'#b'", { A: "a" }],
+  ["a quote in a comment", "A='a' #b'", { A: "a" }],
 ] as const) {
   it(`reads ${what} in an env file`, async (t) => {
     const file = path.join(aDirectory(t), "env");
@@ -28,6 +28,8 @@ for (const [line, message] of [
   ["A=secret#1", /env:2: # would end the value of A\. /],
   ["export A = secret#1 # comment", /# would end/],
   ["A=#secret", /# would end/],
+  ["A='se'#cret'", /# would end/],
+  ['A="se"#cret"', /# would end/],
   ['A="secret#1', /# would end/],
   [String.raw`A="{\"secret\":1}"`, /would keep its backslash in A\. /],
   ["A='C:\\a\\'\nC='#c'", /env:2: \\' would not end the value of A\. /],

@@ -82,8 +82,10 @@ function problemOf(line: string, variables: NodeJS.ProcessEnv): string | undefin
   const [, name = "", rest = ""] = /^\s*(?:export\s+)?([\w.-]+)\s*[=:]?(.*)/.exec(line) ?? [];
   const value = Object.hasOwn(variables, name) ? variables[name] : undefined;
   if (value === undefined) return SETTING.test(name) ? "expected NAME=value" : undefined;
-  if ((value === "" ? rest : rest.trimStart()).startsWith(`${value}#`))
-    return `# would end the value of ${name}. Put the value in single quotes, or a space before a comment.`;
+  // In 'se'#cret', the last quote shows that the rest is meant as a part of the value.
+  const isCutInQuotes = /^\s*(["'`])(?:(?!\1).)*\1#.*\1/.test(rest);
+  if (isCutInQuotes || (value === "" ? rest : rest.trimStart()).startsWith(`${value}#`))
+    return `# would end the value of ${name}. Put the value in quotes that it does not contain, or a space before a comment.`;
   if (rest.trimStart().startsWith('"') && value.includes('\\"'))
     return `\\" would keep its backslash in ${name}. Put the value in single quotes, without such backslashes.`;
   // dotenv may take the end of 'C:\data\' for an escaped quote, and read the following lines into the value.

@@ -10,6 +10,7 @@ import {
 import { readShapedFile, withLines } from "./definitions.ts";
 import { isModuleFile } from "./input.ts";
 import { usageError } from "../../base/shell/cli-error.ts";
+import type { IcsFlags } from "../import/ics.ts";
 
 export interface ScheduleFile {
   readonly calendars: readonly Calendar[];
@@ -57,14 +58,15 @@ export function requestOf({
   return { name, description, ...rule, ...policy, ...job, isDefinition: true };
 }
 
-/** @param name of the calendar of an .ics file @throws CliError invalid_file, file_unreadable */
+/** @throws CliError invalid_file, file_unreadable */
 export async function readCalendarFile(
   path: string,
-  { name, encoding = "UTF-8" }: { readonly name?: string; readonly encoding?: string },
+  flags: IcsFlags,
 ): Promise<readonly Calendar[]> {
+  const { name, encoding = "UTF-8" } = flags;
   if (/\.(?:ics|ical)$/i.test(path) || (path === "-" && name !== undefined)) {
     const { readIcsFile } = await import("../import/ics.ts");
-    return [await readIcsFile(path, encoding, name)];
+    return [await readIcsFile(path, flags)];
   }
   if (name !== undefined)
     throw usageError("--name is for .ics files; other files name their calendars.");

@@ -70,13 +70,24 @@ export function redrawNote(text: string): void {
   process.stderr.write(`\r\u001b[K${forTerminal(text)}`);
 }
 
-/** Ends the process quietly when nobody reads any more: `baton list --all | head` is no failure. Any other write error is one. */
-export function endWithReader(): void {
+let endsWithReader = false;
+
+/**
+ * Makes a failed write a failure of the command, unless the reader has only closed its pipe. The command then goes on without output,
+ * because `baton submit --file … | head -1` would otherwise stop halfway and exit with 0.
+ */
+export function watchOutput(): void {
+  endsWithReader = false;
   process.stdout.on("error", onOutputError);
   process.stderr.on("error", () => undefined);
 }
 
-/** For a process that has more to do than to print: it goes on when its terminal or its pipe is gone. */
+/** For a command that only reads and prints, perhaps for ever: it ends quietly when its pipe is closed, as in `baton list --all | head`. */
+export function endWithReader(): void {
+  endsWithReader = true;
+}
+
+/** For a server or a worker, which goes on after any failed write, such as to a terminal that was closed. */
 export function outliveReader(): void {
   process.stdout.off("error", onOutputError).on("error", () => undefined);
 }
@@ -89,6 +100,5 @@ function onOutputError(error: NodeJS.ErrnoException): void {
     note(`error: Cannot write the output, so it is incomplete: ${error.message}`);
     process.exit(EXIT.failed);
   }
-  // Some commands print a report and then fail, as `erase` does for items that it has kept. An exit at once would lose their exit code.
-  setImmediate(() => process.exit());
+  if (endsWithReader) process.exit();
 }

@@ -10,7 +10,7 @@ import {
 } from "../../input/filter-options.ts";
 import { parseInteger } from "../../input/option-values.ts";
 import { jobJson, jobsText } from "../../output/job-text.ts";
-import { note, writeLine, writeView, writeViewLine } from "../../output/output.ts";
+import { endWithReader, note, writeLine, writeView, writeViewLine } from "../../output/output.ts";
 import { commandName } from "../../output/terminal.ts";
 
 /** Options of {@link withPageOptions}. */
@@ -59,6 +59,7 @@ export async function printJobs(
 ): Promise<void> {
   const includePayloads = flags.payloads ?? false;
   if (flags.all) {
+    endWithReader();
     const jobs = client.jobs(filter, { includePayloads });
     return flags.json ? printLines(jobs) : printBlocks(jobs, text);
   }

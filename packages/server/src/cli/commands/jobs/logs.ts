@@ -6,7 +6,7 @@ import type { Command } from "commander";
 import { clientCommand, useClient, type ClientFlags } from "../../client.ts";
 import { parseInteger } from "../../input/option-values.ts";
 import { logLineText } from "../../output/log-line-text.ts";
-import { note, writeLine, writeViewLine } from "../../output/output.ts";
+import { endWithReader, note, writeLine, writeViewLine } from "../../output/output.ts";
 
 type Flags = ClientFlags & { readonly follow?: true; readonly attempt?: number };
 
@@ -22,6 +22,7 @@ export function createCommand(): Command {
     .option("-f, --follow", "continue until the job has ended")
     .option("--attempt <n>", "only this attempt", parseInteger(1, ATTEMPT_MAX))
     .action(async (id: string, flags: Flags) => {
+      endWithReader();
       await useClient(flags, async (client) => {
         const count = await (flags.follow
           ? follow(client, id, flags)

@@ -13,7 +13,7 @@ import {
 import { parseInteger } from "../../input/option-values.ts";
 import { watchProgress } from "../../output/batch-progress.ts";
 import { jobJson, progressText, stateText } from "../../output/job-text.ts";
-import { note, writeJsonLine, writeLine, writeViewLine } from "../../output/output.ts";
+import { endWithReader, note, writeJsonLine, writeLine, writeViewLine } from "../../output/output.ts";
 import { printable } from "../../output/terminal.ts";
 import { clockText } from "../../output/time-text.ts";
 import { warn } from "../../output/warnings.ts";
@@ -68,6 +68,7 @@ function jobLine(job: Job): string {
 }
 
 async function watchAll(client: Client, flags: Flags): Promise<void> {
+  endWithReader();
   const { tag, state, after, json } = flags;
   if (tag !== undefined && state === undefined && after === undefined && !json) {
     return watchProgress(client, filterOf(flags), tag, flags.namespace);

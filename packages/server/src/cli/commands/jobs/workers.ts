@@ -76,7 +76,7 @@ function drainedText(
   const worker = `Worker ${printable(name)}`;
   if (thenStops) {
     return wait
-      ? `${worker} has finished its jobs and has ended.`
+      ? `${worker} has ended. If it has a drain timeout, the jobs that took longer restart elsewhere.`
       : `${worker} is given no new jobs, and ends when it has finished.`;
   }
   const state = wait ? "has finished its jobs, and is given no new ones" : "is given no new jobs";

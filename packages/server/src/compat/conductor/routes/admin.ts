@@ -6,6 +6,7 @@ import { forDisplay } from "../../../app/display.ts";
 import { Payload } from "../domain/json-schemas.ts";
 import type { PolledWorkers } from "../polled-workers.ts";
 import { read } from "./conductor-error.ts";
+import { requireWholePage } from "./search-query.ts";
 import { findTasks, readTasksOf } from "./task-search.ts";
 import { ByReference, STATUSES, update, updateByReference } from "./task-updates.ts";
 
@@ -32,10 +33,9 @@ export function adminRoutes(app: HttpApp, workers: PolledWorkers): void {
   app.get("/admin/task/:type", async ({ operations, params, query }) => {
     const { start, count } = read(Page, query);
     const wanted = `taskDefName=${read(Type, params).type} AND status IN (SCHEDULED, IN_PROGRESS)`;
-    const found = await findTasks(forDisplay(operations), {
-      query: wanted,
-      sort: "scheduledTime:ASC",
-    });
+    const sort = "scheduledTime:ASC";
+    const found = await findTasks(forDisplay(operations), { query: wanted, sort });
+    requireWholePage({ start, size: count, sort }, found);
     return readTasksOf(operations, found.slice(start, start + count));
   });
   for (const path of ["sweep/requeue", "consistency/verifyAndRepair"]) {
