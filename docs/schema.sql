@@ -1018,6 +1018,14 @@ create table baton.batch_permit (
   constraint batch_permit_pkey PRIMARY KEY (key, batch_id)
 );
 
+create table baton.breaker (
+  key text collate "C" not null,
+  namespace_id integer not null,
+  state jsonb not null,
+  updated_at timestamp with time zone default baton.clock() not null,
+  constraint breaker_pkey PRIMARY KEY (key, namespace_id)
+);
+
 create table baton.bucket_ownership (
   is_only boolean default true not null,
   owner text,
@@ -1657,7 +1665,7 @@ create table baton.limit_change (
 create table baton.limit_key (
   key text collate "C" not null,
   limit_id integer not null,
-  in_use integer default 0 not null,
+  in_use bigint default 0 not null,
   has_waiting boolean default false not null,
   next_at timestamp with time zone,
   closed_until timestamp with time zone,

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"regexp"
+	"strings"
 	"sync"
 	"time"
 
@@ -90,6 +91,23 @@ func (j *JobInfo) Heartbeat() {
 	if j.attempt != nil {
 		j.attempt.Progress(nil)
 	}
+}
+
+// ReportUsage reports the units that this attempt has really used, such as a model's tokens. When the attempt ends, each limit with a Rate
+// and Permits is charged or refunded the difference from the job's permits. Several reports add up. See docs/limits.md#weighted-rates.
+func (j *JobInfo) ReportUsage(units int) error { return j.ReportUsageOf("", units) }
+
+// ReportUsageOf is [JobInfo.ReportUsage] for the limit of this name.
+func (j *JobInfo) ReportUsageOf(limit string, units int) error {
+	switch {
+	case units < 0:
+		return fault.New(ErrInvalidArgument, "the usage must be 0 or more, got %d", units)
+	case j.recorder != nil:
+		j.recorder.Record(func(calls *testjob.Calls) { calls.Usage[limit] += units })
+	case j.attempt != nil:
+		j.attempt.AddUsage(strings.ToValidUTF8(limit, "?"), float64(units))
+	}
+	return nil
 }
 
 var streamName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.:/-]{0,127}$`)

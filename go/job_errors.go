@@ -39,6 +39,7 @@ type controlError struct {
 	code         string
 	delay        *time.Duration
 	closesLimits bool
+	closedLimit  string
 	// message is for an error without a cause.
 	message string
 	cause   error
@@ -74,9 +75,13 @@ func Snooze(delay time.Duration) error {
 	return &controlError{kind: "snoozed", delay: &delay, message: "snoozed for " + delay.String()}
 }
 
-// RateLimited is [Snooze] for an answer such as HTTP 429. During the delay, no job starts that shares the key of a limit with this job.
-func RateLimited(delay time.Duration) error {
-	return &controlError{kind: "snoozed", delay: &delay, closesLimits: true, message: "rate limited for " + delay.String()}
+// RateLimited is [Snooze] for an answer such as HTTP 429. During the delay, no job starts that shares this job's key in its most
+// specific limit.
+func RateLimited(delay time.Duration) error { return RateLimitedBy("", delay) }
+
+// RateLimitedBy is [RateLimited] for the job's key in the limit of this name.
+func RateLimitedBy(limit string, delay time.Duration) error {
+	return &controlError{kind: "snoozed", delay: &delay, closesLimits: true, closedLimit: limit, message: "rate limited for " + delay.String()}
 }
 
 // CancelJob returns an error that ends the job as cancelled. The result is an error even if err is nil.
@@ -133,6 +138,9 @@ func (e *execution) outcomeOfError(err error) *batonpb.Outcome {
 		outcome.DelayMs = proto.Int64(milliseconds(min(max(*control.delay, 0), delayMax)))
 	}
 	outcome.ClosesLimits = control.closesLimits
+	if control.closedLimit != "" {
+		outcome.LimitReport = &batonpb.LimitReport{ClosedLimit: new(strings.ToValidUTF8(control.closedLimit, "?"))}
+	}
 	return outcome
 }
 

@@ -9,7 +9,7 @@ import (
 	"baton.invalid/baton.git/go/batonpb"
 )
 
-// Limit bounds how many jobs of a task run or start, on all workers together. It needs a Count, a Rate or Ordered.
+// Limit bounds how many jobs of a task run or start, on all workers together. It needs a Count, a Rate, a Breaker or Ordered.
 type Limit struct {
 	// Name is needed if a task has several limits. The default is "limit".
 	Name string
@@ -20,7 +20,9 @@ type Limit struct {
 	Count int
 	// Rate bounds how many jobs with one key start in a period.
 	Rate Rate
-	// Permits is how many permits a job takes: a number, or a template that gives one. The default is 1.
+	// Breaker makes the jobs of a key wait, and keep their attempts, while those attempts keep failing. &Breaker{} has the defaults.
+	Breaker *Breaker
+	// Permits is how many permits a job takes of Count and of Rate: a number, or a template that gives one. The default is 1.
 	Permits string
 	// Weight lets keys share their queue by weight: a number from 1 to 1,000, or a template that gives one.
 	Weight string
@@ -46,6 +48,33 @@ type Rate struct {
 	Windowed bool
 }
 
+// Breaker has the settings of a circuit breaker. See docs/limits.md#circuit-breakers.
+type Breaker struct {
+	// Failures is the number of consecutive failures that trip the breaker. The default is 5.
+	Failures int
+	// Probe is the wait before the first probe, which doubles after each failed probe up to ProbeMax. The defaults are 5 seconds and 5 minutes.
+	Probe, ProbeMax time.Duration
+	// GiveUp is how long the breaker can be tripped before a failed probe uses up an attempt of its job. The default is 24 hours.
+	GiveUp time.Duration
+}
+
+func (b *Breaker) message() *batonpb.Breaker {
+	if b == nil {
+		return nil
+	}
+	optional := func(duration time.Duration) *int64 {
+		if duration == 0 {
+			return nil
+		}
+		return new(milliseconds(duration))
+	}
+	wire := &batonpb.Breaker{ProbeMs: optional(b.Probe), ProbeMaxMs: optional(b.ProbeMax), GiveUpMs: optional(b.GiveUp)}
+	if b.Failures != 0 {
+		wire.Failures = new(clampedInt32(b.Failures))
+	}
+	return wire
+}
+
 // WhenFull says what happens to a new job or run whose limit is reached.
 type WhenFull string
 
@@ -66,6 +95,7 @@ func WithLimit(limit Limit) TaskOption {
 			Permits:  limit.Permits,
 			Weight:   limit.Weight,
 			WhenFull: string(limit.WhenFull),
+			Breaker:  limit.Breaker.message(),
 		}
 		if limit.Count != 0 {
 			wire.Count = proto.Int32(clampedInt32(limit.Count))

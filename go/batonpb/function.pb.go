@@ -85,8 +85,11 @@ type StepRecord struct {
 	FailsUnhandled *bool `protobuf:"varint,33,opt,name=fails_unhandled,json=failsUnhandled,proto3,oneof" json:"fails_unhandled,omitempty"`
 	// Its output was stored before the database was upgraded from release 0.5, and has the forms of that release. Set by the server.
 	PredatesUpgrade *bool `protobuf:"varint,34,opt,name=predates_upgrade,json=predatesUpgrade,proto3,oneof" json:"predates_upgrade,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Set by the server when it grants permits under a circuit breaker. If this attempt fails and may be retried, the worker records a wait
+	// of at least this long without an error, so that the failure does not count.
+	ExcusedWaitMs *int64 `protobuf:"varint,35,opt,name=excused_wait_ms,json=excusedWaitMs,proto3,oneof" json:"excused_wait_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StepRecord) Reset() {
@@ -322,6 +325,13 @@ func (x *StepRecord) GetPredatesUpgrade() bool {
 	return false
 }
 
+func (x *StepRecord) GetExcusedWaitMs() int64 {
+	if x != nil && x.ExcusedWaitMs != nil {
+		return *x.ExcusedWaitMs
+	}
+	return 0
+}
+
 type NewStepRecord struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Record *StepRecord            `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"`
@@ -335,7 +345,8 @@ type NewStepRecord struct {
 	IdempotencyKey *string `protobuf:"bytes,5,opt,name=idempotency_key,json=idempotencyKey,proto3,oneof" json:"idempotency_key,omitempty"`
 	// Shown with the run.
 	Warning *string `protobuf:"bytes,6,opt,name=warning,proto3,oneof" json:"warning,omitempty"`
-	// With the kind step and the state waiting: asks for permits. A JSON array of { name?, key?, count?, rate?, permits? }.
+	// With the kind step and the state waiting: asks for permits. A JSON array of { name?, key?, count?, rate?, permits?, breaker? }.
+	// A limit with a breaker also has the step's maxAttempts.
 	Limits *string `protobuf:"bytes,11,opt,name=limits,proto3,oneof" json:"limits,omitempty"`
 	// Gives the permits of the attempt back. The record is not appended.
 	Release *PermitRelease `protobuf:"bytes,12,opt,name=release,proto3,oneof" json:"release,omitempty"`
@@ -441,7 +452,12 @@ func (x *NewStepRecord) GetSparesBegun() bool {
 type PermitRelease struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// After a rate limit error: for how long no step with these keys may start.
-	ClosesMs      int64 `protobuf:"varint,1,opt,name=closes_ms,json=closesMs,proto3" json:"closes_ms,omitempty"`
+	ClosesMs    int64        `protobuf:"varint,1,opt,name=closes_ms,json=closesMs,proto3" json:"closes_ms,omitempty"`
+	LimitReport *LimitReport `protobuf:"bytes,2,opt,name=limit_report,json=limitReport,proto3,oneof" json:"limit_report,omitempty"`
+	// For circuit breakers: the attempt has succeeded.
+	HasSucceeded *bool `protobuf:"varint,3,opt,name=has_succeeded,json=hasSucceeded,proto3,oneof" json:"has_succeeded,omitempty"`
+	// For circuit breakers: the attempt has timed out, or has failed with an error that is not fatal.
+	Failure       *JobError `protobuf:"bytes,4,opt,name=failure,proto3,oneof" json:"failure,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -481,6 +497,27 @@ func (x *PermitRelease) GetClosesMs() int64 {
 		return x.ClosesMs
 	}
 	return 0
+}
+
+func (x *PermitRelease) GetLimitReport() *LimitReport {
+	if x != nil {
+		return x.LimitReport
+	}
+	return nil
+}
+
+func (x *PermitRelease) GetHasSucceeded() bool {
+	if x != nil && x.HasSucceeded != nil {
+		return *x.HasSucceeded
+	}
+	return false
+}
+
+func (x *PermitRelease) GetFailure() *JobError {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
 }
 
 type ReturnedSignal struct {
@@ -1009,7 +1046,7 @@ var File_baton_v1_function_proto protoreflect.FileDescriptor
 
 const file_baton_v1_function_proto_rawDesc = "" +
 	"\n" +
-	"\x17baton/v1/function.proto\x12\bbaton.v1\x1a\x12baton/v1/job.proto\"\x90\t\n" +
+	"\x17baton/v1/function.proto\x12\bbaton.v1\x1a\x12baton/v1/job.proto\x1a\x14baton/v1/limit.proto\"\xd1\t\n" +
 	"\n" +
 	"StepRecord\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x13\n" +
@@ -1045,7 +1082,8 @@ const file_baton_v1_function_proto_rawDesc = "" +
 	"\x06losers\x18\x1f \x03(\tR\x06losers\x12'\n" +
 	"\rhas_short_key\x18  \x01(\bH\fR\vhasShortKey\x88\x01\x01\x12,\n" +
 	"\x0ffails_unhandled\x18! \x01(\bH\rR\x0efailsUnhandled\x88\x01\x01\x12.\n" +
-	"\x10predates_upgrade\x18\" \x01(\bH\x0eR\x0fpredatesUpgrade\x88\x01\x01B\t\n" +
+	"\x10predates_upgrade\x18\" \x01(\bH\x0eR\x0fpredatesUpgrade\x88\x01\x01\x12+\n" +
+	"\x0fexcused_wait_ms\x18# \x01(\x03H\x0fR\rexcusedWaitMs\x88\x01\x01B\t\n" +
 	"\a_outputB\x0e\n" +
 	"\f_is_in_doubtB\v\n" +
 	"\t_is_addedB\x0e\n" +
@@ -1062,7 +1100,8 @@ const file_baton_v1_function_proto_rawDesc = "" +
 	"\x11_is_undone_by_keyB\x10\n" +
 	"\x0e_has_short_keyB\x12\n" +
 	"\x10_fails_unhandledB\x13\n" +
-	"\x11_predates_upgrade\"\xd5\x03\n" +
+	"\x11_predates_upgradeB\x12\n" +
+	"\x10_excused_wait_ms\"\xd5\x03\n" +
 	"\rNewStepRecord\x12,\n" +
 	"\x06record\x18\x01 \x01(\v2\x14.baton.v1.StepRecordR\x06record\x12\x1d\n" +
 	"\arequest\x18\x02 \x01(\fH\x00R\arequest\x88\x01\x01\x12#\n" +
@@ -1081,9 +1120,16 @@ const file_baton_v1_function_proto_rawDesc = "" +
 	"\a_limitsB\n" +
 	"\n" +
 	"\b_releaseB\x0f\n" +
-	"\r_spares_begun\",\n" +
+	"\r_spares_begun\"\xf7\x01\n" +
 	"\rPermitRelease\x12\x1b\n" +
-	"\tcloses_ms\x18\x01 \x01(\x03R\bclosesMs\"i\n" +
+	"\tcloses_ms\x18\x01 \x01(\x03R\bclosesMs\x12=\n" +
+	"\flimit_report\x18\x02 \x01(\v2\x15.baton.v1.LimitReportH\x00R\vlimitReport\x88\x01\x01\x12(\n" +
+	"\rhas_succeeded\x18\x03 \x01(\bH\x01R\fhasSucceeded\x88\x01\x01\x121\n" +
+	"\afailure\x18\x04 \x01(\v2\x12.baton.v1.JobErrorH\x02R\afailure\x88\x01\x01B\x0f\n" +
+	"\r_limit_reportB\x10\n" +
+	"\x0e_has_succeededB\n" +
+	"\n" +
+	"\b_failure\"i\n" +
 	"\x0eReturnedSignal\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\x12\x1d\n" +
@@ -1157,24 +1203,27 @@ var file_baton_v1_function_proto_goTypes = []any{
 	(*CheckpointAcks)(nil), // 9: baton.v1.CheckpointAcks
 	(*CheckpointAck)(nil),  // 10: baton.v1.CheckpointAck
 	(*JobError)(nil),       // 11: baton.v1.JobError
+	(*LimitReport)(nil),    // 12: baton.v1.LimitReport
 }
 var file_baton_v1_function_proto_depIdxs = []int32{
 	11, // 0: baton.v1.StepRecord.error:type_name -> baton.v1.JobError
 	0,  // 1: baton.v1.NewStepRecord.record:type_name -> baton.v1.StepRecord
 	3,  // 2: baton.v1.NewStepRecord.returned:type_name -> baton.v1.ReturnedSignal
 	2,  // 3: baton.v1.NewStepRecord.release:type_name -> baton.v1.PermitRelease
-	6,  // 4: baton.v1.Checkpoints.checkpoints:type_name -> baton.v1.Checkpoint
-	5,  // 5: baton.v1.Checkpoints.wake_up:type_name -> baton.v1.WakeUp
-	1,  // 6: baton.v1.Checkpoint.records:type_name -> baton.v1.NewStepRecord
-	7,  // 7: baton.v1.Checkpoint.plan_request:type_name -> baton.v1.PlanRequest
-	10, // 8: baton.v1.CheckpointAcks.acks:type_name -> baton.v1.CheckpointAck
-	0,  // 9: baton.v1.CheckpointAck.records:type_name -> baton.v1.StepRecord
-	8,  // 10: baton.v1.CheckpointAck.plan:type_name -> baton.v1.PlannedUndo
-	11, // [11:11] is the sub-list for method output_type
-	11, // [11:11] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	12, // 4: baton.v1.PermitRelease.limit_report:type_name -> baton.v1.LimitReport
+	11, // 5: baton.v1.PermitRelease.failure:type_name -> baton.v1.JobError
+	6,  // 6: baton.v1.Checkpoints.checkpoints:type_name -> baton.v1.Checkpoint
+	5,  // 7: baton.v1.Checkpoints.wake_up:type_name -> baton.v1.WakeUp
+	1,  // 8: baton.v1.Checkpoint.records:type_name -> baton.v1.NewStepRecord
+	7,  // 9: baton.v1.Checkpoint.plan_request:type_name -> baton.v1.PlanRequest
+	10, // 10: baton.v1.CheckpointAcks.acks:type_name -> baton.v1.CheckpointAck
+	0,  // 11: baton.v1.CheckpointAck.records:type_name -> baton.v1.StepRecord
+	8,  // 12: baton.v1.CheckpointAck.plan:type_name -> baton.v1.PlannedUndo
+	13, // [13:13] is the sub-list for method output_type
+	13, // [13:13] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_baton_v1_function_proto_init() }
@@ -1183,8 +1232,10 @@ func file_baton_v1_function_proto_init() {
 		return
 	}
 	file_baton_v1_job_proto_init()
+	file_baton_v1_limit_proto_init()
 	file_baton_v1_function_proto_msgTypes[0].OneofWrappers = []any{}
 	file_baton_v1_function_proto_msgTypes[1].OneofWrappers = []any{}
+	file_baton_v1_function_proto_msgTypes[2].OneofWrappers = []any{}
 	file_baton_v1_function_proto_msgTypes[3].OneofWrappers = []any{}
 	file_baton_v1_function_proto_msgTypes[4].OneofWrappers = []any{}
 	file_baton_v1_function_proto_msgTypes[6].OneofWrappers = []any{}

@@ -24,6 +24,401 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type ListBreakersRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListBreakersRequest) Reset() {
+	*x = ListBreakersRequest{}
+	mi := &file_baton_v1_limit_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListBreakersRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListBreakersRequest) ProtoMessage() {}
+
+func (x *ListBreakersRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_limit_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListBreakersRequest.ProtoReflect.Descriptor instead.
+func (*ListBreakersRequest) Descriptor() ([]byte, []int) {
+	return file_baton_v1_limit_proto_rawDescGZIP(), []int{0}
+}
+
+type ListBreakersResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Breakers      []*TrippedBreaker      `protobuf:"bytes,1,rep,name=breakers,proto3" json:"breakers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListBreakersResponse) Reset() {
+	*x = ListBreakersResponse{}
+	mi := &file_baton_v1_limit_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListBreakersResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListBreakersResponse) ProtoMessage() {}
+
+func (x *ListBreakersResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_limit_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListBreakersResponse.ProtoReflect.Descriptor instead.
+func (*ListBreakersResponse) Descriptor() ([]byte, []int) {
+	return file_baton_v1_limit_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ListBreakersResponse) GetBreakers() []*TrippedBreaker {
+	if x != nil {
+		return x.Breakers
+	}
+	return nil
+}
+
+// A key whose attempts keep failing, so that its jobs or steps wait.
+type TrippedBreaker struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Limit string                 `protobuf:"bytes,1,opt,name=limit,proto3" json:"limit,omitempty"`
+	// "": the limit has no key.
+	Key       string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	TrippedAt *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=tripped_at,json=trippedAt,proto3" json:"tripped_at,omitempty"`
+	// In the past: a probe runs, or no job or step is ready for one.
+	NextProbeAt *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=next_probe_at,json=nextProbeAt,proto3" json:"next_probe_at,omitempty"`
+	// The code and message of the latest failure. Absent for a caller that may not read payloads.
+	LastError *string `protobuf:"bytes,5,opt,name=last_error,json=lastError,proto3,oneof" json:"last_error,omitempty"`
+	// The job of the latest failure, in a limit of jobs.
+	JobId *string `protobuf:"bytes,6,opt,name=job_id,json=jobId,proto3,oneof" json:"job_id,omitempty"`
+	// The run of the latest failure, in a limit of steps.
+	RunId         *string `protobuf:"bytes,7,opt,name=run_id,json=runId,proto3,oneof" json:"run_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TrippedBreaker) Reset() {
+	*x = TrippedBreaker{}
+	mi := &file_baton_v1_limit_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrippedBreaker) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrippedBreaker) ProtoMessage() {}
+
+func (x *TrippedBreaker) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_limit_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrippedBreaker.ProtoReflect.Descriptor instead.
+func (*TrippedBreaker) Descriptor() ([]byte, []int) {
+	return file_baton_v1_limit_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *TrippedBreaker) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
+}
+
+func (x *TrippedBreaker) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *TrippedBreaker) GetTrippedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.TrippedAt
+	}
+	return nil
+}
+
+func (x *TrippedBreaker) GetNextProbeAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.NextProbeAt
+	}
+	return nil
+}
+
+func (x *TrippedBreaker) GetLastError() string {
+	if x != nil && x.LastError != nil {
+		return *x.LastError
+	}
+	return ""
+}
+
+func (x *TrippedBreaker) GetJobId() string {
+	if x != nil && x.JobId != nil {
+		return *x.JobId
+	}
+	return ""
+}
+
+func (x *TrippedBreaker) GetRunId() string {
+	if x != nil && x.RunId != nil {
+		return *x.RunId
+	}
+	return ""
+}
+
+type ResetBreakerRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Limit string                 `protobuf:"bytes,1,opt,name=limit,proto3" json:"limit,omitempty"`
+	// "": the limit has no key.
+	Key           string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResetBreakerRequest) Reset() {
+	*x = ResetBreakerRequest{}
+	mi := &file_baton_v1_limit_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResetBreakerRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResetBreakerRequest) ProtoMessage() {}
+
+func (x *ResetBreakerRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_limit_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResetBreakerRequest.ProtoReflect.Descriptor instead.
+func (*ResetBreakerRequest) Descriptor() ([]byte, []int) {
+	return file_baton_v1_limit_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *ResetBreakerRequest) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
+}
+
+func (x *ResetBreakerRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+type ResetBreakerResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResetBreakerResponse) Reset() {
+	*x = ResetBreakerResponse{}
+	mi := &file_baton_v1_limit_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResetBreakerResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResetBreakerResponse) ProtoMessage() {}
+
+func (x *ResetBreakerResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_limit_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResetBreakerResponse.ProtoReflect.Descriptor instead.
+func (*ResetBreakerResponse) Descriptor() ([]byte, []int) {
+	return file_baton_v1_limit_proto_rawDescGZIP(), []int{4}
+}
+
+// The settings of a circuit breaker, which makes the jobs of a key wait while their attempts keep failing.
+type Breaker struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Consecutive failures that trip the breaker. Absent: 5.
+	Failures *int32 `protobuf:"varint,1,opt,name=failures,proto3,oneof" json:"failures,omitempty"`
+	// The wait before the first probe. It doubles after each failed probe. Absent: 5 seconds.
+	ProbeMs *int64 `protobuf:"varint,2,opt,name=probe_ms,json=probeMs,proto3,oneof" json:"probe_ms,omitempty"`
+	// The longest wait between two probes. Absent: 5 minutes.
+	ProbeMaxMs *int64 `protobuf:"varint,3,opt,name=probe_max_ms,json=probeMaxMs,proto3,oneof" json:"probe_max_ms,omitempty"`
+	// Once the breaker has been tripped for this long, a failed probe uses up an attempt of its job. Absent: 24 hours.
+	GiveUpMs      *int64 `protobuf:"varint,4,opt,name=give_up_ms,json=giveUpMs,proto3,oneof" json:"give_up_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Breaker) Reset() {
+	*x = Breaker{}
+	mi := &file_baton_v1_limit_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Breaker) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Breaker) ProtoMessage() {}
+
+func (x *Breaker) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_limit_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Breaker.ProtoReflect.Descriptor instead.
+func (*Breaker) Descriptor() ([]byte, []int) {
+	return file_baton_v1_limit_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Breaker) GetFailures() int32 {
+	if x != nil && x.Failures != nil {
+		return *x.Failures
+	}
+	return 0
+}
+
+func (x *Breaker) GetProbeMs() int64 {
+	if x != nil && x.ProbeMs != nil {
+		return *x.ProbeMs
+	}
+	return 0
+}
+
+func (x *Breaker) GetProbeMaxMs() int64 {
+	if x != nil && x.ProbeMaxMs != nil {
+		return *x.ProbeMaxMs
+	}
+	return 0
+}
+
+func (x *Breaker) GetGiveUpMs() int64 {
+	if x != nil && x.GiveUpMs != nil {
+		return *x.GiveUpMs
+	}
+	return 0
+}
+
+// What a handler or a step has told its limits during one attempt. Limits are named as in the task or the step.
+type LimitReport struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The limit that a rate limit error concerns. Absent: the most specific limit.
+	ClosedLimit *string `protobuf:"bytes,1,opt,name=closed_limit,json=closedLimit,proto3,oneof" json:"closed_limit,omitempty"`
+	// The units that the attempt has really used, by limit. The name "" stands for all other limits that have a rate and set permits.
+	Usage         map[string]float64 `protobuf:"bytes,2,rep,name=usage,proto3" json:"usage,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LimitReport) Reset() {
+	*x = LimitReport{}
+	mi := &file_baton_v1_limit_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LimitReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LimitReport) ProtoMessage() {}
+
+func (x *LimitReport) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_limit_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LimitReport.ProtoReflect.Descriptor instead.
+func (*LimitReport) Descriptor() ([]byte, []int) {
+	return file_baton_v1_limit_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *LimitReport) GetClosedLimit() string {
+	if x != nil && x.ClosedLimit != nil {
+		return *x.ClosedLimit
+	}
+	return ""
+}
+
+func (x *LimitReport) GetUsage() map[string]float64 {
+	if x != nil {
+		return x.Usage
+	}
+	return nil
+}
+
 type SkipJobRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	JobId         string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -33,7 +428,7 @@ type SkipJobRequest struct {
 
 func (x *SkipJobRequest) Reset() {
 	*x = SkipJobRequest{}
-	mi := &file_baton_v1_limit_proto_msgTypes[0]
+	mi := &file_baton_v1_limit_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -45,7 +440,7 @@ func (x *SkipJobRequest) String() string {
 func (*SkipJobRequest) ProtoMessage() {}
 
 func (x *SkipJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_limit_proto_msgTypes[0]
+	mi := &file_baton_v1_limit_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -58,7 +453,7 @@ func (x *SkipJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipJobRequest.ProtoReflect.Descriptor instead.
 func (*SkipJobRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_limit_proto_rawDescGZIP(), []int{0}
+	return file_baton_v1_limit_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *SkipJobRequest) GetJobId() string {
@@ -78,7 +473,7 @@ type SkipJobResponse struct {
 
 func (x *SkipJobResponse) Reset() {
 	*x = SkipJobResponse{}
-	mi := &file_baton_v1_limit_proto_msgTypes[1]
+	mi := &file_baton_v1_limit_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -90,7 +485,7 @@ func (x *SkipJobResponse) String() string {
 func (*SkipJobResponse) ProtoMessage() {}
 
 func (x *SkipJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_limit_proto_msgTypes[1]
+	mi := &file_baton_v1_limit_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -103,7 +498,7 @@ func (x *SkipJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipJobResponse.ProtoReflect.Descriptor instead.
 func (*SkipJobResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_limit_proto_rawDescGZIP(), []int{1}
+	return file_baton_v1_limit_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SkipJobResponse) GetWasBlocking() bool {
@@ -121,7 +516,7 @@ type ListLimitsRequest struct {
 
 func (x *ListLimitsRequest) Reset() {
 	*x = ListLimitsRequest{}
-	mi := &file_baton_v1_limit_proto_msgTypes[2]
+	mi := &file_baton_v1_limit_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -133,7 +528,7 @@ func (x *ListLimitsRequest) String() string {
 func (*ListLimitsRequest) ProtoMessage() {}
 
 func (x *ListLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_limit_proto_msgTypes[2]
+	mi := &file_baton_v1_limit_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -146,7 +541,7 @@ func (x *ListLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLimitsRequest.ProtoReflect.Descriptor instead.
 func (*ListLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_limit_proto_rawDescGZIP(), []int{2}
+	return file_baton_v1_limit_proto_rawDescGZIP(), []int{9}
 }
 
 type ListLimitsResponse struct {
@@ -158,7 +553,7 @@ type ListLimitsResponse struct {
 
 func (x *ListLimitsResponse) Reset() {
 	*x = ListLimitsResponse{}
-	mi := &file_baton_v1_limit_proto_msgTypes[3]
+	mi := &file_baton_v1_limit_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -170,7 +565,7 @@ func (x *ListLimitsResponse) String() string {
 func (*ListLimitsResponse) ProtoMessage() {}
 
 func (x *ListLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_limit_proto_msgTypes[3]
+	mi := &file_baton_v1_limit_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -183,7 +578,7 @@ func (x *ListLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLimitsResponse.ProtoReflect.Descriptor instead.
 func (*ListLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_limit_proto_rawDescGZIP(), []int{3}
+	return file_baton_v1_limit_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListLimitsResponse) GetLimits() []*JobLimit {
@@ -201,7 +596,7 @@ type ListStepLimitsRequest struct {
 
 func (x *ListStepLimitsRequest) Reset() {
 	*x = ListStepLimitsRequest{}
-	mi := &file_baton_v1_limit_proto_msgTypes[4]
+	mi := &file_baton_v1_limit_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -213,7 +608,7 @@ func (x *ListStepLimitsRequest) String() string {
 func (*ListStepLimitsRequest) ProtoMessage() {}
 
 func (x *ListStepLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_limit_proto_msgTypes[4]
+	mi := &file_baton_v1_limit_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -226,7 +621,7 @@ func (x *ListStepLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStepLimitsRequest.ProtoReflect.Descriptor instead.
 func (*ListStepLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_limit_proto_rawDescGZIP(), []int{4}
+	return file_baton_v1_limit_proto_rawDescGZIP(), []int{11}
 }
 
 type ListStepLimitsResponse struct {
@@ -238,7 +633,7 @@ type ListStepLimitsResponse struct {
 
 func (x *ListStepLimitsResponse) Reset() {
 	*x = ListStepLimitsResponse{}
-	mi := &file_baton_v1_limit_proto_msgTypes[5]
+	mi := &file_baton_v1_limit_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -250,7 +645,7 @@ func (x *ListStepLimitsResponse) String() string {
 func (*ListStepLimitsResponse) ProtoMessage() {}
 
 func (x *ListStepLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_limit_proto_msgTypes[5]
+	mi := &file_baton_v1_limit_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -263,7 +658,7 @@ func (x *ListStepLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStepLimitsResponse.ProtoReflect.Descriptor instead.
 func (*ListStepLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_limit_proto_rawDescGZIP(), []int{5}
+	return file_baton_v1_limit_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListStepLimitsResponse) GetLimits() []*StepLimitUse {
@@ -290,7 +685,7 @@ type StepLimitUse struct {
 
 func (x *StepLimitUse) Reset() {
 	*x = StepLimitUse{}
-	mi := &file_baton_v1_limit_proto_msgTypes[6]
+	mi := &file_baton_v1_limit_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -302,7 +697,7 @@ func (x *StepLimitUse) String() string {
 func (*StepLimitUse) ProtoMessage() {}
 
 func (x *StepLimitUse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_limit_proto_msgTypes[6]
+	mi := &file_baton_v1_limit_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -315,7 +710,7 @@ func (x *StepLimitUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepLimitUse.ProtoReflect.Descriptor instead.
 func (*StepLimitUse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_limit_proto_rawDescGZIP(), []int{6}
+	return file_baton_v1_limit_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *StepLimitUse) GetName() string {
@@ -393,14 +788,16 @@ type JobLimit struct {
 	// What count and rate count for a batch handler: items or batches. Absent: items.
 	Counts *string `protobuf:"bytes,14,opt,name=counts,proto3,oneof" json:"counts,omitempty"`
 	// With ordered: limits with the same name here keep one order for equal keys. A worker must stop unless Welcome.features has shared-orders.
-	SharedAs      *string `protobuf:"bytes,15,opt,name=shared_as,json=sharedAs,proto3,oneof" json:"shared_as,omitempty"`
+	SharedAs *string `protobuf:"bytes,15,opt,name=shared_as,json=sharedAs,proto3,oneof" json:"shared_as,omitempty"`
+	// Absent: failures do not make the jobs of a key wait.
+	Breaker       *Breaker `protobuf:"bytes,16,opt,name=breaker,proto3,oneof" json:"breaker,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobLimit) Reset() {
 	*x = JobLimit{}
-	mi := &file_baton_v1_limit_proto_msgTypes[7]
+	mi := &file_baton_v1_limit_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -412,7 +809,7 @@ func (x *JobLimit) String() string {
 func (*JobLimit) ProtoMessage() {}
 
 func (x *JobLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_limit_proto_msgTypes[7]
+	mi := &file_baton_v1_limit_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -425,7 +822,7 @@ func (x *JobLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobLimit.ProtoReflect.Descriptor instead.
 func (*JobLimit) Descriptor() ([]byte, []int) {
-	return file_baton_v1_limit_proto_rawDescGZIP(), []int{7}
+	return file_baton_v1_limit_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *JobLimit) GetName() string {
@@ -533,6 +930,13 @@ func (x *JobLimit) GetSharedAs() string {
 	return ""
 }
 
+func (x *JobLimit) GetBreaker() *Breaker {
+	if x != nil {
+		return x.Breaker
+	}
+	return nil
+}
+
 // At most so many starts in a time, at equal distances but for a burst.
 type JobRate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -548,7 +952,7 @@ type JobRate struct {
 
 func (x *JobRate) Reset() {
 	*x = JobRate{}
-	mi := &file_baton_v1_limit_proto_msgTypes[8]
+	mi := &file_baton_v1_limit_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -560,7 +964,7 @@ func (x *JobRate) String() string {
 func (*JobRate) ProtoMessage() {}
 
 func (x *JobRate) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_limit_proto_msgTypes[8]
+	mi := &file_baton_v1_limit_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -573,7 +977,7 @@ func (x *JobRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRate.ProtoReflect.Descriptor instead.
 func (*JobRate) Descriptor() ([]byte, []int) {
-	return file_baton_v1_limit_proto_rawDescGZIP(), []int{8}
+	return file_baton_v1_limit_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *JobRate) GetCount() int32 {
@@ -619,7 +1023,7 @@ type LimitKey struct {
 
 func (x *LimitKey) Reset() {
 	*x = LimitKey{}
-	mi := &file_baton_v1_limit_proto_msgTypes[9]
+	mi := &file_baton_v1_limit_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -631,7 +1035,7 @@ func (x *LimitKey) String() string {
 func (*LimitKey) ProtoMessage() {}
 
 func (x *LimitKey) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_limit_proto_msgTypes[9]
+	mi := &file_baton_v1_limit_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -644,7 +1048,7 @@ func (x *LimitKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitKey.ProtoReflect.Descriptor instead.
 func (*LimitKey) Descriptor() ([]byte, []int) {
-	return file_baton_v1_limit_proto_rawDescGZIP(), []int{9}
+	return file_baton_v1_limit_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *LimitKey) GetKey() string {
@@ -684,7 +1088,7 @@ type DeleteLimitRequest struct {
 
 func (x *DeleteLimitRequest) Reset() {
 	*x = DeleteLimitRequest{}
-	mi := &file_baton_v1_limit_proto_msgTypes[10]
+	mi := &file_baton_v1_limit_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -696,7 +1100,7 @@ func (x *DeleteLimitRequest) String() string {
 func (*DeleteLimitRequest) ProtoMessage() {}
 
 func (x *DeleteLimitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_limit_proto_msgTypes[10]
+	mi := &file_baton_v1_limit_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -709,7 +1113,7 @@ func (x *DeleteLimitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteLimitRequest.ProtoReflect.Descriptor instead.
 func (*DeleteLimitRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_limit_proto_rawDescGZIP(), []int{10}
+	return file_baton_v1_limit_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *DeleteLimitRequest) GetName() string {
@@ -727,7 +1131,7 @@ type DeleteLimitResponse struct {
 
 func (x *DeleteLimitResponse) Reset() {
 	*x = DeleteLimitResponse{}
-	mi := &file_baton_v1_limit_proto_msgTypes[11]
+	mi := &file_baton_v1_limit_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -739,7 +1143,7 @@ func (x *DeleteLimitResponse) String() string {
 func (*DeleteLimitResponse) ProtoMessage() {}
 
 func (x *DeleteLimitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_limit_proto_msgTypes[11]
+	mi := &file_baton_v1_limit_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -752,14 +1156,53 @@ func (x *DeleteLimitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteLimitResponse.ProtoReflect.Descriptor instead.
 func (*DeleteLimitResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_limit_proto_rawDescGZIP(), []int{11}
+	return file_baton_v1_limit_proto_rawDescGZIP(), []int{18}
 }
 
 var File_baton_v1_limit_proto protoreflect.FileDescriptor
 
 const file_baton_v1_limit_proto_rawDesc = "" +
 	"\n" +
-	"\x14baton/v1/limit.proto\x12\bbaton.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"'\n" +
+	"\x14baton/v1/limit.proto\x12\bbaton.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x15\n" +
+	"\x13ListBreakersRequest\"L\n" +
+	"\x14ListBreakersResponse\x124\n" +
+	"\bbreakers\x18\x01 \x03(\v2\x18.baton.v1.TrippedBreakerR\bbreakers\"\xb4\x02\n" +
+	"\x0eTrippedBreaker\x12\x14\n" +
+	"\x05limit\x18\x01 \x01(\tR\x05limit\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x129\n" +
+	"\n" +
+	"tripped_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\ttrippedAt\x12>\n" +
+	"\rnext_probe_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\vnextProbeAt\x12\"\n" +
+	"\n" +
+	"last_error\x18\x05 \x01(\tH\x00R\tlastError\x88\x01\x01\x12\x1a\n" +
+	"\x06job_id\x18\x06 \x01(\tH\x01R\x05jobId\x88\x01\x01\x12\x1a\n" +
+	"\x06run_id\x18\a \x01(\tH\x02R\x05runId\x88\x01\x01B\r\n" +
+	"\v_last_errorB\t\n" +
+	"\a_job_idB\t\n" +
+	"\a_run_id\"=\n" +
+	"\x13ResetBreakerRequest\x12\x14\n" +
+	"\x05limit\x18\x01 \x01(\tR\x05limit\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\"\x16\n" +
+	"\x14ResetBreakerResponse\"\xce\x01\n" +
+	"\aBreaker\x12\x1f\n" +
+	"\bfailures\x18\x01 \x01(\x05H\x00R\bfailures\x88\x01\x01\x12\x1e\n" +
+	"\bprobe_ms\x18\x02 \x01(\x03H\x01R\aprobeMs\x88\x01\x01\x12%\n" +
+	"\fprobe_max_ms\x18\x03 \x01(\x03H\x02R\n" +
+	"probeMaxMs\x88\x01\x01\x12!\n" +
+	"\n" +
+	"give_up_ms\x18\x04 \x01(\x03H\x03R\bgiveUpMs\x88\x01\x01B\v\n" +
+	"\t_failuresB\v\n" +
+	"\t_probe_msB\x0f\n" +
+	"\r_probe_max_msB\r\n" +
+	"\v_give_up_ms\"\xb8\x01\n" +
+	"\vLimitReport\x12&\n" +
+	"\fclosed_limit\x18\x01 \x01(\tH\x00R\vclosedLimit\x88\x01\x01\x126\n" +
+	"\x05usage\x18\x02 \x03(\v2 .baton.v1.LimitReport.UsageEntryR\x05usage\x1a8\n" +
+	"\n" +
+	"UsageEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value:\x028\x01B\x0f\n" +
+	"\r_closed_limit\"'\n" +
 	"\x0eSkipJobRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\"4\n" +
 	"\x0fSkipJobResponse\x12!\n" +
@@ -778,7 +1221,7 @@ const file_baton_v1_limit_proto_rawDesc = "" +
 	"\x06in_use\x18\x05 \x01(\x05R\x05inUse\x12#\n" +
 	"\rwaiting_count\x18\x06 \x01(\x05R\fwaitingCountB\x06\n" +
 	"\x04_keyB\b\n" +
-	"\x06_count\"\x8b\x04\n" +
+	"\x06_count\"\xc9\x04\n" +
 	"\bJobLimit\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12\x12\n" +
@@ -796,7 +1239,8 @@ const file_baton_v1_limit_proto_rawDesc = "" +
 	"\aordered\x18\f \x01(\bH\x01R\aordered\x88\x01\x01\x12 \n" +
 	"\twhen_dead\x18\r \x01(\tH\x02R\bwhenDead\x88\x01\x01\x12\x1b\n" +
 	"\x06counts\x18\x0e \x01(\tH\x03R\x06counts\x88\x01\x01\x12 \n" +
-	"\tshared_as\x18\x0f \x01(\tH\x04R\bsharedAs\x88\x01\x01B\b\n" +
+	"\tshared_as\x18\x0f \x01(\tH\x04R\bsharedAs\x88\x01\x01\x120\n" +
+	"\abreaker\x18\x10 \x01(\v2\x11.baton.v1.BreakerH\x05R\abreaker\x88\x01\x01B\b\n" +
 	"\x06_countB\n" +
 	"\n" +
 	"\b_orderedB\f\n" +
@@ -804,7 +1248,9 @@ const file_baton_v1_limit_proto_rawDesc = "" +
 	"_when_deadB\t\n" +
 	"\a_countsB\f\n" +
 	"\n" +
-	"_shared_as\"|\n" +
+	"_shared_asB\n" +
+	"\n" +
+	"\b_breaker\"|\n" +
 	"\aJobRate\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x05R\x05count\x12\x15\n" +
 	"\x06per_ms\x18\x02 \x01(\x03R\x05perMs\x12\x19\n" +
@@ -821,13 +1267,15 @@ const file_baton_v1_limit_proto_rawDesc = "" +
 	"\v_blocked_by\"(\n" +
 	"\x12DeleteLimitRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x15\n" +
-	"\x13DeleteLimitResponse2\xd4\x02\n" +
+	"\x13DeleteLimitResponse2\xf2\x03\n" +
 	"\fLimitService\x12A\n" +
 	"\x04List\x12\x1b.baton.v1.ListLimitsRequest\x1a\x1c.baton.v1.ListLimitsResponse\x12N\n" +
 	"\tListSteps\x12\x1f.baton.v1.ListStepLimitsRequest\x1a .baton.v1.ListStepLimitsResponse\x12-\n" +
 	"\x03Put\x12\x12.baton.v1.JobLimit\x1a\x12.baton.v1.JobLimit\x12E\n" +
 	"\x06Delete\x12\x1c.baton.v1.DeleteLimitRequest\x1a\x1d.baton.v1.DeleteLimitResponse\x12;\n" +
-	"\x04Skip\x12\x18.baton.v1.SkipJobRequest\x1a\x19.baton.v1.SkipJobResponseB$Z\"baton.invalid/baton.git/go/batonpbb\x06proto3"
+	"\x04Skip\x12\x18.baton.v1.SkipJobRequest\x1a\x19.baton.v1.SkipJobResponse\x12M\n" +
+	"\fListBreakers\x12\x1d.baton.v1.ListBreakersRequest\x1a\x1e.baton.v1.ListBreakersResponse\x12M\n" +
+	"\fResetBreaker\x12\x1d.baton.v1.ResetBreakerRequest\x1a\x1e.baton.v1.ResetBreakerResponseB$Z\"baton.invalid/baton.git/go/batonpbb\x06proto3"
 
 var (
 	file_baton_v1_limit_proto_rawDescOnce sync.Once
@@ -841,44 +1289,61 @@ func file_baton_v1_limit_proto_rawDescGZIP() []byte {
 	return file_baton_v1_limit_proto_rawDescData
 }
 
-var file_baton_v1_limit_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_baton_v1_limit_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_baton_v1_limit_proto_goTypes = []any{
-	(*SkipJobRequest)(nil),         // 0: baton.v1.SkipJobRequest
-	(*SkipJobResponse)(nil),        // 1: baton.v1.SkipJobResponse
-	(*ListLimitsRequest)(nil),      // 2: baton.v1.ListLimitsRequest
-	(*ListLimitsResponse)(nil),     // 3: baton.v1.ListLimitsResponse
-	(*ListStepLimitsRequest)(nil),  // 4: baton.v1.ListStepLimitsRequest
-	(*ListStepLimitsResponse)(nil), // 5: baton.v1.ListStepLimitsResponse
-	(*StepLimitUse)(nil),           // 6: baton.v1.StepLimitUse
-	(*JobLimit)(nil),               // 7: baton.v1.JobLimit
-	(*JobRate)(nil),                // 8: baton.v1.JobRate
-	(*LimitKey)(nil),               // 9: baton.v1.LimitKey
-	(*DeleteLimitRequest)(nil),     // 10: baton.v1.DeleteLimitRequest
-	(*DeleteLimitResponse)(nil),    // 11: baton.v1.DeleteLimitResponse
-	(*timestamppb.Timestamp)(nil),  // 12: google.protobuf.Timestamp
+	(*ListBreakersRequest)(nil),    // 0: baton.v1.ListBreakersRequest
+	(*ListBreakersResponse)(nil),   // 1: baton.v1.ListBreakersResponse
+	(*TrippedBreaker)(nil),         // 2: baton.v1.TrippedBreaker
+	(*ResetBreakerRequest)(nil),    // 3: baton.v1.ResetBreakerRequest
+	(*ResetBreakerResponse)(nil),   // 4: baton.v1.ResetBreakerResponse
+	(*Breaker)(nil),                // 5: baton.v1.Breaker
+	(*LimitReport)(nil),            // 6: baton.v1.LimitReport
+	(*SkipJobRequest)(nil),         // 7: baton.v1.SkipJobRequest
+	(*SkipJobResponse)(nil),        // 8: baton.v1.SkipJobResponse
+	(*ListLimitsRequest)(nil),      // 9: baton.v1.ListLimitsRequest
+	(*ListLimitsResponse)(nil),     // 10: baton.v1.ListLimitsResponse
+	(*ListStepLimitsRequest)(nil),  // 11: baton.v1.ListStepLimitsRequest
+	(*ListStepLimitsResponse)(nil), // 12: baton.v1.ListStepLimitsResponse
+	(*StepLimitUse)(nil),           // 13: baton.v1.StepLimitUse
+	(*JobLimit)(nil),               // 14: baton.v1.JobLimit
+	(*JobRate)(nil),                // 15: baton.v1.JobRate
+	(*LimitKey)(nil),               // 16: baton.v1.LimitKey
+	(*DeleteLimitRequest)(nil),     // 17: baton.v1.DeleteLimitRequest
+	(*DeleteLimitResponse)(nil),    // 18: baton.v1.DeleteLimitResponse
+	nil,                            // 19: baton.v1.LimitReport.UsageEntry
+	(*timestamppb.Timestamp)(nil),  // 20: google.protobuf.Timestamp
 }
 var file_baton_v1_limit_proto_depIdxs = []int32{
-	7,  // 0: baton.v1.ListLimitsResponse.limits:type_name -> baton.v1.JobLimit
-	6,  // 1: baton.v1.ListStepLimitsResponse.limits:type_name -> baton.v1.StepLimitUse
-	8,  // 2: baton.v1.StepLimitUse.rate:type_name -> baton.v1.JobRate
-	12, // 3: baton.v1.JobLimit.updated_at:type_name -> google.protobuf.Timestamp
-	9,  // 4: baton.v1.JobLimit.keys:type_name -> baton.v1.LimitKey
-	8,  // 5: baton.v1.JobLimit.rate:type_name -> baton.v1.JobRate
-	2,  // 6: baton.v1.LimitService.List:input_type -> baton.v1.ListLimitsRequest
-	4,  // 7: baton.v1.LimitService.ListSteps:input_type -> baton.v1.ListStepLimitsRequest
-	7,  // 8: baton.v1.LimitService.Put:input_type -> baton.v1.JobLimit
-	10, // 9: baton.v1.LimitService.Delete:input_type -> baton.v1.DeleteLimitRequest
-	0,  // 10: baton.v1.LimitService.Skip:input_type -> baton.v1.SkipJobRequest
-	3,  // 11: baton.v1.LimitService.List:output_type -> baton.v1.ListLimitsResponse
-	5,  // 12: baton.v1.LimitService.ListSteps:output_type -> baton.v1.ListStepLimitsResponse
-	7,  // 13: baton.v1.LimitService.Put:output_type -> baton.v1.JobLimit
-	11, // 14: baton.v1.LimitService.Delete:output_type -> baton.v1.DeleteLimitResponse
-	1,  // 15: baton.v1.LimitService.Skip:output_type -> baton.v1.SkipJobResponse
-	11, // [11:16] is the sub-list for method output_type
-	6,  // [6:11] is the sub-list for method input_type
-	6,  // [6:6] is the sub-list for extension type_name
-	6,  // [6:6] is the sub-list for extension extendee
-	0,  // [0:6] is the sub-list for field type_name
+	2,  // 0: baton.v1.ListBreakersResponse.breakers:type_name -> baton.v1.TrippedBreaker
+	20, // 1: baton.v1.TrippedBreaker.tripped_at:type_name -> google.protobuf.Timestamp
+	20, // 2: baton.v1.TrippedBreaker.next_probe_at:type_name -> google.protobuf.Timestamp
+	19, // 3: baton.v1.LimitReport.usage:type_name -> baton.v1.LimitReport.UsageEntry
+	14, // 4: baton.v1.ListLimitsResponse.limits:type_name -> baton.v1.JobLimit
+	13, // 5: baton.v1.ListStepLimitsResponse.limits:type_name -> baton.v1.StepLimitUse
+	15, // 6: baton.v1.StepLimitUse.rate:type_name -> baton.v1.JobRate
+	20, // 7: baton.v1.JobLimit.updated_at:type_name -> google.protobuf.Timestamp
+	16, // 8: baton.v1.JobLimit.keys:type_name -> baton.v1.LimitKey
+	15, // 9: baton.v1.JobLimit.rate:type_name -> baton.v1.JobRate
+	5,  // 10: baton.v1.JobLimit.breaker:type_name -> baton.v1.Breaker
+	9,  // 11: baton.v1.LimitService.List:input_type -> baton.v1.ListLimitsRequest
+	11, // 12: baton.v1.LimitService.ListSteps:input_type -> baton.v1.ListStepLimitsRequest
+	14, // 13: baton.v1.LimitService.Put:input_type -> baton.v1.JobLimit
+	17, // 14: baton.v1.LimitService.Delete:input_type -> baton.v1.DeleteLimitRequest
+	7,  // 15: baton.v1.LimitService.Skip:input_type -> baton.v1.SkipJobRequest
+	0,  // 16: baton.v1.LimitService.ListBreakers:input_type -> baton.v1.ListBreakersRequest
+	3,  // 17: baton.v1.LimitService.ResetBreaker:input_type -> baton.v1.ResetBreakerRequest
+	10, // 18: baton.v1.LimitService.List:output_type -> baton.v1.ListLimitsResponse
+	12, // 19: baton.v1.LimitService.ListSteps:output_type -> baton.v1.ListStepLimitsResponse
+	14, // 20: baton.v1.LimitService.Put:output_type -> baton.v1.JobLimit
+	18, // 21: baton.v1.LimitService.Delete:output_type -> baton.v1.DeleteLimitResponse
+	8,  // 22: baton.v1.LimitService.Skip:output_type -> baton.v1.SkipJobResponse
+	1,  // 23: baton.v1.LimitService.ListBreakers:output_type -> baton.v1.ListBreakersResponse
+	4,  // 24: baton.v1.LimitService.ResetBreaker:output_type -> baton.v1.ResetBreakerResponse
+	18, // [18:25] is the sub-list for method output_type
+	11, // [11:18] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_baton_v1_limit_proto_init() }
@@ -886,17 +1351,20 @@ func file_baton_v1_limit_proto_init() {
 	if File_baton_v1_limit_proto != nil {
 		return
 	}
+	file_baton_v1_limit_proto_msgTypes[2].OneofWrappers = []any{}
+	file_baton_v1_limit_proto_msgTypes[5].OneofWrappers = []any{}
 	file_baton_v1_limit_proto_msgTypes[6].OneofWrappers = []any{}
-	file_baton_v1_limit_proto_msgTypes[7].OneofWrappers = []any{}
-	file_baton_v1_limit_proto_msgTypes[8].OneofWrappers = []any{}
-	file_baton_v1_limit_proto_msgTypes[9].OneofWrappers = []any{}
+	file_baton_v1_limit_proto_msgTypes[13].OneofWrappers = []any{}
+	file_baton_v1_limit_proto_msgTypes[14].OneofWrappers = []any{}
+	file_baton_v1_limit_proto_msgTypes[15].OneofWrappers = []any{}
+	file_baton_v1_limit_proto_msgTypes[16].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_baton_v1_limit_proto_rawDesc), len(file_baton_v1_limit_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -21,11 +21,13 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	LimitService_List_FullMethodName      = "/baton.v1.LimitService/List"
-	LimitService_ListSteps_FullMethodName = "/baton.v1.LimitService/ListSteps"
-	LimitService_Put_FullMethodName       = "/baton.v1.LimitService/Put"
-	LimitService_Delete_FullMethodName    = "/baton.v1.LimitService/Delete"
-	LimitService_Skip_FullMethodName      = "/baton.v1.LimitService/Skip"
+	LimitService_List_FullMethodName         = "/baton.v1.LimitService/List"
+	LimitService_ListSteps_FullMethodName    = "/baton.v1.LimitService/ListSteps"
+	LimitService_Put_FullMethodName          = "/baton.v1.LimitService/Put"
+	LimitService_Delete_FullMethodName       = "/baton.v1.LimitService/Delete"
+	LimitService_Skip_FullMethodName         = "/baton.v1.LimitService/Skip"
+	LimitService_ListBreakers_FullMethodName = "/baton.v1.LimitService/ListBreakers"
+	LimitService_ResetBreaker_FullMethodName = "/baton.v1.LimitService/ResetBreaker"
 )
 
 // LimitServiceClient is the client API for LimitService service.
@@ -42,6 +44,10 @@ type LimitServiceClient interface {
 	Delete(ctx context.Context, in *DeleteLimitRequest, opts ...grpc.CallOption) (*DeleteLimitResponse, error)
 	// Lets the keys of ordered limits go on that a dead job blocks. The job stays dead.
 	Skip(ctx context.Context, in *SkipJobRequest, opts ...grpc.CallOption) (*SkipJobResponse, error)
+	// The keys of jobs and steps whose circuit breakers have tripped: the 1,000 that tripped first.
+	ListBreakers(ctx context.Context, in *ListBreakersRequest, opts ...grpc.CallOption) (*ListBreakersResponse, error)
+	// Resets a tripped circuit breaker, so that the work of its key starts at once.
+	ResetBreaker(ctx context.Context, in *ResetBreakerRequest, opts ...grpc.CallOption) (*ResetBreakerResponse, error)
 }
 
 type limitServiceClient struct {
@@ -102,6 +108,26 @@ func (c *limitServiceClient) Skip(ctx context.Context, in *SkipJobRequest, opts 
 	return out, nil
 }
 
+func (c *limitServiceClient) ListBreakers(ctx context.Context, in *ListBreakersRequest, opts ...grpc.CallOption) (*ListBreakersResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListBreakersResponse)
+	err := c.cc.Invoke(ctx, LimitService_ListBreakers_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *limitServiceClient) ResetBreaker(ctx context.Context, in *ResetBreakerRequest, opts ...grpc.CallOption) (*ResetBreakerResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ResetBreakerResponse)
+	err := c.cc.Invoke(ctx, LimitService_ResetBreaker_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // LimitServiceServer is the server API for LimitService service.
 // All implementations must embed UnimplementedLimitServiceServer
 // for forward compatibility.
@@ -116,6 +142,10 @@ type LimitServiceServer interface {
 	Delete(context.Context, *DeleteLimitRequest) (*DeleteLimitResponse, error)
 	// Lets the keys of ordered limits go on that a dead job blocks. The job stays dead.
 	Skip(context.Context, *SkipJobRequest) (*SkipJobResponse, error)
+	// The keys of jobs and steps whose circuit breakers have tripped: the 1,000 that tripped first.
+	ListBreakers(context.Context, *ListBreakersRequest) (*ListBreakersResponse, error)
+	// Resets a tripped circuit breaker, so that the work of its key starts at once.
+	ResetBreaker(context.Context, *ResetBreakerRequest) (*ResetBreakerResponse, error)
 	mustEmbedUnimplementedLimitServiceServer()
 }
 
@@ -140,6 +170,12 @@ func (UnimplementedLimitServiceServer) Delete(context.Context, *DeleteLimitReque
 }
 func (UnimplementedLimitServiceServer) Skip(context.Context, *SkipJobRequest) (*SkipJobResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Skip not implemented")
+}
+func (UnimplementedLimitServiceServer) ListBreakers(context.Context, *ListBreakersRequest) (*ListBreakersResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListBreakers not implemented")
+}
+func (UnimplementedLimitServiceServer) ResetBreaker(context.Context, *ResetBreakerRequest) (*ResetBreakerResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ResetBreaker not implemented")
 }
 func (UnimplementedLimitServiceServer) mustEmbedUnimplementedLimitServiceServer() {}
 func (UnimplementedLimitServiceServer) testEmbeddedByValue()                      {}
@@ -252,6 +288,42 @@ func _LimitService_Skip_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _LimitService_ListBreakers_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListBreakersRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LimitServiceServer).ListBreakers(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: LimitService_ListBreakers_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LimitServiceServer).ListBreakers(ctx, req.(*ListBreakersRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _LimitService_ResetBreaker_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ResetBreakerRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LimitServiceServer).ResetBreaker(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: LimitService_ResetBreaker_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LimitServiceServer).ResetBreaker(ctx, req.(*ResetBreakerRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // LimitService_ServiceDesc is the grpc.ServiceDesc for LimitService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -278,6 +350,14 @@ var LimitService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Skip",
 			Handler:    _LimitService_Skip_Handler,
+		},
+		{
+			MethodName: "ListBreakers",
+			Handler:    _LimitService_ListBreakers_Handler,
+		},
+		{
+			MethodName: "ResetBreaker",
+			Handler:    _LimitService_ResetBreaker_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -2331,7 +2331,7 @@ type Outcome struct {
 	DelayMs *int64 `protobuf:"varint,6,opt,name=delay_ms,json=delayMs,proto3,oneof" json:"delay_ms,omitempty"`
 	// From the handler's start to its end.
 	DurationMs int64 `protobuf:"varint,7,opt,name=duration_ms,json=durationMs,proto3" json:"duration_ms,omitempty"`
-	// snoozed: meanwhile no job starts that shares a key of a limit with this one.
+	// snoozed: meanwhile no job starts that shares this job's key in the limit of limit_report, or else in its most specific limit.
 	ClosesLimits bool `protobuf:"varint,8,opt,name=closes_limits,json=closesLimits,proto3" json:"closes_limits,omitempty"`
 	// snoozed: the job is returned, and no handler has seen it. After Drain, its attempt number is then used again.
 	// failed: the worker has refused the input before it called the handler. A server may then give the job to another version.
@@ -2341,7 +2341,8 @@ type Outcome struct {
 	// retry: the whole batch has failed, and any of its items may be the cause.
 	IsShared *bool `protobuf:"varint,11,opt,name=is_shared,json=isShared,proto3,oneof" json:"is_shared,omitempty"`
 	// The handler did not end within its grace period after a stop, so the worker has ended the attempt in its place.
-	IsAbandoned   *bool `protobuf:"varint,12,opt,name=is_abandoned,json=isAbandoned,proto3,oneof" json:"is_abandoned,omitempty"`
+	IsAbandoned   *bool        `protobuf:"varint,12,opt,name=is_abandoned,json=isAbandoned,proto3,oneof" json:"is_abandoned,omitempty"`
+	LimitReport   *LimitReport `protobuf:"bytes,13,opt,name=limit_report,json=limitReport,proto3,oneof" json:"limit_report,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2458,6 +2459,13 @@ func (x *Outcome) GetIsAbandoned() bool {
 		return *x.IsAbandoned
 	}
 	return false
+}
+
+func (x *Outcome) GetLimitReport() *LimitReport {
+	if x != nil {
+		return x.LimitReport
+	}
+	return nil
 }
 
 // Says that the outcomes with this sequence are durable or refused.
@@ -4011,7 +4019,7 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value\"U\n" +
 	"\bOutcomes\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x03R\bsequence\x12-\n" +
-	"\boutcomes\x18\x02 \x03(\v2\x11.baton.v1.OutcomeR\boutcomes\"\xea\x03\n" +
+	"\boutcomes\x18\x02 \x03(\v2\x11.baton.v1.OutcomeR\boutcomes\"\xba\x04\n" +
 	"\aOutcome\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\x05R\aattempt\x12\x12\n" +
@@ -4026,14 +4034,16 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"\vis_in_doubt\x18\n" +
 	" \x01(\bH\x03R\tisInDoubt\x88\x01\x01\x12 \n" +
 	"\tis_shared\x18\v \x01(\bH\x04R\bisShared\x88\x01\x01\x12&\n" +
-	"\fis_abandoned\x18\f \x01(\bH\x05R\visAbandoned\x88\x01\x01B\t\n" +
+	"\fis_abandoned\x18\f \x01(\bH\x05R\visAbandoned\x88\x01\x01\x12=\n" +
+	"\flimit_report\x18\r \x01(\v2\x15.baton.v1.LimitReportH\x06R\vlimitReport\x88\x01\x01B\t\n" +
 	"\a_resultB\v\n" +
 	"\t_delay_msB\x0f\n" +
 	"\r_is_unstartedB\x0e\n" +
 	"\f_is_in_doubtB\f\n" +
 	"\n" +
 	"_is_sharedB\x0f\n" +
-	"\r_is_abandoned\"\x91\x01\n" +
+	"\r_is_abandonedB\x0f\n" +
+	"\r_limit_report\"\x91\x01\n" +
 	"\vOutcomesAck\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x03R\bsequence\x12*\n" +
 	"\x05stale\x18\x02 \x03(\v2\x14.baton.v1.AttemptRefR\x05stale\x12(\n" +
@@ -4228,6 +4238,7 @@ var file_baton_v1_worker_proto_goTypes = []any{
 	(*JobLimit)(nil),                  // 58: baton.v1.JobLimit
 	(*Wants)(nil),                     // 59: baton.v1.Wants
 	(*JobError)(nil),                  // 60: baton.v1.JobError
+	(*LimitReport)(nil),               // 61: baton.v1.LimitReport
 }
 var file_baton_v1_worker_proto_depIdxs = []int32{
 	4,  // 0: baton.v1.WorkerMessage.hello:type_name -> baton.v1.Hello
@@ -4277,32 +4288,33 @@ var file_baton_v1_worker_proto_depIdxs = []int32{
 	21, // 44: baton.v1.JobSecrets.secrets:type_name -> baton.v1.JobSecret
 	23, // 45: baton.v1.Outcomes.outcomes:type_name -> baton.v1.Outcome
 	60, // 46: baton.v1.Outcome.error:type_name -> baton.v1.JobError
-	2,  // 47: baton.v1.OutcomesAck.stale:type_name -> baton.v1.AttemptRef
-	26, // 48: baton.v1.ProgressReports.reports:type_name -> baton.v1.ProgressReport
-	28, // 49: baton.v1.LogBatch.entries:type_name -> baton.v1.LogEntry
-	57, // 50: baton.v1.LogEntry.at:type_name -> google.protobuf.Timestamp
-	32, // 51: baton.v1.RenewLeaseRequest.sealed:type_name -> baton.v1.SealedStream
-	40, // 52: baton.v1.StopAttempts.attempts:type_name -> baton.v1.StopAttempt
-	44, // 53: baton.v1.ListWorkersResponse.workers:type_name -> baton.v1.Worker
-	48, // 54: baton.v1.Worker.labels:type_name -> baton.v1.Worker.LabelsEntry
-	57, // 55: baton.v1.Worker.connected_at:type_name -> google.protobuf.Timestamp
-	57, // 56: baton.v1.Worker.seen_at:type_name -> google.protobuf.Timestamp
-	49, // 57: baton.v1.Worker.code_versions:type_name -> baton.v1.Worker.CodeVersionsEntry
-	0,  // 58: baton.v1.WorkerService.Connect:input_type -> baton.v1.WorkerMessage
-	31, // 59: baton.v1.WorkerService.RenewLease:input_type -> baton.v1.RenewLeaseRequest
-	34, // 60: baton.v1.WorkerService.LoadJobCheckpoint:input_type -> baton.v1.LoadJobCheckpointRequest
-	36, // 61: baton.v1.WorkerService.SaveJobCheckpoint:input_type -> baton.v1.SaveJobCheckpointRequest
-	42, // 62: baton.v1.WorkerService.List:input_type -> baton.v1.ListWorkersRequest
-	1,  // 63: baton.v1.WorkerService.Connect:output_type -> baton.v1.ServerMessage
-	33, // 64: baton.v1.WorkerService.RenewLease:output_type -> baton.v1.RenewLeaseResponse
-	35, // 65: baton.v1.WorkerService.LoadJobCheckpoint:output_type -> baton.v1.LoadJobCheckpointResponse
-	37, // 66: baton.v1.WorkerService.SaveJobCheckpoint:output_type -> baton.v1.SaveJobCheckpointResponse
-	43, // 67: baton.v1.WorkerService.List:output_type -> baton.v1.ListWorkersResponse
-	63, // [63:68] is the sub-list for method output_type
-	58, // [58:63] is the sub-list for method input_type
-	58, // [58:58] is the sub-list for extension type_name
-	58, // [58:58] is the sub-list for extension extendee
-	0,  // [0:58] is the sub-list for field type_name
+	61, // 47: baton.v1.Outcome.limit_report:type_name -> baton.v1.LimitReport
+	2,  // 48: baton.v1.OutcomesAck.stale:type_name -> baton.v1.AttemptRef
+	26, // 49: baton.v1.ProgressReports.reports:type_name -> baton.v1.ProgressReport
+	28, // 50: baton.v1.LogBatch.entries:type_name -> baton.v1.LogEntry
+	57, // 51: baton.v1.LogEntry.at:type_name -> google.protobuf.Timestamp
+	32, // 52: baton.v1.RenewLeaseRequest.sealed:type_name -> baton.v1.SealedStream
+	40, // 53: baton.v1.StopAttempts.attempts:type_name -> baton.v1.StopAttempt
+	44, // 54: baton.v1.ListWorkersResponse.workers:type_name -> baton.v1.Worker
+	48, // 55: baton.v1.Worker.labels:type_name -> baton.v1.Worker.LabelsEntry
+	57, // 56: baton.v1.Worker.connected_at:type_name -> google.protobuf.Timestamp
+	57, // 57: baton.v1.Worker.seen_at:type_name -> google.protobuf.Timestamp
+	49, // 58: baton.v1.Worker.code_versions:type_name -> baton.v1.Worker.CodeVersionsEntry
+	0,  // 59: baton.v1.WorkerService.Connect:input_type -> baton.v1.WorkerMessage
+	31, // 60: baton.v1.WorkerService.RenewLease:input_type -> baton.v1.RenewLeaseRequest
+	34, // 61: baton.v1.WorkerService.LoadJobCheckpoint:input_type -> baton.v1.LoadJobCheckpointRequest
+	36, // 62: baton.v1.WorkerService.SaveJobCheckpoint:input_type -> baton.v1.SaveJobCheckpointRequest
+	42, // 63: baton.v1.WorkerService.List:input_type -> baton.v1.ListWorkersRequest
+	1,  // 64: baton.v1.WorkerService.Connect:output_type -> baton.v1.ServerMessage
+	33, // 65: baton.v1.WorkerService.RenewLease:output_type -> baton.v1.RenewLeaseResponse
+	35, // 66: baton.v1.WorkerService.LoadJobCheckpoint:output_type -> baton.v1.LoadJobCheckpointResponse
+	37, // 67: baton.v1.WorkerService.SaveJobCheckpoint:output_type -> baton.v1.SaveJobCheckpointResponse
+	43, // 68: baton.v1.WorkerService.List:output_type -> baton.v1.ListWorkersResponse
+	64, // [64:69] is the sub-list for method output_type
+	59, // [59:64] is the sub-list for method input_type
+	59, // [59:59] is the sub-list for extension type_name
+	59, // [59:59] is the sub-list for extension extendee
+	0,  // [0:59] is the sub-list for field type_name
 }
 
 func init() { file_baton_v1_worker_proto_init() }

@@ -80,6 +80,7 @@ func (j *Job[In]) Calls() Calls { return j.recorder.Calls() }
 //	Checkpoints []string
 //	Chunks      map[string][]string // by the name of the stream
 //	Submits     []Submit
+//	Usage       map[string]int // the sums by the name of the limit, or by ""
 type Calls = testjob.Calls
 
 // Log is a line of the job's log:

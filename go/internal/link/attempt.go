@@ -43,6 +43,7 @@ type Attempt struct {
 
 	// The link's mutex guards the other fields.
 	phase     attemptPhase
+	usage     map[string]float64
 	startedAt instant
 	// stop is the first reason to stop. Later ones change nothing.
 	stop *Stop
@@ -125,6 +126,16 @@ func (a *Attempt) Finish(outcome *batonpb.Outcome, isHandlerError bool) *batonpb
 	l.report(a, outcome)
 	l.startWaiting()
 	return outcome
+}
+
+// AddUsage adds units to those that the attempt's outcome reports for a limit.
+func (a *Attempt) AddUsage(limit string, units float64) {
+	a.link.mutex.Lock()
+	defer a.link.mutex.Unlock()
+	if a.usage == nil {
+		a.usage = map[string]float64{}
+	}
+	a.usage[limit] += units
 }
 
 // slots is how many slots the job takes.

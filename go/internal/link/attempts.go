@@ -81,6 +81,10 @@ func (l *Link) report(attempt *Attempt, outcome *batonpb.Outcome) {
 	if attempt.phase == attemptRunning {
 		outcome.DurationMs = (l.now() - attempt.startedAt).Round(time.Millisecond).Milliseconds()
 	}
+	if attempt.usage != nil {
+		outcome.LimitReport = cmp.Or(outcome.LimitReport, &batonpb.LimitReport{})
+		outcome.LimitReport.Usage, attempt.usage = attempt.usage, nil
+	}
 	if l.progress.waiting[attempt] != nil {
 		// The waiting progress is sent at once, because the server drops progress that arrives
 		// after the outcome.

@@ -18,6 +18,7 @@ type Calls struct {
 	Progress, Checkpoints []string
 	Chunks                map[string][]string
 	Submits               []Submit
+	Usage                 map[string]int
 }
 
 // Log is documented in batontest.
@@ -38,7 +39,7 @@ type Recorder struct {
 
 // New returns a recorder whose job has this checkpoint, or none for nil.
 func New(checkpoint []byte) *Recorder {
-	return &Recorder{calls: Calls{Chunks: map[string][]string{}}, checkpoint: checkpoint}
+	return &Recorder{calls: Calls{Chunks: map[string][]string{}, Usage: map[string]int{}}, checkpoint: checkpoint}
 }
 
 type contextKey struct{}
@@ -71,7 +72,7 @@ func (r *Recorder) Calls() Calls {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	calls := r.calls
-	return Calls{slices.Clone(calls.Logs), slices.Clone(calls.Progress), slices.Clone(calls.Checkpoints), maps.Clone(calls.Chunks), slices.Clone(calls.Submits)}
+	return Calls{slices.Clone(calls.Logs), slices.Clone(calls.Progress), slices.Clone(calls.Checkpoints), maps.Clone(calls.Chunks), slices.Clone(calls.Submits), maps.Clone(calls.Usage)}
 }
 
 // Checkpoint returns the latest checkpoint, or nil.

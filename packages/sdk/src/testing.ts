@@ -57,6 +57,8 @@ export interface TestContext extends HandlerContext {
   readonly progressValues: readonly unknown[];
   /** What the handler gave to `ctx.saveCheckpoint`, in order, as it arrives after JSON. */
   readonly checkpoints: readonly unknown[];
+  /** The sums of what the handler gave to `ctx.reportUsage`, by the name of the limit, or by "" without one. */
+  readonly usage: Readonly<Record<string, number>>;
   /** What the handler wrote to a stream. */
   readonly chunks: TestChunks;
   /** Jobs that the handler submitted by `ctx.enqueue`, in order. They are not run. */
@@ -209,6 +211,11 @@ class RecordingContext extends AttemptContext implements TestContext {
   readonly stop: (reason?: StopReason) => void;
 
   readonly #transaction: HandlerContext["transaction"];
+  readonly #attempt: Attempt;
+
+  get usage(): TestContext["usage"] {
+    return Object.fromEntries(this.#attempt.usage ?? []);
+  }
 
   constructor(attempt: Attempt, { id, checkpoint, largeIntegers }: TestContextOptions) {
     attempt.largeIntegers = largeIntegers;
@@ -237,6 +244,7 @@ class RecordingContext extends AttemptContext implements TestContext {
         });
       },
     });
+    this.#attempt = attempt;
     this.stop = (reason = "cancelled") => attempt.stop(reason, `${reason}, by the test`);
     // All contexts have the same default id. Under that id, a test would find the transaction of an earlier test, and write nothing.
     const job = { jobId: id ?? randomUUID() };

@@ -68,6 +68,14 @@ class JobContext(Protocol):
     def sleep(self, duration: Duration) -> None:
         """`time.sleep` for `def` handlers. A stop interrupts it with the `stop_reason`."""
 
+    def report_usage(self, units: float, *, limit: str = "") -> None:
+        """Reports the units that this attempt has really used, such as a model's tokens.
+
+        When the attempt ends, a rate is charged or refunded the difference from its `permits`.
+        Several reports add up. Without `limit`, all limits are meant that have a rate and set
+        `permits`. See docs/limits.md#weighted-rates.
+        """
+
     def progress(self, value: object) -> None:
         """Reports progress as JSON, up to 16 KiB. The latest value wins. Counts as a heartbeat."""
 
@@ -150,6 +158,14 @@ class StepContext(Protocol):
     def stream(self, name: str) -> "StreamWriter":
         """Opens a stream of the run. A new attempt discards this one's chunks."""
         ...
+
+    def report_usage(self, units: float, *, limit: str = "") -> None:
+        """Reports the units that this attempt has really used, such as a model's tokens.
+
+        When the attempt ends, a rate is charged or refunded the difference from its `permits`.
+        Several reports add up. Without `limit`, all limits are meant that have a rate and set
+        `permits`. See docs/limits.md#weighted-rates.
+        """
 
     def progress(self, value: object) -> None:
         """Reports progress as JSON of up to 16 KiB. The latest value wins."""

@@ -56,9 +56,16 @@ class Snooze(_Delayed):
 
 
 class RateLimited(_Delayed):
-    """Like `Snooze`, and all jobs that share the key of its limit wait too."""
+    """Like `Snooze`, and the jobs that share its key in a limit wait too.
+
+    That is the `limit` of this name, or else the job's most specific limit.
+    """
 
     _verb = "rate limited for"
+
+    def __init__(self, delay: Duration, message: str | None = None, *, limit: str = "") -> None:
+        super().__init__(delay, message)
+        self.limit = str(limit)
 
 
 class Cancelled(_Error):

@@ -39,6 +39,25 @@ class Rate(TypedDict, total=False):
     is_windowed: bool
 
 
+class Breaker(TypedDict, total=False):
+    """The settings of a circuit breaker. See docs/limits.md#circuit-breakers."""
+
+    failures: int
+    """Consecutive failures that trip the breaker. Default: 5."""
+    probe: Duration
+    """The wait before the first probe. It doubles after each failed probe. Default: 5 seconds."""
+    probe_max: Duration
+    """The longest wait between two probes. Default: 5 minutes."""
+    give_up: Duration
+    """After the breaker has been tripped for this long, failed probes count. Default: 24 hours."""
+
+
+def with_breaker(limit: dict[str, Any]) -> dict[str, Any]:
+    """Turns a `breaker` of `True` into its default settings, and removes one of `False`."""
+    breaker = limit.pop("breaker", False)
+    return limit if breaker is False else {**limit, "breaker": {} if breaker is True else breaker}
+
+
 class Limit(TypedDict, total=False):
     """A concurrency or rate limit across all workers. See docs/limits.md."""
 
@@ -47,6 +66,8 @@ class Limit(TypedDict, total=False):
     """A template such as `${input.customer_id}`. Jobs with one value share the permits."""
     count: int
     rate: Rate
+    breaker: Breaker | bool
+    """While the attempts of a key keep failing, its jobs wait and keep their attempts."""
     permits: int | str
     weight: int | str
     when_full: Literal["wait", "refuse", "drop", "replace"]
@@ -188,7 +209,7 @@ class Task(TaskDefinition[R], Generic[P, R, Direct]):
         summary = (self.function.__doc__ or "").strip().partition("\n")[0][:200]
         definition: dict[str, Any] = {"description": summary, **self._settings}
         if "limits" in definition:
-            definition["limits"] = [_limit_of(one) for one in definition["limits"]]
+            definition["limits"] = [_limit_of(with_breaker({**one})) for one in definition["limits"]]
         if self.signature.schema is not None:
             definition["inputSchema"] = self._events.input_schema(self.signature.schema)
         return definition

@@ -23,6 +23,7 @@ import type {
   Settings,
   Submitted,
   StepLimitUse,
+  TrippedBreaker,
   Task,
   Tick,
   Worker,
@@ -373,6 +374,9 @@ export const drainServer = (send: Send, name: string, isDraining: boolean) =>
 
 export const limits = list<Limit>("limits");
 export const stepLimits = list<StepLimitUse>("step-limits");
+export const breakers = list<TrippedBreaker>("breakers");
+export const resetBreaker = (send: Send, { limit, key }: TrippedBreaker) =>
+  send("POST", "breakers/reset", { limit, key });
 
 /** What a limit is made of. */
 export type LimitWish = NonNullable<Task["limits"]>[number];

@@ -584,7 +584,7 @@ export type Finding = {
 
 /** A wait reason. */
 export type Hold = {
-  readonly kind: "scheduled" | "retry_delayed" | "namespace_paused" | "queue_paused" | "task_paused" | "workers_paused" | "key_paused" | "no_worker" | "queue_not_served" | "labels_missing" | "code_version_missing" | "slots_missing" | "time_missing" | "slots_busy" | "crash_suspected" | "limit_reached" | "rate_limited" | "batch_filling" | "turn_awaited" | "key_blocked" | "run_paused" | "workflow_paused" | "schedule_paused" | "run_limit_reached" | "run_awaited" | "signal_awaited" | "approval_awaited" | "time_awaited";
+  readonly kind: "scheduled" | "retry_delayed" | "namespace_paused" | "queue_paused" | "task_paused" | "workers_paused" | "key_paused" | "no_worker" | "queue_not_served" | "labels_missing" | "code_version_missing" | "slots_missing" | "time_missing" | "slots_busy" | "crash_suspected" | "limit_reached" | "rate_limited" | "breaker_tripped" | "batch_filling" | "turn_awaited" | "key_blocked" | "run_paused" | "workflow_paused" | "schedule_paused" | "run_limit_reached" | "run_awaited" | "signal_awaited" | "approval_awaited" | "time_awaited";
   /** The cause and how to resolve it. */
   readonly message: string;
   readonly since: string | null;
@@ -918,6 +918,16 @@ export type Limit = {
     readonly burst: number | null;
     /** Uses fixed windows of `perMs`, aligned to UTC, instead of evenly spaced starts. */
     readonly isWindowed: boolean | null;
+  } | null;
+  readonly breaker: {
+    /** Consecutive failures that trip the breaker. Default 5. */
+    readonly failures: number | null;
+    /** The wait before the first probe. It doubles after each failed probe. Default 5 seconds. */
+    readonly probeMs: number | null;
+    /** The longest wait between two probes. Default 5 minutes. */
+    readonly probeMaxMs: number | null;
+    /** Once the breaker has been tripped for this long, a failed probe uses up an attempt of its job. Default 24 hours. */
+    readonly giveUpMs: number | null;
   } | null;
   /** How many permits a job takes: a number, or a template that gives one. Default 1. */
   readonly permits: string | null;
@@ -2056,6 +2066,17 @@ export type Task = {
       readonly burst?: number | null;
       /** Uses fixed windows of `perMs`, aligned to UTC, instead of evenly spaced starts. */
       readonly isWindowed?: boolean | null;
+    } | null;
+    /** A circuit breaker for each key. While the attempts of a key keep failing, its jobs wait and keep their attempts. `{}` has the defaults. */
+    readonly breaker?: {
+      /** Consecutive failures that trip the breaker. Default 5. */
+      readonly failures?: number | null;
+      /** The wait before the first probe. It doubles after each failed probe. Default 5 seconds. */
+      readonly probeMs?: number | null;
+      /** The longest wait between two probes. Default 5 minutes. */
+      readonly probeMaxMs?: number | null;
+      /** Once the breaker has been tripped for this long, a failed probe uses up an attempt of its job. Default 24 hours. */
+      readonly giveUpMs?: number | null;
     } | null;
     /** How many permits a job takes: a number, or a template that gives one. Default 1. */
     readonly permits?: string | null;

@@ -18,7 +18,7 @@ import { messageOf } from "../worker/job-error.ts";
 import { writeChunk, type AgentChunk, type AgentStream } from "./agent-chunk.ts";
 import { downloadFiles, downloadLinks, restoreBytes } from "./download-files.ts";
 import { guardProviderApprovals } from "./durable-approval.ts";
-import { describeModelCall, isReported } from "./gen-ai.ts";
+import { describeModelCall, isReported, reportTokens } from "./gen-ai.ts";
 import { modelError, statusOf } from "./model-error.ts";
 import type { Model, ModelPart, ModelRequest, ModelResponse } from "./model-interface.ts";
 import { collectResponse, partsOf } from "./response-parts.ts";
@@ -97,6 +97,7 @@ export function durableModel(
           call,
         );
         const { usage, finishReason } = response;
+        reportTokens(step, usage?.inputTokens?.total, usage?.outputTokens?.total);
         describeModelCall(
           ctx.run.id,
           {

@@ -1,5 +1,6 @@
 /** OpenTelemetry's attributes for the steps of models and tools. */
 import { describeSpan, spanAttribute } from "../base/tracing.ts";
+import type { StepContext } from "../functions/workflow-context.ts";
 
 interface ModelCallFacts {
   /** As the library names it, such as `openai.chat`. */
@@ -53,4 +54,14 @@ export function describeModelCall(
       facts.finishReason === undefined ? undefined : [facts.finishReason],
     "error.type": facts.error === undefined ? undefined : "_OTHER",
   });
+}
+
+/** Settles the step's weighted rates with the tokens of a model call. If the provider has not counted them, the estimate stands. */
+export function reportTokens(
+  step: StepContext,
+  inputTokens: number | undefined,
+  outputTokens: number | undefined,
+): void {
+  const tokens = (inputTokens ?? 0) + (outputTokens ?? 0);
+  if (tokens > 0) step.reportUsage(tokens);
 }

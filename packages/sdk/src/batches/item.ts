@@ -61,6 +61,10 @@ export class Item implements BatchItem {
     return this.#ctx.heartbeat;
   }
 
+  get reportUsage(): HandlerContext["reportUsage"] {
+    return this.#ctx.reportUsage;
+  }
+
   get stream(): HandlerContext["stream"] {
     return this.#ctx.stream;
   }

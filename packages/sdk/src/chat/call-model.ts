@@ -10,7 +10,7 @@ import type {
   UIMessageChunk,
 } from "ai";
 
-import { describeModelCall, isReported } from "../ai/gen-ai.ts";
+import { describeModelCall, isReported, reportTokens } from "../ai/gen-ai.ts";
 import { mayBlamePrompt, modelError, requireFinished } from "../ai/model-error.ts";
 import { Semaphore } from "../base/memory/semaphore.ts";
 import { refuse, BatonError } from "../base/errors.ts";
@@ -241,6 +241,7 @@ class ModelAttempt {
     messages: readonly ModelMessage[],
   ): Promise<ModelOutcome> {
     const { inputTokens, outputTokens } = usage;
+    reportTokens(this.#step, inputTokens, outputTokens);
     this.#entry = { ...this.#entry, inputTokens, outputTokens, finishReason };
     requireFinished({ unified: finishReason, raw: rawFinishReason });
     const results: ToolContent = messages.flatMap(({ role, content }) =>

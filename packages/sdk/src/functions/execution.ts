@@ -230,19 +230,20 @@ export class Execution {
     const { program, scheduler, host } = this;
     const { workflow, waiter } = this.#options;
     const { steps, timedOut } = program.replay.history;
-    const { attempts = 0, failures = 0, state } = steps.get(step.name) ?? {};
+    const { attempts = 0, failures = 0, state, excusedWaitMs } = steps.get(step.name) ?? {};
     const attempt: StepAttempt = new StepAttempt(step, code, {
       workflow,
       host,
       largeIntegers: program.largeIntegers,
       failures,
+      excusedWaitMs: hasPermits ? excusedWaitMs : undefined,
       wasInDoubt: wasInDoubt || step.spec.isRecovery === true,
       hasTimedOut: timedOut.has(keyOwner(step)),
       attempt: state === "running" ? attempts : attempts + 1,
       idempotencyKey: this.keys.of(step),
       onEnd: (record) => {
         this.#attempts.delete(step);
-        if (hasPermits) scheduler.note(permitRelease(step, attempts, attempt.closesLimitsMs));
+        if (hasPermits) scheduler.note(permitRelease(step, attempts, attempt.release(), Math.ceil(performance.now() - attempt.startedAt)));
         // A step that was aborted for an expired lease is repeated by the next job, like one whose worker has stopped.
         this.#isHeld ||= attempt.isVoid;
         scheduler.attempted(step, record);

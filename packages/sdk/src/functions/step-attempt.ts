@@ -6,7 +6,7 @@ import { withOutageWaits } from "../transport/outage-wait.ts";
 import { sharedGetter } from "../base/shared-getter.ts";
 import { startTimer } from "../base/timeout.ts";
 import { startStepSpan, type StepSpan } from "../base/tracing.ts";
-import type { NewStepRecord } from "../gen/baton/v1/function.ts";
+import type { NewStepRecord, PermitRelease } from "../gen/baton/v1/function.ts";
 import type { JobError } from "../gen/baton/v1/job.ts";
 import type { TaskLog } from "../jobs/context.ts";
 import { controlOf, LeaseLost, RetryAfter, TimedOut } from "../jobs/control-errors.ts";
@@ -24,6 +24,7 @@ import { isMarker } from "./core/fold-record.ts";
 import type { Step, StepCode } from "./core/step.ts";
 import { currentScope } from "./program.ts";
 import type { StepContext } from "./workflow-context.ts";
+import { limitReportOf, withUsage, type Usage } from "../jobs/limit-report.ts";
 
 const withSignal = sharedGetter("signal");
 
@@ -33,6 +34,8 @@ export interface AttemptFacts extends Pick<StepContext, "attempt" | "idempotency
   readonly largeIntegers: LargeIntegers;
   /** How many attempts have failed before this one. */
   readonly failures: number;
+  /** Set if a circuit breaker excuses a failure of this attempt: the least wait before the next one. */
+  readonly excusedWaitMs: number | undefined;
   /** An earlier attempt may have had the effect. */
   readonly wasInDoubt: boolean;
   /** The code of an earlier attempt may still run. */
@@ -45,8 +48,6 @@ export class StepAttempt {
   readonly startedAt = performance.now();
   /** The attempt has been recorded as running. */
   isNoted = false;
-  /** If the code has thrown `RateLimited`: the delay for which the step's limits close. */
-  closesLimitsMs = 0;
   /** The step was aborted for an expired lease, and its code may have returned with half of its work done. */
   isVoid = false;
   readonly followUps: FollowUps;
@@ -65,6 +66,8 @@ export class StepAttempt {
   /** The code has thrown a fatal error, which middleware may have wrapped. */
   #isRefused = false;
   #timeout: Ending | undefined;
+  #ending: Ending | undefined;
+  #usage: Usage | undefined;
 
   constructor(step: Step, code: StepCode, facts: AttemptFacts) {
     this.#step = step;
@@ -94,6 +97,7 @@ export class StepAttempt {
       log,
       stream: (stream) => this.#openChunks().writer(stream),
       progress: (value) => this.#openChunks().progress(encodeProgress(value)),
+      reportUsage: (...report) => void (this.#usage = withUsage(this.#usage, ...report)),
     };
     const context = withSignal(members, () => this.#watchSignal());
     const step = this.#step;
@@ -176,6 +180,18 @@ export class StepAttempt {
     return this.#step.record({ attempts: this.#facts.attempt, durationMs, ...fields }, { request });
   }
 
+  /** What the ended attempt tells the limits of its step. */
+  release(): PermitRelease {
+    const ending = this.#ending;
+    const closing = ending?.kind === "snoozed" && ending.closesLimits ? ending : undefined;
+    return {
+      closesMs: Math.ceil(closing?.delayMs ?? 0),
+      limitReport: limitReportOf(this.#usage, closing?.closedLimit),
+      hasSucceeded: ending?.kind === "succeeded" || undefined,
+      failure: ending?.kind === "retry" ? { ...ending.error, stack: "" } : undefined,
+    };
+  }
+
   /** @param hasReturned the code has had its effect, even if its chunks have failed */
   #settle(settlement: Settlement, hasReturned = false): void {
     if (this.#timeout !== undefined) return this.#end(this.#timeout, true);
@@ -190,7 +206,6 @@ export class StepAttempt {
       return this.#end(ending, ending.kind !== "succeeded" || !isSettled || undefined);
     }
     if (ending.kind === "snoozed") {
-      if (ending.closesLimits) this.closesLimitsMs = ending.delayMs;
       // `RateLimited` says that this attempt had no effect, so the step is only in doubt if it was before.
       return this.#end(
         ending,
@@ -228,6 +243,7 @@ export class StepAttempt {
   #end(ending: Ending | undefined, isInDoubt: boolean | undefined, isRetryAsked = false): void {
     if (this.#isOver) return;
     this.#isOver = true;
+    this.#ending = ending;
     this.#cancelTimer?.();
     this.#span?.end(ending && "error" in ending ? ending.error : undefined);
     const record = ending && this.#recordOf(ending, isInDoubt, isRetryAsked);
@@ -244,11 +260,15 @@ export class StepAttempt {
     const { error } = ending;
     const failures = this.#facts.failures + 1;
     const mayRepeat = isRetryAsked || this.#step.spec.isIdempotent !== false;
-    if (ending.kind !== "retry" || !mayRepeat || failures >= this.#code.maxAttempts)
+    const { excusedWaitMs } = this.#facts;
+    const isExcused = excusedWaitMs !== undefined;
+    if (ending.kind !== "retry" || !mayRepeat || (failures >= this.#code.maxAttempts && !isExcused))
       return this.record({ state: "failed", error: explained(ending), isInDoubt });
+    const delayMs = ending.delayMs ?? retryDelayMs(this.#code.retry ?? {}, failures, Math.random());
+    // Each record with an error counts as a failure. The breaker shows the error of an excused one.
     return this.record(
-      { state: "waiting", error, isInDoubt: isInDoubt && undefined },
-      wait(ending.delayMs ?? retryDelayMs(this.#code.retry ?? {}, failures, Math.random())),
+      { state: "waiting", error: isExcused ? undefined : error, isInDoubt: isInDoubt && undefined },
+      wait(Math.max(delayMs, excusedWaitMs ?? 0)),
     );
   }
 }

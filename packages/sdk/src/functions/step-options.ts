@@ -19,6 +19,7 @@ import type {
   StepContext,
   StepLimit,
 } from "./workflow-context.ts";
+import { readBreaker } from "../jobs/task-limit.ts";
 
 export type Target = Task | Workflow | NamedWork;
 type Compensation =
@@ -58,6 +59,7 @@ const LIMIT_OPTIONS = optionNames<StepLimit>({
   key: true,
   count: true,
   rate: true,
+  breaker: true,
   permits: true,
 });
 const RATE_OPTIONS = ["count", "perMs", "burst", "isWindowed"];
@@ -77,7 +79,7 @@ export function codeStep(
   checkFatal(fatal);
   return {
     kind: "step",
-    work: { ...policy, run, fatal, limits: limitsOf(rest) },
+    work: { ...policy, run, fatal, limits: limitsOf(rest, policy.maxAttempts) },
     undo: undoOf(compensate, policy),
     isIdempotent: idempotentOf(idempotent, !isRepeatable && compensate !== undefined),
   };
@@ -190,14 +192,17 @@ function policyOf({
 function limitsOf({
   limit,
   limits = [],
-}: Pick<FunctionStepOptions<never>, "limit" | "limits">): string | undefined {
+}: Pick<FunctionStepOptions<never>, "limit" | "limits">, maxAttempts: number): string | undefined {
   const all = [limit ?? [], limits].flat().map((one) => {
     checkOptionNames(one, LIMIT_OPTIONS);
     const { key, count, rate } = one;
-    if ((count ?? rate) === undefined) refuse("limit needs a count or a rate, got neither");
+    const breaker = readBreaker(one.breaker);
+    if ((count ?? rate ?? breaker) === undefined)
+      refuse("limit needs a count, a rate or a breaker, got none");
     if (key !== undefined && typeof key !== "string" && !Number.isFinite(key))
       refuse(`limit.key must be a string or a number, got ${shown(key)}`);
-    return { ...one, key: key?.toString(), rate: rate && readOptions(rate, RATE_OPTIONS) };
+    const read = { key: key?.toString(), rate: rate && readOptions(rate, RATE_OPTIONS), breaker };
+    return { ...one, ...read, maxAttempts: breaker && maxAttempts };
   });
   return all.length === 0 ? undefined : jsonText("limit", all);
 }

@@ -4,7 +4,7 @@ import type { Omittable, TaskLog } from "../jobs/context.ts";
 import type { RetryPolicy } from "../gen/options.ts";
 import type { FatalErrors } from "../jobs/fatal-errors.ts";
 import type { Task } from "../jobs/task.ts";
-import type { JobRate } from "../jobs/task-limit.ts";
+import type { Breaker, JobRate } from "../jobs/task-limit.ts";
 import type { OutboxTransaction } from "../outbox/transaction.ts";
 import type { Duration, Durations } from "../time/duration.ts";
 import type { Workflow } from "../workflows/typed-workflow.ts";
@@ -12,6 +12,7 @@ import type { Approvers, StepJobOptions } from "../workflows/workflow-definition
 import type { TransactionSource } from "./step-transaction.ts";
 import type { OpenStream } from "../streams/stream.ts";
 import type { RunAddress, RunMessage, SentMessage } from "../workflows/run-address.ts";
+import type { ReportUsage } from "../jobs/limit-report.ts";
 
 /**
  * Each method but `cleanup` and `patched` is a step: its result is recorded under its name, and the function gets that result whenever it is replayed.
@@ -190,6 +191,7 @@ export interface StepContext extends Omittable<{
   readonly stream?: OpenStream;
   /** Shows how far the step is: any JSON value of at most 16 KiB. The latest value wins. */
   readonly progress?: (value: unknown) => void;
+  readonly reportUsage?: ReportUsage;
 }> {
   /** From 1. An attempt that was lost with its worker is repeated with the same number. */
   readonly attempt: number;
@@ -220,7 +222,7 @@ export interface FunctionStepOptions<Result, UndoInput = unknown>
   readonly timeoutMs?: number | undefined;
 }
 
-/** A concurrency or rate limit of steps, across all runs and workers. It needs a count or a rate. */
+/** A concurrency or rate limit of steps, across all runs and workers. It needs a count, a rate or a breaker. */
 export interface StepLimit {
   /** Steps of all workflows share the limit of a name. @default "<workflow>/limit" */
   readonly name?: string | undefined;
@@ -230,7 +232,9 @@ export interface StepLimit {
   readonly count?: number | undefined;
   /** Starts of attempts with one key per period. @default any number */
   readonly rate?: JobRate | undefined;
-  /** How many permits an attempt takes. @default 1 */
+  /** While the attempts of a key keep failing, its steps wait and keep their attempts. One step probes at growing intervals. */
+  readonly breaker?: Breaker | boolean | undefined;
+  /** How many permits an attempt takes of `count` and of `rate`. @default 1 */
   readonly permits?: number | undefined;
 }
 

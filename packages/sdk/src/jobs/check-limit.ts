@@ -2,7 +2,7 @@ import { BatonError } from "../base/errors.ts";
 import { checkOptionNames, isOneEditApart } from "../base/option-names.ts";
 import type { Validation } from "../base/schema.ts";
 import { shown } from "../base/shown.ts";
-import type { TaskLimit } from "./task-limit.ts";
+import { readBreaker, type TaskLimit } from "./task-limit.ts";
 
 const LIMIT_NAMES = [
   "name",
@@ -11,6 +11,7 @@ const LIMIT_NAMES = [
   "key",
   "count",
   "rate",
+  "breaker",
   "permits",
   "weight",
   "whenFull",
@@ -49,6 +50,7 @@ export function checkLimit(limit: TaskLimit): void {
     throw new BatonError("invalid_argument", message);
   }
   if (limit.rate) checkOptionNames(limit.rate, RATE_NAMES);
+  readBreaker(limit.breaker);
 }
 
 type Validate = (input: unknown) => Validation | Promise<Validation>;

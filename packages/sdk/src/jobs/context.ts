@@ -4,6 +4,7 @@ import type { JobHandle } from "./job-handle.ts";
 import type { TransactionSource } from "../functions/step-transaction.ts";
 import type { OutboxTransaction } from "../outbox/transaction.ts";
 import type { OpenStream } from "../streams/stream.ts";
+import type { ReportUsage } from "./limit-report.ts";
 
 /** A handler's second argument. A hand-made context for a test may omit the four methods listed first, and `job.namespace`. */
 export interface TaskContext extends Omittable<{
@@ -19,6 +20,7 @@ export interface TaskContext extends Omittable<{
   readonly saveCheckpoint?: (value: unknown) => Promise<void>;
   /** The latest checkpoint of any attempt of the job, or undefined. Its type is not checked. @throws as `saveCheckpoint` */
   readonly loadCheckpoint?: <Checkpoint = unknown>() => Promise<Checkpoint | undefined>;
+  readonly reportUsage?: ReportUsage;
   /**
    * Runs `run` in a transaction of your PostgreSQL, which commits at most once for this job and name. A later attempt gets the stored
    * result instead. See docs/reliable-handlers.md.

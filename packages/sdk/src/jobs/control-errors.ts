@@ -78,8 +78,8 @@ export class Snooze extends Error {
 }
 
 /**
- * An API said "429, try again later": the job comes back after `delayMs`, and so does every other job that shares the key of its
- * limit. The attempt does not count as a failure.
+ * An API said "429, try again later": the job comes back after `delayMs`, and so does every other job that shares its key in the
+ * limit that the error names, or else in its most specific limit. The attempt does not count as a failure.
  *
  * @see docs/limits.md#rates for jobs with several limits
  */
@@ -90,15 +90,23 @@ export class RateLimited extends Error {
 
   readonly delayMs: number;
 
-  /** @param delayMs 0 to ten years. @throws RangeError otherwise */
-  constructor(delayMs: number | Duration, message = `rate limited for ${msOf(delayMs)} ms`) {
-    super(message);
+  /** The name of the limit whose key is stopped. */
+  readonly limit: string | undefined;
+
+  /** @param delayMs 0 to ten years. @param options or only the message. @throws RangeError otherwise */
+  constructor(
+    delayMs: number | Duration,
+    options: string | { readonly limit?: string | undefined; readonly message?: string | undefined } = {},
+  ) {
+    const { limit, message } = typeof options === "string" ? { message: options } : options;
+    super(message ?? `rate limited for ${msOf(delayMs)} ms`);
     this.name = "RateLimited";
+    this.limit = limit;
     this.delayMs = checkedDelay("RateLimited", delayMs);
   }
 
   get [CONTROL](): Control {
-    return { kind: "snooze", delayMs: this.delayMs, closesLimits: true };
+    return { kind: "snooze", delayMs: this.delayMs, closesLimits: true, ...(typeof this.limit === "string" && { limit: this.limit }) };
   }
 }
 
@@ -170,7 +178,7 @@ export class WorkerStopped extends Error {
 export type Control =
   | { readonly kind: "fatal"; readonly code: string }
   | { readonly kind: "retry_after"; readonly delayMs: number }
-  | { readonly kind: "snooze"; readonly delayMs: number; readonly closesLimits?: true }
+  | { readonly kind: "snooze"; readonly delayMs: number; readonly closesLimits?: true; readonly limit?: string }
   | { readonly kind: "cancelled" };
 
 /** What a thrown value asks for; undefined for anything but Fatal, RetryAfter, Snooze, RateLimited, Cancelled. */

@@ -3,7 +3,7 @@ import { toView, withoutAbsent, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/limit.ts";
 import type { Calls } from "../transport/services.ts";
 import { checkLimit } from "./check-limit.ts";
-import { toWireLimit, withChoices, type TaskLimit } from "./task-limit.ts";
+import { toWireLimit, withChoices, type Breaker, type TaskLimit } from "./task-limit.ts";
 
 /** A limit of jobs. */
 export interface JobLimit extends TaskLimit {
@@ -19,16 +19,24 @@ export interface JobLimitView extends JobLimit, Omit<View<wire.JobLimit>, keyof 
   /** The keys that are blocked, and those with the most permits in use. */
   readonly keys: readonly Readonly<wire.LimitKey>[];
   readonly permits: string;
+  readonly breaker?: Breaker | undefined;
 }
 
 /** One key of a limit of steps, and how much of it is used. */
 export interface StepLimitUse extends View<wire.StepLimitUse> {}
+
+/** A key whose attempts keep failing, so that its jobs or steps wait. */
+export interface TrippedBreaker extends View<wire.TrippedBreaker> {}
 
 /** Limits of how many jobs run at the same time. */
 export interface JobLimits {
   list(): Promise<readonly JobLimitView[]>;
   /** The limits that steps of functions hold or wait for now: the 100 keys with the most waiting steps. */
   listSteps(): Promise<readonly StepLimitUse[]>;
+  /** The keys of jobs and steps whose circuit breakers have tripped, the oldest first. */
+  listBreakers(): Promise<readonly TrippedBreaker[]>;
+  /** Resets a tripped breaker, so that the work of its key starts at once. @throws BatonError limit_not_found */
+  resetBreaker(limit: string, key?: string): Promise<void>;
   /** Creates or replaces a limit. */
   set(limit: JobLimit): Promise<JobLimitView>;
   /** Deletes a limit, which releases the jobs that wait for it. @throws BatonError limit_not_found */
@@ -41,6 +49,8 @@ export function makeJobLimits({ services: { limits }, ask }: Calls): JobLimits {
   return {
     list: async () => (await ask(limits.list, {})).limits.map(toLimit),
     listSteps: async () => (await ask(limits.listSteps, {})).limits.map((one) => toView(one)),
+    listBreakers: async () => (await ask(limits.listBreakers, {})).breakers.map((one) => toView(one)),
+    resetBreaker: async (name, key = "") => void (await ask(limits.resetBreaker, { name, key })),
     set: async (limit) => {
       checkLimit(limit);
       return toLimit(await ask(limits.put, toWireLimit(limit)));

@@ -1,6 +1,10 @@
 /** The limits that a task's definition can declare. */
-import { toView } from "../base/view.ts";
-import type { JobLimit as WireLimit } from "../gen/baton/v1/limit.ts";
+import { refuse } from "../base/errors.ts";
+import { shown } from "../base/shown.ts";
+import { toView, withoutAbsent } from "../base/view.ts";
+import type { Breaker as WireBreaker, JobLimit as WireLimit } from "../gen/baton/v1/limit.ts";
+import type { Durations } from "../time/duration.ts";
+import { readOptions } from "../time/time-options.ts";
 
 export interface JobRate {
   readonly count: number;
@@ -9,6 +13,28 @@ export interface JobRate {
   readonly burst?: number | undefined;
   /** Uses fixed windows of `perMs`, aligned to the UTC clock. Jobs may start at any time in a window. @default evenly spaced starts */
   readonly isWindowed?: boolean | undefined;
+}
+
+/** The settings of a circuit breaker. See docs/limits.md#circuit-breakers. */
+export interface Breaker extends Durations<"probe" | "probeMax" | "giveUp"> {
+  /** Consecutive failures that trip the breaker. @default 5 */
+  readonly failures?: number | undefined;
+  /** The wait before the first probe. It doubles after each failed probe. @default 5 seconds */
+  readonly probeMs?: number | undefined;
+  /** The longest wait between two probes. @default 5 minutes */
+  readonly probeMaxMs?: number | undefined;
+  /** Once the breaker has been tripped for this long, a failed probe uses up an attempt. @default 24 hours */
+  readonly giveUpMs?: number | undefined;
+}
+
+const BREAKER_OPTIONS = ["failures", "probeMs", "probeMaxMs", "giveUpMs"];
+
+/** The settings with their times in milliseconds, or undefined without a breaker. @throws BatonError invalid_argument */
+export function readBreaker(given: Breaker | boolean = false): WireBreaker | undefined {
+  if (typeof given === "boolean") return given ? {} : undefined;
+  if (typeof given !== "object" || given === null)
+    refuse(`breaker must be true or an object with settings, got ${shown(given)}`);
+  return readOptions(given, BREAKER_OPTIONS);
 }
 
 /** What happens to a new job at the limit. `drop`: it ends at once as cancelled. `replace`: the oldest one is cancelled. */
@@ -27,7 +53,9 @@ export interface TaskLimit {
   readonly count?: number | undefined;
   /** How many jobs with one key may start in a period. Starts are evenly spaced, except for a burst. @default any number */
   readonly rate?: JobRate | undefined;
-  /** How many permits a job takes: a number, or a template that gives one. @default 1 */
+  /** While the attempts of a key keep failing, its jobs wait and keep their attempts. One job probes at growing intervals. */
+  readonly breaker?: Breaker | boolean | undefined;
+  /** How many permits a job takes of `count` and of `rate`: a number, or a template that gives one. @default 1 */
   readonly permits?: number | string | undefined;
   /** Keys share their queue by weight: a number from 1 to 1,000, or a template that gives one. @default first come, first served */
   readonly weight?: number | string | undefined;
@@ -84,6 +112,7 @@ export function toWireLimit(
     whenDead: limit.whenDead,
     counts: limit.counts,
     sharedAs: limit.sharedAs,
+    breaker: readBreaker(limit.breaker),
     updatedAt,
     keys: [],
   };
@@ -98,7 +127,7 @@ export function toTaskLimit({
   return withChoices(toView(limit, "queue", "key", "permits", "weight"));
 }
 
-type Choice = "whenFull" | "ordered" | "whenDead" | "counts" | "sharedAs";
+type Choice = "whenFull" | "ordered" | "whenDead" | "counts" | "sharedAs" | "breaker";
 
 /** Narrows the wire's strings to their union types. `whenFull`, `whenDead` and `counts` are unset if they have their defaults. */
 export function withChoices<Limit extends Pick<WireLimit, Choice>>({
@@ -107,13 +136,15 @@ export function withChoices<Limit extends Pick<WireLimit, Choice>>({
   whenDead,
   counts,
   sharedAs,
+  breaker,
   ...limit
-}: Limit): Omit<Limit, Choice> & Pick<TaskLimit, Choice> {
+}: Limit): Omit<Limit, Choice> & Pick<TaskLimit, Choice> & { readonly breaker?: Breaker | undefined } {
   return {
     ...limit,
     whenFull: (["refuse", "drop", "replace"] as const).find((choice) => choice === whenFull),
     ...(ordered !== undefined && { ordered }),
     ...(sharedAs !== undefined && { sharedAs }),
+    ...(breaker !== undefined && { breaker: withoutAbsent(breaker) }),
     ...(whenDead === "skip" && { whenDead: "skip" as const }),
     ...(counts === "batches" && { counts: "batches" as const }),
   };

@@ -24,6 +24,7 @@ import { messageOf } from "./job-error.ts";
 import { jobTransactions } from "./job-transaction.ts";
 import type { ChunkSource } from "../streams/chunk-source.ts";
 import type { OpenStream } from "../streams/stream.ts";
+import { withUsage } from "../jobs/limit-report.ts";
 
 /** Where a handler's reports and submissions go. */
 export interface ReportSink {
@@ -103,6 +104,10 @@ export class AttemptContext implements HandlerContext {
 
   get stream(): OpenStream {
     return (stream) => this.#sink.chunks(this.#attempt).writer(stream);
+  }
+
+  get reportUsage(): HandlerContext["reportUsage"] {
+    return (...report) => void (this.#attempt.usage = withUsage(this.#attempt.usage, ...report));
   }
 
   get heartbeat(): () => void {

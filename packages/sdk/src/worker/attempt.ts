@@ -13,6 +13,7 @@ import { FollowUps } from "../transport/follow-ups.ts";
 import type { LargeIntegers } from "../values/large-integers.ts";
 import type { StartGate } from "./lease/start-gate.ts";
 import type { Transfers } from "../values/transfers.ts";
+import type { Usage } from "../jobs/limit-report.ts";
 
 /** Why a handler is asked to stop before it has ended. */
 export type StopReason = "cancelled" | TimeoutReason | "worker_stopped" | "lease_lost";
@@ -39,6 +40,7 @@ export type Ending =
       readonly kind: "snoozed";
       readonly delayMs: number;
       readonly closesLimits?: true;
+      readonly closedLimit?: string | undefined;
       readonly error?: JobError;
     }
   | { readonly kind: "cancelled" | "timed_out" | "lost"; readonly error: JobError };
@@ -86,6 +88,8 @@ export class Attempt {
   keySuffix: string | undefined;
   /** The JSON of the checkpoint that its handler has loaded, or has saved since then. Empty if the load has found none. */
   position: string | undefined;
+  /** What its handler has given to `ctx.reportUsage`. */
+  usage: Usage | undefined;
   /** Undefined for the job of a function, whose steps have their own. */
   readonly followUps: FollowUps | undefined;
   /** What its handler writes to streams. */

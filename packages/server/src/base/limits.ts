@@ -363,6 +363,12 @@ export const RUN_BATCH_MAX = 200;
 export const RUN_LIMIT_MAX = RUN_OPTIONS.limit.fields.count.max;
 /** Permits of one key of a limit of jobs. */
 export const JOB_LIMIT_MAX = 1_000_000;
+
+/** The largest value of PostgreSQL's `integer` and of protobuf's `int32`. */
+export const INTEGER_MAX = 2 ** 31 - 1;
+
+/** Permits in one period or burst of a rate. Model providers grant up to some hundred million tokens a minute. */
+export const RATE_COUNT_MAX = 1_000_000_000;
 /** Unfinished jobs with one key of a limit that does not let new ones wait: each of these reads them. */
 export const UNFINISHED_MAX = 10_000;
 /** Weight of a fair share. */

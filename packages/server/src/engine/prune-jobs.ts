@@ -26,6 +26,7 @@ import { workerPausePrune } from "./pauses/store/pause.ts";
 import { serverPrune } from "./cluster/store/server.ts";
 import { undeliveredPrune } from "./background/store/undelivered.ts";
 import { workerPrune } from "./workers/store/worker.ts";
+import { breakerPrune } from "./limits/store/breaker.ts";
 import { forgetUnusedKeys } from "./limits/transactions/wake-keys.ts";
 import { historyDays, untilDone, type Prune } from "./background/dispatch/pruner.ts";
 import { inactiveDeclarationPrune } from "./limits/store/inactive-declaration.ts";
@@ -66,6 +67,7 @@ export const pruneJobs: Prune = (db, retention) => {
     inactive_limit_state: () => untilDone((limit) => inactivePrune(db, limit)),
     inactive_declaration: () => untilDone((limit) => inactiveDeclarationPrune(db, limit)),
     limit_share: () => untilDone((limit) => fairSharePrune(db, limit)),
+    breaker: () => untilDone((limit) => breakerPrune(db, limit)),
     limit_key: () => forgetUnusedKeys(db),
     bulk_change: () => untilDone((limit) => bulkChangePrune(db, days, limit)),
     job_deleted: async () => {

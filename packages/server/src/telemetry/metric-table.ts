@@ -186,6 +186,12 @@ export const METRICS: readonly Metric[] = [
     ({ unresolvedCount }) => unresolvedCount,
   ),
   cluster(
+    "breakers_tripped",
+    [],
+    "Keys of jobs and steps whose circuit breakers have tripped, up to 1,000.",
+    ({ risks }) => kindSamples(risks, "breaker_tripped"),
+  ),
+  cluster(
     "pinned_runs_without_worker",
     [],
     "Unfinished runs that are pinned to a code version which no connected worker has. Counts up to 100 versions.",

@@ -45,9 +45,11 @@ export interface Feature {
   readonly batch?: { readonly size: number; readonly waitMs: number };
   readonly padding?: string;
   readonly attempts?: number;
+  /** How many failures of one job may not count as attempts. */
+  readonly excuses?: number;
   readonly trouble?: "throws" | "hangs";
   /** What the handler uses besides its input. */
-  readonly uses?: "onFailure" | "checkpoint" | "transaction";
+  readonly uses?: "onFailure" | "checkpoint" | "transaction" | "usage";
   readonly isSentTwice?: true;
   /** It concerns unfinished jobs, so the task is paused while they are sent. */
   readonly needsBacklog?: true;
@@ -146,6 +148,27 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
             .slice(0, index)
             .some((one) => one.end === "paid" && accountOf(one.n) === accountOf(n) && one.n > n),
       ),
+  },
+  // It gives up at once, so a hopeless job is excused only when it trips the breaker, which needs another job's success in between.
+  breaker: {
+    limit: { breaker: { failures: 1, probeMs: WAIT_MS, probeMaxMs: WAIT_MS, giveUpMs: 1 } },
+    excuses: 5,
+    trouble: "throws",
+    holds: ({ calls }) => {
+      const [failed, ...others] = calls.filter(({ end }) => end !== "paid");
+      const retry = calls.find((one) => one.job.id === failed?.job.id && one !== failed);
+      if (failed === undefined || retry === undefined || others.length > 0) return true;
+      return retry.atMs >= failed.atMs + WAIT_MS && retry.job.failureCount === failed.job.failureCount;
+    },
+  },
+  // Each job is estimated at 1 unit and uses 11, so it leaves a debt of a whole period.
+  usage: {
+    limit: { count: 1, permits: 1, rate: { count: 10, perMs: WAIT_MS } },
+    uses: "usage",
+    holds: ({ calls }) =>
+      calls
+        .filter(({ n }) => accountOf(n) === "A")
+        .every(({ atMs }, index, all) => atMs >= (all[index - 1]?.atMs ?? 0) + WAIT_MS),
   },
   drop: full("drop"),
   refuse: full("refuse"),

@@ -164,6 +164,7 @@ export class Trial {
 
   async #remember(call: Call, ctx: HandlerContext, pool: pg.Pool): Promise<void> {
     const { attempt } = call.job;
+    if (this.#uses("usage")) ctx.reportUsage(11);
     if (this.#uses("transaction")) call.booked = await ctx.transaction("book", pool, () => attempt);
     if (!this.#uses("checkpoint")) return;
     call.resumed = await ctx.loadCheckpoint();
@@ -212,7 +213,7 @@ export class Trial {
           jobs.filter(({ state }) => state === "succeeded").length === count("paid"),
         "is paid unless its attempts are used up":
           isOut || count("paid") === 1 || ends.length >= attempts,
-        "gets no more attempts than allowed": count("thrown") <= attempts,
+        "gets no more attempts than allowed": count("thrown") <= attempts + (this.get("excuses") ?? 0),
         "does not start after its timeout, or over its limit": !isOut || ends.length === 0,
         "has ended each of its attempts": !ends.includes(undefined),
         "gets one successful failure hook for each death": this.#uses("onFailure")

@@ -120,7 +120,7 @@ export class MemoryRun {
       if (one.limits === undefined) return one.release === undefined ? one : [];
       // Other runs have the permits about half of the time.
       const last = this.records.findLast(({ name }) => name === one.record.name);
-      return answerTo(one, last?.state === "due" || this.revision % 2 === 0);
+      return answerTo(one, last?.state === "due" || this.revision % 2 === 0 ? {} : undefined);
     });
     if (records.length > 0) this.decide({ kind: "checkpointed", records });
     const flags = { isHeld, isStale: false, hasMore: false };

@@ -148,6 +148,14 @@ export const TROUBLES: Readonly<Record<RiskKind, readonly Trouble[]>> = {
       return { runId, fix };
     }),
   ],
+  breaker_tripped: [
+    trouble(["limits reset"], async (place) => {
+      const limits = [{ key: "${input}", breaker: { failures: 1, probe: "1h" } }];
+      const fix = await aBrokenTask(place, { limits, maxAttempts: 2 });
+      const { id: jobId } = await place.client.enqueue("pay", ODD);
+      return { jobId, limit: "pay/limit", key: ODD, fix };
+    }),
+  ],
   worker_missing: [false, true].map((hasOther) =>
     trouble([], async ({ client, deploy }) => {
       const [tasks, labels] = [[aTask("idle")], { gpu: "yes" }];

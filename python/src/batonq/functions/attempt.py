@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 import logging
+import math
 import random
 import re
 import threading
@@ -18,6 +19,8 @@ from ..client.http.outage_wait import IS_CALLER_RUNNING
 from ..context import LOG_TARGET, StepContext
 from ..errors import Fatal, LeaseLost, RetryAfter, TimedOut
 from ..fatal_errors import is_fatal
+from ..limit_report import UsageReporter
+from .core.step_permits import permit_release
 from ..gen.wire import NewStepRecord, Outcome
 from ..job_error import error_of, job_error, message_of
 from ..started_by import STARTER
@@ -55,15 +58,15 @@ class AttemptFacts(NamedTuple):
     on_end: Callable[[Attempt, NewStepRecord | None], None]
 
 
-class Attempt:
+class Attempt(UsageReporter):
     """Starts the step's code when it is created. It is also the `StepInfo` that the code sees."""
 
     #: The `stop_reason` for the SDK's own use. Reading it does not mark the step as abortable.
     stopped_by: Exception | None = None
     #: It was aborted for an expired lease. Its code may return half done, so no result counts.
     is_void = False
-    #: The delay of the `RateLimited` that the code has raised, or 0.
-    closes_limits_ms = 0
+    #: How it has ended, if the code has raised an error or has timed out.
+    _failure: Outcome | None = None
     _timer: asyncio.TimerHandle | None = None
     _timeout: Outcome | None = None
     _chunks: Chunks | None = None
@@ -131,6 +134,22 @@ class Attempt:
         if self._is_watched and not self._has_returned:
             self.is_void = True
             self.abort(LeaseLost(LEASE_EXPIRED))
+
+    def release(self, end: NewStepRecord | None) -> NewStepRecord:
+        """The record that gives the permits back, with what the attempt tells their limits."""
+        duration_ms = math.ceil((self._loop.time() - self.started_at) * 1000)
+        record = permit_release(self.step, self.attempt, max(1, duration_ms))
+        release, failure = record.release, self._failure or Outcome()
+        if end and end.record.state == "succeeded":
+            release.has_succeeded = True
+        elif failure.kind == "retry":
+            release.failure.code, release.failure.message = failure.error.code, failure.error.message
+        elif failure.closes_limits:
+            release.closes_ms = failure.delay_ms
+            release.limit_report.MergeFrom(failure.limit_report)
+        if self.usage:
+            release.limit_report.usage.update(self.usage)
+        return record
 
     def record(self, state: str, **fields: Any) -> NewStepRecord:
         """A record of its step, with its number and duration."""
@@ -304,14 +323,19 @@ class Attempt:
     ) -> NewStepRecord:
         failures, delay_ms = self._facts.recorded.failures + 1, outcome.delay_ms
         may_repeat = is_retry_asked or self.step.spec.is_idempotent is not False
+        self._failure, grant = outcome, self._facts.recorded.last
+        is_excused = self.has_permits and grant.HasField("excused_wait_ms")
+        has_attempts = is_excused or failures < self._code.max_attempts
         if outcome.kind == "snoozed":
-            self.closes_limits_ms = delay_ms if outcome.closes_limits else 0
             record = self.record("waiting", is_in_doubt=is_in_doubt)
-        elif outcome.kind == "retry" and may_repeat and failures < self._code.max_attempts:
+        elif outcome.kind == "retry" and may_repeat and has_attempts:
             doubt = None if is_in_doubt else is_in_doubt
-            record = self.record("waiting", error=outcome.error, is_in_doubt=doubt)
+            # Each record with an error counts as a failure. A breaker shows the error it excuses.
+            error = None if is_excused else outcome.error
+            record = self.record("waiting", error=error, is_in_doubt=doubt)
             if not outcome.HasField("delay_ms"):
                 delay_ms = _backoff_ms(self._code.retry or {}, failures)
+            delay_ms = max(delay_ms, grant.excused_wait_ms if is_excused else 0)
         else:
             return self.record("failed", error=outcome.error, is_in_doubt=is_in_doubt)
         record.request = b'{"wait":{"forMs":%d}}' % delay_ms

@@ -15,7 +15,6 @@ from .attempt import Attempt, AttemptFacts
 from .core.scheduler import Abort, Intent, Run, Scheduler, Scheduling
 from .core.step import Code, Step, Value
 from .core.step_keys import StepKeys, key_owner
-from .core.step_permits import permit_release
 from .core.undoing import End
 from .durable_program import DurableProgram
 
@@ -174,7 +173,7 @@ class Execution:
         step = attempt.step
         del self._attempts[step]
         if attempt.has_permits:
-            self.scheduler.note(permit_release(step, attempt.attempt, attempt.closes_limits_ms))
+            self.scheduler.note(attempt.release(record))
         # The next job repeats an aborted step, like one whose worker has stopped.
         self._is_paused |= attempt.is_void
         self.scheduler.attempted(step, record)

@@ -18,7 +18,7 @@ from ..json_text import tagged_json, to_json
 from ..options import read_options
 from ..secret_text import with_escapes, with_references
 from ..signature import signature_of
-from ..tasks import Rate, Task
+from ..tasks import Breaker, Rate, with_breaker, Task
 from .core.step import Code, Request, Spec, UndoCall, UndoCode
 from .results import UNTYPED, ResultType
 from .workflow import RunCall, Workflow
@@ -31,12 +31,13 @@ _RESERVED_NAME = re.compile(r"^\(|(~[0-9]+|\.compensate)$|[\x00-\x1f\x7f-\x9f\ud
 
 
 class StepLimit(TypedDict, total=False):
-    """A concurrency or rate limit of steps, across all runs. It needs a count or a rate."""
+    """A limit of steps, across all runs. It needs a count, a rate or a breaker."""
 
     name: str
     key: str | int
     count: int
     rate: Rate
+    breaker: Breaker | bool
     permits: int
 
 
@@ -134,13 +135,16 @@ def code_of(run: object, args: tuple[Any, ...], options: Mapping[str, Any]) -> C
     if not options:
         return code
     read = read_options(StepOptions, {**options, "fatal": None})
-    for limit in (limits := read.get("limits", ())):
-        if "count" not in limit and "rate" not in limit:
-            refuse("a limit needs a count or a rate, got neither")
+    max_attempts = read.get("maxAttempts", code.max_attempts)
+    for limit in (limits := [with_breaker(one) for one in read.get("limits", ())]):
+        if limit.keys().isdisjoint({"count", "rate", "breaker"}):
+            refuse("a limit needs a count, a rate or a breaker, got none")
+        if "breaker" in limit:
+            limit["maxAttempts"] = max_attempts
         if "key" in limit:
             limit["key"] = str(limit["key"])
     return code._replace(
-        max_attempts=read.get("maxAttempts", code.max_attempts),
+        max_attempts=max_attempts,
         retry=read.get("retry"),
         timeout_ms=read.get("timeoutMs", code.timeout_ms),
         limits=to_json("limits", limits).decode() if limits else None,

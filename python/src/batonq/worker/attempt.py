@@ -300,6 +300,8 @@ class Attempt(JobState):
         finally:
             self.end_follow_ups()
         self._report()
+        if self.usage:
+            outcome.limit_report.usage.update(self.usage)
         return outcome
 
 

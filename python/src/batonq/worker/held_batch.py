@@ -58,6 +58,9 @@ class _Whole(Attempt):
     def _started_by(self) -> str:
         return f"batch:{self.job.job_id}"
 
+    def report_usage(self, units: float, *, limit: str = "") -> None:
+        refuse("a batch has no permits of its own; use item.job.report_usage(units)")
+
     def stream(self, name: str) -> StreamWriter:
         refuse("a batch has no streams; use item.job.stream(name)")
 

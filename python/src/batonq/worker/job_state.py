@@ -11,6 +11,7 @@ from ..client.follow_ups import FOLLOW_UPS, FollowUps
 from ..client.http.driver import block
 from ..errors import BatonError, refuse, shown
 from ..gen import wire
+from ..limit_report import UsageReporter
 from ..typed.shape import Shape
 from .redactor import Redactor
 
@@ -19,7 +20,7 @@ _CHECKPOINT_BYTES_MAX = 64 * 1024
 _NAME = re.compile(r"[^\x00-\x1f\x7f-\x9f\ud800-\udfff]{1,128}")
 
 
-class JobState:
+class JobState(UsageReporter):
     """The part of a `JobContext` that is the same in a worker, an isolated process and a test."""
 
     job: wire.LeasedJob

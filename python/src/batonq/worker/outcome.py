@@ -73,9 +73,13 @@ def _outcome_of(raised: BaseException, fatal: Sequence[Any]) -> Outcome:
             return Outcome(kind="failed", error=error_of(raised))
         case RetryAfter():
             return Outcome(kind="retry", error=error_of(raised), delay_ms=raised.delay_ms)
-        case Snooze() | RateLimited():
-            closes = isinstance(raised, RateLimited)
-            return Outcome(kind="snoozed", delay_ms=raised.delay_ms, closes_limits=closes)
+        case Snooze():
+            return Outcome(kind="snoozed", delay_ms=raised.delay_ms)
+        case RateLimited():
+            outcome = Outcome(kind="snoozed", delay_ms=raised.delay_ms, closes_limits=True)
+            if raised.limit:
+                outcome.limit_report.closed_limit = raised.limit
+            return outcome
         case Cancelled():
             return Outcome(kind="cancelled", error=error_of(raised, "cancelled"))
     return Outcome(kind="failed" if is_fatal(raised, fatal) else "retry", error=error_of(raised))

@@ -315,7 +315,9 @@ class Runner(ConnectedHost):
         elif batch := self._batches.get(attempt.serial):
             batch.judge(attempt, outcome)
         if not values.is_plain(outcome.result):
-            outcome = await values.seal_result(outcome)
+            plain, outcome = outcome, await values.seal_result(outcome)
+            if plain.HasField("limit_report"):
+                outcome.limit_report.CopyFrom(plain.limit_report)
         attempt.is_over, attempt.seal_chunks, attempt.checkpoints = True, None, None
         del self._attempts[attempt.serial]
         self.pipe.send("outcome", attempt.serial, outcome.SerializeToString())

@@ -124,7 +124,7 @@ function HoldText({ held: { runAt = null }, hold }: HoldTextProps) {
 }
 
 /** Kinds whose limit can be changed on the page of limits. */
-const LIMITED: readonly string[] = ["limit_reached", "rate_limited"];
+const LIMITED: readonly string[] = ["limit_reached", "rate_limited", "breaker_tripped"];
 
 /** The message, with a link to what comes first in an ordered key. */
 function Reason({ hold }: { readonly hold: Hold }) {
@@ -165,6 +165,7 @@ const SHORT_REASONS: Readonly<Record<string, string>> = {
   crash_suspected: "It is isolated after worker crashes",
   limit_reached: "Its limit is reached",
   rate_limited: "Its rate limit is reached",
+  breaker_tripped: "Its circuit breaker has tripped",
   turn_awaited: "An earlier job of its key comes first",
   key_blocked: "A dead job blocks its key",
 };

@@ -66,6 +66,16 @@ export function LimitDialog({
           />
           Ordered: the jobs of a key run one by one
         </label>
+        <label>
+          <input
+            type="checkbox"
+            checked={Boolean(wish.breaker)}
+            onChange={({ target }) =>
+              setWish({ ...wish, breaker: target.checked ? (limit.breaker ?? {}) : null })
+            }
+          />
+          Circuit breaker: the jobs of a key wait while they keep failing
+        </label>
       </div>
       {limit.ordered === true && !isOrdered && <Note look="warning" title={ORDER_ENDS} />}
       {isOrdered ? (

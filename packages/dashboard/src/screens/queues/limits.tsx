@@ -18,6 +18,7 @@ import { BlockedKey } from "./blocked-key.tsx";
 import { CHOICES, type Edited, LimitDialog, ORDER_ENDS, WHEN_DEAD } from "./limit-dialog.tsx";
 import styles from "./limits.module.css";
 import { PauseButton } from "./pause-button.tsx";
+import { TrippedBreakers } from "./tripped-breakers.tsx";
 
 const SHOWN_KEYS = 3;
 /** The server derives a shared order from its limits, under this task, and refuses to change it. */
@@ -45,6 +46,7 @@ export function Limits() {
         </Button>
       }
     >
+      <TrippedBreakers />
       {data.length === 0 ? (
         <Empty title={steps.data?.length ? "No limits of jobs yet" : "No limits yet"}>
           <p>
@@ -135,6 +137,7 @@ function LimitRow({ limit, onEdit }: LimitRowProps) {
         )}
         {sharedAs && <div className={table.small}>shares the order {visibleText(sharedAs)}</div>}
         {counts === "batches" && <div className={table.small}>counts batches</div>}
+        {wish.breaker !== null && <div className={table.small}>has a circuit breaker</div>}
         <OverrideMark kind="limit" name={name} />
       </td>
       <td data-label="in use">

@@ -1,5 +1,5 @@
 /** The records by which a limited step asks for its permits, and gives them back. See docs/protocol.md. */
-import type { NewStepRecord } from "../../gen/baton/v1/function.ts";
+import type { NewStepRecord, PermitRelease } from "../../gen/baton/v1/function.ts";
 import { wireError } from "../../worker/job-error.ts";
 import type { History } from "./history.ts";
 import type { Step } from "./step.ts";
@@ -34,7 +34,11 @@ export function permitRequest(
 }
 
 /** The record that gives an attempt's permits back. */
-export function permitRelease(step: Step, attempts: number, closesMs = 0): NewStepRecord {
-  const release = { closesMs: Math.ceil(closesMs) };
-  return step.record({ state: "running", attempts, durationMs: 1 }, { release });
+export function permitRelease(
+  step: Step,
+  attempts: number,
+  release: PermitRelease = { closesMs: 0 },
+  durationMs = 1,
+): NewStepRecord {
+  return step.record({ state: "running", attempts, durationMs }, { release });
 }

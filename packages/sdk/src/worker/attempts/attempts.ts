@@ -25,6 +25,7 @@ import type { OutcomeOutbox } from "../outcome-outbox.ts";
 import { Slots } from "../slots.ts";
 import type { WorkerFigures } from "../worker-figures.ts";
 import { TableRenewal } from "../../base/table-renewal.ts";
+import { limitReportOf } from "../../jobs/limit-report.ts";
 
 export interface AttemptsOptions extends AttemptStopsOptions, BlockedLoopOptions {
   readonly outbox: OutcomeOutbox;
@@ -436,6 +437,7 @@ export class Attempts {
       error: "error" in ending ? ending.error : undefined,
       delayMs: "delayMs" in ending ? ending.delayMs : undefined,
       closesLimits: "closesLimits" in ending && ending.closesLimits,
+      limitReport: limitReportOf(attempt.usage, "closedLimit" in ending ? ending.closedLimit : undefined),
       isShared: "isShared" in ending || undefined,
       ...(isAbandoned && { isAbandoned }),
       isUnstarted: ending === GIVEN_BACK || "isUnstarted" in ending || undefined,

@@ -4,6 +4,7 @@ import type { LogLevel } from "../../jobs/views.ts";
 import type { ConnectionOptions } from "../../transport/connection.ts";
 import type { Ending, StopReason } from "../attempt.ts";
 import type { ChunkBatch } from "../../streams/chunk-source.ts";
+import type { Usage } from "../../jobs/limit-report.ts";
 
 export interface RunMessage {
   readonly kind: "run";
@@ -48,7 +49,7 @@ export type FromProcess =
       readonly message: string;
       readonly fields: Fields;
     }
-  | { readonly kind: "ended"; readonly ending: Ending };
+  | { readonly kind: "ended"; readonly ending: Ending; readonly usage?: Usage | undefined };
 
 /** Keeps apart what a handler sends with `process.send` itself. */
 export interface Envelope {

@@ -87,6 +87,7 @@ export function runIsolated(
     });
     child.on("message", (envelope: Envelope | null) => {
       const told = envelope?.baton;
+      if (told?.kind === "ended") attempt.usage = told.usage;
       if (told?.kind === "ended") resolve(told.ending);
       if (told?.kind === "progress") sink.progress(attempt, told.value);
       if (told?.kind === "log") sink.log(attempt, told.level, told.message, told.fields);

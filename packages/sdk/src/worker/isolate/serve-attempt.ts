@@ -65,7 +65,8 @@ async function run(attempt: Attempt, told: RunMessage): Promise<void> {
   const last = attempt.chunks ? await afterChunks(attempt.chunks, settlement) : settlement;
   const { stopReason, largeIntegers } = attempt;
   const facts = { task: job.task, knownTasks: [], stopReason, resultBytesMax, fatal: [fatal] };
-  send({ kind: "ended", ending: classifyOutcome(last, { ...facts, largeIntegers }) });
+  const ending = classifyOutcome(last, { ...facts, largeIntegers });
+  send({ kind: "ended", ending, usage: attempt.usage });
 }
 
 interface Loader {

@@ -11,6 +11,8 @@ export function limitMethods(context: MethodContext): readonly Method[] {
     listSteps: async (_request, operations) => ({ limits: await operations.stepLimitList() }),
     put: (limit, operations) => operations.limitPut(fromMessage(LimitDefinition, limit)),
     delete: ({ name }, operations) => operations.limitDelete(name),
+    listBreakers: async (_request, operations) => ({ breakers: await operations.breakerList() }),
+    resetBreaker: ({ name, key }, operations) => operations.breakerReset(name, key),
     skip: ({ jobId }, operations) => operations.jobSkip(jobId),
   });
 }

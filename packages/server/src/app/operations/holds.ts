@@ -16,6 +16,7 @@ import {
   type Pause,
   type PauseRequest,
 } from "../../engine/pauses/domain/pause.ts";
+import { hasPermits } from "../../engine/limits/domain/job-limit.ts";
 import type { JobLimit } from "../../engine/limits/domain/limit-view.ts";
 import { limitNotFound } from "../../engine/limits/operations/limits.ts";
 import { requireTask } from "../../engine/queues/operations/tasks.ts";
@@ -165,11 +166,11 @@ async function requireTarget(context: HoldContext, { kind, name }: Pausable): Pr
   }
 }
 
-/** Jobs carry a limit's key only if the limit has a count or a rate. Pausing a key of another limit would stop nothing. */
+/** Jobs carry a limit's key only if the limit has a count, a rate or a breaker. Pausing a key of another limit would stop nothing. */
 function checkKeyName(limit: JobLimit, name: string): SpecProblem | undefined {
   const example = `${limit.name}=<value>`;
-  if (limit.count === undefined && limit.rate === undefined) {
-    const message = `keys of the limit "${limit.name}" can be paused when it has a count or a rate`;
+  if (!hasPermits(limit)) {
+    const message = `keys of the limit "${limit.name}" can be paused when it has a count, a rate or a breaker`;
     return { field: "name", message };
   }
   if (!isPlain(name) || name.length > NAME_CHARACTERS_MAX + 1 + KEY_CHARACTERS_MAX) {

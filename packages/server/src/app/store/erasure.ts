@@ -167,6 +167,8 @@ export async function keysErase(tx: Db, workIds: readonly string[]): Promise<voi
   const ids = sql`${uuidArray(workIds)}::uuid[]`;
   await tx.query(sql`
     with keys as (delete from baton.idempotency where job_id = any(${ids})),
+    -- A breaker quotes the error of its latest failure. If the key still fails, its breaker trips again.
+    breakers as (delete from baton.breaker where (state->'last'->>'workId')::uuid = any(${ids})),
     debounced as (
       delete from baton.debounce
        where holder_id = any(${ids})

@@ -9,7 +9,7 @@ import { createClient } from "@baton/sdk";
 
 import { aDirectory } from "../../../test/a-directory.ts";
 import { aServer, runCli, startCli } from "../../../test/cli.ts";
-import { suiteCleanup } from "../../../test/suite.ts";
+import { suiteCleanup, testCleanup } from "../../../test/suite.ts";
 
 describe("baton workflows delete", () => {
   const cleanup = suiteCleanup();
@@ -48,7 +48,8 @@ describe("baton workflows delete", () => {
   });
 });
 
-it("lets a command that waits exit by its outcome, although its reader has gone", async (t) => {
+it("lets a command that waits exit by its outcome, although its reader has gone", async (test) => {
+  const t = testCleanup(test);
   const { address } = await aServer(t);
   const client = createClient({ address });
   t.after(() => client.close());

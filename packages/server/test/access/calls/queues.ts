@@ -89,6 +89,16 @@ export const QUEUE_CASES = {
   stepLimitList: {
     same: [rest("GET /api/v1/step-limits"), rpc(LimitServiceService.listSteps, nothing)],
   },
+  // Neither namespace has a tripped breaker. provider-limits.ci.test.ts tests the isolation.
+  breakerList: {
+    same: [rest("GET /api/v1/breakers"), rpc(LimitServiceService.listBreakers, nothing)],
+  },
+  breakerReset: {
+    same: [
+      rest("POST /api/v1/breakers/reset", { body: { limit: "absent", key: "" } }),
+      rpc(LimitServiceService.resetBreaker, () => ({ name: "absent", key: "" })),
+    ],
+  },
   limitPut: {
     changes: [
       rest("PUT /api/v1/limits/{name}", { param: () => "their-limit", body: { count: 2 } }),

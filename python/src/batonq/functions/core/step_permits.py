@@ -33,9 +33,8 @@ def permit_request(step: Step, limits: str, history: History) -> NewStepRecord:
     return record
 
 
-def permit_release(step: Step, attempts: int, closes_ms: int = 0) -> NewStepRecord:
+def permit_release(step: Step, attempts: int, duration_ms: int = 1) -> NewStepRecord:
     """The record that gives an attempt's permits back."""
-    record = step.record("running", attempts=attempts, duration_ms=1)
+    record = step.record("running", attempts=attempts, duration_ms=duration_ms)
     record.release.SetInParent()
-    record.release.closes_ms = closes_ms
     return record

@@ -7,6 +7,7 @@
 /* eslint-disable */
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import { JobError } from "./job.ts";
+import { LimitReport } from "./limit.ts";
 
 /** One change of a step. */
 export interface StepRecord {
@@ -102,7 +103,14 @@ export interface StepRecord {
     | boolean
     | undefined;
   /** Its output was stored before the database was upgraded from release 0.5, and has the forms of that release. Set by the server. */
-  predatesUpgrade?: boolean | undefined;
+  predatesUpgrade?:
+    | boolean
+    | undefined;
+  /**
+   * Set by the server when it grants permits under a circuit breaker. If this attempt fails and may be retried, the worker records a wait
+   * of at least this long without an error, so that the failure does not count.
+   */
+  excusedWaitMs?: number | undefined;
 }
 
 export interface NewStepRecord {
@@ -125,7 +133,10 @@ export interface NewStepRecord {
   warning?:
     | string
     | undefined;
-  /** With the kind step and the state waiting: asks for permits. A JSON array of { name?, key?, count?, rate?, permits? }. */
+  /**
+   * With the kind step and the state waiting: asks for permits. A JSON array of { name?, key?, count?, rate?, permits?, breaker? }.
+   * A limit with a breaker also has the step's maxAttempts.
+   */
   limits?:
     | string
     | undefined;
@@ -140,6 +151,15 @@ export interface NewStepRecord {
 export interface PermitRelease {
   /** After a rate limit error: for how long no step with these keys may start. */
   closesMs: number;
+  limitReport?:
+    | LimitReport
+    | undefined;
+  /** For circuit breakers: the attempt has succeeded. */
+  hasSucceeded?:
+    | boolean
+    | undefined;
+  /** For circuit breakers: the attempt has timed out, or has failed with an error that is not fatal. */
+  failure?: JobError | undefined;
 }
 
 export interface ReturnedSignal {
@@ -246,6 +266,7 @@ function createBaseStepRecord(): StepRecord {
     hasShortKey: undefined,
     failsUnhandled: undefined,
     predatesUpgrade: undefined,
+    excusedWaitMs: undefined,
   };
 }
 
@@ -337,6 +358,9 @@ export const StepRecord: MessageFns<StepRecord> = {
     }
     if (message.predatesUpgrade !== undefined) {
       writer.uint32(272).bool(message.predatesUpgrade);
+    }
+    if (message.excusedWaitMs !== undefined) {
+      writer.uint32(280).int64(message.excusedWaitMs);
     }
     return writer;
   },
@@ -586,6 +610,14 @@ export const StepRecord: MessageFns<StepRecord> = {
             message.predatesUpgrade = reader.bool();
             continue;
           }
+          case 35: {
+            if (tag !== 280) {
+              break;
+            }
+
+            message.excusedWaitMs = longToNumber(reader.int64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -634,6 +666,7 @@ export const StepRecord: MessageFns<StepRecord> = {
     message.hasShortKey = object.hasShortKey ?? undefined;
     message.failsUnhandled = object.failsUnhandled ?? undefined;
     message.predatesUpgrade = object.predatesUpgrade ?? undefined;
+    message.excusedWaitMs = object.excusedWaitMs ?? undefined;
     return message;
   },
 };
@@ -804,13 +837,22 @@ export const NewStepRecord: MessageFns<NewStepRecord> = {
 };
 
 function createBasePermitRelease(): PermitRelease {
-  return { closesMs: 0 };
+  return { closesMs: 0, limitReport: undefined, hasSucceeded: undefined, failure: undefined };
 }
 
 export const PermitRelease: MessageFns<PermitRelease> = {
   encode(message: PermitRelease, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.closesMs !== 0) {
       writer.uint32(8).int64(message.closesMs);
+    }
+    if (message.limitReport !== undefined) {
+      LimitReport.encode(message.limitReport, writer.uint32(18).fork()).join();
+    }
+    if (message.hasSucceeded !== undefined) {
+      writer.uint32(24).bool(message.hasSucceeded);
+    }
+    if (message.failure !== undefined) {
+      JobError.encode(message.failure, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -836,6 +878,30 @@ export const PermitRelease: MessageFns<PermitRelease> = {
             message.closesMs = longToNumber(reader.int64());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.limitReport = LimitReport.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.hasSucceeded = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.failure = JobError.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -854,6 +920,13 @@ export const PermitRelease: MessageFns<PermitRelease> = {
   fromPartial<I extends Exact<DeepPartial<PermitRelease>, I>>(object: I): PermitRelease {
     const message = createBasePermitRelease();
     message.closesMs = object.closesMs ?? 0;
+    message.limitReport = (object.limitReport !== undefined && object.limitReport !== null)
+      ? LimitReport.fromPartial(object.limitReport)
+      : undefined;
+    message.hasSucceeded = object.hasSucceeded ?? undefined;
+    message.failure = (object.failure !== undefined && object.failure !== null)
+      ? JobError.fromPartial(object.failure)
+      : undefined;
     return message;
   },
 };

@@ -20,6 +20,79 @@ import {
 } from "@grpc/grpc-js";
 import { Timestamp } from "../../google/protobuf/timestamp.ts";
 
+export interface ListBreakersRequest {
+}
+
+export interface ListBreakersResponse {
+  breakers: TrippedBreaker[];
+}
+
+/** A key whose attempts keep failing, so that its jobs or steps wait. */
+export interface TrippedBreaker {
+  limit: string;
+  /** "": the limit has no key. */
+  key: string;
+  trippedAt:
+    | Date
+    | undefined;
+  /** In the past: a probe runs, or no job or step is ready for one. */
+  nextProbeAt:
+    | Date
+    | undefined;
+  /** The code and message of the latest failure. Absent for a caller that may not read payloads. */
+  lastError?:
+    | string
+    | undefined;
+  /** The job of the latest failure, in a limit of jobs. */
+  jobId?:
+    | string
+    | undefined;
+  /** The run of the latest failure, in a limit of steps. */
+  runId?: string | undefined;
+}
+
+export interface ResetBreakerRequest {
+  limit: string;
+  /** "": the limit has no key. */
+  key: string;
+}
+
+export interface ResetBreakerResponse {
+}
+
+/** The settings of a circuit breaker, which makes the jobs of a key wait while their attempts keep failing. */
+export interface Breaker {
+  /** Consecutive failures that trip the breaker. Absent: 5. */
+  failures?:
+    | number
+    | undefined;
+  /** The wait before the first probe. It doubles after each failed probe. Absent: 5 seconds. */
+  probeMs?:
+    | number
+    | undefined;
+  /** The longest wait between two probes. Absent: 5 minutes. */
+  probeMaxMs?:
+    | number
+    | undefined;
+  /** Once the breaker has been tripped for this long, a failed probe uses up an attempt of its job. Absent: 24 hours. */
+  giveUpMs?: number | undefined;
+}
+
+/** What a handler or a step has told its limits during one attempt. Limits are named as in the task or the step. */
+export interface LimitReport {
+  /** The limit that a rate limit error concerns. Absent: the most specific limit. */
+  closedLimit?:
+    | string
+    | undefined;
+  /** The units that the attempt has really used, by limit. The name "" stands for all other limits that have a rate and set permits. */
+  usage: { [key: string]: number };
+}
+
+export interface LimitReport_UsageEntry {
+  key: string;
+  value: number;
+}
+
 export interface SkipJobRequest {
   jobId: string;
 }
@@ -105,7 +178,11 @@ export interface JobLimit {
     | string
     | undefined;
   /** With ordered: limits with the same name here keep one order for equal keys. A worker must stop unless Welcome.features has shared-orders. */
-  sharedAs?: string | undefined;
+  sharedAs?:
+    | string
+    | undefined;
+  /** Absent: failures do not make the jobs of a key wait. */
+  breaker?: Breaker | undefined;
 }
 
 /** At most so many starts in a time, at equal distances but for a burst. */
@@ -136,6 +213,585 @@ export interface DeleteLimitRequest {
 
 export interface DeleteLimitResponse {
 }
+
+function createBaseListBreakersRequest(): ListBreakersRequest {
+  return {};
+}
+
+export const ListBreakersRequest: MessageFns<ListBreakersRequest> = {
+  encode(_: ListBreakersRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListBreakersRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListBreakersRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListBreakersRequest>, I>>(base?: I): ListBreakersRequest {
+    return ListBreakersRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListBreakersRequest>, I>>(_: I): ListBreakersRequest {
+    const message = createBaseListBreakersRequest();
+    return message;
+  },
+};
+
+function createBaseListBreakersResponse(): ListBreakersResponse {
+  return { breakers: [] };
+}
+
+export const ListBreakersResponse: MessageFns<ListBreakersResponse> = {
+  encode(message: ListBreakersResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.breakers ?? []) {
+      TrippedBreaker.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListBreakersResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListBreakersResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.breakers.push(TrippedBreaker.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ListBreakersResponse>, I>>(base?: I): ListBreakersResponse {
+    return ListBreakersResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ListBreakersResponse>, I>>(object: I): ListBreakersResponse {
+    const message = createBaseListBreakersResponse();
+    message.breakers = object.breakers?.map((e) => TrippedBreaker.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseTrippedBreaker(): TrippedBreaker {
+  return {
+    limit: "",
+    key: "",
+    trippedAt: undefined,
+    nextProbeAt: undefined,
+    lastError: undefined,
+    jobId: undefined,
+    runId: undefined,
+  };
+}
+
+export const TrippedBreaker: MessageFns<TrippedBreaker> = {
+  encode(message: TrippedBreaker, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.limit !== "") {
+      writer.uint32(10).string(message.limit);
+    }
+    if (message.key !== "") {
+      writer.uint32(18).string(message.key);
+    }
+    if (message.trippedAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.trippedAt), writer.uint32(26).fork()).join();
+    }
+    if (message.nextProbeAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.nextProbeAt), writer.uint32(34).fork()).join();
+    }
+    if (message.lastError !== undefined) {
+      writer.uint32(42).string(message.lastError);
+    }
+    if (message.jobId !== undefined) {
+      writer.uint32(50).string(message.jobId);
+    }
+    if (message.runId !== undefined) {
+      writer.uint32(58).string(message.runId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TrippedBreaker {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTrippedBreaker();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.limit = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.trippedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.nextProbeAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.lastError = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.jobId = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<TrippedBreaker>, I>>(base?: I): TrippedBreaker {
+    return TrippedBreaker.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<TrippedBreaker>, I>>(object: I): TrippedBreaker {
+    const message = createBaseTrippedBreaker();
+    message.limit = object.limit ?? "";
+    message.key = object.key ?? "";
+    message.trippedAt = object.trippedAt ?? undefined;
+    message.nextProbeAt = object.nextProbeAt ?? undefined;
+    message.lastError = object.lastError ?? undefined;
+    message.jobId = object.jobId ?? undefined;
+    message.runId = object.runId ?? undefined;
+    return message;
+  },
+};
+
+function createBaseResetBreakerRequest(): ResetBreakerRequest {
+  return { limit: "", key: "" };
+}
+
+export const ResetBreakerRequest: MessageFns<ResetBreakerRequest> = {
+  encode(message: ResetBreakerRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.limit !== "") {
+      writer.uint32(10).string(message.limit);
+    }
+    if (message.key !== "") {
+      writer.uint32(18).string(message.key);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ResetBreakerRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseResetBreakerRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.limit = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ResetBreakerRequest>, I>>(base?: I): ResetBreakerRequest {
+    return ResetBreakerRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ResetBreakerRequest>, I>>(object: I): ResetBreakerRequest {
+    const message = createBaseResetBreakerRequest();
+    message.limit = object.limit ?? "";
+    message.key = object.key ?? "";
+    return message;
+  },
+};
+
+function createBaseResetBreakerResponse(): ResetBreakerResponse {
+  return {};
+}
+
+export const ResetBreakerResponse: MessageFns<ResetBreakerResponse> = {
+  encode(_: ResetBreakerResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ResetBreakerResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseResetBreakerResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<ResetBreakerResponse>, I>>(base?: I): ResetBreakerResponse {
+    return ResetBreakerResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<ResetBreakerResponse>, I>>(_: I): ResetBreakerResponse {
+    const message = createBaseResetBreakerResponse();
+    return message;
+  },
+};
+
+function createBaseBreaker(): Breaker {
+  return { failures: undefined, probeMs: undefined, probeMaxMs: undefined, giveUpMs: undefined };
+}
+
+export const Breaker: MessageFns<Breaker> = {
+  encode(message: Breaker, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.failures !== undefined) {
+      writer.uint32(8).int32(message.failures);
+    }
+    if (message.probeMs !== undefined) {
+      writer.uint32(16).int64(message.probeMs);
+    }
+    if (message.probeMaxMs !== undefined) {
+      writer.uint32(24).int64(message.probeMaxMs);
+    }
+    if (message.giveUpMs !== undefined) {
+      writer.uint32(32).int64(message.giveUpMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Breaker {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBreaker();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.failures = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.probeMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.probeMaxMs = longToNumber(reader.int64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.giveUpMs = longToNumber(reader.int64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<Breaker>, I>>(base?: I): Breaker {
+    return Breaker.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<Breaker>, I>>(object: I): Breaker {
+    const message = createBaseBreaker();
+    message.failures = object.failures ?? undefined;
+    message.probeMs = object.probeMs ?? undefined;
+    message.probeMaxMs = object.probeMaxMs ?? undefined;
+    message.giveUpMs = object.giveUpMs ?? undefined;
+    return message;
+  },
+};
+
+function createBaseLimitReport(): LimitReport {
+  return { closedLimit: undefined, usage: {} };
+}
+
+export const LimitReport: MessageFns<LimitReport> = {
+  encode(message: LimitReport, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.closedLimit !== undefined) {
+      writer.uint32(10).string(message.closedLimit);
+    }
+    globalThis.Object.entries(message.usage ?? {}).forEach(([key, value]: [string, number]) => {
+      LimitReport_UsageEntry.encode({ key: key as any, value }, writer.uint32(18).fork()).join();
+    });
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LimitReport {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLimitReport();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.closedLimit = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            const entry2 = LimitReport_UsageEntry.decode(reader, reader.uint32());
+            if (entry2.value !== undefined) {
+              message.usage[entry2.key] = entry2.value;
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<LimitReport>, I>>(base?: I): LimitReport {
+    return LimitReport.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<LimitReport>, I>>(object: I): LimitReport {
+    const message = createBaseLimitReport();
+    message.closedLimit = object.closedLimit ?? undefined;
+    message.usage = (globalThis.Object.entries(object.usage ?? {}) as [string, number][]).reduce(
+      (acc: { [key: string]: number }, [key, value]: [string, number]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.Number(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    return message;
+  },
+};
+
+function createBaseLimitReport_UsageEntry(): LimitReport_UsageEntry {
+  return { key: "", value: 0 };
+}
+
+export const LimitReport_UsageEntry: MessageFns<LimitReport_UsageEntry> = {
+  encode(message: LimitReport_UsageEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== 0) {
+      writer.uint32(17).double(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): LimitReport_UsageEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseLimitReport_UsageEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 17) {
+              break;
+            }
+
+            message.value = reader.double();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<LimitReport_UsageEntry>, I>>(base?: I): LimitReport_UsageEntry {
+    return LimitReport_UsageEntry.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<LimitReport_UsageEntry>, I>>(object: I): LimitReport_UsageEntry {
+    const message = createBaseLimitReport_UsageEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? 0;
+    return message;
+  },
+};
 
 function createBaseSkipJobRequest(): SkipJobRequest {
   return { jobId: "" };
@@ -575,6 +1231,7 @@ function createBaseJobLimit(): JobLimit {
     whenDead: undefined,
     counts: undefined,
     sharedAs: undefined,
+    breaker: undefined,
   };
 }
 
@@ -624,6 +1281,9 @@ export const JobLimit: MessageFns<JobLimit> = {
     }
     if (message.sharedAs !== undefined) {
       writer.uint32(122).string(message.sharedAs);
+    }
+    if (message.breaker !== undefined) {
+      Breaker.encode(message.breaker, writer.uint32(130).fork()).join();
     }
     return writer;
   },
@@ -761,6 +1421,14 @@ export const JobLimit: MessageFns<JobLimit> = {
             message.sharedAs = reader.string();
             continue;
           }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.breaker = Breaker.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -793,6 +1461,9 @@ export const JobLimit: MessageFns<JobLimit> = {
     message.whenDead = object.whenDead ?? undefined;
     message.counts = object.counts ?? undefined;
     message.sharedAs = object.sharedAs ?? undefined;
+    message.breaker = (object.breaker !== undefined && object.breaker !== null)
+      ? Breaker.fromPartial(object.breaker)
+      : undefined;
     return message;
   },
 };
@@ -1127,6 +1798,24 @@ export const LimitServiceDefinition = {
       responseStream: false,
       options: {},
     },
+    /** The keys of jobs and steps whose circuit breakers have tripped: the 1,000 that tripped first. */
+    listBreakers: {
+      name: "ListBreakers",
+      requestType: ListBreakersRequest as typeof ListBreakersRequest,
+      requestStream: false,
+      responseType: ListBreakersResponse as typeof ListBreakersResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Resets a tripped circuit breaker, so that the work of its key starts at once. */
+    resetBreaker: {
+      name: "ResetBreaker",
+      requestType: ResetBreakerRequest as typeof ResetBreakerRequest,
+      requestStream: false,
+      responseType: ResetBreakerResponse as typeof ResetBreakerResponse,
+      responseStream: false,
+      options: {},
+    },
   },
 } as const;
 
@@ -1184,6 +1873,28 @@ export const LimitServiceService = {
     responseSerialize: (value: SkipJobResponse): Buffer => Buffer.from(SkipJobResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SkipJobResponse => SkipJobResponse.decode(value),
   },
+  /** The keys of jobs and steps whose circuit breakers have tripped: the 1,000 that tripped first. */
+  listBreakers: {
+    path: "/baton.v1.LimitService/ListBreakers" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListBreakersRequest): Buffer => Buffer.from(ListBreakersRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListBreakersRequest => ListBreakersRequest.decode(value),
+    responseSerialize: (value: ListBreakersResponse): Buffer =>
+      Buffer.from(ListBreakersResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListBreakersResponse => ListBreakersResponse.decode(value),
+  },
+  /** Resets a tripped circuit breaker, so that the work of its key starts at once. */
+  resetBreaker: {
+    path: "/baton.v1.LimitService/ResetBreaker" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ResetBreakerRequest): Buffer => Buffer.from(ResetBreakerRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ResetBreakerRequest => ResetBreakerRequest.decode(value),
+    responseSerialize: (value: ResetBreakerResponse): Buffer =>
+      Buffer.from(ResetBreakerResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ResetBreakerResponse => ResetBreakerResponse.decode(value),
+  },
 } as const;
 
 export interface LimitServiceServer extends UntypedServiceImplementation {
@@ -1197,6 +1908,10 @@ export interface LimitServiceServer extends UntypedServiceImplementation {
   delete: handleUnaryCall<DeleteLimitRequest, DeleteLimitResponse>;
   /** Lets the keys of ordered limits go on that a dead job blocks. The job stays dead. */
   skip: handleUnaryCall<SkipJobRequest, SkipJobResponse>;
+  /** The keys of jobs and steps whose circuit breakers have tripped: the 1,000 that tripped first. */
+  listBreakers: handleUnaryCall<ListBreakersRequest, ListBreakersResponse>;
+  /** Resets a tripped circuit breaker, so that the work of its key starts at once. */
+  resetBreaker: handleUnaryCall<ResetBreakerRequest, ResetBreakerResponse>;
 }
 
 export interface LimitServiceClient extends Client {
@@ -1276,6 +1991,38 @@ export interface LimitServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SkipJobResponse) => void,
+  ): ClientUnaryCall;
+  /** The keys of jobs and steps whose circuit breakers have tripped: the 1,000 that tripped first. */
+  listBreakers(
+    request: ListBreakersRequest,
+    callback: (error: ServiceError | null, response: ListBreakersResponse) => void,
+  ): ClientUnaryCall;
+  listBreakers(
+    request: ListBreakersRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListBreakersResponse) => void,
+  ): ClientUnaryCall;
+  listBreakers(
+    request: ListBreakersRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListBreakersResponse) => void,
+  ): ClientUnaryCall;
+  /** Resets a tripped circuit breaker, so that the work of its key starts at once. */
+  resetBreaker(
+    request: ResetBreakerRequest,
+    callback: (error: ServiceError | null, response: ResetBreakerResponse) => void,
+  ): ClientUnaryCall;
+  resetBreaker(
+    request: ResetBreakerRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ResetBreakerResponse) => void,
+  ): ClientUnaryCall;
+  resetBreaker(
+    request: ResetBreakerRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ResetBreakerResponse) => void,
   ): ClientUnaryCall;
 }
 

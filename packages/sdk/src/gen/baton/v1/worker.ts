@@ -24,7 +24,7 @@ import { Timestamp } from "../../google/protobuf/timestamp.ts";
 import { AppSubscriptionSpec } from "./app_event.ts";
 import { CheckpointAcks, Checkpoints } from "./function.ts";
 import { JobError, RetryPolicy, Wants } from "./job.ts";
-import { JobLimit } from "./limit.ts";
+import { JobLimit, LimitReport } from "./limit.ts";
 import { ScheduleSpec } from "./schedule.ts";
 import { StreamAcks, StreamAppends } from "./stream.ts";
 
@@ -453,7 +453,7 @@ export interface Outcome {
     | undefined;
   /** From the handler's start to its end. */
   durationMs: number;
-  /** snoozed: meanwhile no job starts that shares a key of a limit with this one. */
+  /** snoozed: meanwhile no job starts that shares this job's key in the limit of limit_report, or else in its most specific limit. */
   closesLimits: boolean;
   /**
    * snoozed: the job is returned, and no handler has seen it. After Drain, its attempt number is then used again.
@@ -472,6 +472,7 @@ export interface Outcome {
     | undefined;
   /** The handler did not end within its grace period after a stop, so the worker has ended the attempt in its place. */
   isAbandoned?: boolean | undefined;
+  limitReport?: LimitReport | undefined;
 }
 
 /** Says that the outcomes with this sequence are durable or refused. */
@@ -3907,6 +3908,7 @@ function createBaseOutcome(): Outcome {
     isInDoubt: undefined,
     isShared: undefined,
     isAbandoned: undefined,
+    limitReport: undefined,
   };
 }
 
@@ -3947,6 +3949,9 @@ export const Outcome: MessageFns<Outcome> = {
     }
     if (message.isAbandoned !== undefined) {
       writer.uint32(96).bool(message.isAbandoned);
+    }
+    if (message.limitReport !== undefined) {
+      LimitReport.encode(message.limitReport, writer.uint32(106).fork()).join();
     }
     return writer;
   },
@@ -4060,6 +4065,14 @@ export const Outcome: MessageFns<Outcome> = {
             message.isAbandoned = reader.bool();
             continue;
           }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.limitReport = LimitReport.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4091,6 +4104,9 @@ export const Outcome: MessageFns<Outcome> = {
     message.isInDoubt = object.isInDoubt ?? undefined;
     message.isShared = object.isShared ?? undefined;
     message.isAbandoned = object.isAbandoned ?? undefined;
+    message.limitReport = (object.limitReport !== undefined && object.limitReport !== null)
+      ? LimitReport.fromPartial(object.limitReport)
+      : undefined;
     return message;
   },
 };

@@ -8,6 +8,7 @@ import { parseJsonText } from "../../../base/json/json-text.ts";
 import { DELAY_MS_MAX } from "../../../base/limits.ts";
 import { checkText } from "../../../base/names.ts";
 import { memberOf, refuse } from "../../../base/pages.ts";
+import type { PermitRelease } from "../../../workflows/functions/domain/checked-record.ts";
 import type { SentRecord } from "../../../workflows/functions/domain/checkpoint.ts";
 import {
   RULES,
@@ -17,7 +18,7 @@ import {
   type StepRecord,
 } from "../../../workflows/functions/domain/history.ts";
 import { toMessage } from "../serve.ts";
-import { errorOf } from "./worker-message.ts";
+import { errorOf, reportFromMessage } from "./worker-message.ts";
 
 const NAME_CHARACTERS_MAX = 200;
 const KEY_CHARACTERS_MAX = 300;
@@ -32,11 +33,7 @@ export function recordFromMessage(
   payloadBytesMax: number,
 ): SentRecord {
   const header = headerOf(message.record);
-  if (message.release !== undefined)
-    return {
-      record: header,
-      release: { closesMs: Math.min(message.release.closesMs, DELAY_MS_MAX) },
-    };
+  if (message.release !== undefined) return { record: header, release: releaseOf(message.release) };
   const isRequest = header.state === "waiting";
   const bytes = isRequest ? message.request : message.record?.output;
   const limits = isRequest
@@ -75,6 +72,16 @@ export function recordFromMessage(
     idempotencyKey,
     returned,
     warning,
+  };
+}
+
+function releaseOf(release: wire.PermitRelease): PermitRelease {
+  const { closesMs, limitReport, hasSucceeded, failure } = release;
+  return {
+    ...(limitReport && reportFromMessage(limitReport)),
+    closesMs: Math.min(closesMs, DELAY_MS_MAX),
+    hasSucceeded,
+    failure: failure && errorOf(failure),
   };
 }
 

@@ -4,6 +4,7 @@ import type {
   LogEntry,
   Outcome as OutcomeMessage,
   ProgressReport as ProgressMessage,
+  LimitReport as LimitReportMessage,
 } from "@baton/sdk/contract";
 import { cutText, storableText } from "../../../base/cut-text.ts";
 import { show } from "../../../base/names.ts";
@@ -17,7 +18,11 @@ import {
   LOG_MESSAGE_BYTES_MAX,
   NAME_CHARACTERS_MAX,
   PROGRESS_BYTES_MAX,
+  INTEGER_MAX,
+  KEY_CHARACTERS_MAX,
+  LIMITS_PER_JOB_MAX,
 } from "../../../base/limits.ts";
+import type { HandlerReport } from "../../../engine/limits/domain/limit-report.ts";
 import type { AttemptOutcome } from "../../../engine/outcomes/dispatch/outcomes.ts";
 import {
   OUTCOMES,
@@ -35,7 +40,6 @@ const OUTCOME_BY_NAME: ReadonlyMap<string, Outcome> = new Map(
   OUTCOMES.map((outcome) => [outcome, outcome]),
 );
 /** PostgreSQL's integer. */
-const INTEGER_MAX = 2 ** 31 - 1;
 /** Instants that PostgreSQL and RFC 3339 can write. */
 const EARLIEST_MS = Date.parse("0001-01-01T00:00:00Z");
 const LATEST_MS = Date.parse("9999-12-31T23:59:59.999Z");
@@ -74,7 +78,25 @@ export function helloFromMessage(hello: Hello): WorkerHello {
  *
  * @throws AppError invalid_argument for an invalid fence or an unknown kind
  */
-export function outcomeFromMessage(
+export function outcomeFromMessage(message: OutcomeMessage, payloadBytesMax: number): AttemptOutcome {
+  const outcome = plainOutcome(message, payloadBytesMax);
+  const { limitReport } = message;
+  return limitReport ? { ...outcome, limitReport: reportFromMessage(limitReport) } : outcome;
+}
+
+/** Bounds what a handler has told its limits. An error would lose the outcome, so a number that is no amount of units is left out. */
+export function reportFromMessage({ closedLimit, usage }: LimitReportMessage): HandlerReport {
+  const nameOf = (name: string): string => storableText(cutText(name, KEY_CHARACTERS_MAX * 2));
+  const amounts = Object.entries(usage)
+    .filter(([, units]) => units >= 0 && Number.isFinite(units))
+    .slice(0, LIMITS_PER_JOB_MAX + 1);
+  return {
+    closedLimit: closedLimit && nameOf(closedLimit),
+    usage: new Map(amounts.map(([name, units]) => [nameOf(name), units])),
+  };
+}
+
+function plainOutcome(
   message: OutcomeMessage,
   payloadBytesMax: number,
 ): AttemptOutcome {

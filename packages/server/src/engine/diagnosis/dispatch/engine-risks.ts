@@ -21,6 +21,7 @@ import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { LoopReports } from "../../cluster/dispatch/loop-reports.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
 import { incidentSource } from "../../risks/dispatch/incident-source.ts";
+import { TRIPPED_BREAKERS } from "./breaker-risks.ts";
 import { BLOCKED_KEYS, DEAD_JOBS } from "./job-risks.ts";
 import { waitingLanes } from "./lane-risks.ts";
 import type { RiskSource } from "../../risks/dispatch/risk-reader.ts";
@@ -34,7 +35,8 @@ export function engineRisks(
   loopReports: LoopReports,
 ): readonly RiskSource[] {
   return [
-    ...[...DEAD_JOBS, BLOCKED_KEYS, waitingLanes(lanes, workers), OF_JOBS, MISMATCHED],
+    ...[...DEAD_JOBS, BLOCKED_KEYS, TRIPPED_BREAKERS],
+    ...[waitingLanes(lanes, workers), OF_JOBS, MISMATCHED],
     ...progressRisks(workers),
     ...[
       POLLED,

@@ -18,6 +18,8 @@ import {
   type Pause,
 } from "../../pauses/domain/pause.ts";
 import { RUNNING_QUOTA } from "../../limits/domain/running-quota.ts";
+import type { BreakerState } from "../../limits/domain/breaker.ts";
+import { resetCommand } from "../../limits/domain/reset-command.ts";
 import type { JobLimit } from "../../limits/domain/limit-view.ts";
 import type { TaskBatch } from "../../queues/domain/task-view.ts";
 import {
@@ -87,6 +89,7 @@ export interface LimitFacts {
   readonly definition?: Partial<JobLimit>;
   readonly rate?: JobLimit["rate"] | null;
   readonly inUse: number;
+  readonly breaker?: BreakerState | null;
   /** When more jobs can start. Absent: when others end. */
   readonly opensAt: Date | null;
   /** A job that was cancelled or has timed out, but still runs and keeps its permit. */
@@ -203,12 +206,25 @@ export function limitWaitReason(facts: LimitFacts, namespace: string): WaitReaso
   const ofList = facts.list
     ? ` (the key ${cutText(facts.list, KEY_SHOWN_MAX)} is a list, which orders by each member; for one key of several parts, write "\${input.a}/\${input.b}")`
     : "";
+  if (facts.breaker?.trip !== undefined) {
+    const { atMs, probeAtMs } = facts.breaker.trip;
+    const [since, until] = [new Date(atMs), new Date(probeAtMs)];
+    const command = commandText(resetCommand(facts), namespace);
+    const message =
+      `The circuit breaker of the limit "${limit}" has tripped${ofKey}, because attempts keep failing. ` +
+      `The next probe is due at ${until.toISOString()}. If the cause is fixed, resume at once: ${command}`;
+    return { kind: "breaker_tripped", message, since, until, command };
+  }
   const rule = `The limit "${limit}" keeps the order${ofKey}${ofList}`;
   if (facts.blocker) return blockerReason(rule, facts.blocker, namespace);
   if (facts.hiddenTurn) {
     const effect = facts.hiddenTurn === "key_blocked" ? "blocks it" : "comes first";
     const message = `${rule}, and another job ${effect}. A caller with access to all tasks can see which.`;
     return { kind: facts.hiddenTurn, message };
+  }
+  if (opensAt === null && count === null && facts.breaker?.concurrency !== undefined) {
+    const message = `The limit "${limit}" resumes gradually${ofKey} after an outage. The job starts when others end.`;
+    return { kind: "limit_reached", message };
   }
   if (opensAt !== null) {
     return {
@@ -238,12 +254,19 @@ export function limitWaitReason(facts: LimitFacts, namespace: string): WaitReaso
  * limit lose its key and apply to all jobs.
  */
 function limitFlags({ definition = {}, rate }: LimitFacts): NonNullable<CommandLine["flags"]> {
-  const { queue, task, key, permits, weight, ordered, counts } = definition;
+  const { queue, task, key, permits, weight, ordered, counts, breaker } = definition;
   return {
     ...{ queue, task, key, permits, weight, ordered, counts },
     "when-full": definition.whenFull,
     "when-dead": definition.whenDead,
     "shared-as": definition.sharedAs,
+    ...(breaker && {
+      breaker: true,
+      "breaker-failures": breaker.failures?.toString(),
+      "breaker-probe": breaker.probeMs?.toString(),
+      "breaker-probe-max": breaker.probeMaxMs?.toString(),
+      "breaker-give-up": breaker.giveUpMs?.toString(),
+    }),
     ...(rate && {
       rate: `${rate.count}/${rate.perMs}ms`,
       burst: rate.burst?.toString(),

@@ -14,6 +14,7 @@ import { runsWith } from "../../jobs/store/lease-batch.ts";
 import { slotsTaken, type LaneName } from "../../queues/store/lane.ts";
 import { isPoison } from "../../lease/store/poison-job.ts";
 import { isWorkerPaused } from "../../pauses/store/pause.ts";
+import { breakerOf } from "../../limits/store/breaker.ts";
 import { keepersOf } from "../../limits/store/reservation.ts";
 import { overdueHolderOf } from "../../limits/store/overdue-attempt.ts";
 import { blockerOf } from "../../ordering/store/dead-ticket.ts";
@@ -227,7 +228,7 @@ export async function limitFacts(
            (select min(substr(own.key, strpos(own.key, ':') + 1)) from json_object_keys(job.permits) as own(key)
              where own.key like job_limit.id || ':%[%]%' and length(own.key) > length(taken.key)) as list,
            job_limit.definition, job_limit.rate, job_limit.count, limit_key.in_use + (select count(*)::integer from ${keepersOf(sql`limit_key.key`)}) as "inUse",
-           limit_key.opens_at as "opensAt", row_to_json(pause) as pause, ${overdueHolderOf(sql`limit_key.key`)} as overdue
+           ${breakerOf(sql`taken.key`)} as breaker, limit_key.opens_at as "opensAt", row_to_json(pause) as pause, ${overdueHolderOf(sql`limit_key.key`)} as overdue
       from baton.job
      cross join lateral json_object_keys(job.permits) as taken(key)
      cross join lateral (select ${blockerOf(sql`taken.key`)} as blocker) as turn
@@ -239,7 +240,7 @@ export async function limitFacts(
        and pause.name in (job_limit.name || '=' || substr(limit_key.key, strpos(limit_key.key, ':') + 1),
                           case when limit_key.key like '%:' then job_limit.name end)
      where job.id = any(${jobIds}::uuid[])
-       and (limit_key.key = job.waits_for or limit_key.is_held or turn.blocker is not null)
+       and (limit_key.key = job.waits_for or limit_key.is_held or turn.blocker is not null or ${breakerOf(sql`taken.key`)} ? 'trip')
      order by job.id, job_limit.name`,
     "limit_facts",
   );

@@ -21,6 +21,7 @@ export const WAIT_REASON_KINDS = [
   "crash_suspected",
   "limit_reached",
   "rate_limited",
+  "breaker_tripped",
   "batch_filling",
   "turn_awaited",
   "key_blocked",

@@ -18,6 +18,7 @@ import {
   withImpliedCount,
   type Permits,
   type StoredLimit,
+  hasPermits,
 } from "../domain/job-limit.ts";
 import { isSharedOrder, keepingSharedOrder } from "../../ordering/domain/shared-order.ts";
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
@@ -384,7 +385,7 @@ function besidePaused(limit: TaskLimit, paused: readonly StoredLimit[]): TaskLim
   const pausesSameJobs =
     limit.key === namesake.key &&
     (limit.queue ?? namesake.queue) === namesake.queue &&
-    (limit.count ?? limit.rate) !== undefined;
+    hasPermits(limit);
   return pausesSameJobs ? limit : besidePaused(renamed(limit), paused);
 }
 

@@ -23,6 +23,7 @@ import {
   JOB_LIMIT_MAX,
   KEY_CHARACTERS_MAX,
   LIMITS_PER_JOB_MAX,
+  RATE_COUNT_MAX,
   RATE_MS_MAX,
   UNFINISHED_MAX,
   WEIGHT_MAX,
@@ -32,7 +33,7 @@ import type { FairShare } from "./fair-share.ts";
 import type { JobSpec } from "../../jobs/domain/job-spec.ts";
 import { sharedOrderName } from "../../ordering/domain/shared-order.ts";
 import { RUNNING_QUOTA } from "./running-quota.ts";
-import type { JobLimit, JobRate } from "./limit-view.ts";
+import type { Breaker, JobLimit, JobRate } from "./limit-view.ts";
 import type { Cap } from "./when-full.ts";
 
 /** A limit as it is stored in `baton.job_limit`. */
@@ -56,7 +57,7 @@ const NAMES = ["input", "tags", "queue", "task"] as const;
 
 /** The first problem of a definition, or undefined. */
 export function checkJobLimit(limit: JobLimit): SpecProblem | undefined {
-  const { name, queue, task, key, count, rate, permits, weight } = withImpliedCount(limit);
+  const { name, queue, task, key, permits, weight, breaker } = limit;
   // NaN if `permits` is a template. Its value is then checked for each job.
   const whole = Number(permits ?? 1);
   return (
@@ -64,13 +65,14 @@ export function checkJobLimit(limit: JobLimit): SpecProblem | undefined {
     (queue === undefined ? undefined : checkName("queue", queue)) ??
     (task === undefined ? undefined : checkWorkName("task", task)) ??
     checkOrder(limit) ??
-    checkCounts(count, rate, weight) ??
+    checkCounts(withImpliedCount(limit)) ??
+    (breaker && checkBreaker(breaker)) ??
     checkWhenFull(limit) ??
     checkLimitTemplate("key", key && plainKey(key)) ??
     checkLimitTemplate("permits", permits) ??
     checkLimitTemplate("weight", weight) ??
     checkWeight(Number(weight ?? 1)) ??
-    (Number.isNaN(whole) ? undefined : checkPermits(whole, permitsMax(limit)))
+    (Number.isNaN(whole) ? undefined : checkPermits(whole, limit))
   );
 }
 
@@ -124,27 +126,49 @@ function checkOrder(limit: JobLimit): SpecProblem | undefined {
   );
 }
 
-/** How many permits one job can take. */
-function permitsMax({ count, rate }: JobLimit): number {
-  if (rate?.isWindowed === true) return Math.min(rate.count, count ?? rate.count);
-  return count ?? rate?.burst ?? 1;
+/** Whether jobs take permits of the limit. A limit that only has a weight gives them a position, and no permits. */
+export function hasPermits({ count, rate, breaker }: Partial<JobLimit>): boolean {
+  return (count ?? rate ?? breaker) !== undefined;
 }
 
-function checkCounts(
-  count: number | undefined,
-  rate: JobRate | undefined,
-  weight: string | undefined,
-): SpecProblem | undefined {
-  if (count === undefined && rate === undefined && weight === undefined) {
-    return { field: "count", message: "a limit needs a count, a rate or a weight, got none" };
+/** How many permits one job can take, and the setting that says so. */
+function permitsBound({ count, rate }: JobLimit): {
+  readonly most: number;
+  readonly setting: string;
+} {
+  if (rate === undefined) return { most: count ?? 1, setting: "count" };
+  if (count !== undefined && (rate.isWindowed !== true || count <= rate.count))
+    return { most: count, setting: "count" };
+  return rate.burst === undefined
+    ? { most: rate.count, setting: "rate.count" }
+    : { most: rate.burst, setting: "rate.burst" };
+}
+
+/** An unused breaker is forgotten after a day, so its probes must come more often. */
+const PROBE_MS_MAX = 3_600_000;
+
+function checkBreaker({ failures, probeMs, probeMaxMs, giveUpMs }: Breaker): SpecProblem | undefined {
+  return (
+    checkWhole("breaker.failures", failures, JOB_LIMIT_MAX) ??
+    checkWhole("breaker.probeMaxMs", probeMaxMs, PROBE_MS_MAX) ??
+    checkWhole("breaker.probeMs", probeMs, probeMaxMs ?? PROBE_MS_MAX) ??
+    checkWhole("breaker.giveUpMs", giveUpMs, RATE_MS_MAX)
+  );
+}
+
+function checkCounts(limit: JobLimit): SpecProblem | undefined {
+  const { count, rate, weight } = limit;
+  if (!hasPermits(limit) && weight === undefined) {
+    const message = "a limit needs a count, a rate, a breaker or a weight, got none";
+    return { field: "count", message };
   }
   return (
     checkWhole("count", count, JOB_LIMIT_MAX, ". To stop jobs, pause their queue") ??
     (rate &&
       (checkWindow(rate) ??
-        checkWhole("rate.count", rate.count, JOB_LIMIT_MAX) ??
+        checkWhole("rate.count", rate.count, RATE_COUNT_MAX) ??
         checkWhole("rate.perMs", rate.perMs, RATE_MS_MAX) ??
-        checkWhole("rate.burst", rate.burst, JOB_LIMIT_MAX)))
+        checkWhole("rate.burst", rate.burst, RATE_COUNT_MAX)))
   );
 }
 
@@ -201,11 +225,17 @@ export function checkLimitTemplate(
   return problem && { field, message: `${field}${problem.message.slice("input".length)}` };
 }
 
-function checkPermits(permits: number, count: number): SpecProblem | undefined {
-  if (Number.isInteger(permits) && permits >= 1 && permits <= count) return undefined;
+function checkPermits(permits: number, limit: JobLimit): SpecProblem | undefined {
+  const { most, setting } = permitsBound(limit);
+  if (Number.isInteger(permits) && permits >= 1 && permits <= most) return undefined;
+  // A user who weighs a rate seldom means the count to be in tokens too.
+  const advice =
+    permits > most && setting === "count" && limit.rate !== undefined
+      ? ". To limit the running jobs beside a weighted rate, move count into a limit of its own"
+      : "";
   return {
     field: "permits",
-    message: `permits must be a whole number from 1 to ${count}, the limit's count, got ${permits}`,
+    message: `permits must be a whole number from 1 to ${most}, the limit's ${setting}, got ${permits}${advice}`,
   };
 }
 
@@ -262,6 +292,7 @@ export class LimitedJobs {
   /** Whether one of the limits has a weight, so that the jobs get fair-share positions. */
   readonly isShared: boolean;
   readonly hasRate: boolean;
+  readonly hasBreaker: boolean;
 
   /**
    * @param limits those that cover the queue and task, in any order
@@ -276,6 +307,7 @@ export class LimitedJobs {
       required: requiredKey(limit.key ?? ""),
     }));
     this.hasRate = limits.some(({ rate }) => rate !== undefined);
+    this.hasBreaker = limits.some(({ breaker }) => breaker !== undefined);
     this.isShared = limits.some(({ weight }) => weight !== undefined);
     this.readsInput = this.#limits.some((limit) =>
       namesIn([limit.key ?? "", limit.permits ?? "", limit.weight ?? ""]).has("input"),
@@ -307,14 +339,12 @@ export class LimitedJobs {
         missingKey ??= checkKeyPresent(limit, limit.required, context);
         continue;
       }
-      // A limit that only has a weight gives the job a position, and no permits.
-      const isCounted = (limit.count ?? limit.rate) !== undefined;
       const taken = Number(textOf(limit.permits ?? "1", context) ?? 1);
       const key = storableKey(value);
       // A key that had to be cut or cleaned is a problem, because two different keys could become one and share their permits.
       const fault =
         checkOrderedJob(limit, value, spec) ??
-        (key === value ? checkPermits(taken, permitsMax(limit)) : badKey(value));
+        (key === value ? checkPermits(taken, limit) : badKey(value));
       problem ??= fault && {
         ...fault,
         message: `limit ${JSON.stringify(limit.name)}: ${fault.message}`,
@@ -328,9 +358,9 @@ export class LimitedJobs {
           weight: Math.min(WEIGHT_MAX, Math.max(1, weight || 1)),
         };
       }
-      if (!isCounted) continue;
+      if (!hasPermits(limit)) continue;
       const ofKey = `${limit.id}:${key}`;
-      const own = Math.min(permitsMax(limit), most);
+      const own = Math.min(permitsBound(limit).most, most);
       permits[ofKey] = own;
       if (listed !== undefined) {
         // The members of a list are keys of their own only under `sharedAs`. Otherwise the list may be one composite key, such as [tenant,
@@ -423,11 +453,12 @@ function checkLimitCount(count: number): SpecProblem | undefined {
 
 /** A limit that only has a weight is not exceeded by a job without a key. @param required see {@link requiredKey} */
 function checkKeyPresent(
-  { name, task, queue, count, rate, key }: JobLimit,
+  limit: JobLimit,
   required: string,
   context: ExpressionContext,
 ): SpecProblem | undefined {
-  if ((task ?? queue) === undefined || (count ?? rate) === undefined) return undefined;
+  const { name, task, queue, key } = limit;
+  if ((task ?? queue) === undefined || !hasPermits(limit)) return undefined;
   if (textOf(required, context) !== undefined) return undefined;
   const advice =
     'If the limit is only for jobs that have it, end the reference with "?", as in ${input.customer?}';

@@ -24,6 +24,35 @@ const Rate = Type.Object(
 );
 export type JobRate = View<typeof Rate>;
 
+const BreakerSettings = Type.Object(
+  {
+    failures: optional(
+      Type.Integer({ description: "Consecutive failures that trip the breaker. Default 5." }),
+    ),
+    probeMs: optional(
+      Type.Integer({
+        description:
+          "The wait before the first probe. It doubles after each failed probe. Default 5 seconds.",
+      }),
+    ),
+    probeMaxMs: optional(
+      Type.Integer({ description: "The longest wait between two probes. Default 5 minutes." }),
+    ),
+    giveUpMs: optional(
+      Type.Integer({
+        description:
+          "Once the breaker has been tripped for this long, a failed probe uses up an attempt of its job. Default 24 hours.",
+      }),
+    ),
+  },
+  {
+    additionalProperties: false,
+    description:
+      "A circuit breaker for each key. While the attempts of a key keep failing, its jobs wait and keep their attempts. `{}` has the defaults.",
+  },
+);
+export type Breaker = View<typeof BreakerSettings>;
+
 /** What a caller sets. */
 export const limitOptions = {
   queue: optional(Type.String({ description: "Only for jobs of this queue." })),
@@ -37,6 +66,7 @@ export const limitOptions = {
   ),
   count: optional(Type.Integer({ description: "Permits per key. Absent: no concurrency limit." })),
   rate: optional(Rate),
+  breaker: optional(BreakerSettings),
   permits: optional(
     Type.String({
       description:
@@ -93,6 +123,7 @@ export const Limit = resource(
   {
     ...LimitDefinition.properties,
     rate: optional(resource(Rate.properties)),
+    breaker: optional(resource(BreakerSettings.properties)),
     updatedAt: Type.Optional(Type.Unsafe<Date | undefined>(instant())),
     keys: Type.Array(
       resource({
@@ -127,3 +158,22 @@ export const StepLimitUse = resource(
   },
 );
 export type StepLimitUseView = View<typeof StepLimitUse>;
+
+export const TrippedBreaker = resource(
+  {
+    limit: Type.String(),
+    key: Type.String({ description: "Empty if the limit has no key." }),
+    trippedAt: instant(),
+    nextProbeAt: instant(),
+    lastError: optional(
+      Type.String({ description: "The code and message of the latest failure. Needs payloads:read." }),
+    ),
+    jobId: optional(Type.String({ description: "The job of that failure, in a limit of jobs." })),
+    runId: optional(Type.String({ description: "The run of that failure, in a limit of steps." })),
+  },
+  {
+    $id: "TrippedBreaker",
+    description: "A key whose attempts keep failing, so that its jobs or steps wait.",
+  },
+);
+export type TrippedBreakerView = View<typeof TrippedBreaker>;

@@ -5,8 +5,9 @@
  * too few permits are free, if its rate is used up, or if it is ordered and the job's ticket is not the first. A blocked job takes nothing,
  * and the jobs behind it are still considered. The limits of steps use the same arithmetic, through {@link waitMs} and {@link after}.
  */
+import { RATE_MS_MAX } from "../../../base/limits.ts";
 import type { Permits } from "./job-limit.ts";
-import type { JobLimit, JobRate } from "./limit-view.ts";
+import type { JobRate } from "./limit-view.ts";
 import type { TaskBatch } from "../../queues/domain/task-view.ts";
 
 /** The state of a key and the settings of its limit, read while the key is locked. */
@@ -38,11 +39,13 @@ export interface PermitKey {
   readonly rate?: JobRate | undefined;
   /** Milliseconds until the rate plans the next start, see {@link waitMs}. Negative: that time has passed. Absent: no job has started. */
   readonly nextInMs?: number | undefined;
-  /** Milliseconds until the key opens again, after a handler has thrown `RateLimited`. */
+  /** Milliseconds until the key opens again, after a handler has thrown `RateLimited` or its breaker has tripped. */
   readonly closedForMs?: number | undefined;
+  /** The most jobs that its breaker lets run at the same time. */
+  readonly concurrency?: number | undefined;
   /** Whether a pause keeps its jobs from starting. */
   readonly isHeld?: boolean | undefined;
-  /** How many permits the largest job needs that was parked because too few were free. */
+  /** How many permits the largest job needs that was parked because too few were free, or for a rate without a count. */
   readonly larger?: number | undefined;
   /** How many permits smaller jobs have taken since a large job was parked. */
   readonly overtaken?: number | undefined;
@@ -106,11 +109,15 @@ export function waitMs(key: PermitKey, permits: number): number {
   if (key.isHeld === true) return Number.POSITIVE_INFINITY;
   if (closedForMs > 0) return closedForMs;
   if (isTaken(key, permits) || isSaved(key, permits)) return Number.POSITIVE_INFINITY;
+  // `inUse` counts permits, so the running jobs are assumed to be as large as this one.
+  if (key.inUse > ((key.concurrency ?? Infinity) - 1) * permits) return Number.POSITIVE_INFINITY;
   if (rate === undefined) return 0;
   if (rate.isWindowed === true) return windowWaitMs(key, rate, permits);
   const everyMs = rate.perMs / rate.count;
   const burst = burstOf(rate);
-  const aheadMs = Math.max(0, nextInMs) + (Math.min(permits, burst) - burst) * everyMs;
+  // While a larger job waits for the rate, small ones wait as long. Otherwise they would take each permit as it comes, and starve that job.
+  const needed = key.count === undefined ? Math.max(permits, key.larger ?? 0) : permits;
+  const aheadMs = Math.max(0, nextInMs) + (Math.min(needed, burst) - burst) * everyMs;
   // Half a millisecond of tolerance, so that a rounding error does not park a job that is due.
   return aheadMs <= 0.5 ? 0 : aheadMs;
 }
@@ -124,8 +131,8 @@ function isTaken({ count, inUse }: PermitKey, permits: number): boolean {
  * Whether the free permits are saved for a large job that smaller jobs have overtaken for too long. The large job may have been cancelled
  * since. So permits are saved only while other jobs run, or the key would be blocked for ever.
  */
-function isSaved({ count = 0, inUse, larger = 0, overtaken = 0 }: PermitKey, permits: number) {
-  return inUse > 0 && permits < larger && overtaken >= count * OVERTAKEN_TIMES;
+function isSaved({ count, inUse, larger = 0, overtaken = 0 }: PermitKey, permits: number): boolean {
+  return inUse > 0 && permits < larger && overtaken >= (count ?? Infinity) * OVERTAKEN_TIMES;
 }
 
 /**
@@ -278,7 +285,8 @@ export function decidePermits<Job extends Candidate>(
       blocked.push({ job, key: name });
       const key = now.get(name);
       // Remember that a job with several permits is waiting, so that smaller jobs cannot overtake it for ever.
-      if (key !== undefined && permits > (key.larger ?? 1) && isTaken(key, permits)) {
+      const isShort = key?.count === undefined ? key?.rate !== undefined : isTaken(key, permits);
+      if (key !== undefined && permits > (key.larger ?? 1) && isShort) {
         const larger = { larger: permits, overtaken: key.overtaken ?? 0 };
         now.set(name, { ...key, ...larger });
         overtaken.set(name, larger);
@@ -313,7 +321,9 @@ export function decidePermits<Job extends Candidate>(
     // Jobs that an earlier lease has parked count too (`hasWaiting`). An opening wakes only a few jobs. If all of those start, the others
     // need the next opening, or they would wait for the end of an attempt or for the sweep, although the rate allows them.
     const isAwaited = awaited.has(name) || key.hasWaiting === true;
-    const wanted = awaited.get(name)?.map(({ job }) => job.permits?.[name] ?? 1) ?? [1];
+    // If this lease has parked none, the jobs that it has started stand for the parked ones.
+    const alike = awaited.get(name)?.map(({ job }) => job) ?? started;
+    const wanted = alike.flatMap(({ permits }) => permits?.[name] ?? []);
     times.set(name, {
       nextInMs: key.rate && key.nextInMs,
       opening: isAwaited ? openingOf(key, Math.min(...wanted)) : undefined,
@@ -335,20 +345,43 @@ function seenBy(jobId: string | undefined, key: PermitKey): PermitKey {
 
 /** The key after a start that takes these permits. */
 export function after(before: PermitKey, permits: number): PermitKey {
-  const { rate, nextInMs = Number.NEGATIVE_INFINITY, larger } = before;
+  const { rate, larger } = before;
   const key = { ...before, inUse: before.inUse + permits };
   if (larger !== undefined) {
     // The saving ends when a large job starts. It also ends when a small job starts in spite of it, which happens only in an unused key:
-    // the large job has not come back, and may be gone.
-    const isOver = permits >= larger || isSaved({ ...before, inUse: 1 }, permits);
+    // the large job has not come back, and may be gone. In a key without a count, any start shows that the large job could have started.
+    const isOver =
+      permits >= larger || before.count === undefined || isSaved({ ...before, inUse: 1 }, permits);
     key.larger = isOver ? undefined : larger;
     key.overtaken = isOver ? 0 : (before.overtaken ?? 0) + permits;
   }
   if (rate === undefined) return key;
-  const everyMs = rate.perMs / rate.count;
+  return { ...key, nextInMs: chargedMs(key, rate, permits) };
+}
+
+/** The rate's next planned start after it was charged these units. */
+function chargedMs(key: PermitKey, rate: JobRate, units: number): number {
   // Unused time is not saved up: an even rate continues from this moment, and a windowed rate from the beginning of its window.
   const earliestMs = rate.isWindowed === true ? -windowAgeMs(key, rate) : 0;
-  return { ...key, nextInMs: Math.max(earliestMs, nextInMs) + permits * everyMs };
+  return Math.max(earliestMs, key.nextInMs ?? earliestMs) + (units * rate.perMs) / rate.count;
+}
+
+/**
+ * The rate's next planned start after an attempt has used more or fewer units than its permits. A debt delays the key's later starts.
+ *
+ * @param extraUnits negative for a refund
+ * @param ranMs how long ago the attempt began
+ */
+export function settledMs(
+  key: PermitKey,
+  rate: JobRate,
+  extraUnits: number,
+  ranMs: number,
+): number {
+  // The estimate was charged to an earlier window. A refund in the current one would let that window exceed its count.
+  const isForfeit = rate.isWindowed === true && extraUnits < 0 && ranMs > windowAgeMs(key, rate);
+  // The bound keeps an absurd report from exceeding what a timestamp can hold.
+  return Math.min(RATE_MS_MAX * 12, chargedMs(key, rate, isForfeit ? 0 : extraUnits));
 }
 
 /**
@@ -364,7 +397,8 @@ function openingOf(key: PermitKey, permits: number): Opening | undefined {
     return inMs === 0 ? undefined : { inMs, jobs: OPENING_JOBS_MAX };
   }
   if (key.rate.isWindowed === true) {
-    return { inMs: Math.max(inMs, GROUP_MS), jobs: Math.min(key.rate.count, OPENING_JOBS_MAX) };
+    const jobs = Math.min(Math.ceil(key.rate.count / permits), OPENING_JOBS_MAX);
+    return { inMs: Math.max(inMs, GROUP_MS), jobs };
   }
   const everyMs = key.rate.perMs / key.rate.count;
   if (key.together !== undefined) {
@@ -376,19 +410,7 @@ function openingOf(key: PermitKey, permits: number): Opening | undefined {
       jobs: jobs * returningTimes,
     };
   }
-  if (everyMs >= GROUP_MS) return { inMs, jobs: 1 };
-  return { inMs: Math.max(inMs, GROUP_MS), jobs: Math.ceil(GROUP_MS / everyMs) };
-}
-
-/**
- * Which limits of a job stand for the API that answered "try again later": those with a rate, otherwise those with a key, otherwise those of
- * its task or queue. Closing all of them would stop unrelated jobs below an outer limit.
- */
-export function limitsToClose<Limit extends JobLimit>(limits: readonly Limit[]): readonly Limit[] {
-  const choices = [
-    limits.filter(({ rate }) => rate !== undefined),
-    limits.filter(({ key }) => key !== undefined),
-    limits.filter(({ task, queue }) => (task ?? queue) !== undefined),
-  ];
-  return choices.find((some) => some.length > 0) ?? [];
+  const jobEveryMs = everyMs * permits;
+  if (jobEveryMs >= GROUP_MS) return { inMs, jobs: 1 };
+  return { inMs: Math.max(inMs, GROUP_MS), jobs: Math.ceil(GROUP_MS / jobEveryMs) };
 }

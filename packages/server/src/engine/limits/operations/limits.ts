@@ -1,9 +1,11 @@
-/** Operations that list, set and delete limits of jobs, and skip a dead job that blocks an ordered key. */
+/** Operations that list, set and delete limits of jobs, list and reset circuit breakers, and skip a dead job that blocks an ordered key. */
 import { cutText } from "../../../base/cut-text.ts";
 import { AppError } from "../../../base/errors.ts";
-import { JOB_LIMIT_MAX, JOB_LIMITS_MAX, NAME_CHARACTERS_MAX } from "../../../base/limits.ts";
+import { JOB_LIMIT_MAX, JOB_LIMITS_MAX, KEY_CHARACTERS_MAX, LEASE_BATCH_MAX, NAME_CHARACTERS_MAX } from "../../../base/limits.ts";
+import { checkText } from "../../../base/names.ts";
 import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../../base/operation.ts";
 import { refuse } from "../../../base/pages.ts";
+import { omitted } from "../../../base/payloads.ts";
 import { requirePrecondition, type Precondition } from "../../../base/precondition.ts";
 import { read } from "../../../db/read.ts";
 import { withRetry } from "../../../db/retry.ts";
@@ -12,11 +14,13 @@ import { applyLimitsOf } from "../dispatch/apply-limits.ts";
 import { checkJobLimit, withImpliedCount, type StoredLimit } from "../domain/job-limit.ts";
 import { isSharedOrder, keepingSharedOrder } from "../../ordering/domain/shared-order.ts";
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
-import type { JobLimit, JobLimitView } from "../domain/limit-view.ts";
+import type { JobLimit, JobLimitView, TrippedBreakerView } from "../domain/limit-view.ts";
+import { breakerList, breakerReset } from "../store/breaker.ts";
 import { limitList, limitPut, limitUse } from "../store/job-limit.ts";
 import { resourceLock } from "../../jobs/store/namespace.ts";
 import { inactiveLimitExists } from "../store/inactive-declaration.ts";
 import { changeLimits, type EndLimit } from "../transactions/change-limits.ts";
+import { changeKeys } from "../transactions/permits.ts";
 import type { EngineContext } from "../../context.ts";
 import { checkJobId, OF_JOB, requireJob } from "../../jobs/operations/job-policy.ts";
 import { skipDeadJob } from "../transactions/wake-ordered-keys.ts";
@@ -87,6 +91,46 @@ export const LIMITS = {
       if (await remove(context, name))
         await context.manifests.noteChange(context, { kind: "limit", name });
       else if (!isInactive) throw limitNotFound(name);
+    },
+  }),
+  /** Lists the keys of jobs and steps whose circuit breakers have tripped, the oldest first. */
+  breakerList: operation({
+    ...IN_NAMESPACE,
+    permission: "queues:read",
+    object: "none",
+    payloads: { lastError: omitted },
+    run: async ({ reads, namespaceId }: EngineContext): Promise<readonly TrippedBreakerView[]> => {
+      const rows = await read(reads, () => breakerList(reads, { namespaceId }));
+      return rows.map(({ namespace: _namespace, ...breaker }) => breaker);
+    },
+  }),
+  /**
+   * Resets a tripped circuit breaker. The jobs of its key start at once, and its steps with the next sweep of their queue.
+   *
+   * @param key empty for a limit without a key
+   * @throws AppError limit_not_found
+   */
+  breakerReset: operation({
+    ...IN_NAMESPACE,
+    permission: "queues:change",
+    object: itself,
+    payloads: "none",
+    run: async (context: EngineContext, limit: string, key: string): Promise<void> => {
+      const { db, namespaceId, announce } = context;
+      refuse(checkText("key", key, KEY_CHARACTERS_MAX));
+      refuse(checkText("limit", limit, KEY_CHARACTERS_MAX * 2));
+      const effects = await db.transaction(async (tx) => {
+        const keys = await breakerReset(tx, namespaceId, limit, key);
+        const ofJobs = keys.filter((one) => !one.is_of_steps);
+        const wakes = ofJobs.map((one) => ({ key: one.key, freed: 0, wake: LEASE_BATCH_MAX }));
+        return keys.length === 0 ? undefined : changeKeys(tx, wakes);
+      });
+      if (effects === undefined) {
+        const ofKey = key === "" ? "without a key" : `for the key ${JSON.stringify(key)}`;
+        const message = `Limit ${JSON.stringify(limit)} has no tripped breaker ${ofKey}.`;
+        throw new AppError("limit_not_found", message, { name: limit });
+      }
+      announce({ ...effects, dueInMs: 0 });
     },
   }),
   /** Skips a dead job, so that the jobs behind it in its ordered keys can start. @throws AppError job_not_found, job_not_dead */

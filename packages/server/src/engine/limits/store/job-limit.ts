@@ -3,7 +3,7 @@
  * in the same statement (limit-change.ts). Otherwise existing jobs would never come under the new limit. A delete needs no scan, because
  * the key of a deleted limit blocks no job. The statements about keys and their permits are in permit.ts.
  */
-import { COUNT_MAX } from "../../../base/limits.ts";
+import { COUNT_MAX, INTEGER_MAX } from "../../../base/limits.ts";
 import { integerArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
@@ -45,7 +45,7 @@ function rateText({ rate }: JobLimit): string | null {
  * fixed, so equal definitions have equal texts. A difference in the text starts a backlog scan.
  */
 export function definitionOf(limit: JobLimit): string {
-  const { queue, task, key, permits, weight, whenFull, ordered, whenDead, counts } = limit;
+  const { queue, task, key, permits, weight, whenFull, ordered, whenDead, counts, breaker } = limit;
   return JSON.stringify({
     ...{ queue, task, key, permits, weight },
     whenFull: whenFull === "wait" ? undefined : whenFull,
@@ -53,6 +53,10 @@ export function definitionOf(limit: JobLimit): string {
     whenDead: whenDead === "block" ? undefined : whenDead,
     counts: counts === "items" ? undefined : counts,
     sharedAs: limit.sharedAs,
+    breaker: breaker && {
+      ...{ failures: breaker.failures, probeMs: breaker.probeMs },
+      ...{ probeMaxMs: breaker.probeMaxMs, giveUpMs: breaker.giveUpMs },
+    },
   });
 }
 
@@ -192,7 +196,7 @@ export function limitUse(
   namespaceId: number,
 ): Promise<readonly (JobLimitView["keys"][number] & { readonly limitId: number })[]> {
   return db.query(sql`
-    select job_limit.id as "limitId", substr(used.key, strpos(used.key, ':') + 1) as key, used.in_use as "inUse", used.job_id as "blockedBy",
+    select job_limit.id as "limitId", substr(used.key, strpos(used.key, ':') + 1) as key, least(used.in_use, ${INTEGER_MAX}) as "inUse", used.job_id as "blockedBy",
            (select count(*) from (select from baton.job where waits_for in (used.key, '~' || used.key) limit ${COUNT_MAX}) as job) as "waitingCount"
       from baton.job_limit
      cross join lateral (

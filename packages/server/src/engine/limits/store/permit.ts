@@ -9,6 +9,8 @@ import { isDue, isDueSoon } from "../../../db/due-index.ts";
 import { bigintArray, integerArray, textArray } from "../../../db/array-parameter.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
+import type { BreakerState } from "../domain/breaker.ts";
+import { breakerOf } from "./breaker.ts";
 import { isAnyReserved, keepersOf } from "./reservation.ts";
 import { keyRows, updateKeys } from "./key-row.ts";
 import { hasParkedFloor, lowestParked, raiseParkedFloor } from "./parked-floor.ts";
@@ -35,6 +37,7 @@ export interface KeyRow {
   readonly is_held: boolean;
   readonly larger: number | null;
   readonly overtaken: number;
+  readonly breaker: BreakerState | null;
 }
 
 /**
@@ -75,7 +78,7 @@ function hasFollowers(ticketsMin: Statement): Statement {
 export function limitKeyGet(tx: Db, keys: readonly string[]): Promise<readonly KeyRow[]> {
   return tx.query<KeyRow>(
     sql`
-    select key, limit_id, in_use, has_waiting, is_held, larger, overtaken,
+    select key, limit_id, in_use, has_waiting, is_held, larger, overtaken, ${breakerOf(sql`limit_key.key`)} as breaker,
            ${firstOf(sql`limit_key.key`, sql`limit_key.ticket_floor`)} as first_id, ${hasFollowers(sql`2`)} as has_followers,
            parked_floor_until is not null as has_parked_floor,
            case when ${isAnyReserved} then array(select job.id::text from ${keepersOf(sql`limit_key.key`)}) end as kept_by,
@@ -142,7 +145,9 @@ export async function limitKeyCount(
 export function limitKeyFree(
   tx: Db,
   freed: ReadonlyMap<string, number>,
-): Promise<readonly Pick<KeyRow, "key" | "has_waiting" | "has_followers">[]> {
+): Promise<
+  readonly (Pick<KeyRow, "key" | "has_waiting" | "has_followers"> & { readonly has_count: boolean })[]
+> {
   const changes = sql`
       select unnest(${textArray([...freed.keys()])}::text[]) collate "C" as key,
              unnest(${integerArray([...freed.values()])}::integer[]) as freed`;
@@ -157,7 +162,10 @@ export function limitKeyFree(
   return tx.query(
     sql`
     with ${updateKeys({ changes, found, assignments })}
-    select key, has_waiting, has_followers from updated where has_waiting or has_followers`,
+    select key, has_waiting, has_followers,
+           exists (select from baton.job_limit where id = split_part(key, ':', 1)::integer and count is not null) as has_count
+      from updated
+     where has_waiting or has_followers`,
     "limit_key_free",
   );
 }
@@ -187,6 +195,16 @@ export async function limitKeyTime(tx: Db, times: readonly KeyTimes[]): Promise<
   await tx.query(
     sql`with ${updateKeys({ changes, assignments })} select from updated limit 0`,
     "limit_key_time",
+  );
+}
+
+/** Writes the next planned starts of keys that this transaction has locked, after attempts have reported their real use. */
+export async function limitKeySettle(tx: Db, nextInMs: ReadonlyMap<string, number>): Promise<void> {
+  const changes = sql`select * from unnest(${[...nextInMs.keys()]}::text[], ${[...nextInMs.values()]}::float8[]) as given(key, next_in_ms)`;
+  const assignments = sql`next_at = baton.clock() + change.next_in_ms * interval '1 ms'`;
+  await tx.query(
+    sql`with ${updateKeys({ changes, assignments })} select from updated limit 0`,
+    "limit_key_settle",
   );
 }
 

@@ -13,6 +13,7 @@ import { integerArray, textArray, uuidArray } from "../../../db/array-parameter.
 import type { Db } from "../../../db/db.ts";
 import { sql } from "../../../db/sql.ts";
 import type { Permits } from "../domain/job-limit.ts";
+import { breakerOf } from "./breaker.ts";
 import { jobsForBatches } from "./batch-permit.ts";
 import { insertJobEvents } from "../../jobs/store/event.ts";
 import { rangesOf, type LaneRange, type PlacedJob } from "../../jobs/domain/position-ranges.ts";
@@ -46,8 +47,8 @@ export function readyLock(
 }
 
 /**
- * Wakes the first parked jobs of each key. In each lane it wakes at most `wake`, and at most as many as the key has free permits. There are
- * two exceptions. In a key that counts batches, that number is multiplied, so that the woken jobs can fill their batches. And jobs with a
+ * Wakes the first parked jobs of each key. In each lane it wakes at most `wake`, and at most as many as the key has free permits or its
+ * breaker lets run. There are two exceptions. In a key that counts batches, that number is multiplied, so that the woken jobs can fill their batches. And jobs with a
  * reservation are woken in addition, because no job ahead of them can use their reserved permits.
  *
  * The bound is for each lane, because workers serve different lanes. If all woken jobs were in a lane without a free worker, the permits
@@ -73,7 +74,8 @@ export async function waitingWake(
     room as materialized (
       select change.key, ${parkedFloor} as floor,
              least(change.wake, (select case when is_held then 0 else job_limit.count - in_use end
-                                   from baton.job_limit where job_limit.id = limit_id)) as wake,
+                                   from baton.job_limit where job_limit.id = limit_id),
+                   (${breakerOf(sql`change.key`)}->>'concurrency')::integer) as wake,
              (select definition->>'counts' = 'batches' from baton.job_limit where job_limit.id = limit_id) as counts_batches
         from change left join ${keyRows(sql`array(select key from change)`)} as limit_key on limit_key.key = change.key
     ),

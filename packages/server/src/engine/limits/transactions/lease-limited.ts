@@ -116,7 +116,7 @@ export async function writeDecision(
   keys: ReadonlyMap<string, PermitKey>,
 ): Promise<Effects> {
   const { started, blocked } = decision;
-  const changes = takingChanges(decision);
+  const changes = takingChanges(decision, keys);
   const unawaited = tx.unawaited();
   const [, effects] = await Promise.all([
     blocked.length === 0
@@ -169,12 +169,12 @@ function openingInMs({ times }: PermitDecision<unknown>): number | undefined {
 }
 
 /** How a decision changes its keys: the permits that are taken, and how many parked jobs are woken. */
-function takingChanges({
-  taken,
-  started,
-  blocked,
-  overtaken,
-}: PermitDecision<ReadyJob>): readonly KeyChange[] {
+function takingChanges(
+  { taken, started, blocked, overtaken }: PermitDecision<ReadyJob>,
+  states: ReadonlyMap<string, PermitKey>,
+): readonly KeyChange[] {
+  // The jobs of a key without a count are woken when its rate opens.
+  const hasCount = (key: string): boolean => states.get(key)?.count !== undefined;
   const wakes = new Map<string, number>();
   const wake = (key: string, by: number): void => {
     wakes.set(key, Math.min(LEASE_BATCH_MAX, (wakes.get(key) ?? 0) + by));
@@ -189,11 +189,11 @@ function takingChanges({
   // While a job waited for several permits, smaller jobs can have stayed parked behind it. Wake as many as the remaining permits allow.
   for (const { permits } of started) {
     for (const [key, count] of Object.entries(permits ?? {})) {
-      if (count > 1) wake(key, LEASE_BATCH_MAX);
+      if (count > 1 && hasCount(key)) wake(key, LEASE_BATCH_MAX);
     }
   }
   // The key no longer saves its permits for a large job, so the smaller jobs that were parked for that reason can start.
-  for (const [key, { larger }] of overtaken) if (larger === undefined) wake(key, LEASE_BATCH_MAX);
+  for (const [key, { larger }] of overtaken) if (larger === undefined && hasCount(key)) wake(key, LEASE_BATCH_MAX);
   const keys = new Set([...taken.keys(), ...wakes.keys()]);
   return Array.from(keys, (key) => ({
     key,

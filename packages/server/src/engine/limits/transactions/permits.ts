@@ -4,7 +4,7 @@
  * These functions run in the transaction that starts or ends the attempt, so a crash can neither leak a permit nor free it twice.
  * engine/limits/domain/permits.ts decides, and engine/limits/store/permit.ts has the statements.
  */
-import { BATCH_BYTES_MAX, LEASE_BATCH_MAX } from "../../../base/limits.ts";
+import { BATCH_BYTES_MAX } from "../../../base/limits.ts";
 import type { Database, Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import type { Membership } from "../../jobs/domain/batch-membership.ts";
@@ -12,10 +12,10 @@ import { limitIdOf, type Permits } from "../domain/job-limit.ts";
 import type { Outcome } from "../../jobs/domain/job.ts";
 import {
   decidePermits,
-  limitsToClose,
   type PermitDecision,
   type PermitKey,
 } from "../domain/permits.ts";
+import { closedForMs } from "../domain/breaker.ts";
 import { batchPermitLeave } from "../store/batch-permit.ts";
 import type { NewJob } from "../../submit/store/job-insert.ts";
 import { jobTake } from "../../lease/store/job-lease.ts";
@@ -104,8 +104,13 @@ export async function givePermitsBack(tx: Db, ended: readonly Taking[]): Promise
   // `has_followers`: jobs are parked behind a ticket of the key. `has_waiting`: jobs may be parked for its permits. The filters only save
   // statements for keys that have no job to wake.
   const followed = keys.filter((key) => key.has_followers).map(({ key }) => key);
-  const awaited = keys.filter((key) => key.has_waiting).map(({ key }) => key);
-  const wakes = awaited.map((key) => ({ key, freed: 0, wake: freed.get(key) ?? 0 }));
+  const waiting = keys.filter((key) => key.has_waiting);
+  const awaited = waiting.map(({ key }) => key);
+  // Without a count, the freed permits make no room. Under a rate of tokens, each would wake a job that is then parked again.
+  const wakes = waiting.map(({ key, has_count: hasCount }) => {
+    const wake = hasCount ? freed.get(key) : ended.filter(({ permits }) => permits?.[key]).length;
+    return { key, freed: 0, wake: wake ?? 0 };
+  });
   const [passed, effects] = await Promise.all([
     wakeFirst(tx, followed),
     changeKeys(tx, wakes),
@@ -177,28 +182,6 @@ export async function countChanged(
     tx,
     Array.from(taken, ([key, count]) => ({ key, freed: -count, wake: Math.max(0, -count) })),
   );
-}
-
-/**
- * Closes keys after a handler has thrown `RateLimited`, so that no other job calls the same API before the delay is over. Call it after
- * {@link givePermitsBack}, which has locked the keys.
- */
-export async function closeKeys(
-  tx: Db,
-  ended: readonly (Taking & { readonly closesLimitsMs?: number | undefined })[],
-): Promise<Effects> {
-  const effects: Effects[] = [];
-  for (const { permits, closesLimitsMs: forMs } of ended) {
-    const keys = Object.keys(permits ?? {});
-    if (forMs === undefined || keys.length === 0) continue;
-    const limits = limitsToClose(await limitGet(tx, keys.map(limitIdOf)));
-    const closed = keys.filter((key) => limits.some(({ id }) => id === limitIdOf(key)));
-    await store.limitKeyClose(tx, closed, forMs, LEASE_BATCH_MAX);
-    // Prefetched jobs already have their permits, and would start although the key is closed. `isHoldChanged` has them recalled. Jobs with
-    // a rate are never prefetched, so they need no recall.
-    effects.push({ dueInMs: forMs, isHoldChanged: limits.some(({ rate }) => rate === undefined) });
-  }
-  return mergeEffects(effects);
 }
 
 /** Writes the next planned start of each rate, and when the parked jobs of the key are woken. */
@@ -314,6 +297,8 @@ export async function awaitsNewLimits(
 }
 
 function toKey(row: store.KeyRow, limit: ClockedLimit | undefined): PermitKey {
+  const breaker = row.breaker ?? undefined;
+  const closedMs = Math.max(row.closed_for_ms ?? 0, closedForMs(breaker, limit?.clockMs ?? Infinity));
   return {
     count: limit?.count,
     rate: limit?.rate,
@@ -326,8 +311,8 @@ function toKey(row: store.KeyRow, limit: ClockedLimit | undefined): PermitKey {
     hasParkedFloor: row.has_parked_floor,
     hasFollowers: row.has_followers,
     nextInMs: row.next_in_ms ?? undefined,
-    closedForMs:
-      row.closed_for_ms !== null && row.closed_for_ms > 0 ? row.closed_for_ms : undefined,
+    closedForMs: closedMs > 0 ? closedMs : undefined,
+    concurrency: breaker?.concurrency,
     isHeld: row.is_held,
     larger: row.larger ?? undefined,
     overtaken: row.overtaken,

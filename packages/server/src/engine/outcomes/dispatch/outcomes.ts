@@ -23,6 +23,7 @@ import {
 } from "../domain/outcome.ts";
 import type { RetryPolicy } from "../../jobs/domain/retry.ts";
 import { BLOCKED, BLOCKED_TOGETHER } from "../../lease/domain/poison-jobs.ts";
+import type { HandlerReport, LimitReport } from "../../limits/domain/limit-report.ts";
 import { jobRunning } from "../../lease/store/job-lease.ts";
 import { ownerOf } from "../../jobs/store/owner.ts";
 import { attemptExplainLoss } from "../../lease/store/poison-job.ts";
@@ -44,6 +45,7 @@ export interface AttemptOutcome extends AttemptRef, ReportedOutcome {
   readonly isAbandoned?: boolean | undefined;
   /** For a snooze: the job's limit keys let no other job start until the snooze ends. */
   readonly closesLimits?: boolean | undefined;
+  readonly limitReport?: HandlerReport | undefined;
   /**
    * For a snooze by a polling worker: the name of the task's limit in which the job keeps a reservation until it runs again. See
    * limits/store/reservation.ts.
@@ -303,6 +305,7 @@ export class Outcomes {
   ): AttemptEnd {
     const { jobId, attempt, result, durationMs } = outcome;
     const { owner, permits, failureCount, lostCount } = known;
+    const report = permits && this.#limitReport(known, outcome, laneId);
     if (outcome.kind === "succeeded") {
       // A success ends the job whatever its counts, deadline or cancellation, so no retry policy is read.
       return {
@@ -311,6 +314,7 @@ export class Outcomes {
         outcome: "succeeded",
         owner,
         permits,
+        report,
         laneId,
         jobId,
         attempt,
@@ -324,13 +328,20 @@ export class Outcomes {
     }
     const ended = "heardAtMs" in known ? endedOf(known, this.#options) : known;
     const once = { isAtMostOnce: this.#isAtMostOnce(session, known.options, laneId) };
-    const decision = decideOutcome({ ...ended, ...once }, outcome, this.#options.random());
-    const closesLimitsMs = outcome.closesLimits === true ? outcome.delayMs : undefined;
+    const random = this.#options.random();
+    const decision = decideOutcome({ ...ended, ...once }, outcome, random);
+    // Whether a breaker excuses the failure is known only in the transaction. A job that is cancelled, late or in doubt ends anyway.
+    const retry =
+      report?.judged && decideOutcome({ ...ended, ...once, maxAttempts: Infinity }, outcome, random);
     const { keptLimit } = outcome;
     return {
       owner,
       permits,
-      closesLimitsMs,
+      report,
+      ifExcused:
+        retry?.kind === "reschedule"
+          ? { delayMs: retry.delayMs, error: retry.error, failureCount }
+          : undefined,
       keptLimit,
       laneId,
       jobId,
@@ -339,6 +350,23 @@ export class Outcomes {
       ...once,
       ...decision,
     };
+  }
+
+  /** What the attempt of a job with limits tells them. Undefined: nothing, so its end takes the short path. */
+  #limitReport(
+    { batch, maxAttempts }: Pick<EndedAttempt, "batch" | "maxAttempts">,
+    { jobId, kind, error, isUnstarted, closesLimits, delayMs, limitReport }: AttemptOutcome,
+    laneId: number,
+  ): LimitReport | undefined {
+    const hasFailed = (kind === "retry" || kind === "timed_out") && isUnstarted !== true;
+    const isJudged =
+      (hasFailed || kind === "succeeded") && this.#options.lanes.byId(laneId)?.limits().hasBreaker;
+    const closesMs = closesLimits === true ? delayMs : undefined;
+    if (isJudged !== true && (closesMs ?? limitReport) === undefined) return undefined;
+    const failure = hasFailed ? (error ?? { code: kind, message: "" }) : undefined;
+    const call = { callId: batch?.id ?? jobId, workId: jobId, isBatch: batch !== undefined };
+    const judged = isJudged === true ? { ...call, maxAttempts, failure } : undefined;
+    return { ...limitReport, closesMs, judged };
   }
 
   /** Whether the attempt, this worker or the task says `idempotent: false`. Any of them suffices: see jobs/domain/at-most-once.ts. */

@@ -12,6 +12,7 @@ import type { Database, Db } from "../../../db/db.ts";
 import { isDatabaseTrouble } from "../../../db/errors.ts";
 import { readingAfter, type Transaction } from "../../../db/transaction.ts";
 import type { Permits } from "../../limits/domain/job-limit.ts";
+import type { LimitReport } from "../../limits/domain/limit-report.ts";
 import { fenceOf, type AttemptRef, type Owner } from "../../jobs/domain/job.ts";
 import type { EndedAttempt } from "../domain/outcome.ts";
 import type { RetryPolicy } from "../../jobs/domain/retry.ts";
@@ -28,6 +29,7 @@ import {
   type Ownership,
   type RescheduledAttempt,
 } from "../store/job-finish.ts";
+import { logAppend } from "../store/job-notes.ts";
 import type { RunningJob } from "../../lease/store/job-lease.ts";
 import { ownerOf } from "../../jobs/store/owner.ts";
 import { ticketEnd } from "../../ordering/store/ticket.ts";
@@ -40,11 +42,11 @@ import {
   type JobOwners,
 } from "../../jobs/transactions/job-owner.ts";
 import {
-  closeKeys,
   givePermitsBack,
   keepReservations,
   queueReplacements,
 } from "../../limits/transactions/permits.ts";
+import { applyReports, excusedWaits } from "../../limits/transactions/limit-reports.ts";
 import { passTickets } from "../../ordering/transactions/tickets.ts";
 
 /** How an attempt ends, as it was decided. */
@@ -52,8 +54,9 @@ export type AttemptEnd = Pick<EndedJob, "isAtMostOnce" | "cause"> & {
   readonly owner?: Owner | undefined;
   /** The permits that the job takes from limits. If they are missing here, they are read from its row. */
   readonly permits?: Permits | undefined;
-  /** The keys of its limits let no other job start for so long: an API said "try again later". */
-  readonly closesLimitsMs?: number | undefined;
+  readonly report?: LimitReport | undefined;
+  /** The retry that takes the place of this end if a circuit breaker excuses its failure. */
+  readonly ifExcused?: Pick<RescheduledAttempt, "delayMs" | "failureCount" | "error"> | undefined;
   /** See limits/store/reservation.ts. */
   readonly keptLimit?: string | undefined;
   /** The lane of the job. */
@@ -272,10 +275,15 @@ async function endAttended(
 ): Promise<EndedAttempts> {
   if (ends.every(isLimitedFinish)) return endLimited(tx, ends);
   const [running] = await Promise.all([jobLockRunning(tx, ends.map(keyOf)), locking]);
-  const fences = new Set(running.map(({ id, attempt }) => fenceOf(id, attempt)));
+  const rows = new Map(running.map((row) => [fenceOf(row.id, row.attempt), row]));
   // Stale ends are dropped here, because the owners react to every finished end below, whether or not its statement has matched a row.
   // Otherwise a run would continue with the late result of an attempt that was lost or has timed out, while its job is being retried.
-  const matched = ends.filter(({ jobId, attempt }) => fences.has(fenceOf(jobId, attempt)));
+  const current = ends.flatMap((end) => {
+    const row = rows.get(fenceOf(end.jobId, end.attempt));
+    return row === undefined ? [] : [{ ...end, permits: row.permits ?? undefined }];
+  });
+  const excused = await excusedWaits(tx, current);
+  const matched = current.map((end) => withExcuse(end, excused.get(end)));
   const reschedules = matched.filter(isReschedule);
   const moved = reschedules.length === 0 ? NOTHING_MOVED : await reschedule(tx, reschedules, true);
   const finished = [...matched.filter(isFinish), ...moved.cancelled];
@@ -290,11 +298,19 @@ async function endAttended(
   ]);
   if (isLimited) await keepReservations(tx, moved.endings);
   const returning = await givePermitsBack(tx, running);
-  const closing = await closeKeys(tx, matched);
+  const { effects: reported, warnings } = await applyReports(tx, matched);
+  if (warnings.length > 0) await logAppend(tx, warnings);
   return {
     unmatched: without(ends.map(keyOf), matched),
-    effects: mergeEffects([reaction, moved.effects, returning, closing, { endings }]),
+    effects: mergeEffects([reaction, moved.effects, returning, reported, { endings }]),
   };
+}
+
+/** @param waitMs set if a circuit breaker excuses the attempt's failure */
+function withExcuse(end: AttemptEnd, waitMs: number | undefined): AttemptEnd {
+  const { ifExcused } = end;
+  if (ifExcused === undefined || waitMs === undefined) return end;
+  return { ...end, ...ifExcused, kind: "reschedule", delayMs: Math.max(ifExcused.delayMs, waitMs) };
 }
 
 /** One statement for jobs that succeeded, and one for others. @returns the fences that matched nothing */
@@ -366,7 +382,7 @@ async function findAttended(
 }
 
 function isLimitedFinish(end: AttemptEnd): end is Finish {
-  return isFinish(end) && end.permits !== undefined && end.owner === undefined;
+  return isFinish(end) && end.permits !== undefined && (end.owner ?? end.report) === undefined;
 }
 
 function isOwnedAlone(end: AttemptEnd): end is OwnedFinish {

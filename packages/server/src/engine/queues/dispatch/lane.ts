@@ -7,6 +7,7 @@
 import { Outage } from "../domain/batch-outage.ts";
 import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
 import { readSelector, type WorkerSelector } from "../../jobs/domain/worker-selector.ts";
+import type { LimitedJobs } from "../../limits/domain/job-limit.ts";
 import type { LaneRow } from "../store/lane.ts";
 import { LeaseStart } from "../../lease/dispatch/lease-start.ts";
 import { ReadyRanges } from "../../lease/dispatch/ready-ranges.ts";
@@ -37,8 +38,8 @@ export class Lane {
   readonly outage: Outage;
   /** The lane that this one is a view of, or else the lane itself. See {@link openView}. */
   readonly whole: Lane;
-  /** Whether a rate limit covers its queue and task now. */
-  readonly hasRate: () => boolean;
+  /** The kinds of limit that cover its queue and task now. */
+  readonly limits: () => Pick<LimitedJobs, "hasRate" | "hasBreaker">;
   /** Whether the last lease found that its limits, and not the slots, bound how many of its jobs run. */
   arePermitsScarce = false;
   /** Whether the table may have ready jobs. It is cleared only after a search has found too few. */
@@ -50,12 +51,12 @@ export class Lane {
   readonly #row: LaneRow;
   #views: readonly Lane[] = [];
 
-  constructor(row: LaneRow, hasRate = (): boolean => false, whole?: Lane) {
+  constructor(row: LaneRow, limits: Lane["limits"] = () => ({ hasRate: false, hasBreaker: false }), whole?: Lane) {
     this.#row = row;
     this.whole = whole ?? this;
     this.outage = whole?.outage ?? new Outage();
     this.readyRanges = whole?.readyRanges ?? new ReadyRanges(row.id);
-    this.hasRate = hasRate;
+    this.limits = limits;
     this.id = row.id;
     this.namespaceId = row.namespaceId;
     this.queue = row.queue;
@@ -71,7 +72,7 @@ export class Lane {
    * If they marked the lane itself as empty, other workers would miss these jobs.
    */
   openView(): Lane {
-    const view = new Lane(this.#row, this.hasRate, this);
+    const view = new Lane(this.#row, this.limits, this);
     view.setPaused(this.#isPaused);
     this.#views = [...this.#views, view];
     return view;

@@ -257,7 +257,7 @@ export class Lanes {
   #know(row: store.LaneRow): Lane {
     const former = this.#byId.get(row.id);
     if (former !== undefined) return former;
-    const lane = new Lane(row, () => this.limits.of(row.namespaceId, row.queue, row.task).hasRate);
+    const lane = new Lane(row, () => this.limits.of(row.namespaceId, row.queue, row.task));
     const known = this.#names(lane.namespaceId);
     lane.setPaused(row.isHeld);
     this.#byId.set(lane.id, lane);

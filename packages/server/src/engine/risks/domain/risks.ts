@@ -285,6 +285,14 @@ const RULES = {
     ...OF_TASKS,
     blocks: "All later jobs with these keys",
   },
+  breaker_tripped: {
+    harm: "stalled",
+    what: "Circuit breakers have tripped, because the attempts of their keys keep failing",
+    remedy:
+      "Fix the cause of the last error, or wait for the provider. The work resumes by itself when a probe succeeds.",
+    needs: ["queues:read", "jobs:read"],
+    blocks: "All jobs or steps with these keys",
+  },
   order_list_key: {
     harm: "effects",
     what: "Jobs of these tasks have a list as their ordered key, so only those with equal lists keep their order",

@@ -23,10 +23,13 @@ const REST_MS = 100;
  * Whether the jobs of a lane may be prefetched. A prefetched job already has its permits and its ticket. Permits are scarce if the last
  * lease found jobs parked for the lane's limit keys, and few others that could start (`whole` is the lane behind a view). Such permits
  * would lie unused in the buffer while another worker idles, although no concurrency limit would be exceeded. Jobs that a rate limit has
- * spaced out would start together. Jobs that take several slots are left out too, because the buffer counts one slot for each job.
+ * spaced out would start together, and those under a circuit breaker would start after it has tripped. Jobs that take several slots are
+ * left out too, because the buffer counts one slot for each job.
  */
 export function canPrefetch(lane: Lane): boolean {
-  return lane.slots === 1 && !(lane.isLimited && (lane.whole.arePermitsScarce || lane.hasRate()));
+  if (lane.slots !== 1 || !lane.isLimited) return lane.slots === 1;
+  const { hasRate, hasBreaker } = lane.limits();
+  return !(lane.whole.arePermitsScarce || hasRate || hasBreaker);
 }
 
 interface Job {

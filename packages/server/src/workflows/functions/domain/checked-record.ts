@@ -1,6 +1,8 @@
 /** A record from a worker's checkpoint, after `checkRecord` has validated it, with what it asks the server to do. */
 import type { JobTarget } from "../../../engine/jobs/domain/job-target.ts";
-import type { JobRate } from "../../../engine/limits/domain/limit-view.ts";
+import type { JobError } from "../../../engine/jobs/domain/job.ts";
+import type { HandlerReport } from "../../../engine/limits/domain/limit-report.ts";
+import type { Breaker, JobRate } from "../../../engine/limits/domain/limit-view.ts";
 import type { NewRecord, RecordHeader } from "./history.ts";
 import type { KeyOnFailure } from "../../definitions/domain/program.ts";
 import type { Outgoing } from "../../runs/domain/message.ts";
@@ -11,7 +13,7 @@ export interface CheckedRecord {
   /** The limits whose permits the step asks for. */
   readonly limits?: readonly StepLimit[] | undefined;
   /** The attempt only gives its permits back. See `PermitRelease` in proto. */
-  readonly release?: { readonly closesMs: number } | undefined;
+  readonly release?: PermitRelease | undefined;
   /** Signals that the function has received and not read. They go back to the buffer. */
   readonly returned?: readonly ReceivedSignal[] | undefined;
   /** The key for the handler of a called task. */
@@ -27,6 +29,17 @@ export interface StepLimit {
   readonly count?: number | undefined;
   readonly rate?: JobRate | undefined;
   readonly permits?: number | undefined;
+  readonly breaker?: Breaker | undefined;
+  /** The step's own, for the breaker. */
+  readonly maxAttempts?: number | undefined;
+}
+
+/** What an ended attempt tells the limits of its step. */
+export interface PermitRelease extends HandlerReport {
+  /** The delay of a `RateLimited`, or 0. */
+  readonly closesMs: number;
+  readonly hasSucceeded?: boolean | undefined;
+  readonly failure?: JobError | undefined;
 }
 
 export interface ReceivedSignal {

@@ -126,6 +126,8 @@ export interface RecordHeader {
   readonly workId?: string | undefined;
   readonly dueMs?: number | undefined;
   readonly waitsFor?: string | undefined;
+  /** On a grant of permits: a circuit breaker excuses a failure of this attempt. See `StepRecord` in proto. */
+  readonly excusedWaitMs?: number | undefined;
   readonly approvers?: Approvers | undefined;
   readonly title?: string | undefined;
   /** JSON text. */

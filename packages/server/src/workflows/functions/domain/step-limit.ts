@@ -8,7 +8,7 @@ import { z } from "zod";
 
 import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { checkText } from "../../../base/names.ts";
-import { checkTaskLimits } from "../../../engine/limits/domain/job-limit.ts";
+import { checkTaskLimits, hasPermits } from "../../../engine/limits/domain/job-limit.ts";
 import { StepProblem } from "../../definitions/domain/step-problem.ts";
 import type { CheckedRecord, StepLimit } from "./checked-record.ts";
 
@@ -26,6 +26,16 @@ const LIMITS = z.array(
         isWindowed: z.boolean().optional(),
       })
       .optional(),
+    breaker: z
+      .strictObject({
+        failures: z.number(),
+        probeMs: z.number(),
+        probeMaxMs: z.number(),
+        giveUpMs: z.number(),
+      })
+      .partial()
+      .optional(),
+    maxAttempts: z.number().optional(),
   }),
 );
 
@@ -41,12 +51,12 @@ export function readStepLimits(given: unknown): readonly StepLimit[] {
     throw new StepProblem("invalid_argument", `${field}: ${issue?.message}`);
   }
   const limits = read.data;
-  if (limits.some(({ count, rate }) => (count ?? rate) === undefined))
-    throw new StepProblem("invalid_argument", "limit needs a count or a rate, got neither");
+  if (limits.some(({ count, rate, breaker }) => !hasPermits({ count, rate, breaker })))
+    throw new StepProblem("invalid_argument", "limit needs a count, a rate or a breaker, got none");
   const problem =
     checkTaskLimits(
-      limits.map(({ name = "limit", count, rate, permits = 1 }) => {
-        return { name, count, rate, permits: String(permits) };
+      limits.map(({ name = "limit", count, rate, breaker, permits = 1 }) => {
+        return { name, count, rate, breaker, permits: String(permits) };
       }),
     ) ?? limits.map(({ key = "" }) => checkText("key", key, KEY_CHARACTERS_MAX)).find(Boolean);
   if (problem !== undefined) throw new StepProblem("invalid_argument", `limit: ${problem.message}`);
@@ -58,16 +68,19 @@ export function keyOf({ name, key }: StepLimit): string {
   return JSON.stringify([name, key]);
 }
 
+export type Grant = Pick<CheckedRecord["record"], "excusedWaitMs">;
+
 /**
  * The record that is appended for a request for permits. If they are granted, the step is recorded as running in the same commit, and its
  * worker must start it. Otherwise the step waits, and `waitsFor` names its limits.
  */
 export function answerTo(
   { record, limits = [], returned, warning }: CheckedRecord,
-  isGranted: boolean,
+  grant: Grant | undefined,
 ): CheckedRecord {
   const attempts = (record.attempts ?? 0) + 1;
-  if (isGranted) return { record: { ...record, state: "running", attempts }, returned, warning };
+  if (grant !== undefined)
+    return { record: { ...record, ...grant, state: "running", attempts }, returned, warning };
   const names = limits.map(
     ({ name = "limit", key }) => `the limit "${name}"${key === undefined ? "" : ` for "${key}"`}`,
   );

@@ -8,6 +8,7 @@
  *
  * No counter is stored. A claim's permits count only while the attempt of its job runs, so a lost worker cannot leak them.
  */
+import { INTEGER_MAX } from "../../../base/limits.ts";
 import { integerArray, textArray } from "../../../db/array-parameter.ts";
 import { ms } from "../../../db/clock.ts";
 import type { Db } from "../../../db/db.ts";
@@ -145,19 +146,19 @@ export function claimKeys(
 
 /**
  * Deletes the claims of attempts that have ended. It matches the attempt, so a repeated checkpoint cannot free the permits of the step's
- * next attempt, or close its keys again.
+ * next attempt, or report to its limits again.
  *
  * @returns the deleted claims
  */
 export function claimRelease(
   tx: Db,
-  ended: readonly (AttemptOfStep & { readonly closes_ms: number })[],
-): Promise<readonly (Pick<ClaimRow, "limits"> & { readonly closes_ms: number })[]> {
+  ended: readonly AttemptOfStep[],
+): Promise<readonly (AttemptOfStep & Pick<ClaimRow, "limits">)[]> {
   return tx.query(sql`
     delete from baton.step_claim as claim
-     using ${recordset(ended)} as given(run_id uuid, step text, attempt integer, closes_ms float8)
+     using ${recordset(ended)} as given(run_id uuid, step text, attempt integer)
      where claim.run_id = given.run_id and claim.step = given.step and claim.attempt = given.attempt and claim.job_id is not null
-    returning claim.limits, given.closes_ms`);
+    returning claim.run_id, claim.step, claim.attempt, claim.limits`);
 }
 
 /** The first claims in the queue of each key whose runs can use permits, in their order of arrival. */
@@ -277,7 +278,7 @@ export async function claimUse(
 ): Promise<readonly StepLimitUseView[]> {
   const rows = await db.query<{ latest: StepLimit; in_use: number; waiting: number }>(sql`
     select claim.limits -> (array_position(claim.keys, key) - 1) as latest, in_use, waiting
-      from (select key, max(id) as id, sum(in_use)::integer as in_use, sum(waiting)::integer as waiting
+      from (select key, max(id) as id, least(sum(in_use), ${INTEGER_MAX})::integer as in_use, sum(waiting)::integer as waiting
               from (select line as key, id, 0 as in_use, 1 as waiting from baton.step_claim
                      where namespace_id = ${namespaceId} and line is not null
                     union all
@@ -318,7 +319,7 @@ export function stepKeyGet(
      where namespace_id = ${namespaceId} and key = any(${textArray(keys)}::text[])`);
 }
 
-/** Moves the times of keys forward, never back: `next_ms` is the rate's next planned start, and `opens_ms` the end of a `RateLimited`. */
+/** Writes the times of keys: `next_ms` is the rate's next planned start, and `opens_ms` the end of a `RateLimited`, which never moves back. */
 export async function stepKeyPut(
   tx: Db,
   namespaceId: number,
@@ -331,7 +332,7 @@ export async function stepKeyPut(
       from ${recordset(keys)} as given(key text, next_ms float8, opens_ms float8)
      group by key
         on conflict (namespace_id, key) do update
-       set next_ms = greatest(stored.next_ms, excluded.next_ms), opens_ms = greatest(stored.opens_ms, excluded.opens_ms)`,
+       set next_ms = coalesce(excluded.next_ms, stored.next_ms), opens_ms = greatest(stored.opens_ms, excluded.opens_ms)`,
     "step_limit_key_put",
   );
 }

@@ -11,15 +11,17 @@
  */
 import type { Db } from "../../../db/db.ts";
 import { mergeEffects, type Effects } from "../../../engine/jobs/transactions/effects.ts";
-import { limitsToClose, type PermitKey } from "../../../engine/limits/domain/permits.ts";
+import { closedForMs } from "../../../engine/limits/domain/breaker.ts";
+import type { PermitKey } from "../../../engine/limits/domain/permits.ts";
 import type { CheckedRecord } from "../../functions/domain/checked-record.ts";
 import type { FunctionDraft } from "../../functions/domain/function-draft.ts";
 import { isFinal } from "../../functions/domain/history.ts";
-import { answerTo, keyOf } from "../../functions/domain/step-limit.ts";
+import { answerTo, keyOf, type Grant } from "../../functions/domain/step-limit.ts";
 import { admitSteps, type Claim } from "../domain/step-admission.ts";
 import type { ScopedCheckpoint } from "../../functions/store/function-record.ts";
 import * as store from "../store/step-claim.ts";
 import { resumeTimer, timerInsert } from "../../runs/store/timer.ts";
+import { breakersOf, grantOf, nameOf, releaseSteps } from "./step-reports.ts";
 
 /** How many steps of one queue a transaction reads. */
 const QUEUE_READ_MAX = 100;
@@ -47,7 +49,7 @@ export async function exchangePermits(
   const effects: Effects[] = [];
   for (const [namespaceId, own] of byNamespace) {
     // First, so that the steps that ask in these checkpoints can use the permits.
-    const freed = await release(tx, namespaceId, own);
+    const freed = await releaseSteps(tx, namespaceId, own);
     const asked = own.flatMap(claimsOf);
     // A step may ask more than once in these checkpoints, and one statement cannot write a row twice.
     const claims = [...new Map(asked.map(({ claim }) => [nameOf(claim), claim])).values()];
@@ -59,9 +61,8 @@ export async function exchangePermits(
         : await Promise.all([store.claimKeys(tx, claims), store.claimPut(tx, namespaceId, claims)]);
     const keys = [...freed, ...left.map(({ key }) => key), ...keysOf(asking)];
     const moved = await advanceQueues(tx, namespaceId, [...new Set(keys)], asking);
-    const started = new Set(moved.started.map(nameOf));
     for (const { sent, claim } of asked)
-      answers.set(sent, answerTo({ ...sent, limits: claim.limits }, started.has(nameOf(claim))));
+      answers.set(sent, answerTo({ ...sent, limits: claim.limits }, moved.grants.get(nameOf(claim))));
     effects.push(moved.effects);
   }
   return { answers, effects: mergeEffects(effects) };
@@ -76,17 +77,18 @@ export async function advanceQueues(
   namespaceId: number,
   keys: readonly string[],
   asking: readonly store.ClaimRow[] = [],
-): Promise<{ readonly started: readonly store.ClaimRow[]; readonly effects: Effects }> {
+): Promise<{ readonly grants: ReadonlyMap<string, Grant>; readonly effects: Effects }> {
   const [queued, nowMs] = await Promise.all([
     store.claimsWaiting(tx, namespaceId, keys, QUEUE_READ_MAX),
     store.claimClockMs(tx),
   ]);
-  if (queued.length + asking.length === 0) return { started: [], effects: {} };
+  if (queued.length + asking.length === 0) return { grants: new Map(), effects: {} };
   // A step needs all its keys, so the decision also needs the use of keys that the caller has not named.
   const wanted = [...new Set(keysOf([...queued, ...asking]))];
-  const [active, times] = await Promise.all([
+  const [active, times, breakers] = await Promise.all([
     store.claimsActive(tx, namespaceId, wanted, { fromMs: nowMs - RESERVED_MS, toMs: nowMs + 1 }),
     store.stepKeyGet(tx, namespaceId, wanted),
+    breakersOf(tx, namespaceId, [...queued, ...asking]),
   ]);
   const claims = new Map<number, store.ClaimRow & Claim>();
   for (const row of active)
@@ -102,6 +104,11 @@ export async function advanceQueues(
   for (const { key, next_ms: next, opens_ms: opens } of times) {
     const nextInMs = next === null ? undefined : next - nowMs;
     stored.set(key, { inUse: 0, nextInMs, closedForMs: Math.max(0, (opens ?? 0) - nowMs) });
+  }
+  for (const [key, state] of breakers) {
+    const known = stored.get(key);
+    const closedMs = Math.max(known?.closedForMs ?? 0, closedForMs(state, nowMs));
+    stored.set(key, { ...known, inUse: 0, closedForMs: closedMs, concurrency: state?.concurrency });
   }
   const { started, waiting, nextMs } = admitSteps([...claims.values()], stored, nowMs);
   // `is_outdated` says that a newer worker has replaced the one that asked, so the step may have other limits. It is woken before it is
@@ -129,7 +136,8 @@ export async function advanceQueues(
     used.length > 0 && store.stepKeyPut(tx, namespaceId, used),
   ]);
   const firstMs = timers.reduce((least, { dueMs = nowMs }) => Math.min(least, dueMs), Infinity);
-  return { started, effects: timers.length === 0 ? {} : { timerInMs: firstMs - nowMs } };
+  const grants = new Map(started.map((claim) => [nameOf(claim), grantOf(claim, breakers, nowMs)]));
+  return { grants, effects: timers.length === 0 ? {} : { timerInMs: firstMs - nowMs } };
 }
 
 /** Withdraws the claims of the steps that a decision has ended or discarded, so that no permits are reserved for them. */
@@ -140,29 +148,6 @@ export async function leaveQueues(
   if ((anew ?? end) !== undefined) return store.claimWithdraw(tx, facts.id);
   const names = records.flatMap((one) => (one.kind === "step" && isFinal(one) ? one.name : []));
   if (names.length > 0) await store.claimWithdraw(tx, facts.id, names);
-}
-
-/** Deletes the claims of ended attempts, and closes keys after a `RateLimited`. @returns the keys whose permits are free again */
-async function release(
-  tx: Db,
-  namespaceId: number,
-  checkpoints: readonly ScopedCheckpoint[],
-): Promise<readonly string[]> {
-  const ended = checkpoints.flatMap(({ runId, records }) =>
-    records.flatMap(({ record: { name, attempts = 0 }, release: given }) =>
-      given ? [{ run_id: runId, step: name, attempt: attempts, closes_ms: given.closesMs }] : [],
-    ),
-  );
-  if (ended.length === 0) return [];
-  const [rows, nowMs] = await Promise.all([store.claimRelease(tx, ended), store.claimClockMs(tx)]);
-  const closed = rows.flatMap(({ limits, closes_ms: forMs }) => {
-    // `limitsToClose` never closes a limit of the whole namespace. No limit of a step is one, so each is passed with a `task`.
-    const own = limits.map(({ name = "", key, rate }) => ({ name, key, rate, task: name }));
-    const keys = forMs > 0 ? limitsToClose(own).map(keyOf) : [];
-    return keys.map((key) => ({ key, next_ms: null, opens_ms: nowMs + forMs }));
-  });
-  if (closed.length > 0) await store.stepKeyPut(tx, namespaceId, closed);
-  return keysOf(rows);
 }
 
 /** The claims that the records of a checkpoint ask for. Each is for the next attempt of its step. */
@@ -182,8 +167,4 @@ function claimsOf(
 
 function keysOf(claims: readonly Pick<Claim, "limits">[]): readonly string[] {
   return claims.flatMap(({ limits }) => limits.map(keyOf));
-}
-
-function nameOf(claim: Pick<store.ClaimRow, "run_id" | "step">): string {
-  return `${claim.run_id} ${claim.step}`;
 }

@@ -1,0 +1,115 @@
+/**
+ * The circuit breaker of one key, for jobs and for steps. The caller stores the state.
+ *
+ * Consecutive failures trip the breaker. The key then runs one attempt at a time, a **probe**, at growing intervals. A failure that trips
+ * the breaker or follows the trip is **excused**: it uses up no attempt of its job. After a successful probe, each success lets one more
+ * attempt run at the same time, until the state is forgotten.
+ *
+ * A poison job must not stop a healthy key. So the key closes only if two different jobs have failed one after the other. If the same job
+ * fails again, only that job waits, and another may probe at once. After any success, the poison job's failures count again.
+ */
+import { cutText, storableText } from "../../../base/cut-text.ts";
+import type { JobError } from "../../jobs/domain/job.ts";
+import type { Breaker } from "./limit-view.ts";
+
+/** With these, an outage of an hour sees 17 probes, and work resumes within 5 minutes of its end. */
+const DEFAULTS = { failures: 5, probeMs: 5_000, probeMaxMs: 300_000, giveUpMs: 86_400_000 };
+/** A key that runs this many attempts at once after an outage has recovered. */
+const CONCURRENCY_MAX = 64;
+/** A job whose probe has closed the key waits this many intervals, so that the next two probes are other jobs, whatever its priority. */
+const INTERVALS_SAT_OUT = 2.5;
+const ERROR_CHARACTERS_MAX = 500;
+
+/** Times are milliseconds since 1970, by the database's clock. Statements read `concurrency`, `trip` and `last` from the stored JSON. */
+export interface BreakerState {
+  /** Failures since the latest success. */
+  readonly failureCount: number;
+  /** The most attempts that may run at the same time. Absent: any number. */
+  readonly concurrency?: number | undefined;
+  readonly last?: Pick<JudgedAttempt, "callId" | "workId"> & { readonly error: string };
+  readonly trip?: {
+    readonly atMs: number;
+    readonly failedProbeCount: number;
+    readonly probeAtMs: number;
+    /** No attempt starts before `probeAtMs`. Otherwise only the job that has failed last waits for that time. */
+    readonly isClosed: boolean;
+  };
+}
+
+/** An attempt that says something about the provider. A fatal error, a snooze, a cancel or a lost worker does not. */
+export interface JudgedAttempt {
+  /** Identifies the job, the step or the batch. */
+  readonly callId: string;
+  /** The id of the job, or of the step's run. */
+  readonly workId: string;
+  readonly isBatch?: boolean | undefined;
+  readonly maxAttempts: number;
+  /** Absent: the attempt has succeeded. */
+  readonly failure?: JobError | undefined;
+}
+
+export interface BreakerChange {
+  /** Undefined: the key is healthy. It is the given object if nothing has changed. */
+  readonly state: BreakerState | undefined;
+  /** Set if the failure is excused: how long its job must wait at least. */
+  readonly excusedWaitMs?: number | undefined;
+}
+
+/** How long the breaker keeps all attempts of its key from starting. */
+export function closedForMs(state: BreakerState | undefined, nowMs: number): number {
+  return state?.trip?.isClosed === true ? Math.max(0, state.trip.probeAtMs - nowMs) : 0;
+}
+
+/** What follows from the end of an attempt. */
+export function afterAttempt(
+  state: BreakerState | undefined,
+  breaker: Breaker,
+  attempt: JudgedAttempt,
+  nowMs: number,
+): BreakerChange {
+  const { callId, workId, failure, maxAttempts } = attempt;
+  // An attempt that ends while the key is closed began before the trip, and so is no probe. The items of a batch share one request.
+  const isKnown =
+    closedForMs(state, nowMs) > 0 || (attempt.isBatch === true && state?.last?.callId === callId);
+  if (failure === undefined)
+    return { state: closedForMs(state, nowMs) > 0 ? state : afterSuccess(state) };
+  const { failures = DEFAULTS.failures, giveUpMs = DEFAULTS.giveUpMs } = breaker;
+  const trip = state?.trip;
+  // With one attempt, the user has asked that the job is never repeated.
+  const mayExcuse = maxAttempts > 1 && nowMs - (trip?.atMs ?? nowMs) < giveUpMs;
+  if (isKnown) return { state, excusedWaitMs: mayExcuse && trip !== undefined ? 0 : undefined };
+
+  const error = storableText(cutText(`${failure.code}: ${failure.message}`, ERROR_CHARACTERS_MAX));
+  const failureCount = (state?.failureCount ?? 0) + 1;
+  const counted = { ...state, failureCount, last: { callId, workId, error } };
+  // The only job of a key, such as the first in an order, would die before the trip if it had fewer attempts than `failures`.
+  const threshold = maxAttempts > 1 ? Math.min(failures, maxAttempts) : failures;
+  if (trip === undefined && failureCount < threshold) return { state: counted };
+
+  const failedProbeCount = trip === undefined ? 0 : trip.failedProbeCount + 1;
+  const waitMs = probeWaitMs(breaker, failedProbeCount);
+  const isClosed = state?.last?.callId !== callId;
+  const next = { atMs: trip?.atMs ?? nowMs, failedProbeCount, probeAtMs: nowMs + waitMs, isClosed };
+  const ownWaitMs = isClosed ? Math.ceil(waitMs * INTERVALS_SAT_OUT) : waitMs;
+  return {
+    state: { ...counted, concurrency: 1, trip: next },
+    excusedWaitMs: mayExcuse ? ownWaitMs : undefined,
+  };
+}
+
+function afterSuccess(state: BreakerState | undefined): BreakerState | undefined {
+  const concurrency = (state?.concurrency ?? CONCURRENCY_MAX) + 1;
+  return concurrency > CONCURRENCY_MAX ? undefined : { failureCount: 0, concurrency };
+}
+
+function probeWaitMs(breaker: Breaker, failedProbeCount: number): number {
+  const { probeMs = DEFAULTS.probeMs } = breaker;
+  const { probeMaxMs = Math.max(probeMs, DEFAULTS.probeMaxMs) } = breaker;
+  return Math.min(probeMaxMs, probeMs * 2 ** failedProbeCount);
+}
+
+/** The longest of the waits with which a failure is excused under several breakers. One excuse is enough. */
+export function longestWaitMs(changes: readonly BreakerChange[]): number | undefined {
+  const waits = changes.flatMap(({ excusedWaitMs }) => excusedWaitMs ?? []);
+  return waits.length === 0 ? undefined : Math.max(...waits);
+}

@@ -1,0 +1,133 @@
+/** Statements about `baton.breaker`, the state of the circuit breakers of jobs and steps. A healthy key has no row. */
+import { textArray } from "../../../db/array-parameter.ts";
+import type { Db } from "../../../db/db.ts";
+import { sql, type Statement } from "../../../db/sql.ts";
+import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
+import { isAsked, namespaceName } from "../../risks/store/risk.ts";
+import type { BreakerState } from "../domain/breaker.ts";
+import type { TrippedBreakerView } from "../domain/limit-view.ts";
+
+/** The state of a key of jobs, or null. A limit that has lost its breaker ignores the state that is left. */
+export function breakerOf(key: Statement): Statement {
+  return sql`(select breaker.state from baton.breaker
+               where breaker.key = ${key}
+                 and (select definition->'breaker' is not null from baton.job_limit where id = split_part(${key}, ':', 1)::integer))`;
+}
+
+export async function breakerGet(
+  tx: Db,
+  namespaceId: number,
+  keys: readonly string[],
+): Promise<Map<string, BreakerState | undefined>> {
+  const rows = await tx.query<{ readonly key: string; readonly state: BreakerState }>(
+    sql`select key, state from baton.breaker where key = any(${textArray(keys)}::text[]) and namespace_id = ${namespaceId}`,
+    "breaker_get",
+  );
+  return new Map(rows.map(({ key, state }) => [key, state]));
+}
+
+export interface BreakerRow {
+  readonly key: string;
+  readonly namespaceId: number;
+  /** Undefined deletes the row. */
+  readonly state: BreakerState | undefined;
+}
+
+/** Writes the states of distinct keys that this transaction has locked. */
+export async function breakerPut(tx: Db, rows: readonly BreakerRow[]): Promise<void> {
+  await tx.query(
+    sql`
+    with given as (
+      select * from json_to_recordset(${JSON.stringify(rows)}::text::json) as given(key text, "namespaceId" integer, state jsonb)
+    ),
+    healthy as (
+      delete from baton.breaker using given
+       where given.state is null and breaker.key = given.key and breaker.namespace_id = given."namespaceId"
+    )
+    insert into baton.breaker (key, namespace_id, state)
+    select key, "namespaceId", state from given where state is not null
+        on conflict (key, namespace_id) do update set state = excluded.state, updated_at = baton.clock()`,
+    "breaker_put",
+  );
+}
+
+/** The tripped breakers. A key of steps is a JSON array of the limit's name and the value, and a key of jobs begins with its limit's id. */
+const tripped = sql`(
+  select breaker.namespace_id, breaker.key as id, breaker.state, is_of_steps,
+         case when is_of_steps then breaker.key::json->>0 else job_limit.name end as limit_name,
+         case when is_of_steps then coalesce(breaker.key::json->>1, '') else substr(breaker.key, strpos(breaker.key, ':') + 1) end as value
+    from baton.breaker
+   cross join lateral (select breaker.key like '[%' as is_of_steps) as kind
+    left join baton.job_limit on job_limit.id::text = split_part(breaker.key, ':', 1)
+   where breaker.state ? 'trip' and (is_of_steps or job_limit.definition->'breaker' is not null))`;
+
+/** Lists tripped breakers, the oldest first. With `workId`, only those under which that job or run waits or probes. */
+export async function breakerList(
+  db: Db,
+  query: RiskQuery,
+): Promise<readonly (TrippedBreakerView & { readonly namespace: string })[]> {
+  const { workId = null } = query;
+  const rows = await db.query<
+    Record<"namespace" | "limit_name" | "value", string> & {
+      readonly is_of_steps: boolean;
+      readonly state: Required<BreakerState>;
+    }
+  >(sql`
+    select ${namespaceName}, limit_name, value, is_of_steps, state
+      from ${tripped} as tripped
+     where ${isAsked(query)}
+       and (${workId}::uuid is null
+            or id in (select json_object_keys(permits) from baton.job where job.id = ${workId} or job.run_id = ${workId}
+                      union all
+                      select unnest(keys) from baton.step_claim where run_id = ${workId})
+            or state->'last'->>'workId' = ${workId}::uuid::text)
+     order by state->'trip'->'atMs', id
+     limit ${FOUND_MAX}`);
+  return rows.map(({ state: { trip, last }, ...row }) => ({
+    ...{ namespace: row.namespace, limit: row.limit_name, key: row.value },
+    ...{ trippedAt: new Date(trip.atMs), nextProbeAt: new Date(trip.probeAtMs) },
+    lastError: last.error,
+    ...(row.is_of_steps ? { runId: last.workId } : { jobId: last.workId }),
+  }));
+}
+
+/**
+ * Forgets a tripped breaker. The job that has failed last is made due, because it waits for the next probe outside its key.
+ *
+ * @returns the keys that had one. A limit of jobs and a limit of steps can have the same name
+ */
+export function breakerReset(
+  tx: Db,
+  namespaceId: number,
+  limit: string,
+  value: string,
+): Promise<readonly { readonly key: string; readonly is_of_steps: boolean }[]> {
+  return tx.query(sql`
+    with gone as (
+      delete from baton.breaker using ${tripped} as tripped
+       where (breaker.key, breaker.namespace_id) = (tripped.id, tripped.namespace_id)
+         and tripped.namespace_id = ${namespaceId} and limit_name = ${limit} and value = ${value}
+      returning breaker.key, is_of_steps, (breaker.state->'last'->>'workId')::uuid as work_id
+    ),
+    hastened as (
+      update baton.job set run_at = baton.clock()
+       where id = any(array(select id from baton.job
+                             where id = any(array(select work_id from gone)) and state = 'scheduled'
+                               for update skip locked))
+    )
+    select key, is_of_steps from gone`);
+}
+
+/** Deletes the states of keys in which no attempt has ended for a day. @returns how many */
+export async function breakerPrune(db: Db, limit: number): Promise<number> {
+  const rows = await db.query(sql`
+    delete from baton.breaker
+     where (key, namespace_id) in (
+             select key, namespace_id from baton.breaker
+              where updated_at < baton.clock() - interval '1 day'
+              order by key, namespace_id
+              limit ${limit}
+                for update skip locked)
+    returning namespace_id`);
+  return rows.length;
+}
