@@ -1,9 +1,12 @@
 /** The order of the list, the exit code of `doctor`, and how long past trouble stays. */
 import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
 import { describe, it } from "node:test";
 
 import { Fatal, task } from "@baton/sdk";
 
+import { FINGERPRINT_PREFIX } from "../../src/engine/jobs/domain/error-fingerprint.ts";
+import { KEPT_KINDS } from "../../src/engine/risks/domain/risks.ts";
 import { present } from "../engine/a-job.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
 import { until } from "../until.ts";
@@ -91,6 +94,21 @@ describe("the list of risks", () => {
       (await place.client.risks()).map(({ kind, count }) => [kind, count]),
       [["jobs_dead", 1]],
     );
+  });
+
+  it("says that a mistyped name matches nothing, and accepts the right one twice", async (t) => {
+    const place = await aPlace(baton, t);
+    await place.deploy({ tasks: [dies] });
+    await assert.rejects((await place.client.enqueue("dies", null)).result());
+    const nothing = { code: "invalid_argument", message: /Nothing was dismissed/ };
+
+    for (const kind of KEPT_KINDS)
+      for (const name of ["deis", randomUUID(), `${FINGERPRINT_PREFIX}0123456789abcdef`])
+        await assert.rejects(place.client.dismissRisk(kind, { name }), nothing);
+    await assert.rejects(place.client.dismissRisk("jobs_in_doubt", { name: "dies" }), nothing);
+    await assert.rejects(place.run("baton risks dismiss jobs_dead deis"));
+    await place.client.dismissRisk("jobs_dead", { name: "dies" });
+    await place.client.dismissRisk("jobs_dead", { name: "dies" });
   });
 
   it("refuses to dismiss what ends with its cause, or an empty name", async () => {

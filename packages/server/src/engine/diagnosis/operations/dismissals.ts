@@ -11,12 +11,17 @@ import { KEPT_KINDS, RISKS, type RiskKind } from "../../risks/domain/risks.ts";
 import { dismissalPut, dismissalPutRuns } from "../../risks/store/dismissal.ts";
 import { SUBJECT_CHARACTERS_MAX } from "../../risks/store/risk.ts";
 import { knownErrorPut } from "../store/error-group.ts";
+import { subjectExists } from "../store/risk-subject.ts";
 
 /** An error group is dismissed by marking it as known, so that both ways hide the same jobs. */
 const ERROR_GROUP_KINDS: ReadonlySet<RiskKind> = new Set(["jobs_dead", "jobs_in_doubt"]);
 
 export const DISMISSALS = {
-  /** Changes no job or run. A subject that does not exist is no error, so the call can be repeated. @throws AppError invalid_argument */
+  /**
+   * Changes no job or run. A subject that is already dismissed is no error, so the call can be repeated.
+   *
+   * @throws AppError invalid_argument, also if nothing of the kind has the name
+   */
   riskDismiss: operation({
     ...IN_NAMESPACE,
     permission: "jobs:change",
@@ -44,6 +49,15 @@ export const DISMISSALS = {
           field: "name",
           message: "name must not be empty. Leave it out to dismiss all subjects.",
         });
+      const namespaceIds = maySeeInstallation(caller) ? [0, namespaceId] : [namespaceId];
+      if (
+        name !== undefined &&
+        !(await withRetry(db, () => subjectExists(db, namespaceIds, kind, name)))
+      )
+        refuse({
+          field: "name",
+          message: `Nothing was dismissed: no subject of ${kind} matches ${show(name)}. Check the name and the namespace in the list of risks.`,
+        });
       const dismissal = { kind, name, before };
       if (ERROR_GROUP_KINDS.has(kind) && name !== undefined && isFingerprint(name)) {
         const known = { fingerprint: name, by: caller.name, note: undefined, before };
@@ -51,7 +65,6 @@ export const DISMISSALS = {
       }
       if (kind === "runs_failed" && name !== undefined && !isUuid(name))
         return withRetry(db, () => dismissalPutRuns(db, namespaceId, dismissal));
-      const namespaceIds = maySeeInstallation(caller) ? [0, namespaceId] : [namespaceId];
       return withRetry(db, () => dismissalPut(db, namespaceIds, dismissal));
     },
   }),
