@@ -104,7 +104,12 @@ describe("the forms of the dashboard", { skip: whyNoBrowser() }, () => {
     await button.click();
 
     await scope.getByRole("alert").waitFor();
-    await scope.getByText("may be out of date").waitFor();
+    const strip = scope.getByText("may be out of date");
+    await strip.waitFor();
+    await page.setViewportSize({ width: 390, height: 700 });
+    const { y = 0, height = 0 } = (await strip.boundingBox()) ?? {};
+    assert.equal(Math.round(y + height), 700, "The strip must leave the header free");
+    await checkScreen(page, "held-page");
     assert.equal(await fieldIn(scope, "Comment").inputValue(), "Checked");
     page.once("dialog", (question) => void question.accept());
     await buttonIn(scope, "Back").click();
