@@ -1504,8 +1504,10 @@ type ListRunsRequest struct {
 	HasUnresolved  *bool                  `protobuf:"varint,13,opt,name=has_unresolved,json=hasUnresolved,proto3,oneof" json:"has_unresolved,omitempty"`
 	Activity       *string                `protobuf:"bytes,14,opt,name=activity,proto3,oneof" json:"activity,omitempty"`
 	PinnedVersion  *string                `protobuf:"bytes,15,opt,name=pinned_version,json=pinnedVersion,proto3,oneof" json:"pinned_version,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Leaves out the runs whose work a copy has taken over, and the child runs whose work a parent has repeated or skipped.
+	HideRepaired  *bool `protobuf:"varint,16,opt,name=hide_repaired,json=hideRepaired,proto3,oneof" json:"hide_repaired,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListRunsRequest) Reset() {
@@ -1641,6 +1643,13 @@ func (x *ListRunsRequest) GetPinnedVersion() string {
 		return *x.PinnedVersion
 	}
 	return ""
+}
+
+func (x *ListRunsRequest) GetHideRepaired() bool {
+	if x != nil && x.HideRepaired != nil {
+		return *x.HideRepaired
+	}
+	return false
 }
 
 type ListRunsResponse struct {
@@ -6161,7 +6170,9 @@ type RunFilter struct {
 	// Unfinished runs that are pinned to this code version.
 	PinnedVersion *string `protobuf:"bytes,14,opt,name=pinned_version,json=pinnedVersion,proto3,oneof" json:"pinned_version,omitempty"`
 	// ChangeMany refuses a filter without conditions, unless this is true. Conditions still apply, and other calls ignore it.
-	All           *bool `protobuf:"varint,15,opt,name=all,proto3,oneof" json:"all,omitempty"`
+	All *bool `protobuf:"varint,15,opt,name=all,proto3,oneof" json:"all,omitempty"`
+	// Leaves out the runs whose work a copy has taken over, and the child runs whose work a parent has repeated or skipped.
+	HideRepaired  *bool `protobuf:"varint,16,opt,name=hide_repaired,json=hideRepaired,proto3,oneof" json:"hide_repaired,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6297,6 +6308,13 @@ func (x *RunFilter) GetPinnedVersion() string {
 func (x *RunFilter) GetAll() bool {
 	if x != nil && x.All != nil {
 		return *x.All
+	}
+	return false
+}
+
+func (x *RunFilter) GetHideRepaired() bool {
+	if x != nil && x.HideRepaired != nil {
+		return *x.HideRepaired
 	}
 	return false
 }
@@ -7423,7 +7441,7 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x06branch\x18\x02 \x01(\x05H\x00R\x06branch\x88\x01\x01\x12\x15\n" +
 	"\x06job_id\x18\x03 \x01(\tR\x05jobId\x12%\n" +
 	"\x04line\x18\x04 \x01(\v2\x11.baton.v1.LogLineR\x04lineB\t\n" +
-	"\a_branch\"\xaf\x05\n" +
+	"\a_branch\"\xeb\x05\n" +
 	"\x0fListRunsRequest\x12\x1a\n" +
 	"\bworkflow\x18\x01 \x01(\tR\bworkflow\x12\x16\n" +
 	"\x06states\x18\x02 \x03(\tR\x06states\x12%\n" +
@@ -7441,11 +7459,13 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x0ffinished_before\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\x0efinishedBefore\x12*\n" +
 	"\x0ehas_unresolved\x18\r \x01(\bH\x01R\rhasUnresolved\x88\x01\x01\x12\x1f\n" +
 	"\bactivity\x18\x0e \x01(\tH\x02R\bactivity\x88\x01\x01\x12*\n" +
-	"\x0epinned_version\x18\x0f \x01(\tH\x03R\rpinnedVersion\x88\x01\x01B\b\n" +
+	"\x0epinned_version\x18\x0f \x01(\tH\x03R\rpinnedVersion\x88\x01\x01\x12(\n" +
+	"\rhide_repaired\x18\x10 \x01(\bH\x04R\fhideRepaired\x88\x01\x01B\b\n" +
 	"\x06_limitB\x11\n" +
 	"\x0f_has_unresolvedB\v\n" +
 	"\t_activityB\x11\n" +
-	"\x0f_pinned_version\"V\n" +
+	"\x0f_pinned_versionB\x10\n" +
+	"\x0e_hide_repaired\"V\n" +
 	"\x10ListRunsResponse\x12!\n" +
 	"\x04runs\x18\x01 \x03(\v2\r.baton.v1.RunR\x04runs\x12\x1f\n" +
 	"\vnext_cursor\x18\x02 \x01(\tR\n" +
@@ -7900,7 +7920,7 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"is_dry_run\x18\x03 \x01(\bR\bisDryRun\x12\x19\n" +
 	"\x05limit\x18\x04 \x01(\x05H\x00R\x05limit\x88\x01\x01\x12\x16\n" +
 	"\x06cursor\x18\x05 \x01(\tR\x06cursorB\b\n" +
-	"\x06_limit\"\x82\x06\n" +
+	"\x06_limit\"\xbe\x06\n" +
 	"\tRunFilter\x12\x1f\n" +
 	"\bworkflow\x18\x01 \x01(\tH\x00R\bworkflow\x88\x01\x01\x12\x16\n" +
 	"\x06states\x18\x02 \x03(\tR\x06states\x12*\n" +
@@ -7918,7 +7938,8 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x0ehas_unresolved\x18\f \x01(\bH\x05R\rhasUnresolved\x88\x01\x01\x12\x1f\n" +
 	"\bactivity\x18\r \x01(\tH\x06R\bactivity\x88\x01\x01\x12*\n" +
 	"\x0epinned_version\x18\x0e \x01(\tH\aR\rpinnedVersion\x88\x01\x01\x12\x15\n" +
-	"\x03all\x18\x0f \x01(\bH\bR\x03all\x88\x01\x01B\v\n" +
+	"\x03all\x18\x0f \x01(\bH\bR\x03all\x88\x01\x01\x12(\n" +
+	"\rhide_repaired\x18\x10 \x01(\bH\tR\fhideRepaired\x88\x01\x01B\v\n" +
 	"\t_workflowB\x11\n" +
 	"\x0f_correlation_idB\x06\n" +
 	"\x04_tagB\f\n" +
@@ -7928,7 +7949,8 @@ const file_baton_v1_workflow_proto_rawDesc = "" +
 	"\x0f_has_unresolvedB\v\n" +
 	"\t_activityB\x11\n" +
 	"\x0f_pinned_versionB\x06\n" +
-	"\x04_all\"?\n" +
+	"\x04_allB\x10\n" +
+	"\x0e_hide_repaired\"?\n" +
 	"\x10CountRunsRequest\x12+\n" +
 	"\x06filter\x18\x01 \x01(\v2\x13.baton.v1.RunFilterR\x06filter\"\xd1\x01\n" +
 	"\tRunCounts\x120\n" +

@@ -25,10 +25,8 @@ const OVER_MS = 20_000;
 export const PAGE_STEPS = 10_000;
 
 /** Runs of a filter, newest first, page by page. */
-export const runPages = (
-  filter: RunFilter & { readonly hideRepaired?: boolean },
-  limit = PAGE_ROWS,
-) => pagesOf<RunPage>(["runs", filter, limit], "runs", { ...filter, limit });
+export const runPages = (filter: RunFilter, limit = PAGE_ROWS) =>
+  pagesOf<RunPage>(["runs", filter, limit], "runs", { ...filter, limit });
 
 /** A run whose payloads are JSON text, exactly as the server has them. */
 export interface RunDetails {

@@ -13,6 +13,7 @@ const FILTER_NAMES = [
   "parentId",
   "errorCode",
   "hasUnresolved",
+  "hideRepaired",
   "pinnedVersion",
   "createdAfter",
   "finishedAfter",

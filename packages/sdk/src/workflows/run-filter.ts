@@ -17,6 +17,8 @@ export interface RunFilter {
   readonly errorCode?: string | undefined;
   /** True matches runs with unresolved steps, and false matches runs without any. */
   readonly hasUnresolved?: boolean | undefined;
+  /** Leaves out the runs whose work a copy has taken over, and the child runs whose work a parent has repeated or skipped. */
+  readonly hideRepaired?: boolean | undefined;
   /** Unfinished runs that are pinned to this code version. */
   readonly pinnedVersion?: string | undefined;
   readonly createdAfter?: Date | string | undefined;
@@ -44,6 +46,7 @@ export function toWireRunFilter(filter: RunFilter): wire.RunFilter {
     runIds: [],
     activity: filter.activity,
     hasUnresolved: filter.hasUnresolved,
+    hideRepaired: filter.hideRepaired,
     pinnedVersion: filter.pinnedVersion,
     errorCode: shared.errorCode,
     createdAfter: shared.createdAfter,

@@ -8,9 +8,11 @@ import { RunList } from "./run-list.tsx";
 const SHOWN_RUNS = 5;
 const RECENT_MS = 24 * 60 * 60_000;
 
-/** Runs that failed in the last 24 hours, unless a copy has taken over; nothing when there are none. */
+/** Runs that failed in the last 24 hours, unless they are repaired; nothing when there are none. */
 export function FailedRuns() {
-  const { data } = useInfiniteQuery(runPages({ state: "failed", hideRepaired: true }, SHOWN_RUNS));
+  const { data } = useInfiniteQuery(
+    runPages({ state: "failed", hideRepaired: "true" }, SHOWN_RUNS),
+  );
   const since = serverNow() - RECENT_MS;
   const runs = data?.pages[0]?.items.filter(
     ({ finishedAt }) => finishedAt !== null && Date.parse(finishedAt) > since,

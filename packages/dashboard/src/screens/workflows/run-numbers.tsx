@@ -7,7 +7,7 @@ import { numberText } from "../../parts/count-text.ts";
 import { Section } from "../../parts/page.tsx";
 import styles from "../overview.module.css";
 
-const FAILED = { state: "failed", finishedAfter: "24h" };
+const FAILED = { state: "failed", finishedAfter: "24h", hideRepaired: "true" };
 
 /** The figures of runs, each a link to its list; nothing while all are known to be 0. */
 export function RunNumbers({ unfinished }: { readonly unfinished: RunCounts }) {

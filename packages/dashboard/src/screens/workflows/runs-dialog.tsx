@@ -31,13 +31,14 @@ const WORDS = {
 /** The filter of the API, without the runs that come, or fail again, after now. */
 function frozen({
   kind,
-  runs: { state, createdAfter, finishedAfter, hasUnresolved, ...others },
+  runs: { state, createdAfter, finishedAfter, hasUnresolved, hideRepaired, ...others },
 }: RunsQuestion): object {
   const nowMs = serverNow();
   const hasEnded = kind === "delete" || (kind === "retry" && state !== "running");
   return {
     ...others,
     hasUnresolved: hasUnresolved && hasUnresolved === "true",
+    hideRepaired: hideRepaired && hideRepaired === "true",
     states: state && [state],
     createdAfter: createdAfter && instantOf(createdAfter, nowMs),
     finishedAfter: finishedAfter && instantOf(finishedAfter, nowMs),

@@ -51,6 +51,12 @@ const filterQuery = {
   pinnedVersion: Type.Optional(
     Type.String({ description: "Unfinished runs that are pinned to this code version." }),
   ),
+  hideRepaired: Type.Optional(
+    Type.Boolean({
+      description:
+        "Leaves out the runs whose work a copy has taken over, and the child runs whose work a parent has repeated or skipped.",
+    }),
+  ),
   ...times,
 };
 
@@ -59,13 +65,7 @@ export function runListRoutes(app: HttpApp): void {
   route("GET /runs", {
     operationId: "listRuns",
     summary: "Runs, newest first",
-    query: {
-      ...filterQuery,
-      hideRepaired: Type.Optional(
-        Type.Boolean({ description: "Leaves out the runs whose work a copy has taken over." }),
-      ),
-      ...paging(),
-    },
+    query: { ...filterQuery, ...paging() },
     response: { 200: viewOf(RunPage), ...refusals(400) },
     handler: ({ query: { limit, cursor, state, ...filter }, operations }) =>
       forDisplay(operations).runList({

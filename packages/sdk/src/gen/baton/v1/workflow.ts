@@ -259,7 +259,11 @@ export interface ListRunsRequest {
   finishedBefore: Date | undefined;
   hasUnresolved?: boolean | undefined;
   activity?: string | undefined;
-  pinnedVersion?: string | undefined;
+  pinnedVersion?:
+    | string
+    | undefined;
+  /** Leaves out the runs whose work a copy has taken over, and the child runs whose work a parent has repeated or skipped. */
+  hideRepaired?: boolean | undefined;
 }
 
 export interface ListRunsResponse {
@@ -1023,7 +1027,11 @@ export interface RunFilter {
     | string
     | undefined;
   /** ChangeMany refuses a filter without conditions, unless this is true. Conditions still apply, and other calls ignore it. */
-  all?: boolean | undefined;
+  all?:
+    | boolean
+    | undefined;
+  /** Leaves out the runs whose work a copy has taken over, and the child runs whose work a parent has repeated or skipped. */
+  hideRepaired?: boolean | undefined;
 }
 
 export interface CountRunsRequest {
@@ -3087,6 +3095,7 @@ function createBaseListRunsRequest(): ListRunsRequest {
     hasUnresolved: undefined,
     activity: undefined,
     pinnedVersion: undefined,
+    hideRepaired: undefined,
   };
 }
 
@@ -3136,6 +3145,9 @@ export const ListRunsRequest: MessageFns<ListRunsRequest> = {
     }
     if (message.pinnedVersion !== undefined) {
       writer.uint32(122).string(message.pinnedVersion);
+    }
+    if (message.hideRepaired !== undefined) {
+      writer.uint32(128).bool(message.hideRepaired);
     }
     return writer;
   },
@@ -3273,6 +3285,14 @@ export const ListRunsRequest: MessageFns<ListRunsRequest> = {
             message.pinnedVersion = reader.string();
             continue;
           }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.hideRepaired = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3305,6 +3325,7 @@ export const ListRunsRequest: MessageFns<ListRunsRequest> = {
     message.hasUnresolved = object.hasUnresolved ?? undefined;
     message.activity = object.activity ?? undefined;
     message.pinnedVersion = object.pinnedVersion ?? undefined;
+    message.hideRepaired = object.hideRepaired ?? undefined;
     return message;
   },
 };
@@ -9300,6 +9321,7 @@ function createBaseRunFilter(): RunFilter {
     activity: undefined,
     pinnedVersion: undefined,
     all: undefined,
+    hideRepaired: undefined,
   };
 }
 
@@ -9349,6 +9371,9 @@ export const RunFilter: MessageFns<RunFilter> = {
     }
     if (message.all !== undefined) {
       writer.uint32(120).bool(message.all);
+    }
+    if (message.hideRepaired !== undefined) {
+      writer.uint32(128).bool(message.hideRepaired);
     }
     return writer;
   },
@@ -9486,6 +9511,14 @@ export const RunFilter: MessageFns<RunFilter> = {
             message.all = reader.bool();
             continue;
           }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.hideRepaired = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -9518,6 +9551,7 @@ export const RunFilter: MessageFns<RunFilter> = {
     message.activity = object.activity ?? undefined;
     message.pinnedVersion = object.pinnedVersion ?? undefined;
     message.all = object.all ?? undefined;
+    message.hideRepaired = object.hideRepaired ?? undefined;
     return message;
   },
 };

@@ -29,6 +29,12 @@ export const RunFilterSchema = Type.Object(
     pinnedVersion: optional(
       Type.String({ description: "Unfinished runs that are pinned to this code version." }),
     ),
+    hideRepaired: optional(
+      Type.Boolean({
+        description:
+          "Leaves out the runs whose work a copy has taken over, and the child runs whose work a parent has repeated or skipped.",
+      }),
+    ),
     createdAfter: optional(instant()),
     createdBefore: optional(instant()),
     finishedAfter: optional(instant()),
@@ -39,10 +45,7 @@ export const RunFilterSchema = Type.Object(
     description: "All given conditions must match. An empty object matches every run.",
   },
 );
-export type RunFilter = View<typeof RunFilterSchema> & {
-  /** Leaves out the runs whose work a copy has taken over; only for lists. */
-  readonly hideRepaired?: boolean | undefined;
-};
+export type RunFilter = View<typeof RunFilterSchema>;
 
 export interface RunSelection extends RunFilter {
   /** Only runs that are no step of another. */

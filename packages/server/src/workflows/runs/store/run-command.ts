@@ -10,7 +10,7 @@ import { COUNTED_REPAIRS } from "@baton/sdk/internal";
 
 import { STEP_NUMBERS } from "../../../base/limits.ts";
 import { integerArray, uuidArray } from "../../../db/array-parameter.ts";
-import { sql, type Db } from "../../../db/sql.ts";
+import { sql, type Db, type Statement } from "../../../db/sql.ts";
 import { valuesOwn } from "../../../engine/jobs/store/value-owner.ts";
 import type { RUN_COMMAND_KINDS } from "../domain/run-history.ts";
 import { ALL_RUNS } from "./run-tree.ts";
@@ -103,10 +103,17 @@ export async function runCommandSupersede(
  * @param checksAbove false if the caller has checked the runs above already
  */
 export async function runIsSuperseded(db: Db, runId: string, checksAbove = true): Promise<boolean> {
+  return (
+    (await db.query(sql`select where ${isRunSuperseded(sql`${runId}`, checksAbove)}`)).length > 0
+  );
+}
+
+/** {@link runIsSuperseded} as a condition. */
+export function isRunSuperseded(runId: Statement, checksAbove = true): Statement {
   const columns = sql`id, parent_id, parent_step, parent_branch, workflow, input, created_at`;
-  const rows = await db.query(sql`
+  return sql`exists (
     with recursive above as (
-      select ${columns}, finished_at from baton.run_finished where id = ${runId} and parent_id is not null
+      select ${columns}, finished_at from baton.run_finished as own where id = ${runId} and parent_id is not null
       union all
       select parent.* from above cross join lateral (
         select ${columns}, finished_at from baton.run_finished where id = above.parent_id and parent_id is not null offset 0) as parent
@@ -125,8 +132,7 @@ export async function runIsSuperseded(db: Db, runId: string, checksAbove = true)
                          and later.parent_step % ${STEP_NUMBERS}::integer = above.parent_step % ${STEP_NUMBERS}::integer
                          and later.parent_branch is not distinct from above.parent_branch
                          and later.workflow = above.workflow and later.input = above.input
-                      offset 0) as replacement)`);
-  return rows.length > 0;
+                      offset 0) as replacement))`;
 }
 
 export interface RunCommandRow {

@@ -6,6 +6,7 @@ import { readableJson, sql, type Statement, type Db } from "../../../db/sql.ts";
 import { isUnrepaired } from "../../../engine/jobs/store/error-fingerprint.ts";
 import { filterConditions } from "../../../engine/jobs/store/job-change.ts";
 import { isRunCopied } from "../../../engine/jobs/store/work-copy.ts";
+import { isRunSuperseded } from "./run-command.ts";
 import type { RunSelection } from "../domain/run-filter.ts";
 import type { RunOutcome } from "../domain/run-view.ts";
 import { activityOfRun, finishedColumns, liveColumns, type RunListRow } from "./run-read.ts";
@@ -94,10 +95,14 @@ function finishedConditions(namespaceId: number, filter: RunSelection): Statemen
     return sql`false`;
   return sql`${conditions(namespaceId, filter)}
     ${given(states, sql`outcome = any(${states}::baton.run_state[])`)}
-    ${filter.hideRepaired === true ? sql`and not ${isRunCopied(sql`run_finished.id`)}` : sql``}
+    ${filter.hideRepaired === true ? sql`and not ${isRepaired}` : sql``}
     ${given(finishedAfter, sql`finished_at >= ${finishedAfter}`)}
     ${given(finishedBefore, sql`finished_at < ${finishedBefore}`)}`;
 }
+
+/** The `case` is only an optimisation: a top-level run is never superseded, and the test costs several lookups. */
+const isRepaired = sql`(${isRunCopied(sql`run_finished.id`)}
+  or case when parent_id is null then false else ${isRunSuperseded(sql`run_finished.id`)} end)`;
 
 /** As an array, so that no plan reads all runs to find these few. */
 const WITH_UNRESOLVED = sql`id = any(array(select run_id from baton.run_unresolved))`;
