@@ -153,22 +153,27 @@ CREATE OR REPLACE FUNCTION baton.job_copy_add(copy uuid, copy_lane integer, made
 AS $function$
 declare
   lanes integer[] := array(select lane.id from baton.lane join baton.lane as own using (namespace_id, task) where own.id = copy_lane);
+  failed uuid[];
+  rival uuid;
 begin
-  -- A redrive inserts the copy again.
-  if copy = original or exists (select from baton.work_copy where copy_id = copy) then return; end if;
+  if copy = original then return; end if;
   if not exists (select from baton.job where id = original and lane_id = any(lanes) and run_id is null and created_at < made_at
                  union all
-                 select from baton.job_dead where id = original and lane_id = any(lanes) and run_id is null and created_at < made_at)
+                 select from baton.job_finished where id = original and lane_id = any(lanes) and run_id is null and created_at < made_at)
   then return; end if;
-  -- A redrive locks a dead job before it looks for copies, so it cannot overlook one that is about to commit.
-  insert into baton.work_copy (original_id, copy_id, top_id)
-  select id, copy, id
-    from (select id from baton.job_dead
-           where id = any(original || array(select baton.work_copy_relatives(original))) and created_at < made_at
-           order by id
-             for key share) as dead
-   union
-  select original, copy, original;
+  -- Redrives and other copies lock these rows too. The next statement has a new snapshot, so it sees what this one has waited for.
+  failed := array(select id from baton.job_finished
+                   where id = any(array(select unnest(baton.work_copy_family(original)))) and state <> 'succeeded' and created_at < made_at
+                   order by id
+                     for no key update);
+  -- A job that has died since the lock counts as a rival too, because nothing keeps it from being redriven.
+  select member into rival
+    from unnest(baton.work_copy_family(original)) as member
+   where exists (select from baton.work_copy where original_id = original and copy_id = member and is_done)
+      or member <> all(failed) and exists (select from baton.job where id = member union all select from baton.job_finished where id = member)
+   limit 1;
+  if found then perform baton.work_copy_refuse('job', original, rival); end if;
+  insert into baton.work_copy (original_id, copy_id, top_id) select id, copy, id from unnest(failed) as id;
 end $function$;
 
 CREATE OR REPLACE FUNCTION baton.job_expiry_note()
@@ -665,6 +670,14 @@ begin
   execute format('drop table baton.%I', child);
 end $function$;
 
+CREATE OR REPLACE FUNCTION baton.run_copy_key(top uuid)
+ RETURNS bigint
+ LANGUAGE sql
+ IMMUTABLE
+AS $function$
+  select hashtextextended('*copies ' || top::text, 0)
+$function$;
+
 CREATE OR REPLACE FUNCTION baton.run_note_copy()
  RETURNS trigger
  LANGUAGE plpgsql
@@ -672,23 +685,30 @@ AS $function$
 declare
   original uuid := baton.work_copy_original(new.tags);
   made_at timestamptz := case when tg_op = 'UPDATE' then baton.clock() else new.created_at end;
+  locked uuid[];
+  rival uuid;
 begin
   if tg_op = 'UPDATE' then delete from baton.work_copy where copy_id = new.id or original_id = new.id; end if;
-  if new.id = original then return null; end if;
+  if new.id = original or new.schedule_id is not null then return null; end if;
   if not exists (select from (select namespace_id, workflow, parent_id, created_at from baton.run where id = original
                               union all
-                              select namespace_id, workflow, parent_id, created_at from baton.run_finished
-                               where id = original and outcome <> 'succeeded') as run
+                              select namespace_id, workflow, parent_id, created_at from baton.run_finished where id = original) as run
                   where namespace_id = new.namespace_id and workflow = new.workflow and parent_id is null and created_at < made_at)
   then return null; end if;
+  locked := baton.work_copy_family(original);
+  perform pg_advisory_xact_lock(baton.run_copy_key(id)) from unnest(locked) as id;
+  -- A copy that has committed since `locked` was read is a rival in any state, because nothing keeps it from being retried.
+  select coalesce(unfinished, member) into rival
+    from unnest(baton.work_copy_family(original)) as member
+   cross join baton.run_tree_unfinished(member) as unfinished
+    left join baton.work_copy as link on link.original_id = original and link.copy_id = member
+   where unfinished is not null or member <> all(locked)
+      or link.is_void is not true and (link.is_done or exists (select from baton.run_finished where id = member and outcome = 'succeeded'))
+   limit 1;
+  if found then perform baton.work_copy_refuse('run', original, rival); end if;
   insert into baton.work_copy (original_id, copy_id, top_id)
-  with recursive failed as (
-    select id from baton.run_finished
-     where id = any(original || array(select baton.work_copy_relatives(original))) and outcome <> 'succeeded' and created_at < made_at
-     order by id
-       for key share
-  ), tree (id, top_id) as (
-    (select id, id from failed union select original, original)
+  with recursive tree (id, top_id) as (
+    select id, id from baton.run_finished where id = any(locked) and outcome <> 'succeeded' and created_at < made_at
     union all
     select child.id, top_id
       from tree cross join lateral (select id from baton.run_finished where parent_id = tree.id and outcome = 'failed' offset 0) as child
@@ -723,6 +743,22 @@ begin
    where workflow_version < version or revision > 1;
   return null;
 end $function$;
+
+CREATE OR REPLACE FUNCTION baton.run_tree_unfinished(top uuid)
+ RETURNS uuid
+ LANGUAGE sql
+ STABLE
+AS $function$
+  with recursive ended (id) as (
+    select top
+    union all
+    select child.id from ended cross join lateral (select id from baton.run_finished where parent_id = ended.id offset 0) as child
+  )
+  select id from baton.run where id = top
+  union all
+  select live.id from ended cross join lateral (select id from baton.run where parent_id = ended.id offset 0) as live
+  limit 1
+$function$;
 
 CREATE OR REPLACE FUNCTION baton.server_require_schema()
  RETURNS trigger
@@ -783,6 +819,14 @@ begin
      limit 1);
 end $function$;
 
+CREATE OR REPLACE FUNCTION baton.work_copy_family(original uuid)
+ RETURNS uuid[]
+ LANGUAGE sql
+ STABLE
+AS $function$
+  select array(select original union select baton.work_copy_relatives(original) order by 1)
+$function$;
+
 CREATE OR REPLACE FUNCTION baton.work_copy_note_done()
  RETURNS trigger
  LANGUAGE plpgsql
@@ -799,6 +843,16 @@ CREATE OR REPLACE FUNCTION baton.work_copy_original(tags text[])
 AS $function$
   select substr(tag, 9)::uuid from unnest(tags) as tag where tag ~ '^copy-of:[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$' limit 1
 $function$;
+
+CREATE OR REPLACE FUNCTION baton.work_copy_refuse(noun text, original uuid, rival uuid)
+ RETURNS void
+ LANGUAGE plpgsql
+AS $function$
+begin
+  raise exception 'Cannot copy % %: % is unfinished or has done the work, so the work might be done twice. Cancel it if it is unfinished. To do the work once more, leave out the tag "copy-of:%".',
+                  noun, original, case when rival = original then 'it' else noun || ' ' || rival end, original
+    using errcode = 'BT380', detail = json_build_object('originalId', original, 'rivalId', rival)::text;
+end $function$;
 
 CREATE OR REPLACE FUNCTION baton.work_copy_relatives(original uuid)
  RETURNS SETOF uuid
@@ -2871,7 +2925,7 @@ CREATE TRIGGER audit_is_append_only BEFORE DELETE OR UPDATE ON baton.audit FOR E
 
 CREATE TRIGGER job_scope_key BEFORE INSERT ON baton.job FOR EACH ROW WHEN ((new.unique_key IS NOT NULL)) EXECUTE FUNCTION baton.job_scope_key();
 
-CREATE TRIGGER note_copy AFTER INSERT ON baton.job FOR EACH ROW WHEN (((new.tags IS NOT NULL) AND (new.run_id IS NULL) AND ((new.tags)::text ~~ '%copy-of:%'::text))) EXECUTE FUNCTION baton.job_note_copy();
+CREATE TRIGGER note_copy AFTER INSERT ON baton.job FOR EACH ROW WHEN (((new.tags IS NOT NULL) AND (new.run_id IS NULL) AND (new.schedule_id IS NULL) AND (new.error IS NULL) AND ((new.tags)::text ~~ '%copy-of:%'::text))) EXECUTE FUNCTION baton.job_note_copy();
 
 CREATE TRIGGER note_copy_replaced AFTER UPDATE OF tags ON baton.job FOR EACH ROW WHEN (((new.run_id IS NULL) AND (((old.tags)::text ~~ '%copy-of:%'::text) OR ((new.tags)::text ~~ '%copy-of:%'::text)) AND (baton.work_copy_original(old.tags) IS DISTINCT FROM baton.work_copy_original(new.tags)))) EXECUTE FUNCTION baton.job_note_copy();
 

@@ -106,48 +106,36 @@ describe("work that a copy has repaired", { skip: whyNoBrowser() }, () => {
     assert.deepEqual(sent, ["copied", "other"]);
   });
 
-  it("asks before a copy repeats an original that was redriven while its form was open", async (test) => {
+  it("asks before a copy repeats an original that has failed again while its form was open", async (test) => {
     const [id = ""] = await deadJobs(["ada"]);
     const page = await site.visit(test, "");
     await openCopy(page, `jobs/${id}`);
 
+    isDown = true;
     await site.client.redrive(id);
 
     await page.getByText("The original has been tried again since").waitFor();
   });
 
-  it("asks also if the form has not seen the redrive before the press", async (test) => {
-    const [id = ""] = await deadJobs(["bob"]);
-    const page = await site.visit(test, "");
-    await openCopy(page, `jobs/${id}`);
-    const pressed = Promise.withResolvers<void>();
-    await page.route(`**/api/v1/jobs/${id}*`, (route) =>
-      pressed.promise.then(() => route.continue()),
-    );
-    await site.client.redrive(id);
-
-    await press(page, "Run");
-    pressed.resolve();
-
-    await page.getByText("The original has just changed").waitFor();
-    await page.getByRole("checkbox", { name: /^Run the copy too/ }).check();
-    assert.deepEqual(await Array.fromAsync(site.client.jobs({ tag: `copy-of:${id}` })), []);
-    await press(page, "Run");
-    await page.getByRole("link", { name: /^copy of/ }).waitFor();
-    await until(() => sent.filter((to) => to === "bob").length === 2);
-  });
-
-  it("asks if someone else has made a copy while the form was open", async (test) => {
+  it("is copied once if two tabs submit at the same moment, and again only on purpose", async (test) => {
     const [id = ""] = await deadJobs(["eve"]);
-    const page = await site.visit(test, "");
-    await openCopy(page, `jobs/${id}`);
-    await (await site.client.enqueue(mail, "eve", { tags: [`copy-of:${id}`] })).result();
+    const pages = [await site.visit(test, ""), await site.visit(test, "")];
+    for (const page of pages) await openCopy(page, `jobs/${id}`);
 
-    await press(page, "Run");
+    await Promise.all(pages.map((page) => press(page, "Run")));
 
-    await page.getByRole("checkbox", { name: /^Run the copy too/ }).check();
+    const refused = await Promise.any(
+      pages.map((page) =>
+        page
+          .getByText("so the work might be done twice")
+          .waitFor()
+          .then(() => page),
+      ),
+    );
+    await checkScreen(refused, "copy-refused");
     assert.equal((await Array.fromAsync(site.client.jobs({ tag: `copy-of:${id}` }))).length, 1);
-    await press(page, "Run");
+    await refused.getByRole("checkbox", { name: /replaces the original/ }).uncheck();
+    await press(refused, "Run");
     await until(() => sent.filter((to) => to === "eve").length === 2);
   });
 
@@ -198,6 +186,9 @@ describe("work that a copy has repaired", { skip: whyNoBrowser() }, () => {
     });
     await failed.waitFor();
     assert.equal(await failed.locator("[data-row]").count(), 1);
+    await page.getByRole("link", { name: "1 failed runs" }).click();
+    await page.getByText("1 run in all").waitFor();
+    await checkScreen(page, "unrepaired-runs");
     await go(page, "runs?workflow=order");
     await press(page, "Retry all failed ones");
     await page.getByText("1 run cannot be retried here").click();

@@ -201,7 +201,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
       (await fetch(`${baton.url}/api/v1/jobs/${one}/spec`)).json(),
     );
     const [original, copied] = await Promise.all(specs);
-    assert.deepEqual(copied, { ...(original as object), tags: ["copied", `copy-of:${id}`] });
+    assert.deepEqual(copied, original);
   });
 
   it("runs a copy of an unfinished job beside it, without its unique key", async (test) => {

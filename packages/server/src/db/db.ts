@@ -9,6 +9,7 @@ import { hostsOf } from "./connection-string.ts";
 import { breakOff, ConnectionWatch } from "./connection-watch.ts";
 import {
   asConnectionError,
+  asRefusedCopy,
   asUnavailable,
   isConnectionError,
   isFull,
@@ -355,7 +356,7 @@ async function send<Row extends object>(
   } catch (error) {
     // The driver's stack trace begins at the socket, and would not show which code sent the statement.
     if (error instanceof Error) Error.captureStackTrace(error);
-    throw codedError(client, error);
+    throw asRefusedCopy(codedError(client, error));
   } finally {
     onAnswer?.(performance.now() - startMs);
   }

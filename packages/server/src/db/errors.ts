@@ -155,6 +155,15 @@ export function isDuplicateError(error: unknown): boolean {
   return errorCode(error) === "23505";
 }
 
+/** Turns the error of `baton.work_copy_refuse` into `change_refused`; passes every other error on. */
+export function asRefusedCopy(error: unknown): unknown {
+  if (!(error instanceof Error) || errorCode(error) !== "BT380") return error;
+  const details: unknown = JSON.parse(String(Reflect.get(error, "detail")));
+  return new AppError("change_refused", error.message, Object.assign({}, details), {
+    cause: error,
+  });
+}
+
 const REASONS: Readonly<Record<string, string>> = {
   "25006": "is read-only",
   "53100": "has no disk space left",

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 
-import { sql } from "../../src/db/sql.ts";
+import { sql, type Statement } from "../../src/db/sql.ts";
 import { workCopyPrune } from "../../src/engine/jobs/store/work-copy.ts";
 import type { AttemptOutcome } from "../../src/engine/outcomes/dispatch/outcomes.ts";
 import { anEngine, aPlayedWorker, refOf } from "../an-engine.ts";
@@ -47,6 +47,19 @@ async function aStage(t: TestContext) {
     await until(async () => (await operations.runGet(runId)).state !== "running");
     return runId;
   };
+  /** A failed run whose only step is a child run. */
+  const tree = async (original?: string) => {
+    await operations.workflowPut({ name: "ship", steps: { a: { task: "mail" } } });
+    const { runId } = await startTree(original);
+    await play(DEATH);
+    await until(async () => (await operations.runGet(runId)).state === "failed");
+    const { items } = await operations.runList({ filter: { parentId: runId } });
+    return { id: runId, childId: present(items[0]).id };
+  };
+  const startTree = (original?: string) => {
+    const definition = { name: "order", steps: { ship: { workflow: "ship" } } };
+    return operations.runStart({ definition, input: "null", tags: tagsOf(original) });
+  };
   /** The dead jobs that the error groups have. */
   const failures = async () => {
     const { groups } = await operations.errorList({});
@@ -60,8 +73,35 @@ async function aStage(t: TestContext) {
     );
     return ids;
   };
-  return { db, operations, play, job, run, failures };
+  /** Resolves once a statement waits for a lock. */
+  const blocked = () => {
+    const waits = sql`select from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'`;
+    return until(async () => (await db.query(waits)).length > 0);
+  };
+  /** Sends `second` while the transaction of `first` is open, and commits once `second` waits or has ended. */
+  const race = async (first: Statement, second: () => Promise<unknown>) => {
+    const { answer } = await db.transaction(async (tx) => {
+      await tx.query(first);
+      const sent = second();
+      await Promise.any([sent, blocked()]);
+      return { answer: sent };
+    });
+    return answer;
+  };
+  return { db, operations, play, job, run, tree, startTree, failures, blocked, race };
 }
+
+const jobCopyOf = (original: string) => sql`
+  insert into baton.job (id, lane_id, max_attempts, state, priority, is_in_line, input, run_at, tags)
+  select gen_random_uuid(), lane_id, 1, 'scheduled', 0, false, input, baton.clock() + interval '1 hour', ${tagsOf(original)}::text[]
+    from baton.job_finished where id = ${original}`;
+
+const runCopyOf = (original: string) => sql`
+  insert into baton.run (id, namespace_id, program_id, revision, workflow, state, input, tags)
+  select gen_random_uuid(), namespace_id, program_id, 1, workflow, state, input, ${tagsOf(original)}::text[]
+    from baton.run_finished where id = ${original}`;
+
+const REFUSED = { code: "change_refused" };
 
 describe("a dead job with a copy", () => {
   it("is skipped and reported by every redrive, also while its copy is unfinished", async (t) => {
@@ -140,9 +180,11 @@ describe("a dead job with a copy", () => {
   });
 
   it("keeps its dead copy from being redriven while it is unfinished itself", async (t) => {
-    const { operations, job, failures } = await aStage(t);
-    const originalId = await job();
-    const jobId = await job(DEATH, originalId);
+    const { db, operations, job, failures } = await aStage(t);
+    const [originalId, jobId] = [await job(), await job(DEATH)];
+    // Only an upgrade finds such a pair, because older releases accepted any copy.
+    await db.query(sql`
+      insert into baton.work_copy (original_id, copy_id, top_id) values (${originalId}, ${jobId}, ${originalId})`);
 
     assert.deepEqual(await failures(), [jobId]);
     await assert.rejects(operations.redrive(jobId), {
@@ -162,18 +204,14 @@ describe("a dead job with a copy", () => {
   });
 
   it("is not redriven while the submit of its copy is about to commit", async (t) => {
-    const { db, operations, job } = await aStage(t);
+    const { db, operations, job, blocked } = await aStage(t);
     const original = await job(DEATH);
 
     const { refusal } = await db.transaction(async (tx) => {
-      await tx.query(sql`
-        insert into baton.job (id, lane_id, max_attempts, state, priority, is_in_line, input, run_at, tags)
-        select gen_random_uuid(), lane_id, 1, 'scheduled', 0, false, input, baton.clock() + interval '1 hour', ${tagsOf(original)}::text[]
-          from baton.job_dead`);
+      await tx.query(jobCopyOf(original));
       assert.equal((await operations.redriveMany({ task: "mail" }, undefined)).redrivenCount, 0);
       const refused = assert.rejects(operations.redrive(original), { code: "change_refused" });
-      const waits = sql`select from pg_stat_activity where datname = current_database() and wait_event_type = 'Lock'`;
-      await until(async () => (await db.query(waits)).length > 0);
+      await blocked();
       return { refusal: refused };
     });
 
@@ -244,5 +282,134 @@ describe("a failed run with a copy", () => {
     await play(SUCCESS);
     await until(async () => (await operations.runGet(original)).state === "succeeded");
     await assert.rejects(operations.runRetry(copy), /is unfinished or has succeeded/);
+  });
+});
+
+describe("a new copy", () => {
+  it("of a job is refused while another copy is about to commit", async (t) => {
+    const { job, race } = await aStage(t);
+    const original = await job(DEATH);
+
+    await assert.rejects(
+      race(jobCopyOf(original), () => job(undefined, original)),
+      REFUSED,
+    );
+  });
+
+  it("of a dead copy is refused while a copy of the first original is about to commit", async (t) => {
+    const { job, race } = await aStage(t);
+    const original = await job(DEATH);
+    const first = await job(DEATH, original);
+
+    await assert.rejects(
+      race(jobCopyOf(original), () => job(undefined, first)),
+      REFUSED,
+    );
+  });
+
+  it("of a job is refused while the original is unfinished, and accepted once after its cancel", async (t) => {
+    const { db, operations, job } = await aStage(t);
+    const original = await job(DEATH);
+    await operations.holdSet({ kind: "task", name: "mail" }, {});
+    await operations.redrive(original);
+
+    await assert.rejects(job(undefined, original), {
+      ...REFUSED,
+      details: { originalId: original, rivalId: original },
+    });
+    await operations.cancel(original, undefined);
+    await job(undefined, original);
+    await workCopyPrune(db, 10);
+    await assert.rejects(job(undefined, original), REFUSED);
+  });
+
+  it("of a job is refused once the work has succeeded, and fails no other submit", async (t) => {
+    const { operations, job } = await aStage(t);
+    const [succeeded, repaired] = [await job(SUCCESS), await job(DEATH)];
+    await operations.jobDelete(await job(SUCCESS, repaired));
+
+    await Promise.all([
+      assert.rejects(job(undefined, succeeded), REFUSED),
+      job(),
+      assert.rejects(job(undefined, repaired), REFUSED),
+    ]);
+  });
+
+  it("of a run is refused while another copy is about to commit", async (t) => {
+    const { tree, startTree, race } = await aStage(t);
+    const { id } = await tree();
+
+    await assert.rejects(
+      race(runCopyOf(id), () => startTree(id)),
+      REFUSED,
+    );
+  });
+
+  it("of a run is refused while a child of the original is retried", async (t) => {
+    const { operations, tree, startTree } = await aStage(t);
+    const { id, childId } = await tree();
+    await operations.runRetry(childId);
+
+    await assert.rejects(startTree(id), {
+      ...REFUSED,
+      details: { originalId: id, rivalId: childId },
+    });
+  });
+
+  it("of a run is refused after another has succeeded, until the original is rerun", async (t) => {
+    const { operations, play, run, startTree } = await aStage(t);
+    const original = await run(DEATH);
+    await run(SUCCESS, original);
+
+    await assert.rejects(startTree(original), REFUSED);
+    await operations.runRerun(original, "a", undefined);
+    await play(DEATH);
+    await until(async () => (await operations.runGet(original)).state === "failed");
+    await run(SUCCESS, original);
+  });
+});
+
+describe("the child of a run with a copy", () => {
+  it("is not retried while the copy is about to commit", async (t) => {
+    const { operations, tree, race } = await aStage(t);
+    const { id, childId } = await tree();
+
+    await assert.rejects(
+      race(runCopyOf(id), () => operations.runRetry(childId)),
+      REFUSED,
+    );
+  });
+
+  it("is retried in the copy, but in the original only after a rerun of it", async (t) => {
+    const { operations, play, tree } = await aStage(t);
+    const original = await tree();
+    const copy = await tree(original.id);
+
+    await assert.rejects(operations.runRetry(original.childId), REFUSED);
+    await operations.runRerun(original.childId, "a", undefined);
+    await play(DEATH);
+    await until(async () => (await operations.runGet(original.childId)).state === "failed");
+    await operations.runRetry(original.childId);
+    await assert.rejects(operations.runRetry(copy.childId), REFUSED);
+    await operations.runCancel(original.childId, undefined);
+    await until(async () => (await operations.runGet(original.childId)).state === "cancelled");
+    await operations.runRetry(copy.childId);
+  });
+
+  it("keeps the original from being retried while it runs below a cancelled copy", async (t) => {
+    const { operations, tree, startTree } = await aStage(t);
+    const original = await tree();
+    await operations.holdSet({ kind: "task", name: "mail" }, {});
+    const { runId } = await startTree(original.id);
+    const children = async () => (await operations.runList({ filter: { parentId: runId } })).items;
+    await until(async () => (await children()).length === 1);
+    await operations.runCancel(runId, undefined);
+    await until(
+      async () =>
+        (await operations.runList({ filter: { states: ["running"] } })).items.length === 0,
+    );
+    await operations.runRetry(present((await children())[0]).id);
+
+    await assert.rejects(operations.runRetry(original.id), REFUSED);
   });
 });

@@ -167,7 +167,6 @@ function JobForm({ tasks: known, taskName, original: earlier, originalJob }: For
     needs: "jobs:submit",
     obstacle: fault !== undefined && "Correct the input.",
     onSubmit: async (send) => {
-      await copy.check?.(send, "jobs", { task: name });
       const { id } = await submitJob(send, {
         body: {
           ...original?.body,

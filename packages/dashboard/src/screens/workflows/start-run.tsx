@@ -80,7 +80,6 @@ function RunForm({
     needs: "runs:start",
     obstacle: fault !== undefined && "Correct the input.",
     onSubmit: async (send) => {
-      await copy.check?.(send, "runs", { workflow: name });
       const id = await startRun(send, name, version, input, original && copy.tags);
       await navigate({ to: "/runs/$id", params: { id } });
     },

@@ -3,7 +3,8 @@
  * error group, and cannot be redriven or retried. If the copy fails too, the copy is the failure that needs a person. If it is cancelled
  * or deleted before it has done the work, the original needs one again.
  *
- * Triggers write `baton.work_copy`, so every way to submit is covered, and jobs without the tag cost no statement.
+ * Triggers write `baton.work_copy`, and refuse a copy whose work is under way or done. So every way to submit is covered, and jobs without
+ * the tag cost no statement.
  */
 import { uuidArray } from "../../../db/array-parameter.ts";
 import { sql, type Db, type Statement } from "../../../db/sql.ts";
@@ -20,7 +21,7 @@ const isRunCopyValid = sql`(not copy.is_void and (copy.is_done
 const isOriginalJobWorking = sql`(exists (select from baton.job as own where own.id = copy.original_id offset 0)
   or exists (select from baton.job_ended as own where own.id = copy.original_id and own.state = 'succeeded' offset 0))`;
 
-const isOriginalRunWorking = sql`(exists (select from baton.run as own where own.id = copy.original_id offset 0)
+const isOriginalRunWorking = sql`(baton.run_tree_unfinished(copy.original_id) is not null
   or exists (select from baton.run_finished as own where own.id = copy.original_id and own.outcome = 'succeeded' offset 0))`;
 
 /** The condition that a copy has taken over from a row called `job`. */
@@ -61,43 +62,73 @@ export async function jobRivals(
   return new Map(rows.map(({ job_id: jobId, id, role }) => [jobId, { id, role }]));
 }
 
-/** The latest rival of a run. As with {@link jobRivals}, lock the run first. */
+/** Defines `line`, which is a run and the runs above it, and `top`, the highest of these. */
+function withLine(runId: string): Statement {
+  const runs = sql`(select id, parent_id from baton.run union all select id, parent_id from baton.run_finished)`;
+  return sql`
+    with recursive line as (
+      select id, parent_id from ${runs} as run where id = ${runId}
+      union all
+      select above.id, above.parent_id
+        from line cross join lateral (select id, parent_id from ${runs} as run where id = line.parent_id offset 0) as above
+    ),
+    top as (select id from line where parent_id is null)`;
+}
+
+/**
+ * The latest rival of a run. A child run has the rivals of its top-level run, except the ended copies from before a rerun of the child or of
+ * a run above it. Call {@link runCopiesLock} first.
+ */
 export async function runRival(tx: Db, runId: string): Promise<Rival | undefined> {
   const [row] = await tx.query<Rival>(sql`
-    select copy_id as id, 'copy' as role from baton.work_copy as copy where original_id = ${runId} and ${isRunCopyValid}
+    ${withLine(runId)}
+    select copy_id as id, 'copy' as role
+      from baton.work_copy as copy
+     where original_id = (select id from top)
+       and (baton.run_tree_unfinished(copy_id) is not null
+            or ${isRunCopyValid} and not exists (select from baton.work_copy as own
+                                                  where own.copy_id = copy.copy_id and own.is_void and own.original_id in (select id from line)))
     union all
-    select original_id, 'original' from baton.work_copy as copy where copy_id = ${runId} and original_id = top_id and ${isOriginalRunWorking}
+    select original_id, 'original'
+      from baton.work_copy as copy
+     where copy_id = (select id from top) and case when original_id = top_id then ${isOriginalRunWorking} end
      order by id desc
      limit 1`);
   return row;
 }
 
-/** Without this lock, simultaneous retries of a run and of its cancelled copy would each find that the other has ended. */
+/**
+ * Waits for the new copies of a run's tree, and keeps further ones out until the commit. It then locks the tree's links, or simultaneous
+ * retries of a run and of its cancelled copy would each find that the other has ended.
+ */
 export async function runCopiesLock(tx: Db, runId: string): Promise<void> {
+  const [top] = await tx.query<{ readonly id: string }>(sql`
+    ${withLine(runId)}
+    select id, pg_advisory_xact_lock_shared(baton.run_copy_key(id))::text from top`);
+  if (top === undefined) return;
   await tx.query(sql`
-    select from baton.work_copy where original_id = ${runId} or copy_id = ${runId} order by original_id, copy_id for update`);
+    select from baton.work_copy where original_id = ${top.id} or copy_id = ${top.id} order by original_id, copy_id for update`);
 }
 
 /** For a run that is asked to do its work again. If it fails again, that failure must be listed, whatever its copies have done. */
 export async function runCopiesForget(tx: Db, runId: string): Promise<void> {
+  await runCopiesLock(tx, runId);
   await tx.query(sql`
     update baton.work_copy set is_void = true
      where copy_id = any(array(select copy_id from baton.work_copy where original_id = ${runId})) and ${runId} in (original_id, top_id)`);
 }
 
-/** Deletes the rows of originals that are gone. An original that has succeeded matters only to a copy that may still be redriven. */
+/** Deletes the rows of originals that are gone. */
 export async function workCopyPrune(db: Db, limit: number): Promise<number> {
   const rows = await db.query(sql`
     delete from baton.work_copy
      where (original_id, copy_id) in (
              select original_id, copy_id
                from baton.work_copy
-              where not exists (select from baton.job_dead where id = original_id offset 0)
+              where not exists (select from baton.job_finished where id = original_id offset 0)
                 and not exists (select from baton.job where id = original_id offset 0)
                 and not exists (select from baton.run where id = original_id offset 0)
                 and not exists (select from baton.run_finished where id = original_id offset 0)
-                and (not exists (select from baton.job where id = copy_id offset 0) and not exists (select from baton.job_dead where id = copy_id offset 0)
-                     or not exists (select from baton.job_ended where id = original_id and state = 'succeeded' offset 0))
               order by original_id, copy_id
               limit ${limit})
     returning copy_id`);

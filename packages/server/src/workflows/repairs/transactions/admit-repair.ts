@@ -97,7 +97,7 @@ async function refuseCopied(tx: Db, runId: string): Promise<void> {
   const reason =
     rival.role === "copy"
       ? `is repaired: the copy ${rival.id} has taken over its work. If that copy has failed, retry it`
-      : `is a copy, and its original ${rival.id} is unfinished or has succeeded`;
+      : `is a copy or a part of one, and the original ${rival.id} is unfinished or has succeeded`;
   throw new RefusedChange(
     `Run ${runId} ${reason}. To do the work once more, rerun a step or restart the run.`,
   );
