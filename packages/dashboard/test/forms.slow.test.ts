@@ -107,8 +107,8 @@ describe("the forms of the dashboard", { skip: whyNoBrowser() }, () => {
     const strip = scope.getByText("may be out of date");
     await strip.waitFor();
     await page.setViewportSize({ width: 390, height: 700 });
-    const { y = 0, height = 0 } = (await strip.boundingBox()) ?? {};
-    assert.equal(Math.round(y + height), 700, "The strip must leave the header free");
+    const [box, pressed] = [await strip.boundingBox(), await button.boundingBox()];
+    assert.ok(box && pressed && box.y >= pressed.y + pressed.height && box.width < 390);
     await checkScreen(page, "held-page");
     assert.equal(await fieldIn(scope, "Comment").inputValue(), "Checked");
     page.once("dialog", (question) => void question.accept());
