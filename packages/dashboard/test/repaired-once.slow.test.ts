@@ -119,7 +119,8 @@ describe("work that a copy has repaired", { skip: whyNoBrowser() }, () => {
 
   it("is copied once if two tabs submit at the same moment, and again only on purpose", async (test) => {
     const [id = ""] = await deadJobs(["eve"]);
-    const pages = [await site.visit(test, ""), await site.visit(test, "")];
+    const visit = () => site.visit(test, "", { tolerated: /status of 409/ });
+    const pages = [await visit(), await visit()];
     for (const page of pages) await openCopy(page, `jobs/${id}`);
 
     await Promise.all(pages.map((page) => press(page, "Run")));
