@@ -66,8 +66,8 @@ describe("a child run whose work its parent has repeated or skipped", () => {
         });
 
         const failed = { parentId: id, states: ["failed"] } as const;
-        assert.equal((await runs.count(failed)).counts.failed, 1);
-        assert.equal((await runs.count({ ...failed, hideRepaired: true })).counts.failed, 0);
+        assert.equal((await runs.count(failed)).counts?.failed, 1);
+        assert.equal((await runs.count({ ...failed, hideRepaired: true })).counts?.failed, 0);
 
         await runs.restart(childId, undefined, {
           decisions: [{ step: "charge@*", answer: "happened" }],
