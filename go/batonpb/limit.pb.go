@@ -204,7 +204,8 @@ func (x *TrippedBreaker) GetRunId() string {
 
 type ResetBreakerRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Limit string                 `protobuf:"bytes,1,opt,name=limit,proto3" json:"limit,omitempty"`
+	// Of the limit.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// "": the limit has no key.
 	Key           string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -241,9 +242,9 @@ func (*ResetBreakerRequest) Descriptor() ([]byte, []int) {
 	return file_baton_v1_limit_proto_rawDescGZIP(), []int{3}
 }
 
-func (x *ResetBreakerRequest) GetLimit() string {
+func (x *ResetBreakerRequest) GetName() string {
 	if x != nil {
-		return x.Limit
+		return x.Name
 	}
 	return ""
 }
@@ -1179,9 +1180,9 @@ const file_baton_v1_limit_proto_rawDesc = "" +
 	"\x06run_id\x18\a \x01(\tH\x02R\x05runId\x88\x01\x01B\r\n" +
 	"\v_last_errorB\t\n" +
 	"\a_job_idB\t\n" +
-	"\a_run_id\"=\n" +
-	"\x13ResetBreakerRequest\x12\x14\n" +
-	"\x05limit\x18\x01 \x01(\tR\x05limit\x12\x10\n" +
+	"\a_run_id\";\n" +
+	"\x13ResetBreakerRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\"\x16\n" +
 	"\x14ResetBreakerResponse\"\xce\x01\n" +
 	"\aBreaker\x12\x1f\n" +

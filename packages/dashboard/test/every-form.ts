@@ -252,6 +252,18 @@ export const ENTRIES: readonly Entry[] = [
     effect: ["limits", /"shops"/g, 0],
   },
   {
+    name: "the reset of a circuit breaker",
+    source: "queues/tripped-breakers.tsx",
+    page: "limits",
+    arrange: (own) =>
+      own
+        .api("PUT", "limits/bank", { task: "fail", breaker: { failures: 1, probeMs: 3_600_000 } })
+        .then(own.aDeadJob),
+    opens: ["Reset bank"],
+    button: "Reset the breaker",
+    effect: ["breakers", /"bank"/g, 0],
+  },
+  {
     name: "the skip of a job that blocks its key",
     source: "queues/blocked-key.tsx",
     page: "limits",

@@ -113,7 +113,13 @@ export type {
   DeploymentList,
   Deployments,
 } from "./deployments/deployments.ts";
-export type { JobLimit, JobLimits, JobLimitView, StepLimitUse, TrippedBreaker } from "./jobs/job-limits.ts";
+export type {
+  JobLimit,
+  JobLimits,
+  JobLimitView,
+  StepLimitUse,
+  TrippedBreaker,
+} from "./jobs/job-limits.ts";
 export type { Breaker, JobRate, TaskLimit, WhenFull } from "./jobs/task-limit.ts";
 export type {
   ExplainedKind,

@@ -68,6 +68,25 @@ describe("a durable model", () => {
     });
   }
 
+  it("reports the tokens of a call to the limits of its step", async (t) => {
+    const usage = { inputTokens: { total: 70 }, outputTokens: { total: 30 } };
+    const finishReason = { unified: "stop", raw: "stop" };
+    const response = { content: [{ type: "text", text: "Hi" }], finishReason, usage, warnings: [] };
+    const model = new MockLanguageModelV4({ doGenerate: response as never });
+    const reported: number[] = [];
+    const agent = anAgent((ctx) => {
+      const step = ctx.step.bind(ctx);
+      t.mock.method(ctx, "step", (name: string, code: (own: StepContext) => unknown) =>
+        step(name, (own) => code({ ...own, reportUsage: (units) => void reported.push(units) })),
+      );
+      return ASK.generateText(durableModel(ctx, model));
+    });
+
+    const run = await testFunction(agent, null);
+
+    assert.deepEqual([run.state, reported], ["succeeded", [100]]);
+  });
+
   it("outlasts hours of 429, and warns each hour", async (t) => {
     let isLimited = true;
     const { model } = await aModel(t, function* (_request, response) {

@@ -76,7 +76,8 @@ export function durableChat<Tools extends ToolSet, Context = unknown>(
   // The step is discarded. Building it checks these options, so that a mistake shows here and not in a conversation.
   codeStep(() => undefined, { maxAttempts, retry, limit });
   // A turn catches the errors of its model calls to show them, so a breaker would see only successes.
-  if (limit?.breaker) refuse("the limit of a chat cannot have a breaker; a turn retries by its own rules");
+  if (limit?.breaker)
+    refuse("the limit of a chat cannot have a breaker; a turn retries by its own rules");
   // `prepare` can supply the model and further tools, so with it neither can be checked yet.
   if (prepare === undefined) {
     if (agent.model === undefined) refuse("durableChat needs a model");

@@ -243,7 +243,15 @@ export class Execution {
       idempotencyKey: this.keys.of(step),
       onEnd: (record) => {
         this.#attempts.delete(step);
-        if (hasPermits) scheduler.note(permitRelease(step, attempts, attempt.release(), Math.ceil(performance.now() - attempt.startedAt)));
+        if (hasPermits)
+          scheduler.note(
+            permitRelease(
+              step,
+              attempts,
+              attempt.release(),
+              Math.ceil(performance.now() - attempt.startedAt),
+            ),
+          );
         // A step that was aborted for an expired lease is repeated by the next job, like one whose worker has stopped.
         this.#isHeld ||= attempt.isVoid;
         scheduler.attempted(step, record);

@@ -189,10 +189,10 @@ function policyOf({
 }
 
 /** @returns JSON; undefined if there are none. The server checks their numbers. @throws BatonError invalid_argument */
-function limitsOf({
-  limit,
-  limits = [],
-}: Pick<FunctionStepOptions<never>, "limit" | "limits">, maxAttempts: number): string | undefined {
+function limitsOf(
+  { limit, limits = [] }: Pick<FunctionStepOptions<never>, "limit" | "limits">,
+  maxAttempts: number,
+): string | undefined {
   const all = [limit ?? [], limits].flat().map((one) => {
     checkOptionNames(one, LIMIT_OPTIONS);
     const { key, count, rate } = one;

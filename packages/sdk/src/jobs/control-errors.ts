@@ -96,7 +96,9 @@ export class RateLimited extends Error {
   /** @param delayMs 0 to ten years. @param options or only the message. @throws RangeError otherwise */
   constructor(
     delayMs: number | Duration,
-    options: string | { readonly limit?: string | undefined; readonly message?: string | undefined } = {},
+    options:
+      | string
+      | { readonly limit?: string | undefined; readonly message?: string | undefined } = {},
   ) {
     const { limit, message } = typeof options === "string" ? { message: options } : options;
     super(message ?? `rate limited for ${msOf(delayMs)} ms`);
@@ -106,7 +108,12 @@ export class RateLimited extends Error {
   }
 
   get [CONTROL](): Control {
-    return { kind: "snooze", delayMs: this.delayMs, closesLimits: true, ...(typeof this.limit === "string" && { limit: this.limit }) };
+    return {
+      kind: "snooze",
+      delayMs: this.delayMs,
+      closesLimits: true,
+      ...(typeof this.limit === "string" && { limit: this.limit }),
+    };
   }
 }
 
@@ -178,7 +185,12 @@ export class WorkerStopped extends Error {
 export type Control =
   | { readonly kind: "fatal"; readonly code: string }
   | { readonly kind: "retry_after"; readonly delayMs: number }
-  | { readonly kind: "snooze"; readonly delayMs: number; readonly closesLimits?: true; readonly limit?: string }
+  | {
+      readonly kind: "snooze";
+      readonly delayMs: number;
+      readonly closesLimits?: true;
+      readonly limit?: string;
+    }
   | { readonly kind: "cancelled" };
 
 /** What a thrown value asks for; undefined for anything but Fatal, RetryAfter, Snooze, RateLimited, Cancelled. */

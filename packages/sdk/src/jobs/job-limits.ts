@@ -49,7 +49,8 @@ export function makeJobLimits({ services: { limits }, ask }: Calls): JobLimits {
   return {
     list: async () => (await ask(limits.list, {})).limits.map(toLimit),
     listSteps: async () => (await ask(limits.listSteps, {})).limits.map((one) => toView(one)),
-    listBreakers: async () => (await ask(limits.listBreakers, {})).breakers.map((one) => toView(one)),
+    listBreakers: async () =>
+      (await ask(limits.listBreakers, {})).breakers.map((one) => toView(one)),
     resetBreaker: async (name, key = "") => void (await ask(limits.resetBreaker, { name, key })),
     set: async (limit) => {
       checkLimit(limit);

@@ -11,7 +11,10 @@ import type { LimitReport } from "../gen/baton/v1/limit.ts";
  * @param options `limit` is the name of the one limit that is meant. By default, all limits are meant that have a rate and set `permits`
  * @throws BatonError invalid_argument
  */
-export type ReportUsage = (units: number, options?: { readonly limit?: string | undefined }) => void;
+export type ReportUsage = (
+  units: number,
+  options?: { readonly limit?: string | undefined },
+) => void;
 
 /** Units by the name of a limit, or by "" for reports without one. */
 export type Usage = ReadonlyMap<string, number>;

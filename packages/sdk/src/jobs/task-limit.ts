@@ -138,7 +138,8 @@ export function withChoices<Limit extends Pick<WireLimit, Choice>>({
   sharedAs,
   breaker,
   ...limit
-}: Limit): Omit<Limit, Choice> & Pick<TaskLimit, Choice> & { readonly breaker?: Breaker | undefined } {
+}: Limit): Omit<Limit, Choice> &
+  Pick<TaskLimit, Choice> & { readonly breaker?: Breaker | undefined } {
   return {
     ...limit,
     whenFull: (["refuse", "drop", "replace"] as const).find((choice) => choice === whenFull),

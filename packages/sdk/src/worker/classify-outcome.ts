@@ -94,7 +94,12 @@ function classifyError(error: unknown, { fatal = [] }: EndingFacts): Ending {
     case "snooze":
       return control.closesLimits === undefined
         ? { kind: "snoozed", delayMs: control.delayMs }
-        : { kind: "snoozed", delayMs: control.delayMs, closesLimits: true, ...(control.limit !== undefined && { closedLimit: control.limit }) };
+        : {
+            kind: "snoozed",
+            delayMs: control.delayMs,
+            closesLimits: true,
+            ...(control.limit !== undefined && { closedLimit: control.limit }),
+          };
     case "cancelled":
       return { kind: "cancelled", error: toWireError(error, "cancelled") };
   }

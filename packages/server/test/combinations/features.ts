@@ -158,7 +158,9 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
       const [failed, ...others] = calls.filter(({ end }) => end !== "paid");
       const retry = calls.find((one) => one.job.id === failed?.job.id && one !== failed);
       if (failed === undefined || retry === undefined || others.length > 0) return true;
-      return retry.atMs >= failed.atMs + WAIT_MS && retry.job.failureCount === failed.job.failureCount;
+      return (
+        retry.atMs >= failed.atMs + WAIT_MS && retry.job.failureCount === failed.job.failureCount
+      );
     },
   },
   // Each job is estimated at 1 unit and uses 11, so it leaves a debt of a whole period.

@@ -213,7 +213,8 @@ export class Trial {
           jobs.filter(({ state }) => state === "succeeded").length === count("paid"),
         "is paid unless its attempts are used up":
           isOut || count("paid") === 1 || ends.length >= attempts,
-        "gets no more attempts than allowed": count("thrown") <= attempts + (this.get("excuses") ?? 0),
+        "gets no more attempts than allowed":
+          count("thrown") <= attempts + (this.get("excuses") ?? 0),
         "does not start after its timeout, or over its limit": !isOut || ends.length === 0,
         "has ended each of its attempts": !ends.includes(undefined),
         "gets one successful failure hook for each death": this.#uses("onFailure")

@@ -2,7 +2,15 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 
-import { createClient, createWorker, durable, Fatal, RateLimited, task, type StepLimit } from "@baton/sdk";
+import {
+  createClient,
+  createWorker,
+  durable,
+  Fatal,
+  RateLimited,
+  task,
+  type StepLimit,
+} from "@baton/sdk";
 
 import { aServer, runCli } from "../cli.ts";
 import { testCleanup } from "../suite.ts";
@@ -44,7 +52,9 @@ async function aSite(test: TestContext) {
       const call = durable({
         name: "call",
         run(input: Call, ctx) {
-          const own = limits.map((one): StepLimit => ("key" in one ? { ...one, key: input.key } : one));
+          const own = limits.map((one): StepLimit =>
+            "key" in one ? { ...one, key: input.key } : one,
+          );
           return ctx.step("call", (step) => code(input, step), { limits: own, maxAttempts, retry });
         },
       });
@@ -86,13 +96,15 @@ describe("a circuit breaker of jobs", () => {
     const jobs = await client.enqueueMany("call", inputs);
     let [breaker] = await tripped();
 
-    for (let skippedMs = 0; skippedMs < HOUR_MS; ) {
+    for (let skippedMs = 0; skippedMs < HOUR_MS;) {
       await (await send({ key: "up" })).result();
       const dueMs = breaker?.nextProbeAt.getTime() ?? 0;
       const waitMs = Math.max(1, dueMs - Date.now() - skippedMs);
       await skipTime(waitMs);
       skippedMs += waitMs;
-      await until(async () => (([breaker] = await tripped()), breaker?.nextProbeAt.getTime() !== dueMs));
+      await until(
+        async () => (([breaker] = await tripped()), breaker?.nextProbeAt.getTime() !== dueMs),
+      );
     }
     endpoint.isDown = false;
     await skipTime(HOUR_MS);
@@ -107,7 +119,12 @@ describe("a circuit breaker of jobs", () => {
   it("keeps the order of a key, and its first job does not die", async (t) => {
     const { kinds } = await aSite(t);
     const endpoint = anEndpoint();
-    const limit = { key: true, ordered: true, whenDead: "skip", breaker: { probeMs: 1, probeMaxMs: 5 } };
+    const limit = {
+      key: true,
+      ordered: true,
+      whenDead: "skip",
+      breaker: { probeMs: 1, probeMaxMs: 5 },
+    };
     const send = await kinds.jobs([limit], endpoint.call, 3);
     const sent = [];
     for (let n = 0; n < 6; n += 1) sent.push(await send({ key: "down", n }));
@@ -116,37 +133,55 @@ describe("a circuit breaker of jobs", () => {
     endpoint.isDown = false;
     await Promise.all(sent.map((job) => job.result()));
 
-    assert.deepEqual(endpoint.served.map(({ n }) => n), [0, 1, 2, 3, 4, 5]);
+    assert.deepEqual(
+      endpoint.served.map(({ n }) => n),
+      [0, 1, 2, 3, 4, 5],
+    );
   });
 
   it("is explained with its error, its next probe and the command that resets it", async (t) => {
     const { address, client, kinds, tripped } = await aSite(t);
-    const send = await kinds.jobs([{ key: true, breaker: { failures: 1, probe: "1h" } }], anEndpoint().call);
+    const send = await kinds.jobs(
+      [{ key: true, breaker: { failures: 1, probe: "1h" } }],
+      anEndpoint().call,
+    );
     await send({ key: "down" });
     const [breaker] = await tripped();
     const { id } = await send({ key: "down" });
     await until(async () => (await client.getJob(id)).state === "waiting");
 
-    const explained = await runCli(["explain", id, "--address", address]);
-    const listed = await runCli(["limits", "--address", address]);
+    const explained = await runCli(t, ["explain", id, "--address", address]);
+    const listed = await runCli(t, ["limits", "--address", address]);
 
-    for (const text of ["503 from the endpoint", breaker?.nextProbeAt.toISOString(), "limits reset call/limit down"])
+    for (const text of [
+      "503 from the endpoint",
+      breaker?.nextProbeAt.toISOString(),
+      "limits reset call/limit down",
+    ])
       assert.ok(explained.stdout.includes(text ?? "?"), explained.stdout);
     assert.match(listed.stdout, /TRIPPED BREAKER[^]*call\/limit +down .*503 from the endpoint/);
   });
 
   it("is neither shown to nor reset by another namespace", async (t) => {
     const { address, kinds, tripped } = await aSite(t);
-    const send = await kinds.jobs([{ key: true, breaker: { failures: 1, probe: "1h" } }], anEndpoint().call);
+    const send = await kinds.jobs(
+      [{ key: true, breaker: { failures: 1, probe: "1h" } }],
+      anEndpoint().call,
+    );
     await send({ key: "down" });
     await tripped();
     const other = createClient({ address, namespace: "other" });
     t.after(() => other.close());
     await other.tasks.put({ name: "call" });
 
-    await assert.rejects(other.limits.resetBreaker("call/limit", "down"), { code: "limit_not_found" });
+    await assert.rejects(other.limits.resetBreaker("call/limit", "down"), {
+      code: "limit_not_found",
+    });
 
-    assert.deepEqual([(await other.limits.listBreakers()).length, (await tripped()).length], [0, 1]);
+    assert.deepEqual(
+      [(await other.limits.listBreakers()).length, (await tripped()).length],
+      [0, 1],
+    );
   });
 });
 
@@ -177,7 +212,10 @@ for (const kind of ["jobs", "steps"] as const) {
       endpoint.isDown = false;
       const waiting = await send({ key: "down" });
       await (await send({ key: "up" })).result();
-      assert.deepEqual([endpoint.served.length, breaker?.lastError], [1, "Error: 503 from the endpoint"]);
+      assert.deepEqual(
+        [endpoint.served.length, breaker?.lastError],
+        [1, "Error: 503 from the endpoint"],
+      );
 
       await client.limits.resetBreaker(breaker?.limit ?? "", "down");
       await waiting.result();
@@ -191,7 +229,8 @@ for (const kind of ["jobs", "steps"] as const) {
         throw new Fatal("no such address");
       });
 
-      for (const key of "abc") await assert.rejects((await send({ key })).result(), /no such address/);
+      for (const key of "abc")
+        await assert.rejects((await send({ key })).result(), /no such address/);
 
       assert.deepEqual(await client.limits.listBreakers(), []);
     });
@@ -230,7 +269,10 @@ for (const kind of ["jobs", "steps"] as const) {
       // Beyond the rate, there are only the two calls that run and the burst of 100 ms.
       for (const [index, atMs] of starts.entries()) {
         const allowed = ((atMs - (starts[0] ?? 0)) * perPeriod) / periodMs + 500 + 2 * 500;
-        assert.ok((index + 1) * 500 <= allowed, `call ${index} after ${atMs - (starts[0] ?? 0)} ms`);
+        assert.ok(
+          (index + 1) * 500 <= allowed,
+          `call ${index} after ${atMs - (starts[0] ?? 0)} ms`,
+        );
       }
     });
 
@@ -238,7 +280,10 @@ for (const kind of ["jobs", "steps"] as const) {
       const { kinds } = await aSite(t);
       const limit = { rate: { count: 10_000_000, perMs: HOUR_MS }, permits: 9_000_000 };
       let callCount = 0;
-      const send = await kinds[kind]([limit], (_call, ctx) => ((callCount += 1), ctx.reportUsage(1)));
+      const send = await kinds[kind](
+        [limit],
+        (_call, ctx) => ((callCount += 1), ctx.reportUsage(1)),
+      );
 
       const sent = await Promise.all([..."abc"].map((key) => send({ key })));
       await Promise.all(sent.map((one) => one.result()));
@@ -246,19 +291,33 @@ for (const kind of ["jobs", "steps"] as const) {
       assert.equal(callCount, 3);
     });
 
-    for (const [limit, servedCount] of [[undefined, 1], ["tenant", 1], ["account", 0]] as const) {
+    for (const [limit, servedCount] of [
+      [undefined, 1],
+      ["tenant", 1],
+      ["account", 0],
+    ] as const) {
       it(`stop ${servedCount === 0 ? "all tenants" : "one tenant"} after a 429 that names ${limit ?? "no limit"}`, async (t) => {
         const { client, kinds } = await aSite(t);
         const rate = { count: 1_000, perMs: 1_000 };
         const served: string[] = [];
-        const limits = [{ name: "account", rate }, { name: "tenant", key: true, rate }];
+        const limits = [
+          { name: "account", rate },
+          { name: "tenant", key: true, rate },
+        ];
         const send = await kinds[kind](limits, ({ key, n }) => {
           if (n === 0) throw new RateLimited("1h", { limit });
           served.push(key);
         });
         const waits = (id: string, why: RegExp) =>
-          until(async () => why.test(JSON.stringify(await (kind === "jobs" ? client.getJob(id) : client.runs.get(id)))));
-        await waits((await send({ key: "a", n: 0 })).id, kind === "jobs" ? /retry_delayed/ : /"dueAt"/);
+          until(async () =>
+            why.test(
+              JSON.stringify(await (kind === "jobs" ? client.getJob(id) : client.runs.get(id))),
+            ),
+          );
+        await waits(
+          (await send({ key: "a", n: 0 })).id,
+          kind === "jobs" ? /retry_delayed/ : /"dueAt"/,
+        );
 
         const [same, other] = [await send({ key: "a" }), await send({ key: "b" })];
         await waits(same.id, /rate_limited|waitsFor/);
@@ -277,11 +336,17 @@ describe("a weighted rate", () => {
     const rate = { count: 6_000, perMs: 60_000 };
     const refusal = async (limit: object, tokens: number) => {
       await client.limits.set({ name: "tokens", task: "ask", permits: "${input}", ...limit });
-      return client.enqueue("ask", tokens).then(() => "accepted", (error: Error) => error.message);
+      return client.enqueue("ask", tokens).then(
+        () => "accepted",
+        (error: Error) => error.message,
+      );
     };
 
     assert.equal(await refusal({ rate }, 500), "accepted");
-    assert.match(await refusal({ rate }, 6_001), /from 1 to 6000, the limit's rate\.count, got 6001/);
+    assert.match(
+      await refusal({ rate }, 6_001),
+      /from 1 to 6000, the limit's rate\.count, got 6001/,
+    );
     assert.match(await refusal({ rate: { ...rate, burst: 100 } }, 500), /the limit's rate\.burst/);
     assert.match(await refusal({ rate, count: 10 }, 500), /move count into a limit of its own/);
   });

@@ -61,7 +61,9 @@ function BreakerRow({ breaker, onReset }: BreakerRowProps) {
     <tr className={table.row}>
       <td className={table.wide}>
         <strong>{nameOf(breaker)}</strong>
-        {lastError && <div className={`${table.small} ${table.text}`}>{visibleText(lastError)}</div>}
+        {lastError && (
+          <div className={`${table.small} ${table.text}`}>{visibleText(lastError)}</div>
+        )}
       </td>
       <td data-label="tripped">
         <Time at={trippedAt} />

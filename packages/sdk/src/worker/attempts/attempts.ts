@@ -437,7 +437,10 @@ export class Attempts {
       error: "error" in ending ? ending.error : undefined,
       delayMs: "delayMs" in ending ? ending.delayMs : undefined,
       closesLimits: "closesLimits" in ending && ending.closesLimits,
-      limitReport: limitReportOf(attempt.usage, "closedLimit" in ending ? ending.closedLimit : undefined),
+      limitReport: limitReportOf(
+        attempt.usage,
+        "closedLimit" in ending ? ending.closedLimit : undefined,
+      ),
       isShared: "isShared" in ending || undefined,
       ...(isAbandoned && { isAbandoned }),
       isUnstarted: ending === GIVEN_BACK || "isUnstarted" in ending || undefined,

@@ -1,7 +1,12 @@
 /** Limits of jobs and steps. */
 import { Type } from "@fastify/type-provider-typebox";
 
-import { Limit, limitOptions, StepLimitUse, TrippedBreaker } from "../../engine/limits/domain/limit-view.ts";
+import {
+  Limit,
+  limitOptions,
+  StepLimitUse,
+  TrippedBreaker,
+} from "../../engine/limits/domain/limit-view.ts";
 import type { HttpApp } from "../http/app.ts";
 import { listOf, viewOf, withoutNulls } from "../http/view-json.ts";
 import { conditionally, preconditionOf } from "./precondition.ts";
@@ -28,7 +33,8 @@ export function limitRoutes(app: HttpApp): void {
   route("GET /breakers", {
     operationId: "listBreakers",
     summary: "Tripped circuit breakers",
-    description: "The keys of jobs and steps whose attempts keep failing: the 1,000 that tripped first.",
+    description:
+      "The keys of jobs and steps whose attempts keep failing: the 1,000 that tripped first.",
     response: { 200: listOf(TrippedBreaker), ...refusals(404) },
     handler: async (request) => ({ items: await request.operations.breakerList() }),
   });
@@ -36,7 +42,8 @@ export function limitRoutes(app: HttpApp): void {
   route("POST /breakers/reset", {
     operationId: "resetBreaker",
     summary: "Resets a tripped circuit breaker",
-    description: "The work of its key starts at once. If that still fails, the breaker trips again.",
+    description:
+      "The work of its key starts at once. If that still fails, the breaker trips again.",
     body: closed({ limit: TrippedBreaker.properties.limit, key: TrippedBreaker.properties.key }),
     response: { 204: Type.Null(), ...refusals(400, 404) },
     handler: ({ operations, body }) => operations.breakerReset(body.limit, body.key),

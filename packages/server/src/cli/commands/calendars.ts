@@ -61,23 +61,18 @@ function applyCommand(): Command {
     .option("--name <name>", "name of the calendar of an .ics file (default: the name of the file)")
     .option("--encoding <name>", "of the file, such as windows-1252 or utf-16le (default: utf-8)")
     .option("--all-day-only", "leave out the events of an .ics file that have a time of day")
-    .action(
-      async (
-        file: string,
-        flags: ClientFlags & IcsFlags,
-      ) => {
-        const { readCalendarFile } = await import("../input/schedule-file.ts");
-        const calendars = await readCalendarFile(file, flags);
-        const applied = await useClient(flags, async (client) => {
-          const items: Calendar[] = [];
-          for (const calendar of calendars) items.push(await client.calendars.put(calendar));
-          return items;
-        });
-        if (flags.json) return writeJson({ items: applied });
-        if (applied.length === 0) return note(`${file} has no calendars.`);
-        await writeLine(tableText(COLUMNS, applied));
-      },
-    );
+    .action(async (file: string, flags: ClientFlags & IcsFlags) => {
+      const { readCalendarFile } = await import("../input/schedule-file.ts");
+      const calendars = await readCalendarFile(file, flags);
+      const applied = await useClient(flags, async (client) => {
+        const items: Calendar[] = [];
+        for (const calendar of calendars) items.push(await client.calendars.put(calendar));
+        return items;
+      });
+      if (flags.json) return writeJson({ items: applied });
+      if (applied.length === 0) return note(`${file} has no calendars.`);
+      await writeLine(tableText(COLUMNS, applied));
+    });
 }
 
 function deleteCommand(): Command {

@@ -19,7 +19,14 @@ import { limitOption } from "../input/list-limit.ts";
 import { runFilterOf, withRunFilter, type RunFilterFlags } from "../input/run-filter-options.ts";
 import { hintText } from "../output/hint-text.ts";
 import { parseJsonText } from "../output/json-text.ts";
-import { endWithReader, note, writeJson, writeLine, writeView, writeViewLine } from "../output/output.ts";
+import {
+  endWithReader,
+  note,
+  writeJson,
+  writeLine,
+  writeView,
+  writeViewLine,
+} from "../output/output.ts";
 import { writeRelations } from "../output/relations.ts";
 import { retryPlanText } from "../output/repair-text.ts";
 import { runLogLineText, runsText, runText } from "../output/run-text.ts";

@@ -92,7 +92,8 @@ export function readCrontab(text: string, options: CrontabOptions): ReadCrontab 
       const message = `Expected ${expected}. Correct the line, or make it a comment with #.`;
       problems.push({ line: number, column: 1, message });
     } else if (entry.cron.toLowerCase() === "@reboot") {
-      const message = "@reboot has no time to run at. Keep the line in cron, and import a copy without it.";
+      const message =
+        "@reboot has no time to run at. Keep the line in cron, and import a copy without it.";
       problems.push({ line: number, column: 1, message });
     } else {
       const doubt = doubtOf(entry, options.isSystem);

@@ -40,7 +40,11 @@ export async function readIcsFile(
   try {
     const text = decodeText(bytes, encoding, ENCODING_ADVICE);
     // The context is no sandbox. It is used only because its timeout can interrupt synchronous code.
-    runInNewContext("read()", { read: () => (read = readIcs(text, allDayOnly)) }, { timeout: TIMEOUT_MS });
+    runInNewContext(
+      "read()",
+      { read: () => (read = readIcs(text, allDayOnly)) },
+      { timeout: TIMEOUT_MS },
+    );
   } catch (cause) {
     throw new CliError(
       "invalid_file",

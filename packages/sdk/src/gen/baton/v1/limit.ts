@@ -52,7 +52,8 @@ export interface TrippedBreaker {
 }
 
 export interface ResetBreakerRequest {
-  limit: string;
+  /** Of the limit. */
+  name: string;
   /** "": the limit has no key. */
   key: string;
 }
@@ -448,13 +449,13 @@ export const TrippedBreaker: MessageFns<TrippedBreaker> = {
 };
 
 function createBaseResetBreakerRequest(): ResetBreakerRequest {
-  return { limit: "", key: "" };
+  return { name: "", key: "" };
 }
 
 export const ResetBreakerRequest: MessageFns<ResetBreakerRequest> = {
   encode(message: ResetBreakerRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.limit !== "") {
-      writer.uint32(10).string(message.limit);
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
     }
     if (message.key !== "") {
       writer.uint32(18).string(message.key);
@@ -480,7 +481,7 @@ export const ResetBreakerRequest: MessageFns<ResetBreakerRequest> = {
               break;
             }
 
-            message.limit = reader.string();
+            message.name = reader.string();
             continue;
           }
           case 2: {
@@ -508,7 +509,7 @@ export const ResetBreakerRequest: MessageFns<ResetBreakerRequest> = {
   },
   fromPartial<I extends Exact<DeepPartial<ResetBreakerRequest>, I>>(object: I): ResetBreakerRequest {
     const message = createBaseResetBreakerRequest();
-    message.limit = object.limit ?? "";
+    message.name = object.name ?? "";
     message.key = object.key ?? "";
     return message;
   },

@@ -78,7 +78,10 @@ export function helloFromMessage(hello: Hello): WorkerHello {
  *
  * @throws AppError invalid_argument for an invalid fence or an unknown kind
  */
-export function outcomeFromMessage(message: OutcomeMessage, payloadBytesMax: number): AttemptOutcome {
+export function outcomeFromMessage(
+  message: OutcomeMessage,
+  payloadBytesMax: number,
+): AttemptOutcome {
   const outcome = plainOutcome(message, payloadBytesMax);
   const { limitReport } = message;
   return limitReport ? { ...outcome, limitReport: reportFromMessage(limitReport) } : outcome;
@@ -96,10 +99,7 @@ export function reportFromMessage({ closedLimit, usage }: LimitReportMessage): H
   };
 }
 
-function plainOutcome(
-  message: OutcomeMessage,
-  payloadBytesMax: number,
-): AttemptOutcome {
+function plainOutcome(message: OutcomeMessage, payloadBytesMax: number): AttemptOutcome {
   const kind = OUTCOME_BY_NAME.get(message.kind);
   if (kind === undefined) {
     throw new AppError(

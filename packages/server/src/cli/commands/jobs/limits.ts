@@ -64,7 +64,10 @@ interface SetFlags
 }
 
 function resetCommand(): Command {
-  return clientCommand("reset", "Resets a tripped circuit breaker, so that the work of its key starts at once.")
+  return clientCommand(
+    "reset",
+    "Resets a tripped circuit breaker, so that the work of its key starts at once.",
+  )
     .argument("<name>", "name of the limit")
     .argument("[key]", "the key, unless the limit has none")
     .action(async (name: string, key: string | undefined, flags: ClientFlags) => {
@@ -93,10 +96,22 @@ function setCommand(): Command {
     .option("--burst <count>", "burst size (default: 1)", parseInteger(1, RATE_COUNT_MAX))
     .option("--windowed", "use fixed windows, aligned to UTC")
     .option("--breaker", "make the jobs of a key wait while their attempts keep failing")
-    .option("--breaker-failures <count>", "consecutive failures that trip the breaker (default: 5)", parseInteger(1, 1_000_000))
+    .option(
+      "--breaker-failures <count>",
+      "consecutive failures that trip the breaker (default: 5)",
+      parseInteger(1, 1_000_000),
+    )
     .option("--breaker-probe <time>", "wait before the first probe (default: 5s)", parseDuration)
-    .option("--breaker-probe-max <time>", "longest wait between probes (default: 5m)", parseDuration)
-    .option("--breaker-give-up <time>", "after this time, failed probes use up attempts (default: 24h)", parseDuration)
+    .option(
+      "--breaker-probe-max <time>",
+      "longest wait between probes (default: 5m)",
+      parseDuration,
+    )
+    .option(
+      "--breaker-give-up <time>",
+      "after this time, failed probes use up attempts (default: 24h)",
+      parseDuration,
+    )
     .addOption(
       new Option(
         "--when-full <choice>",

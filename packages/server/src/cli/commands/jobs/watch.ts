@@ -13,7 +13,13 @@ import {
 import { parseInteger } from "../../input/option-values.ts";
 import { watchProgress } from "../../output/batch-progress.ts";
 import { jobJson, progressText, stateText } from "../../output/job-text.ts";
-import { endWithReader, note, writeJsonLine, writeLine, writeViewLine } from "../../output/output.ts";
+import {
+  endWithReader,
+  note,
+  writeJsonLine,
+  writeLine,
+  writeViewLine,
+} from "../../output/output.ts";
 import { printable } from "../../output/terminal.ts";
 import { clockText } from "../../output/time-text.ts";
 import { warn } from "../../output/warnings.ts";

@@ -14,8 +14,6 @@ export const TRIPPED_BREAKERS: RiskSource = {
       since: trippedAt,
       message: `The next probe is due at ${nextProbeAt.toISOString()}.`,
       detail: lastError,
-      repairs: [
-        { summary: "If the cause is fixed, resume at once", ...resetCommand(breaker) },
-      ],
+      repairs: [{ summary: "If the cause is fixed, resume at once", ...resetCommand(breaker) }],
     })),
 };

@@ -147,7 +147,12 @@ function permitsBound({ count, rate }: JobLimit): {
 /** An unused breaker is forgotten after a day, so its probes must come more often. */
 const PROBE_MS_MAX = 3_600_000;
 
-function checkBreaker({ failures, probeMs, probeMaxMs, giveUpMs }: Breaker): SpecProblem | undefined {
+function checkBreaker({
+  failures,
+  probeMs,
+  probeMaxMs,
+  giveUpMs,
+}: Breaker): SpecProblem | undefined {
   return (
     checkWhole("breaker.failures", failures, JOB_LIMIT_MAX) ??
     checkWhole("breaker.probeMaxMs", probeMaxMs, PROBE_MS_MAX) ??

@@ -20,23 +20,45 @@ describe("a 429", () => {
     ["the tenant's rate, and not the account's", [account, tenant, slots], undefined, [tenant]],
     ["the key with the most parts", [tenant, user], undefined, [user]],
     ["a count with a key, and not a shared rate", [account, slots], undefined, [slots]],
-    ["the shared rate if no limit has a key", [account, aLimit("count"), quota], undefined, [account]],
-    ["a tenant, and not a key of all tenants", [aLimit("t", { rate, key: "${task}" }), slots], undefined, [slots]],
+    [
+      "the shared rate if no limit has a key",
+      [account, aLimit("count"), quota],
+      undefined,
+      [account],
+    ],
+    [
+      "a tenant, and not a key of all tenants",
+      [aLimit("t", { rate, key: "${task}" }), slots],
+      undefined,
+      [slots],
+    ],
     ["no count of the whole namespace", [quota], undefined, []],
     ["the limit that it names", [account, tenant], "account", [account]],
     ["the limit that it names in full", [account, tenant], "ask/account", [account]],
     ["the most specific limit if its name is unknown", [account, tenant], "acount", [tenant]],
   ] as const) {
-    it(`stops ${what}`, () => assert.deepEqual(limitsToClose<typeof quota>(limits, { closedLimit }), closed));
+    it(`stops ${what}`, () =>
+      assert.deepEqual(limitsToClose<typeof quota>(limits, { closedLimit }), closed));
   }
 });
 
 describe("reported usage", () => {
   it("is charged to weighted rates, and to another rate only by its name", () => {
-    const usage = new Map([["", 900], ["user", 3]]);
-    const limits = [{ ...tenant, permits: "${input.tokens}" }, account, user, { ...slots, permits: 2 }];
+    const usage = new Map([
+      ["", 900],
+      ["user", 3],
+    ]);
+    const limits = [
+      { ...tenant, permits: "${input.tokens}" },
+      account,
+      user,
+      { ...slots, permits: 2 },
+    ];
 
-    assert.deepEqual(limits.map((limit) => usedUnits(limit, { usage })), [900, undefined, 3, undefined]);
+    assert.deepEqual(
+      limits.map((limit) => usedUnits(limit, { usage })),
+      [900, undefined, 3, undefined],
+    );
   });
 
   it("carries a debt into the next windows, and refunds only within the attempt's own window", () => {
@@ -48,7 +70,10 @@ describe("reported usage", () => {
       waitMs({ ...key, nextInMs: inDebtMs - windows * 60_000 }, 1);
 
     assert.deepEqual([waitIn(1), waitIn(2), waitIn(3)], [50_000, 50_000, 0]);
-    assert.deepEqual([5_000, 15_000].map((ranMs) => settledMs(key, windowed, -30, ranMs)), [0, 30_000]);
+    assert.deepEqual(
+      [5_000, 15_000].map((ranMs) => settledMs(key, windowed, -30, ranMs)),
+      [0, 30_000],
+    );
   });
 
   it("makes small jobs wait while a large one waits for the rate", () => {

@@ -84,7 +84,9 @@ export function unknownLimitWarnings(
   const rates = limits.filter(({ rate }) => rate !== undefined);
   const warnings = [...(usage?.keys() ?? [])]
     .filter((name) => !isAmong(name, rates))
-    .map((name) => `The usage of ${JSON.stringify(name)} is ignored: no rate of that name applies.`);
+    .map(
+      (name) => `The usage of ${JSON.stringify(name)} is ignored: no rate of that name applies.`,
+    );
   if (closedLimit === undefined || isAmong(closedLimit, limits)) return warnings;
   const unknown = `RateLimited names the limit ${JSON.stringify(closedLimit)}, which does not apply`;
   return [...warnings, `${unknown}. The most specific limit is stopped instead.`];

@@ -166,7 +166,9 @@ export const TrippedBreaker = resource(
     trippedAt: instant(),
     nextProbeAt: instant(),
     lastError: optional(
-      Type.String({ description: "The code and message of the latest failure. Needs payloads:read." }),
+      Type.String({
+        description: "The code and message of the latest failure. Needs payloads:read.",
+      }),
     ),
     jobId: optional(Type.String({ description: "The job of that failure, in a limit of jobs." })),
     runId: optional(Type.String({ description: "The run of that failure, in a limit of steps." })),

@@ -1,7 +1,13 @@
 /** Operations that list, set and delete limits of jobs, list and reset circuit breakers, and skip a dead job that blocks an ordered key. */
 import { cutText } from "../../../base/cut-text.ts";
 import { AppError } from "../../../base/errors.ts";
-import { JOB_LIMIT_MAX, JOB_LIMITS_MAX, KEY_CHARACTERS_MAX, LEASE_BATCH_MAX, NAME_CHARACTERS_MAX } from "../../../base/limits.ts";
+import {
+  JOB_LIMIT_MAX,
+  JOB_LIMITS_MAX,
+  KEY_CHARACTERS_MAX,
+  LEASE_BATCH_MAX,
+  NAME_CHARACTERS_MAX,
+} from "../../../base/limits.ts";
 import { checkText } from "../../../base/names.ts";
 import { DEFINES, IN_NAMESPACE, itself, itsName, operation } from "../../../base/operation.ts";
 import { refuse } from "../../../base/pages.ts";

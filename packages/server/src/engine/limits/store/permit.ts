@@ -146,7 +146,9 @@ export function limitKeyFree(
   tx: Db,
   freed: ReadonlyMap<string, number>,
 ): Promise<
-  readonly (Pick<KeyRow, "key" | "has_waiting" | "has_followers"> & { readonly has_count: boolean })[]
+  readonly (Pick<KeyRow, "key" | "has_waiting" | "has_followers"> & {
+    readonly has_count: boolean;
+  })[]
 > {
   const changes = sql`
       select unnest(${textArray([...freed.keys()])}::text[]) collate "C" as key,

@@ -193,7 +193,8 @@ function takingChanges(
     }
   }
   // The key no longer saves its permits for a large job, so the smaller jobs that were parked for that reason can start.
-  for (const [key, { larger }] of overtaken) if (larger === undefined && hasCount(key)) wake(key, LEASE_BATCH_MAX);
+  for (const [key, { larger }] of overtaken)
+    if (larger === undefined && hasCount(key)) wake(key, LEASE_BATCH_MAX);
   const keys = new Set([...taken.keys(), ...wakes.keys()]);
   return Array.from(keys, (key) => ({
     key,

@@ -10,11 +10,7 @@ import type { Transaction } from "../../../db/transaction.ts";
 import type { Membership } from "../../jobs/domain/batch-membership.ts";
 import { limitIdOf, type Permits } from "../domain/job-limit.ts";
 import type { Outcome } from "../../jobs/domain/job.ts";
-import {
-  decidePermits,
-  type PermitDecision,
-  type PermitKey,
-} from "../domain/permits.ts";
+import { decidePermits, type PermitDecision, type PermitKey } from "../domain/permits.ts";
 import { closedForMs } from "../domain/breaker.ts";
 import { batchPermitLeave } from "../store/batch-permit.ts";
 import type { NewJob } from "../../submit/store/job-insert.ts";
@@ -298,7 +294,10 @@ export async function awaitsNewLimits(
 
 function toKey(row: store.KeyRow, limit: ClockedLimit | undefined): PermitKey {
   const breaker = row.breaker ?? undefined;
-  const closedMs = Math.max(row.closed_for_ms ?? 0, closedForMs(breaker, limit?.clockMs ?? Infinity));
+  const closedMs = Math.max(
+    row.closed_for_ms ?? 0,
+    closedForMs(breaker, limit?.clockMs ?? Infinity),
+  );
   return {
     count: limit?.count,
     rate: limit?.rate,

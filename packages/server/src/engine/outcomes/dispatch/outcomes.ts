@@ -332,7 +332,8 @@ export class Outcomes {
     const decision = decideOutcome({ ...ended, ...once }, outcome, random);
     // Whether a breaker excuses the failure is known only in the transaction. A job that is cancelled, late or in doubt ends anyway.
     const retry =
-      report?.judged && decideOutcome({ ...ended, ...once, maxAttempts: Infinity }, outcome, random);
+      report?.judged &&
+      decideOutcome({ ...ended, ...once, maxAttempts: Infinity }, outcome, random);
     const { keptLimit } = outcome;
     return {
       owner,

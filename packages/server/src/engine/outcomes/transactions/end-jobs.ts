@@ -310,7 +310,10 @@ async function endAttended(
 function withExcuse(end: AttemptEnd, waitMs: number | undefined): AttemptEnd {
   const { ifExcused } = end;
   if (ifExcused === undefined || waitMs === undefined) return end;
-  return { ...end, ...ifExcused, kind: "reschedule", delayMs: Math.max(ifExcused.delayMs, waitMs) };
+  // A final state must not stay on the retry. Tickets and metrics would take the job for dead, and later jobs of its key would overtake it.
+  const { state: _state, ...attempt } = { state: undefined, ...end };
+  const delayMs = Math.max(ifExcused.delayMs, waitMs);
+  return { ...attempt, ...ifExcused, kind: "reschedule", delayMs };
 }
 
 /** One statement for jobs that succeeded, and one for others. @returns the fences that matched nothing */

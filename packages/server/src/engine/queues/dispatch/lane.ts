@@ -51,7 +51,11 @@ export class Lane {
   readonly #row: LaneRow;
   #views: readonly Lane[] = [];
 
-  constructor(row: LaneRow, limits: Lane["limits"] = () => ({ hasRate: false, hasBreaker: false }), whole?: Lane) {
+  constructor(
+    row: LaneRow,
+    limits: Lane["limits"] = () => ({ hasRate: false, hasBreaker: false }),
+    whole?: Lane,
+  ) {
     this.#row = row;
     this.whole = whole ?? this;
     this.outage = whole?.outage ?? new Outage();

@@ -62,7 +62,10 @@ export async function exchangePermits(
     const keys = [...freed, ...left.map(({ key }) => key), ...keysOf(asking)];
     const moved = await advanceQueues(tx, namespaceId, [...new Set(keys)], asking);
     for (const { sent, claim } of asked)
-      answers.set(sent, answerTo({ ...sent, limits: claim.limits }, moved.grants.get(nameOf(claim))));
+      answers.set(
+        sent,
+        answerTo({ ...sent, limits: claim.limits }, moved.grants.get(nameOf(claim))),
+      );
     effects.push(moved.effects);
   }
   return { answers, effects: mergeEffects(effects) };

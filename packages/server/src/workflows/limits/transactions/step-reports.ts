@@ -48,7 +48,10 @@ export async function releaseSteps(
   );
   if (sent.length === 0) return [];
   const attempts = sent.map(({ run_id, step, attempt }) => ({ run_id, step, attempt }));
-  const [rows, nowMs] = await Promise.all([store.claimRelease(tx, attempts), store.claimClockMs(tx)]);
+  const [rows, nowMs] = await Promise.all([
+    store.claimRelease(tx, attempts),
+    store.claimClockMs(tx),
+  ]);
   const reports = new Map(sent.map((one) => [`${nameOf(one)} ${one.attempt}`, one]));
   const ended = rows.flatMap((row): EndedStep[] => {
     const report = reports.get(`${nameOf(row)} ${row.attempt}`);
@@ -84,7 +87,9 @@ export function grantOf(claim: store.ClaimRow, breakers: Breakers, nowMs: number
   const failure = { code: "", message: "" };
   const changes = claim.limits.flatMap((limit) => {
     const attempt = judged(claim, limit, failure);
-    return limit.breaker ? afterAttempt(breakers.get(keyOf(limit)), limit.breaker, attempt, nowMs) : [];
+    return limit.breaker
+      ? afterAttempt(breakers.get(keyOf(limit)), limit.breaker, attempt, nowMs)
+      : [];
   });
   return { excusedWaitMs: longestWaitMs(changes) };
 }
@@ -94,7 +99,12 @@ export function nameOf({ run_id: runId, step }: Step): string {
 }
 
 function judged(step: Step, limit: StepLimit, failure: JudgedAttempt["failure"]): JudgedAttempt {
-  return { callId: nameOf(step), workId: step.run_id, maxAttempts: limit.maxAttempts ?? 1, failure };
+  return {
+    callId: nameOf(step),
+    workId: step.run_id,
+    maxAttempts: limit.maxAttempts ?? 1,
+    failure,
+  };
 }
 
 /** Closes keys after a `RateLimited`, and charges or refunds rates. */
