@@ -209,7 +209,9 @@ class Task(TaskDefinition[R], Generic[P, R, Direct]):
         summary = (self.function.__doc__ or "").strip().partition("\n")[0][:200]
         definition: dict[str, Any] = {"description": summary, **self._settings}
         if "limits" in definition:
-            definition["limits"] = [_limit_of(with_breaker({**one})) for one in definition["limits"]]
+            definition["limits"] = [
+                _limit_of(with_breaker({**one})) for one in definition["limits"]
+            ]
         if self.signature.schema is not None:
             definition["inputSchema"] = self._events.input_schema(self.signature.schema)
         return definition

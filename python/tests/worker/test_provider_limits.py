@@ -72,7 +72,9 @@ def test_a_rate_limit_error_stops_only_the_limit_that_it_names(baton, kind):
     # Without the name, the rate would be stopped, whose key all calls share.
     shared = "${input.key == null}" if kind == "job" else "all"
     rate = {"name": "shared", "rate": {"count": 1000, "per": "1s"}}
-    start = serve(baton, kind, [{"name": "call", "key": True, "count": 1}, {**rate, "key": shared}], code)
+    start = serve(
+        baton, kind, [{"name": "call", "key": True, "count": 1}, {**rate, "key": shared}], code
+    )
     start("a")
     assert refused.wait(60)
 

@@ -19,10 +19,9 @@ from ..client.http.outage_wait import IS_CALLER_RUNNING
 from ..context import LOG_TARGET, StepContext
 from ..errors import Fatal, LeaseLost, RetryAfter, TimedOut
 from ..fatal_errors import is_fatal
-from ..limit_report import UsageReporter
-from .core.step_permits import permit_release
 from ..gen.wire import NewStepRecord, Outcome
 from ..job_error import error_of, job_error, message_of
+from ..limit_report import UsageReporter
 from ..started_by import STARTER
 from ..worker.activation import Activation
 from ..worker.chunks import Chunks, StreamWriter
@@ -31,6 +30,7 @@ from .around_step import around_step
 from .core.history import Recorded
 from .core.scheduler import Run
 from .core.step import Code
+from .core.step_permits import permit_release
 
 current_attempt: ContextVar[Attempt] = ContextVar("batonq_step")
 _BLOCKED_S = 0.25
@@ -143,7 +143,10 @@ class Attempt(UsageReporter):
         if end and end.record.state == "succeeded":
             release.has_succeeded = True
         elif failure.kind == "retry":
-            release.failure.code, release.failure.message = failure.error.code, failure.error.message
+            release.failure.code, release.failure.message = (
+                failure.error.code,
+                failure.error.message,
+            )
         elif failure.closes_limits:
             release.closes_ms = failure.delay_ms
             release.limit_report.MergeFrom(failure.limit_report)

@@ -18,7 +18,7 @@ from ..json_text import tagged_json, to_json
 from ..options import read_options
 from ..secret_text import with_escapes, with_references
 from ..signature import signature_of
-from ..tasks import Breaker, Rate, with_breaker, Task
+from ..tasks import Breaker, Rate, Task, with_breaker
 from .core.step import Code, Request, Spec, UndoCall, UndoCode
 from .results import UNTYPED, ResultType
 from .workflow import RunCall, Workflow

@@ -11,8 +11,8 @@ from types import TracebackType
 from typing import Any, NoReturn
 
 from ..batch import BatchItem, call_handler
-from ..context import JobContext
 from ..client.follow_ups import BatchFollowUps
+from ..context import JobContext
 from ..errors import Snooze, refuse
 from ..gen import wire
 from ..tasks import Task

@@ -9,9 +9,11 @@ import type { TrippedBreakerView } from "../domain/limit-view.ts";
 
 /** The state of a key of jobs, or null. A limit that has lost its breaker ignores the state that is left. */
 export function breakerOf(key: Statement): Statement {
-  return sql`(select breaker.state from baton.breaker
-               where breaker.key = ${key}
-                 and (select definition->'breaker' is not null from baton.job_limit where id = split_part(${key}, ':', 1)::integer))`;
+  // The limit is read in the select list, so a healthy key costs only one probe of an index that is almost empty.
+  return sql`(select (select breaker.state from baton.job_limit
+                       where id = split_part(breaker.key, ':', 1)::integer and definition->'breaker' is not null)
+                from baton.breaker
+               where breaker.key = ${key})`;
 }
 
 export async function breakerGet(
