@@ -85,6 +85,7 @@ homes list
 homes proxy nginx --http east=127.0.0.1:8081
 limits set few 1 --task fail --queue default --rate 10/1s
 limits list
+limits reset few
 limits delete few
 pause task fail --reason test --until 1h
 holds

@@ -53,6 +53,7 @@ export async function aNamespace(test: TestContext, site: Site) {
     client,
     within,
     api,
+    start,
     aRun,
     aDeadJob,
     deploy,

@@ -1,6 +1,7 @@
 /** Every form and every button of the dashboard that changes something. */
 import type { TestContext } from "node:test";
 
+import { task } from "@baton/sdk";
 import type { Locator, Page } from "playwright-core";
 
 import { aServer } from "../../server/test/cli.ts";
@@ -255,10 +256,14 @@ export const ENTRIES: readonly Entry[] = [
     name: "the reset of a circuit breaker",
     source: "queues/tripped-breakers.tsx",
     page: "limits",
-    arrange: (own) =>
-      own
-        .api("PUT", "limits/bank", { task: "fail", breaker: { failures: 1, probeMs: 3_600_000 } })
-        .then(own.aDeadJob),
+    async arrange(own) {
+      const breaker = { failures: 1, probeMs: 3_600_000 };
+      const pay = task({ name: "pay", maxAttempts: 1, run: () => Promise.reject(new Error("503")) });
+      await own.start({ tasks: [pay] });
+      await own.api("PUT", "limits/bank", { task: "pay", breaker });
+      await own.client.enqueue(pay, null);
+      await until(async () => (await own.client.limits.listBreakers()).length > 0);
+    },
     opens: ["Reset bank"],
     button: "Reset the breaker",
     effect: ["breakers", /"bank"/g, 0],

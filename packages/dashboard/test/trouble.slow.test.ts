@@ -105,4 +105,20 @@ describe("trouble in the dashboard", { skip: whyNoBrowser() }, () => {
     await link.waitFor();
     await checkScreen(page, "limited-queue");
   });
+
+  it("shows a tripped breaker with its last error and its next probe", async (test) => {
+    const breaker = { failures: 1, probeMs: 600_000 };
+    const key = "${tags.customer?}";
+    await site.api("PUT", "limits/endpoints", { task: "deliver-webhook", key, breaker });
+    await site.client.enqueue(webhook, null, { tags: ["customer:acme"] });
+
+    const page = await site.visit(test, "limits");
+
+    const row = page.getByRole("row", { name: /endpoints for acme/ });
+    assert.match(await row.innerText(), /The endpoint answered 503[^]*in \d+ m/);
+    await checkScreen(page, "breakers");
+    await page.getByRole("button", { name: "Edit endpoints" }).click();
+    assert(await page.getByRole("checkbox", { name: /Circuit breaker/ }).isChecked());
+    await checkScreen(page, "breaker-dialog");
+  });
 });

@@ -12,6 +12,7 @@ import { Fault } from "../../parts/note.tsx";
 import { Section } from "../../parts/page.tsx";
 import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
+import styles from "./limits.module.css";
 
 export function TrippedBreakers() {
   const { data = [], error } = useQuery({ ...breakers, ...OFTEN });
@@ -21,7 +22,7 @@ export function TrippedBreakers() {
     <>
       {error !== null && <Fault error={error} title="Cannot read the circuit breakers" />}
       {data.length > 0 && (
-        <Section title="Tripped circuit breakers">
+        <div className={styles.breakers}><Section title="Tripped circuit breakers">
           <Table heads={["Limit", "Tripped", "Next probe", { name: "Change", isHidden: true }]}>
             {data.map((breaker) => (
               <BreakerRow
@@ -31,7 +32,7 @@ export function TrippedBreakers() {
               />
             ))}
           </Table>
-        </Section>
+        </Section></div>
       )}
       {chosen !== undefined && (
         <FormDialog
