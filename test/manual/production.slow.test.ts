@@ -70,6 +70,7 @@ it("takes the tutorial's shop to production", { skip: lacksDebianPostgres() }, a
     });
   const aWorker = (part: string) => start(part, /connected/, { BATON_WORKER_METRICS_PORT: "off" });
 
+  await shell(`ln -s "${ROOT}/node_modules" .; echo '{"type":"module"}' > package.json`);
   await shell(CERTIFICATE);
   await shell(block("cat > server.env"));
   const first = await aServer(grpc1, http1);
