@@ -10,7 +10,7 @@ import { mustRun } from "../scripts/gates/run-tool.ts";
 const ROOT = path.dirname(import.meta.dirname);
 /** The folder of the SDK's module. */
 export const GO_MODULE: string = path.join(ROOT, "go");
-const MINOR_VERSION_MIN = 26;
+const MINOR_VERSION_MIN = 27;
 const PROGRAMS = path.join(homedir(), ".cache", "baton-test", "go", shortHash(ROOT));
 /** The first build downloads and compiles gRPC. */
 const BUILD_MS_MAX = 10 * 60_000;

@@ -9,7 +9,7 @@ runs:
         node-version: 20
     - uses: actions/setup-go@v5
       with:
-        go-version: "1.26"
+        go-version: "1.27"
         cache-dependency-path: "**/go.sum"
     - uses: mamba-org/setup-micromamba@v2
       with:
