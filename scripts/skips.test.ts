@@ -5,7 +5,6 @@ import { forbiddenSkips } from "./skips.ts";
 
 const DJANGO = "[1] python/tests/clients/test_django.py:10: django.tasks needs Django 6";
 const ALLOWED = [
-  `test/python/oldest-python.slow.test.ts: ${DJANGO}`,
   "packages/server/src/db/embedded/binaries.slow.test.ts: where PostgreSQL's account cannot go",
 ];
 const FORBIDDEN = [

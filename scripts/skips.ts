@@ -4,8 +4,6 @@
 const IS_COMPLETE = process.env["BATON_TEST_COMPLETE"] === "true";
 
 const ALLOWED = [
-  // These run on the newest Python.
-  /^test\/python\/oldest-python\.slow\.test\.ts: .*(?:needs Django 6|needs (?:Task|Exception)Group)/,
   // These need root, and a release does not.
   /\/db\/embedded\/(?:binaries|data-directory|embedded|embedded-trouble)(?:\.ci|\.slow)?\.test\.ts: [^(]*$/,
 ];

@@ -20,7 +20,6 @@ export const SECONDS: Readonly<Record<string, number>> = {
   "test/python/pytest.ci.test.ts": 500,
   "packages/server/src/cli/commands/torture.slow.test.ts": 410,
   "scripts/gates.slow.test.ts": 400,
-  "test/python/oldest-python.slow.test.ts": 350,
   "test/install/git-url.slow.test.ts": 350,
   "packages/dashboard/test/screens.slow.test.ts": 330,
   "test/python/wheels/wheels.slow.test.ts": 300,

@@ -17,7 +17,6 @@ const PACKAGES = {
   "kube-scheduler": "kubernetes-server",
   kubectl: "kubernetes-client",
   kubelet: "kubernetes-server",
-  "python3.14": "python=3.14",
   weed: "seaweedfs",
 } as const;
 
@@ -57,5 +56,5 @@ function isInstalled(program: CondaProgram): boolean {
 }
 
 function prefix(program: CondaProgram): string {
-  return path.join(CACHE, PACKAGES[program].replace("=", "-"));
+  return path.join(CACHE, PACKAGES[program]);
 }

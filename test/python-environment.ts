@@ -9,11 +9,7 @@ import { existsSync, globSync, mkdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import path from "node:path";
 
-import { condaProgram, lacksCondaPrograms } from "./conda-program.ts";
-
 export interface PythonWanted {
-  /** Of the installed versions that the SDK supports. "last" is installed if it is missing. @default "newest" */
-  readonly version?: "newest" | "oldest" | "last";
   /** Pinned requirements, in place of the development packages. The SDK's dependencies are added. */
   readonly packages?: readonly string[];
 }
@@ -21,7 +17,7 @@ export interface PythonWanted {
 const ROOT = path.dirname(import.meta.dirname);
 const CACHE = path.join(homedir(), ".cache", "baton-test", "python");
 const PINS = path.join(ROOT, "python", "requirements-dev.txt");
-const VERSIONS = ["3.10", "3.11", "3.12", "3.13", "3.14"];
+const VERSION = "3.15";
 /** With the wait for other test files that install. */
 const INSTALL_MS_MAX = 10 * 60_000;
 
@@ -47,15 +43,15 @@ if not (own / "installed").exists():
 
 /** @returns why tests that need Python are skipped */
 export function lacksPython(): string | false {
-  if (process.env["BATON_TEST_PYTHON"] || findPython("newest") !== undefined) return false;
-  return `needs Python ${VERSIONS[0]} or newer with venv, on the PATH or from pyenv`;
+  if (process.env["BATON_TEST_PYTHON"] || findPython() !== undefined) return false;
+  return `needs Python ${VERSION} with venv, on the PATH or from pyenv`;
 }
 
 /** Makes an environment if it is missing. Run its tools as modules: `python -m pytest`. @returns the path of its Python */
-export function pythonEnvironment({ version = "newest", packages }: PythonWanted = {}): string {
+export function pythonEnvironment({ packages }: PythonWanted = {}): string {
   const given = process.env["BATON_TEST_PYTHON"];
   if (given && packages === undefined) return given;
-  const python = given || (version === "last" ? lastPython() : findPython(version));
+  const python = given || findPython();
   assert.ok(python !== undefined, `This ${lacksPython()}`);
   const wanted = packages ? [...pinnedDependencies(), ...packages] : pins();
   const shared = path.join(CACHE, nameOf(python, ...wanted));
@@ -74,32 +70,16 @@ export function pythonEnvironment({ version = "newest", packages }: PythonWanted
 }
 
 /** An installed interpreter, without packages. */
-export function findPython(version: "newest" | "oldest"): string | undefined {
+export function findPython(): string | undefined {
   const pyenv = process.env["PYENV_ROOT"] ?? path.join(homedir(), ".pyenv");
-  for (const number of version === "oldest" ? VERSIONS : VERSIONS.toReversed()) {
-    const ofPyenv = globSync(path.join(pyenv, "versions", `${number}.*`, "bin", "python"));
-    for (const candidate of [...ofPyenv.sort(), `python${number}`]) {
-      // Debian packages ensurepip separately.
-      const probe = ["-c", "import ensurepip, sys; print(sys.executable)"];
-      const { status, stdout } = spawnSync(candidate, probe, { encoding: "utf8" });
-      if (status === 0) return stdout.trim();
-    }
+  const ofPyenv = globSync(path.join(pyenv, "versions", `${VERSION}.*`, "bin", "python"));
+  for (const candidate of [...ofPyenv.sort(), `python${VERSION}`]) {
+    // Debian packages ensurepip separately.
+    const probe = ["-c", "import ensurepip, sys; print(sys.executable)"];
+    const { status, stdout } = spawnSync(candidate, probe, { encoding: "utf8" });
+    if (status === 0) return stdout.trim();
   }
   return undefined;
-}
-
-/** @returns why the last version that the SDK supports cannot be tested */
-export function lacksLastPython(): string | false {
-  return hasLastPython() ? false : lacksCondaPrograms("python3.14");
-}
-
-function lastPython(): string | undefined {
-  return hasLastPython() ? findPython("newest") : condaProgram("python3.14");
-}
-
-function hasLastPython(): boolean {
-  const probe = ["-c", "import sys; sys.exit(sys.version_info < (3, 14))"];
-  return spawnSync(findPython("newest") ?? "python3", probe).status === 0;
 }
 
 function pins(): readonly string[] {

@@ -21,7 +21,7 @@ jobs:
         postgres: [15, 18]
     # Privileged, because the tests run Podman, mount disks and make network namespaces.
     container:
-      image: python:3.13-bookworm
+      image: python:3.15-bookworm
       options: --init --shm-size=2g --privileged
     env:
       # Empty for 18, which comes with npm.
@@ -31,9 +31,13 @@ jobs:
         with:
           fetch-depth: 0
       - uses: ./.github/actions/prepare
-      - run: apt-get install --yes --no-install-recommends postgresql-15 default-jdk-headless maven iproute2
-      - name: Install the oldest supported Python
+      - run: apt-get install --yes --no-install-recommends postgresql-15 iproute2
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: 25
+      - name: Install Maven
         run: |
-          micromamba create --yes --override-channels --channel conda-forge --prefix /opt/python python=3.10
-          ln -s /opt/python/bin/python3.10 /usr/local/bin/
+          curl --fail --silent --show-error https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/3.10.3/apache-maven-3.10.3-bin.tar.gz | tar -xz -C /opt
+          ln -s /opt/apache-maven-3.10.3/bin/mvn /usr/local/bin/
       - run: .ci/run --all --shard ${{ matrix.shard }}/8

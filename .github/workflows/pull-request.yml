@@ -18,7 +18,7 @@ jobs:
     timeout-minutes: 60
     # The tests install Debian's packages, as root. Without --init, killed processes stay as zombies and look alive.
     container:
-      image: python:3.13-bookworm
+      image: python:3.15-bookworm
       options: --init --shm-size=2g
     steps:
       - uses: actions/checkout@v4

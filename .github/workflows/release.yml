@@ -24,6 +24,9 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 24
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.15"
       - run: npm run release -- --build-only --skip-ci
       - uses: actions/upload-artifact@v4
         with:
@@ -54,6 +57,9 @@ jobs:
         with:
           # Trusted publishing needs npm 11.5.1 or newer.
           node-version: 24
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.15"
       - name: Install the dependencies, without their scripts
         run: npm run release --ignore-scripts -- --help
       - uses: actions/download-artifact@v4

@@ -7,7 +7,7 @@ import { Surface } from "./surface.ts";
 
 /** The names and signatures of the Python SDK. Without Python, its snapshot. */
 export function pythonSurface(root: string): Surface {
-  const python = findPython("newest");
+  const python = findPython();
   if (python === undefined) {
     console.log(`Skipped the Python SDK: it ${lacksPython()}.`);
     return readSnapshot(root, "python");

@@ -142,11 +142,7 @@ async function aProgram(stage: Stage, language: string, environment: object, cwd
   const options = { cwd, env: { ...process.env, ...environment, BATON_TEST_COMMAND } };
   const child =
     language === "Python"
-      ? spawn(
-          pythonEnvironment({ version: "newest" }),
-          [`${import.meta.dirname}/login_program.py`],
-          options,
-        )
+      ? spawn(pythonEnvironment(), [`${import.meta.dirname}/login_program.py`], options)
       : spawn(
           process.execPath,
           ["--conditions=source", `${import.meta.dirname}/login-program.ts`],

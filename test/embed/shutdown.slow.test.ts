@@ -99,11 +99,10 @@ async function aSite(stage: Stage, name: string, environment: Record<string, str
   };
   const python = PYTHON_SITES[name]?.split(" ");
   const node = ["--conditions=source", path.join(import.meta.dirname, "site-program.ts"), name];
-  const child = spawn(
-    python ? pythonEnvironment({ version: "newest" }) : process.execPath,
-    python ?? node,
-    { cwd, env },
-  );
+  const child = spawn(python ? pythonEnvironment() : process.execPath, python ?? node, {
+    cwd,
+    env,
+  });
   let output = "";
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (data) => (output += data));
   // The embedded server shares standard error, so this waits for its end too.

@@ -25,7 +25,7 @@ import { migrate } from "./migrate.ts";
 import { sql } from "./sql.ts";
 
 const run = promisify(execFile);
-const [PYTHON, { PATH }] = [findPython("newest") ?? "", process.env];
+const [PYTHON, { PATH }] = [findPython() ?? "", process.env];
 
 const LIBPQ = `
 import ctypes as c, json, sys
