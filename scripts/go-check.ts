@@ -70,8 +70,7 @@ async function checkGenerated(): Promise<ToolResult> {
     (name) => now.get(name) !== before.get(name),
   );
   const lines = stale.map(
-    (name) =>
-      `go/${GENERATED}/${name} differs; run: node_modules/.bin/node scripts/go-check.ts generate\n`,
+    (name) => `go/${GENERATED}/${name} differs; run: node scripts/go-check.ts generate\n`,
   );
   return { isOk: stale.length === 0, output: lines.join("") };
 }

@@ -2,8 +2,8 @@
 /**
  * What every npm script calls: `node scripts/launch.mjs <command> [arguments]`.
  *
- * Plain JavaScript for the Node that happens to be on the machine (20 or newer): it installs what is missing, finds
- * the Node 24 that came as an npm package, and runs the command's TypeScript file with it.
+ * It installs what is missing, and runs the command's TypeScript file. It is plain JavaScript, so that an old Node can run it
+ * far enough to say which version is needed.
  */
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -40,19 +40,18 @@ const [name = "", ...rest] = process.argv.slice(2);
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const command = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined;
 
-const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
-// As `engines` says. On other versions npm silently omits the native parts of the build tools.
-const isSupported = major > 22 || (major === 22 && minor >= 12) || (major === 20 && minor >= 19);
-
-if (!isSupported) {
-  fail(`Node 20.19, or 22.12 or newer, is needed to start; this is ${process.versions.node}.`);
+// As `engines` says.
+if (Number.parseInt(process.versions.node, 10) < 26) {
+  fail(
+    `Baton needs Node 26 or newer; this is Node ${process.versions.node}. ` +
+      "Get the current one from https://nodejs.org/en/download and start again.",
+  );
 } else if (command === undefined) {
   fail(`Expected one of ${Object.keys(COMMANDS).join(", ")}, got "${name}".`);
 } else {
   // Imported late, so that an old Node reaches the message above before it meets syntax that it does not know.
   const { ensureInstalled, LaunchError } = await import("./launch/install.mjs");
   const { ensureDashboard } = await import("./launch/dashboard.mjs");
-  const { findNode } = await import("./launch/runtime.mjs");
   const { stopWithNpm } = await import("./launch/npm-watch.mjs");
   const { supervise } = await import("./launch/supervise.mjs");
   stopWithNpm();
@@ -60,15 +59,14 @@ if (!isSupported) {
     await ensureInstalled(root);
     (await import("./launch/foreign-source.mjs")).removeForeignSource(root);
     if (name === "agent") await ensureInstalled(join(root, "examples/agent/web"));
-    const node = findNode(root);
     if (
       name === "agent" ||
       (command.file === BATON && SERVING.includes([...(command.arguments ?? []), ...rest][0] ?? ""))
     ) {
-      await ensureDashboard(root, node);
+      await ensureDashboard(root);
     }
     const typedIn = process.env["INIT_CWD"];
-    await supervise(node, {
+    await supervise({
       root,
       file: join(root, command.file),
       arguments: [...(command.arguments ?? []), ...rest],

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, rmSync, symlinkSync } from "node:fs";
+import { cpSync, rmSync } from "node:fs";
 import { hostname } from "node:os";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
@@ -117,8 +117,6 @@ describe("launch", () => {
     ]) {
       cpSync(join(REPOSITORY, path), join(root, path), { recursive: true });
     }
-    const name = `node-${process.platform}-${process.arch}`;
-    symlinkSync(join(REPOSITORY, "node_modules", name), join(root, "node_modules", name));
     return root;
   };
   const start = (
@@ -233,6 +231,20 @@ describe("launch", () => {
       child.kill(signal);
 
       assert.equal(await nextLine(lines), "SIGTERM");
+    });
+  }
+
+  for (const file of ["scripts/launch.mjs", "packages/server/src/cli/baton.ts"]) {
+    it(`says which Node is needed when an older one runs ${file}`, async () => {
+      const older = `Object.defineProperty(process.versions, "node", { value: "24.21.0" })`;
+      const flags = ["--conditions=source", `--import=data:text/javascript,${older}`];
+      const child = spawn(process.execPath, [...flags, file], { cwd: REPOSITORY });
+      const exit = ended(child);
+
+      const message = String(await once(child.stderr, "data"));
+
+      assert.match(message, /needs Node 26 or newer; this is Node 24\.21\.0\./);
+      assert.equal(await exit, 1);
     });
   }
 

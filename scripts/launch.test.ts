@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { missingDependencies } from "./launch/dependencies.mjs";
-import { isNewEnough } from "./launch/runtime.mjs";
 import { aDirectory } from "./launch/test-directory.ts";
 
 const LINUX = { os: "linux", cpu: "x64", libc: "glibc" };
@@ -69,13 +68,4 @@ describe("missingDependencies", () => {
 
     assert.deepEqual(missingDependencies(root, LINUX), ["node_modules/p-linux"]);
   });
-});
-
-describe("isNewEnough", () => {
-  const versions = { "20.20.2": false, "24.11.9": false, "24.12.0": true, "26.0.0": true };
-  for (const [version, expected] of Object.entries(versions)) {
-    it(`says ${expected} for Node ${version}`, () => {
-      assert.equal(isNewEnough(version), expected);
-    });
-  }
 });

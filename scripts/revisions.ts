@@ -62,9 +62,12 @@ export async function installRuntime(root: string, directory: string): Promise<v
   linkPackages(root, directory);
   const { packages }: { readonly packages: Readonly<Record<string, { readonly dev?: boolean }>> } =
     JSON.parse(readFileSync(join(directory, "package-lock.json"), "utf8"));
-  // It runs on this process's Node, and needs no tools.
+  // It runs on this process's Node, and needs no tools or types.
   const isNeeded = (path: string): boolean =>
-    packages[path]?.dev !== true && !/^node_modules\/node-(linux|win)-/.test(path);
+    packages[path]?.dev !== true &&
+    !/^node_modules\/(node-(bin|darwin|linux|win)-|@baton\/runtime$|@types\/|undici-types$)/.test(
+      path,
+    );
   if (!missingDependencies(directory).some(isNeeded)) return;
   unlinkPackages(directory);
   const workspaces = ["sdk", "tasks", "server"].map((name) => `--workspace=@baton/${name}`);

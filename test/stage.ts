@@ -17,8 +17,7 @@ export function aStage(t: TestContext): Stage {
     after: (cleanUp) => void cleanUps.push(cleanUp),
     diagnostic: (message) => t.diagnostic(message),
     get hasFailed() {
-      // Known to Node, but not to its types.
-      return !("passed" in t) || t.passed !== true;
+      return !t.passed;
     },
   };
 }

@@ -55,4 +55,4 @@ process.on("SIGTERM", () => void worker.drain());
 await worker.start();
 report({ kind: "connected" });
 await worker.closed;
-process.disconnect();
+process.disconnect?.();

@@ -15,19 +15,18 @@ concurrency:
 
 jobs:
   smoke:
-    name: ${{ matrix.system }}, from Node ${{ matrix.node }}
+    name: ${{ matrix.system }}
     runs-on: ${{ matrix.system }}
     timeout-minutes: 45
     strategy:
       fail-fast: false
       matrix:
         system: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, macos-15-intel, windows-2025]
-        node: [20, 22]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
       - name: Install, job, kill and restart
         run: npm test platforms/smoke
       - name: The fast tests

@@ -23,7 +23,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - uses: actions/setup-python@v5
         with:
           python-version: "3.15"
@@ -56,7 +56,7 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           # Trusted publishing needs npm 11.5.1 or newer.
-          node-version: 24
+          node-version: 26
       - uses: actions/setup-python@v5
         with:
           python-version: "3.15"

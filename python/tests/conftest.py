@@ -8,7 +8,7 @@ _ROOT = Path(__file__).parents[2]
 
 os.environ["BATON_TEST_COMMAND"] = shlex.join(
     [
-        str(_ROOT / "node_modules/.bin/node"),
+        "node",
         "--conditions=source",
         str(_ROOT / "packages/server/src/cli/baton.ts"),
     ]

@@ -25,7 +25,7 @@ export async function bundleEmbeddedServer(root: string, dist: string): Promise<
     splitting: true,
     format: "esm",
     platform: "node",
-    target: "node22",
+    target: "node26",
     // Not "module": the SDK is bundled as Node would load it.
     conditions: [],
     banner: { js: BANNER },

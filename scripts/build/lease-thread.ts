@@ -16,7 +16,7 @@ export async function writeLeaseThread(dist: string): Promise<void> {
     entryPoints: [join(folder, "thread.cjs")],
     bundle: true,
     platform: "node",
-    target: "node20",
+    target: "node26",
     minify: true,
     // Only gRPC's load reports and channelz load the first one, and `ws` works without the others.
     external: ["@grpc/proto-loader", "bufferutil", "utf-8-validate"],

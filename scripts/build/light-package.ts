@@ -95,7 +95,7 @@ async function bundlePrograms(root: string, light: string): Promise<readonly str
     splitting: true,
     format: "esm",
     platform: "node",
-    target: "node22",
+    target: "node26",
     external: EXTERNAL,
     alias: {
       "@baton/tasks": "./packages/tasks/src/index.ts",

@@ -1,7 +1,7 @@
 /**
  * Compiles some libraries into `dist/vendor`, and points the compiled imports there. They are development dependencies, so an
- * install never sees them. Either their `engines` exclude Node 20, from which `baton` starts a newer Node, or most of their
- * size is unused. See docs/adr/0015-some-libraries-are-compiled-in.md.
+ * install never sees them. That keeps it small.
+ * See docs/adr/0015-some-libraries-are-compiled-in.md.
  */
 import { cpSync, globSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";

@@ -15,9 +15,8 @@ const STAMP = "packages/server/ui/dist/.sources";
  * Starts go on without a dashboard when it cannot be built: the server does not need it.
  *
  * @param {string} root the clone
- * @param {string} node runs TypeScript
  */
-export async function ensureDashboard(root, node) {
+export async function ensureDashboard(root) {
   if (readStamp(root) === digestOfSources(root)) return;
   const progress = openProgress();
   const startedAtMs = performance.now();
@@ -25,7 +24,7 @@ export async function ensureDashboard(root, node) {
   progress.show("Building the dashboard");
   const timer = setInterval(() => progress.show("Building the dashboard", seconds()), 1_000);
   try {
-    const { isOk, output } = await buildOnce(root, node);
+    const { isOk, output } = await buildOnce(root);
     progress.say(
       isOk
         ? `Built the dashboard in ${seconds()} s.`
@@ -49,10 +48,9 @@ const OTHER_BUILD_LOOKS = 120;
  * Of several starts at the same time one builds; Vite refuses the others, which wait for it.
  *
  * @param {string} root
- * @param {string} node
  */
-async function buildOnce(root, node) {
-  const result = await build(root, node);
+async function buildOnce(root) {
+  const result = await build(root);
   if (result.isOk || !result.output.includes("another Vite build process")) return result;
   for (let look = 0; look < OTHER_BUILD_LOOKS; look += 1) {
     if (readStamp(root) === digestOfSources(root)) return { isOk: true, output: "" };
@@ -63,11 +61,10 @@ async function buildOnce(root, node) {
 
 /**
  * @param {string} root
- * @param {string} node
  * @returns {Promise<{ isOk: boolean, output: string }>}
  */
-function build(root, node) {
-  const child = spawn(node, ["--conditions=source", "scripts/build.ts", "dashboard"], {
+function build(root) {
+  const child = spawn(process.execPath, ["--conditions=source", "scripts/build.ts", "dashboard"], {
     cwd: root,
     stdio: ["ignore", "pipe", "pipe"],
   });

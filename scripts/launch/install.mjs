@@ -1,8 +1,8 @@
 // @ts-check
 /** Installs what is missing, with a line on the terminal that shows that something happens. */
 import { spawn } from "node:child_process";
-import { renameSync, statfsSync } from "node:fs";
-import { basename, join } from "node:path";
+import { statfsSync } from "node:fs";
+import { basename } from "node:path";
 
 import { missingDependencies } from "./dependencies.mjs";
 import { errorCode, takeInstallLock } from "./install-lock.mjs";
@@ -116,7 +116,7 @@ async function runNpm(root, lock, progress, interruption) {
     progress.say(`Installed packages in ${seconds()} s.`);
   } catch (error) {
     if (errorCode(error) !== "ENOENT") throw error;
-    throw new LaunchError("npm was not found. Install Node 20 or newer with npm, and start again.");
+    throw new LaunchError("npm was not found. Install Node 26 or newer with npm, and start again.");
   } finally {
     clearInterval(timer);
   }
@@ -129,29 +129,13 @@ function spawnNpm(root) {
   args.push("--include=dev", "--include=optional");
   const npm = process.env["npm_execpath"] ?? "";
   const isNpm = /^npm-cli\.c?js$/.test(basename(npm));
-  const node = nodeOutsidePackages(root);
-  return spawn(isNpm ? node : "npm", isNpm ? [npm, ...args] : args, {
+  return spawn(isNpm ? process.execPath : "npm", isNpm ? [npm, ...args] : args, {
     cwd: root,
     // Set while npm packs. Inherited, it would make this install build too: see prepare-root.mjs.
     env: { ...process.env, npm_package_resolved: undefined },
     stdio: ["ignore", "pipe", "pipe"],
     shell: !isNpm && IS_WINDOWS,
   });
-}
-
-/**
- * npm runs scripts on the packaged Node once that is installed. Windows cannot delete it then, but can move it away.
- *
- * @param {string} root
- */
-function nodeOutsidePackages(root) {
-  const isPackaged = process.execPath
-    .toLowerCase()
-    .startsWith(join(root, "node_modules").toLowerCase());
-  if (!IS_WINDOWS || !isPackaged) return process.execPath;
-  const aside = join(root, ".baton-node.exe");
-  renameSync(process.execPath, aside);
-  return aside;
 }
 
 /** @type {readonly { pattern: RegExp, advice: string }[]} */

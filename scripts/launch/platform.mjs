@@ -1,20 +1,9 @@
 // @ts-check
-/** How operating systems differ, for the launcher. It runs before any Node that could import the SDK's platform.ts. */
+/** How operating systems differ, for the launcher. It is plain JavaScript, so it does not import the SDK's platform.ts. */
 import { existsSync, readFileSync } from "node:fs";
 
-/** It has no signals, tells an orphan no new parent, cannot delete a running program, and has npm as a batch file. */
+/** It has no signals, tells an orphan no new parent, and has npm as a batch file. */
 export const IS_WINDOWS = process.platform === "win32";
-
-/**
- * The npm package with Node, and the program in it.
- *
- * @param {{ os: string, cpu: string }} platform
- */
-export function packagedNode({ os, cpu }) {
-  if (os === "win32") return { name: `node-win-${cpu}`, file: "bin/node.exe" };
-  const system = os === "darwin" && cpu === "arm64" ? "bin-darwin" : os;
-  return { name: `node-${system}-${cpu}`, file: "bin/node" };
-}
 
 /** Ends this process as a signal would. @param {NodeJS.Signals} signal */
 export function raise(signal) {

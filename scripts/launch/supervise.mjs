@@ -13,11 +13,9 @@ import { delimiter, dirname, join } from "node:path";
 
 import { IS_WINDOWS, raise } from "./platform.mjs";
 
-/**
- * @param {string} node
- * @param {{ root: string, file: string, arguments: string[], directory: string }} command
- */
-export async function supervise(node, command) {
+/** @param {{ root: string, file: string, arguments: string[], directory: string }} command */
+export async function supervise(command) {
+  const node = process.execPath;
   const bin = join(command.root, "node_modules/.bin");
   const child = spawn(node, ["--conditions=source", command.file, ...command.arguments], {
     cwd: command.directory,

@@ -17,27 +17,22 @@ import {
 } from "./try-in-project.ts";
 import { tryPlugin } from "./try-plugin.ts";
 
-/** Also the lowest one on which the other packages install. */
-const SDK_NODE = sdk.engines.node.replace(">=", "");
-/** The lowest one for `@baton/tasks`, and on which `baton` does without a private Node. */
-const SERVER_NODE = "22.19.0";
-/** Older than the last releases of Node 20, so it lacks some of their functions. */
-const FIRST_NODE_22 = "22.0.0";
+const LOWEST_NODE = sdk.engines.node.replace(">=", "");
 /** The oldest and the newest that docs/install.md names. The clone's own compiler lies between them. */
 const TYPESCRIPTS = ["5.9", "7.1"];
 
 /** @param folder for projects and Nodes; every account can read it */
 export async function tryTarballs(folder: string, tarballs: readonly string[]): Promise<void> {
   const own = emptyProject(folder, "from-tarballs");
-  const project = await onNode(await asNormalUser(own), SERVER_NODE);
+  const project = await onNode(await asNormalUser(own), LOWEST_NODE);
   await run(
-    await onNode(project, SDK_NODE),
+    project,
     "npm",
     "install",
     "--engine-strict",
     ...tarballs,
     "zod",
-    "@types/node@24",
+    "@types/node@26",
     "jest@30",
     ...TYPESCRIPTS.map((version) => `typescript-${version}@npm:typescript@${version}`),
   );
@@ -48,21 +43,19 @@ export async function tryTarballs(folder: string, tarballs: readonly string[]): 
     await run(project, "node", `node_modules/typescript-${version}/bin/tsc`, "-p", "commonjs");
   }
   await tryDev(project, async (connected) => {
-    for (const version of [SDK_NODE, FIRST_NODE_22]) await trySdk(await onNode(connected, version));
+    await trySdk(connected);
     await tryBundles(connected);
   });
-  console.log(
-    `tarballs: baton dev on Node ${SERVER_NODE}, the SDK on ${SDK_NODE} and ${FIRST_NODE_22}, bundles`,
-  );
-  await run(await onNode(project, SDK_NODE), "node_modules/.bin/jest", "commonjs/");
+  console.log(`tarballs: baton dev, the SDK and bundles on Node ${LOWEST_NODE}`);
+  await run(project, "node_modules/.bin/jest", "commonjs/");
   await run(
-    await onNode(own, SERVER_NODE),
+    await onNode(own, LOWEST_NODE),
     "node",
     "--test",
     "greet.test.ts",
     "greet.suite.test.ts",
   );
-  console.log(`tarballs: Jest on Node ${SDK_NODE}, node:test on ${SERVER_NODE}`);
+  console.log("tarballs: Jest and node:test");
   await tryEmbedding(project);
   console.log("tarballs: embedBaton");
   await tryPlugin(project);
@@ -94,26 +87,26 @@ export async function tryGitUrl(folder: string, sources: string): Promise<void> 
   );
 
   const own = emptyProject(folder, "from-git");
-  const project = await onNode(await asNormalUser(own), SDK_NODE);
+  const project = await onNode(await asNormalUser(own), LOWEST_NODE);
   const url = `git+${pathToFileURL(repository.cwd).href}`;
   await run(project, "npm", "install", "--allow-git=root", url);
   await run(project, "npm", "config", "set", "allow-git=root", "--location=project");
   // A later install prunes whatever npm does not know of.
-  await run(project, "npm", "install", "zod", "@types/node@24");
+  await run(project, "npm", "install", "zod", "@types/node@26");
   await run(project, "npm", "ci", "--dry-run", "--engine-strict");
   checkInstalled(project);
   await addExamples(project);
   await tryDev(project);
   await tryEmbedding(project);
-  console.log(`git URL: baton dev and embedBaton on Node ${SDK_NODE} as a normal user`);
+  console.log(`git URL: baton dev and embedBaton on Node ${LOWEST_NODE} as a normal user`);
   await tryDev(own);
   console.log(
     `git URL: baton dev on Node ${process.versions.node}${isRoot ? " as root" : "; skipped as root"}`,
   );
 
-  // The latest npm does not run on the lowest Node, so it needs an install of its own.
+  // The latest npm may not run on the lowest Node, so it needs an install of its own.
   const latest = await onLatestNpm(await asNormalUser(emptyProject(folder, "latest-npm")));
-  await run(latest, "npm", "install", "--allow-git=root", url, "zod", "@types/node@24");
+  await run(latest, "npm", "install", "--allow-git=root", url, "zod", "@types/node@26");
   await run(latest, "npm", "config", "set", "allow-git=root", "--location=project");
   await run(latest, "npm", "ci", "--dry-run");
   checkInstalled(latest);

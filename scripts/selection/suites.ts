@@ -22,7 +22,7 @@ const PACKAGING = [
 ];
 
 /** Inputs of every suite: the version of Node. */
-export const COMMON_INPUTS = ["scripts/runtime/package.json"];
+export const COMMON_INPUTS = [".nvmrc"];
 
 export const SUITES: readonly Suite[] = [
   {
@@ -41,7 +41,7 @@ export const SUITES: readonly Suite[] = [
       "packages/sdk/src/worker/isolate/resolver-options.ts",
       "docs/{embedding,testing}.md",
       `${SERVER}/{index.ts,testing.ts,cli/baton.ts,db/embedded/binaries.ts}`,
-      `${SERVER}/{cli/run/{compile-cache,relaunch},base/node/*}.ts`,
+      `${SERVER}/{cli/run/compile-cache,base/node/*}.ts`,
       "packages/tasks/src/{import-file,find-tsconfig,is-native-module}.ts",
     ],
   },

@@ -62,7 +62,15 @@ async function baseArchive(): Promise<string> {
   const root = `${archive}.${process.pid}`;
   await mkdir(root, { recursive: true });
   // The mounts of debootstrap end with its namespace.
-  await run("unshare", ["--mount", DEBOOTSTRAP, "--variant=minbase", SUITE, root, debianMirror()]);
+  await run("unshare", [
+    "--mount",
+    DEBOOTSTRAP,
+    "--variant=minbase",
+    "--include=libatomic1",
+    SUITE,
+    root,
+    debianMirror(),
+  ]);
   await run("chroot", [root, "/usr/sbin/useradd", "--uid=1000", "--create-home", "node"]);
   await cp(process.execPath, `${root}/usr/local/bin/node`);
   const npm = path.resolve(realpathSync(output("sh", "-c", "command -v npm")), "../..");

@@ -30,7 +30,7 @@ describe("the manual at /docs/", { skip: whyNoBrowser() }, () => {
   const textOf = async (path: string): Promise<string> => (await fetch(base + path)).text();
 
   before(async () => {
-    await ensureDashboard(ROOT, process.execPath);
+    await ensureDashboard(ROOT);
     await ensureSite();
     const { httpPort } = await aServer(cleanup, { BATON_TRUSTED_PROXIES: "127.0.0.1" });
     base = `http://127.0.0.1:${httpPort}/docs/`;

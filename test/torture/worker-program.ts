@@ -41,4 +41,4 @@ process.on("SIGTERM", () => void worker.drain());
 await worker.start();
 process.send?.("connected");
 await worker.closed;
-process.disconnect();
+process.disconnect?.();

@@ -5,8 +5,7 @@ runs:
   steps:
     - uses: actions/setup-node@v4
       with:
-        # The oldest that can start a clone. The launcher installs the Node that runs the tests.
-        node-version: 20
+        node-version: 26
     - uses: actions/setup-go@v5
       with:
         go-version: "1.27"

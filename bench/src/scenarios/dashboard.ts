@@ -42,7 +42,7 @@ export const DASHBOARD: Scenario = {
     const { aBrowser, whyNoBrowser } =
       await import("../../../packages/dashboard/test/a-browser.ts");
     const { ensureDashboard } = await import("../../../scripts/launch/dashboard.mjs");
-    await ensureDashboard(ROOT, process.execPath);
+    await ensureDashboard(ROOT);
     const reason = whyNoBrowser();
     if (reason !== undefined) {
       turn.say(`SKIPPED: ${reason}`);

@@ -24,7 +24,7 @@ export const FIRST_SCREEN: Scenario = {
     const { findBrowser } = await import("../../../packages/dashboard/test/a-browser.ts");
     const { openUnwatched } = await import("../../../packages/dashboard/test/unwatched.ts");
     const { ensureDashboard } = await import("../../../scripts/launch/dashboard.mjs");
-    await ensureDashboard(ROOT, process.execPath);
+    await ensureDashboard(ROOT);
     const browser = findBrowser();
     if (browser === undefined) {
       turn.say("SKIPPED: there is no Chromium here");

@@ -22,7 +22,7 @@ export type Site = Awaited<ReturnType<typeof aSite>>;
 
 /** The default caller is the administrator `ada`. */
 export async function aSite(cleanup: ReturnType<typeof suiteCleanup>, tasks: readonly Task[]) {
-  await ensureDashboard(ROOT, process.execPath);
+  await ensureDashboard(ROOT);
   let apiKey = randomBytes(32).toString("hex");
   const settings = {
     BATON_ACCESS: "on",

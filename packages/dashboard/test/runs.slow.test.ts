@@ -39,7 +39,7 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
   let chromium: Browser;
   before(async () => {
     chromium = await aBrowser();
-    await ensureDashboard(ROOT, process.execPath);
+    await ensureDashboard(ROOT);
     baton = await startBaton({ tasks: [echo, charge], slots: 20 });
   });
   after(async () => {

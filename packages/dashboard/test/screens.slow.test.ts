@@ -46,7 +46,7 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
   let chromium: Browser;
   before(async () => {
     chromium = await aBrowser();
-    await ensureDashboard(ROOT, process.execPath);
+    await ensureDashboard(ROOT);
     const tasks = [echo, mail, refund, endless];
     baton = await startBaton({ tasks, queues: ["default", "back", "single"], slots: 20 });
   });

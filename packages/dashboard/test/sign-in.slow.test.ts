@@ -26,7 +26,7 @@ describe("signing in", { skip: whyNoBrowser() }, () => {
   before(async () => {
     browser = await aBrowser();
     cleanup.after(() => browser.close());
-    await ensureDashboard(ROOT, process.execPath);
+    await ensureDashboard(ROOT);
     const engine = await anEngine(await aDatabase(cleanup), cleanup, { access: {} });
     ({ key } = await engine.operations.keyCreate({ name: "ada", roles: ["viewer"] }));
     const permissions = ["schedules:read", "schedules:change", "tasks:read", "runs:read"];

@@ -21,7 +21,7 @@ import { DURATION_EXAMPLES, readDuration } from "@baton/sdk/time";
 
 import { outputTo, relayOutput } from "./base/host/detached-output.ts";
 import { compileCacheDirectory } from "./cli/run/compile-cache.ts";
-import { supportedNode } from "./base/node/supported-node.ts";
+import { supportedNode } from "./base/node/node-version.ts";
 import { SYSTEM_QUEUE, SYSTEM_TASKS } from "./engine/jobs/domain/new-job.ts";
 
 /** The tasks to run, and how: options of `createWorker`. */

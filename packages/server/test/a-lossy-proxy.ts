@@ -54,7 +54,7 @@ export async function aLossyProxy(cleanup: { after(work: () => unknown): void },
     return stream.on("wantTrailers", () => stream.sendTrailers(trailers)).end(body);
   };
 
-  const server = http2.createServer().on("stream", (stream, headers) => {
+  const server = http2.createServer().on("stream", (stream: http2.ServerHttp2Stream, headers) => {
     stream.on("error", () => undefined);
     if (headers[":path"]?.endsWith("/Multiplex") !== true) return void relay(stream, headers);
     // Each message gets a stream of its own, whose first and last response are left out.

@@ -66,7 +66,7 @@ describe("multiplexed calls", () => {
   ) => {
     const upstream = http2.connect(`http://${baton.server.address}`);
     const paths: unknown[] = [];
-    const proxy = http2.createServer().on("stream", (stream, headers) => {
+    const proxy = http2.createServer().on("stream", (stream: http2.ServerHttp2Stream, headers) => {
       stream.on("error", quiet);
       paths.push(headers[":path"]?.split("/").at(-1));
       if (paths.at(-1) === "Multiplex" && onStream) return void onStream(stream.resume());

@@ -1,6 +1,3 @@
-// oxlint-disable-next-line import/no-unassigned-import -- It must warn before another module fails.
-import "./node-warning.ts";
-
 export { builtInTasks } from "./registry.ts";
 export { taskPlugin } from "./task-plugin.ts";
 export { importDefault, loadTasks, loadWorkflows, TasksNotLoaded } from "./load-tasks.ts";

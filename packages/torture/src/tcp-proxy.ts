@@ -182,9 +182,8 @@ function delayed(arrival: () => Promise<void> | undefined): Transform {
       previous = Promise.all([previous, arrival()]).then(() => void this.push(chunk));
       done();
     },
-    async flush(done) {
-      await previous;
-      done();
+    flush(done) {
+      void previous.finally(done);
     },
   });
 }

@@ -13,7 +13,7 @@ ROOT = Path(__file__).parents[3]
 PRINT = "JSON.stringify(require('yaml').parse(fs.readFileSync(process.argv[1], 'utf8')))"
 CASES = json.loads(
     subprocess.check_output(
-        ["node_modules/.bin/node", "-p", PRINT, "test/conformance/core-cases.yaml"], cwd=ROOT
+        ["node", "-p", PRINT, "test/conformance/core-cases.yaml"], cwd=ROOT
     )
 )
 

@@ -67,8 +67,9 @@ def notices(folder: Path, work: Path) -> Path:
 
 @cache
 def _node(platform: machine.Platform, work: Path) -> Path:
-    paths = (f"node_modules/{name}-{platform}" for name in ("node", "node-bin"))
-    return _fetch_locked(next(it for it in paths if it in locked.packages()), work)
+    """From its npm package. Not every version is published for macOS."""
+    pin = json.loads(Path(__file__).with_name("nodes.json").read_bytes())[str(platform)]
+    return fetch(pin["name"], pin, work / pin["name"])
 
 
 def _server_packages() -> list[str]:

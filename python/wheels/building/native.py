@@ -12,7 +12,7 @@ from . import binaries, machine
 _GLIBC_MINOR_MIN = 28
 _OF_THE_SYSTEM = re.compile(
     r"/usr/lib/|/System/Library/|ld-linux"
-    r"|lib(c|dl|gcc_s|m|pthread|resolv|rt|stdc\+\+|util)\.so"
+    r"|lib(atomic|c|dl|gcc_s|m|pthread|resolv|rt|stdc\+\+|util)\.so"
 )
 _POSTGRES_LIBRARY = re.compile(r"/native/lib/lib[^/]+$")
 

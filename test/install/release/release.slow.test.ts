@@ -172,8 +172,7 @@ describe("npm run release", { skip: lacksRegistries() || lacksImageTools() }, ()
       image,
       "/opt/baton/LICENSES.txt",
     );
-    for (const text of ["==== postgresql\n", "==== LGPL-3.0", "node/LICENSE"])
-      assert(notices.includes(text), text);
+    for (const text of ["==== postgresql\n", "==== LGPL-3.0"]) assert(notices.includes(text), text);
   });
 });
 

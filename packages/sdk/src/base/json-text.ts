@@ -63,7 +63,7 @@ function checkedJson(name: string, value: unknown, writing: Writing): string {
   const text = stringify(name, value, writing);
   // Each kind of loss leaves a trace in the JSON text, such as `{}` for a Set. The value is only traversed if its text has that trace.
   const find = (trace: string, lossOf: Loss): string | undefined =>
-    text.includes(trace) && hasLoss(value, lossOf)
+    text.includes(trace) && mayHaveLoss(value, lossOf)
       ? findFault({ place: name, key: "", value }, [], lossOf)
       : undefined;
   const loss =
@@ -87,6 +87,16 @@ function stringify(name: string, value: unknown, { details, takesBigInt }: Writi
   if (text !== undefined) return text;
   const message = jsonFault(name, value, cause, takesBigInt);
   throw new BatonError("invalid_argument", message, details, { cause });
+}
+
+/** `JSON.stringify` can write plain values of any depth, but `hasLoss` overflows the stack. `findFault` then reports the depth. */
+function mayHaveLoss(value: unknown, lossOf: Loss): boolean {
+  try {
+    return hasLoss(value, lossOf);
+  } catch (error) {
+    if (error instanceof RangeError) return true;
+    throw error;
+  }
 }
 
 /** Whether any part of a value would be lost. Call it only after `JSON.stringify` has succeeded, because it does not detect cycles. */

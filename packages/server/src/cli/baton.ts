@@ -1,13 +1,14 @@
 #!/usr/bin/env node
 /**
- * The `baton` command. On a Node that is too old, it must get as far as `relaunch`. So it has no named import that an old Node lacks.
+ * The `baton` command. On a Node that is too old, it must get as far as saying so. So it has no named import that an old Node lacks.
  */
 import module from "node:module";
 
 import { compileCacheDirectory } from "./run/compile-cache.ts";
 import { nodeVersionProblem } from "../base/node/node-version.ts";
 
-if (nodeVersionProblem(process.versions.node) === undefined) {
+const problem = nodeVersionProblem(process.versions.node);
+if (problem === undefined) {
   module.enableCompileCache(compileCacheDirectory());
   // An application waits for this start, which needs no parser of commands.
   if (process.argv.slice(2).join() === "embed" && !process.stdin.isTTY)
@@ -18,6 +19,6 @@ if (nodeVersionProblem(process.versions.node) === undefined) {
   if (import.meta.main && ["dev", "plugins", "server"].includes(command))
     setTimeout(() => process.exit(), 1_000).unref();
 } else {
-  const { relaunch } = await import("./run/relaunch.ts");
-  process.exitCode = await relaunch();
+  process.stderr.write(`error: ${problem}\n`);
+  process.exitCode = 1;
 }

@@ -52,7 +52,7 @@ function sign(
     .sign(typeof key === "string" ? new TextEncoder().encode(key) : key);
 }
 
-const pem = (key: KeyObject): string => key.export({ type: "spki", format: "pem" }).toString();
+const pem = (key: KeyObject): string => key.export({ type: "spki", format: "pem" });
 
 describe("tokenVerifier", () => {
   let directory: string;

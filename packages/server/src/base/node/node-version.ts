@@ -1,5 +1,5 @@
-/** The lowest Node that this program runs on; `engines` in package.json is lower, because an older one fetches a newer one. */
-const LOWEST = { major: 22, minor: 19 };
+/** The lowest major version of Node that this program runs on, as `engines` in package.json says. */
+const LOWEST = 26;
 
 /**
  * What to tell a user whose Node is too old.
@@ -8,10 +8,20 @@ const LOWEST = { major: 22, minor: 19 };
  * @returns undefined when it is new enough
  */
 export function nodeVersionProblem(version: string): string | undefined {
-  const [major = 0, minor = 0] = version.split(".").map(Number);
-  if (major > LOWEST.major || (major === LOWEST.major && minor >= LOWEST.minor)) return undefined;
+  if (Number.parseInt(version, 10) >= LOWEST) return undefined;
   return (
-    `Baton needs Node ${LOWEST.major}.${LOWEST.minor} or newer; this is Node ${version}. ` +
+    `Baton needs Node ${LOWEST} or newer; this is Node ${version}. ` +
     "Get the current one from https://nodejs.org/en/download and start again."
   );
+}
+
+/**
+ * The path of the running Node, for a server's process.
+ *
+ * @throws Error that tells the user which Node to install, when this one is too old
+ */
+export function supportedNode(): string {
+  const problem = nodeVersionProblem(process.versions.node);
+  if (problem !== undefined) throw new Error(problem);
+  return process.execPath;
 }

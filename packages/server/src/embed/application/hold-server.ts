@@ -1,4 +1,4 @@
-/** Starts or finds this host's embedded server, and restarts it while the application holds it. Runs on Node 20 too. */
+/** Starts or finds this host's embedded server, and restarts it while the application holds it. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -11,7 +11,7 @@ import { connectPrivately, resolverOptions, setOutboxProof } from "@baton/sdk/in
 
 import { reasonOf } from "../../base/error-reason.ts";
 import { outputTo, relayOutput } from "../../base/host/detached-output.ts";
-import { supportedNode } from "../../base/node/supported-node.ts";
+import { supportedNode } from "../../base/node/node-version.ts";
 import {
   PASSWORD_QUESTION,
   type EmbedRequest,
