@@ -36,8 +36,8 @@ def is_fatal(error: BaseException, declared: Sequence[Any]) -> bool:
 
 
 def members_of(error: BaseException) -> Sequence[BaseException]:
-    """Returns an `ExceptionGroup`'s members. Goes by name, as Python 3.10 has only a backport."""
-    return getattr(error, "exceptions", ()) if type(error).__name__ == "ExceptionGroup" else ()
+    """Returns an `ExceptionGroup`'s members."""
+    return error.exceptions if isinstance(error, ExceptionGroup) else ()  # noqa: F821
 
 
 def _refuse(given: object) -> NoReturn:

@@ -6,7 +6,6 @@ positional-only, is the whole input.
 
 import inspect
 import json
-import sys
 from collections.abc import Callable, Container, Mapping, Sequence
 from contextlib import suppress
 from copy import copy
@@ -15,6 +14,7 @@ from inspect import Parameter
 from types import GenericAlias, SimpleNamespace
 from typing import Annotated, Any, get_args, get_origin, get_type_hints
 
+from annotationlib import Format
 from typing_extensions import NotRequired, TypedDict
 
 from .errors import BatonError, refuse
@@ -302,13 +302,10 @@ class Signature:
 
 
 def signature_of(function: Callable[..., Any], *, follow_wrapped: bool = True) -> inspect.Signature:
-    """`inspect.signature`, except that on Python 3.14 an undefined annotation does not raise."""
-    options: dict[str, Any] = {"follow_wrapped": follow_wrapped}
-    if sys.version_info >= (3, 14):
-        from annotationlib import Format
-
-        options["annotation_format"] = Format.FORWARDREF
-    return inspect.signature(function, **options)
+    """`inspect.signature`, except that an undefined annotation does not raise."""
+    return inspect.signature(
+        function, follow_wrapped=follow_wrapped, annotation_format=Format.FORWARDREF
+    )
 
 
 def _has_json(annotation: Any) -> bool:

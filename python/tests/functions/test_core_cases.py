@@ -12,9 +12,7 @@ ROOT = Path(__file__).parents[3]
 # The repository has a parser of YAML only for Node.
 PRINT = "JSON.stringify(require('yaml').parse(fs.readFileSync(process.argv[1], 'utf8')))"
 CASES = json.loads(
-    subprocess.check_output(
-        ["node", "-p", PRINT, "test/conformance/core-cases.yaml"], cwd=ROOT
-    )
+    subprocess.check_output(["node", "-p", PRINT, "test/conformance/core-cases.yaml"], cwd=ROOT)
 )
 
 

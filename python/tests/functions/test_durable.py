@@ -10,8 +10,6 @@ import pytest
 from batonq import BatonError, Cancelled, Fatal, StepFailed, UndoByKey, current_step, durable, task
 from batonq.testing import MemoryRun
 
-needs_groups = pytest.mark.skipif(sys.version_info < (3, 11), reason="needs TaskGroup")
-
 
 class Declined(Exception):
     pass
@@ -95,7 +93,6 @@ def test_a_deployment_that_stalls_pauses_a_run_with_steps_to_undo():
     assert run.state == "paused" and "none of its steps" in run.error.message
 
 
-@needs_groups
 def test_a_faulty_task_pauses_before_its_group_cancels_the_others():
     def version(fields):
         @durable

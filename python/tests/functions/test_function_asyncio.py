@@ -6,11 +6,7 @@ import sys
 import threading
 from contextlib import asynccontextmanager, suppress
 
-import pytest
-
 from batonq import Fatal, current_step, durable
-
-needs_groups = pytest.mark.skipif(sys.version_info < (3, 11), reason="needs TaskGroup")
 
 
 def decline():
@@ -44,7 +40,6 @@ def test_tasks_interleave_in_each_replay_as_they_did_at_first(runs):
     assert sorted(effects) == list(range(20))
 
 
-@needs_groups
 def test_a_retry_repeats_what_a_failed_task_group_has_cancelled(runs):
     effects, outage = [], [True]
     is_shipping = threading.Event()

@@ -2,7 +2,6 @@
 
 import asyncio
 import builtins
-import sys
 from contextlib import contextmanager
 from functools import partial
 
@@ -50,7 +49,6 @@ def test_an_idempotent_step_is_repeated_under_its_key_to_undo_it():
     assert (run.unresolved, refunds, keys) == ([], ["receipt"], [keys[0]] * 2)
 
 
-@pytest.mark.skipif(sys.version_info < (3, 11), reason="needs ExceptionGroup")
 @pytest.mark.parametrize(
     ("other", "unresolved"), [(ConnectionError(), ["charge"]), (Declined(), []), (Fatal("no"), [])]
 )
@@ -83,7 +81,6 @@ def test_a_retry_remembers_an_attempt_that_has_timed_out(baton, runs, before):
     assert [one.reason for one in runs.end(run).unresolved] == ["in_doubt"]
 
 
-@pytest.mark.skipif(sys.version_info < (3, 11), reason="needs ExceptionGroup")
 @pytest.mark.parametrize(("other", "unresolved"), [(OSError(), ["charge"]), (Declined(), [])])
 def test_a_called_task_had_no_effect_only_if_its_whole_group_is_fatal(
     baton, runs, other, unresolved

@@ -1,7 +1,6 @@
 """After a cancel, the steps that a function asks for while it unwinds are left to a person."""
 
 import asyncio
-import sys
 from contextlib import suppress
 
 import pytest
@@ -27,12 +26,7 @@ async def wait_in_a_group(ctx):
         group.create_task(ctx.sleep("nap", "1d"))
 
 
-needs_groups = pytest.mark.skipif(sys.version_info < (3, 11), reason="needs TaskGroup")
-
-
-@pytest.mark.parametrize(
-    "body", [wait, wait_and_clean_up, pytest.param(wait_in_a_group, marks=needs_groups)]
-)
+@pytest.mark.parametrize("body", [wait, wait_and_clean_up, wait_in_a_group])
 def test_a_step_in_a_plain_finally_block_is_listed(body):
     @durable
     async def preview(ctx):

@@ -30,11 +30,6 @@ class Right(enum.Flag):
     READ = 1
     WRITE = 2
 
-    @classmethod
-    def _missing_(cls, value):
-        """On Python 3.10, text raises a `TypeError`, so Pydantic cannot validate `Right | str`."""
-        return super()._missing_(value) if isinstance(value, int) else None
-
 
 OFFSETS = st.sampled_from([None, timezone.utc, timezone(timedelta(hours=-3, minutes=-30))])
 TEXTS = st.text(max_size=5) | st.sampled_from(["2026-01-01", "aGk=", "1.5", "red", "$batonq"])

@@ -71,7 +71,6 @@ def test_no_exception_ends_the_worker_or_strands_its_job(baton, is_async):
         assert kind.__name__ in failure_of(fail.enqueue(index)).stack
 
 
-@pytest.mark.skipif(sys.version_info < (3, 11), reason="needs TaskGroup")
 def test_fatal_in_a_task_group_is_not_retried(baton):
     @task
     async def charge() -> None:
@@ -84,7 +83,6 @@ def test_fatal_in_a_task_group_is_not_retried(baton):
     assert (failure_of(job).code, job.get().attempt) == ("declined", 1)
 
 
-@pytest.mark.skipif(sys.version_info < (3, 11), reason="needs TaskGroup")
 @pytest.mark.parametrize(("other", "attempts"), [(KeyError, 1), (OSError, 2)])
 def test_a_task_group_is_fatal_if_all_its_errors_are_declared(baton, other, attempts):
     async def fail(kind):

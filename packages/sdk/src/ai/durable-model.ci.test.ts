@@ -8,7 +8,6 @@ import { generateText, streamText, type LanguageModel } from "ai";
 import { convertArrayToReadableStream, MockLanguageModelV4 } from "ai/test";
 
 import { aModel, anAgent, ASK, calling } from "../../test/agent-fixture.ts";
-import { deferred } from "../base/deferred.ts";
 import { testFunction } from "../functions/testing/test-function.ts";
 import type { StepContext } from "../functions/workflow-context.ts";
 import { durableModel } from "./durable-model.ts";
@@ -129,7 +128,7 @@ describe("a durable model", () => {
   }
 
   it("aborts its request when the run is cancelled", async (t) => {
-    const [begun, closed] = [deferred<void>(), deferred<unknown>()];
+    const [begun, closed] = [Promise.withResolvers<void>(), Promise.withResolvers<unknown>()];
     const { model } = await aModel(t, async function* (_request, response) {
       yield "Well";
       begun.resolve();

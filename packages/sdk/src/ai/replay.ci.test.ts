@@ -5,7 +5,6 @@ import { describe, it } from "node:test";
 import { generateText } from "ai";
 
 import { aModel, anAgent, ASK, calling, toolsOf } from "../../test/agent-fixture.ts";
-import { deferred } from "../base/deferred.ts";
 import { isFinal } from "../functions/core/fold-record.ts";
 import type { ActivationEnd } from "../functions/execution.ts";
 import { codeOf, newExecution } from "../functions/function-task.ts";
@@ -123,7 +122,7 @@ for (const [way, ask] of Object.entries(ASK)) {
 describe("parallel agents", () => {
   for (const order of ["abc", "acb", "bac", "bca", "cab", "cba"]) {
     it(`keep their answers if they end as ${order}, also after a deployment reorders them`, async (t) => {
-      const ended = new Map(order.split("").map((name) => [name, deferred<void>()]));
+      const ended = new Map(order.split("").map((name) => [name, Promise.withResolvers<void>()]));
       const { model, requests } = await aModel(t, async function* ({ messages }) {
         const name = String(messages[0]?.content);
         await ended.get(order.charAt(order.indexOf(name) - 1))?.promise;

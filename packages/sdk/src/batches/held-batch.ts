@@ -2,7 +2,6 @@
  * A batch in a worker. Each item takes the path of a single job: decoding, middleware, validation, and later its result. In place of the
  * handler, it joins the batch and waits for its outcome. The handler is called when every item has joined or ended.
  */
-import { deferred } from "../base/deferred.ts";
 import type { LeasedJob } from "../gen/baton/v1/worker.ts";
 import type { TaskContext } from "../jobs/context.ts";
 import { Snooze } from "../jobs/control-errors.ts";
@@ -28,7 +27,7 @@ export class HeldBatch {
   readonly #line: Attempt[] = [];
   readonly #awaited = new Set<Attempt>();
   readonly #joined = new Map<Attempt, Joined>();
-  readonly #complete = deferred<void>();
+  readonly #complete = Promise.withResolvers<void>();
   /** Items that got the error which the handler threw. */
   readonly #sharing = new Set<Attempt>();
   /** For each item whose grace period is over, the function that abandons it. */

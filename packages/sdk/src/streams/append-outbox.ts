@@ -1,5 +1,4 @@
 /** The appends of a worker on their way: kept until they are acknowledged, and sent again on the next connection. */
-import { deferred, type Deferred } from "../base/deferred.ts";
 import { BatonError } from "../base/errors.ts";
 import { OUTCOME_BATCH_MAX } from "../base/limits.ts";
 import type { StreamAck, StreamAppend, StreamAppends } from "../gen/baton/v1/stream.ts";
@@ -16,7 +15,7 @@ const MESSAGE_BYTES = 1024 * 1024;
  */
 const STALE = { code: "stale_lease", message: "this attempt can no longer write to streams" };
 
-interface Pending extends Deferred<void> {
+interface Pending extends PromiseWithResolvers<void> {
   readonly attempt: Attempt;
   readonly append: StreamAppend;
 }
@@ -48,7 +47,7 @@ export class AppendOutbox {
       if (attempt.phase !== "running") return void source.close();
       sequence += 1;
       const append = { jobId, attempt: number, writer, sequence, step, ...batch, chunks };
-      const pending = { attempt, append, ...deferred<void>() };
+      const pending = { attempt, append, ...Promise.withResolvers<void>() };
       this.#pending.set(writer, pending);
       this.#waiting.add(pending);
       this.#onWaiting();

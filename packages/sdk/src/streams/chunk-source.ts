@@ -4,7 +4,6 @@
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 
-import { deferred, type Deferred } from "../base/deferred.ts";
 import { BatonError } from "../base/errors.ts";
 import { jsonText } from "../base/json-text.ts";
 import { PROGRESS_INTERVAL_MS } from "../base/limits.ts";
@@ -46,7 +45,7 @@ export class ChunkSource {
   readonly #queues = new Map<string, Buffer[]>();
   readonly #pipes = new Set<Promise<void>>();
   #bytes = 0;
-  #room: Deferred<void> | undefined;
+  #room: PromiseWithResolvers<void> | undefined;
   /** The latest write that waits for an asynchronous schema, or behind one. */
   #checked: Promise<void> | undefined;
   #sending: Promise<void> | undefined;
@@ -161,7 +160,7 @@ export class ChunkSource {
   async #awaitRoom(): Promise<void> {
     if (this.#checked !== undefined) await this.#checked;
     if (this.#bytes > ROOM_BYTES && this.#failure === undefined)
-      await (this.#room ??= deferred()).promise;
+      await (this.#room ??= Promise.withResolvers()).promise;
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 

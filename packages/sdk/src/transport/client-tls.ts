@@ -1,5 +1,5 @@
 /** TLS of a connection to a server, from files that may be renewed while the process runs. */
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { isIP, type Socket } from "node:net";
 import tls, { checkServerIdentity, createSecureContext } from "node:tls";
 
@@ -165,7 +165,9 @@ function readContent({ caFile, certFile, keyFile }: TlsOptions): Content {
     );
   }
   const ca =
-    caFile === undefined ? Buffer.from(defaultAuthorities().join("\n")) : readPem("caFile", caFile);
+    caFile === undefined
+      ? Buffer.from(tls.getCACertificates("default").join("\n"))
+      : readPem("caFile", caFile);
   const cert = certFile === undefined ? undefined : readPem("certFile", certFile);
   const key = keyFile === undefined ? undefined : readPem("keyFile", keyFile);
   try {
@@ -180,13 +182,6 @@ function readContent({ caFile, certFile, keyFile }: TlsOptions): Content {
     );
   }
   return { ca, cert, key };
-}
-
-/** The authorities that Node trusts. It can list them from 22.15 on. */
-function defaultAuthorities(): readonly string[] {
-  if (typeof tls.getCACertificates === "function") return tls.getCACertificates("default");
-  const extra = process.env["NODE_EXTRA_CA_CERTS"] ?? "";
-  return [...tls.rootCertificates, ...(existsSync(extra) ? [readFileSync(extra, "utf8")] : [])];
 }
 
 function readPem(option: keyof TlsOptions, file: string): Buffer {

@@ -1,4 +1,4 @@
-/** Sends a plain HTTP request to a server through a forward proxy, if one applies. Node 20 has no support for proxies. */
+/** Sends a plain HTTP request to a server through a forward proxy, if one applies. */
 import { once } from "node:events";
 import type { IncomingMessage, RequestOptions } from "node:http";
 import { isIP, type Socket } from "node:net";

@@ -1,5 +1,5 @@
 /**
- * Decides whether a server is reached directly or through a forward proxy. See docs/network.md. Node 20 reads no proxy variables, and
+ * Decides whether a server is reached directly or through a forward proxy. See docs/network.md. By default, Node reads no proxy variables, and
  * grpc-js reads only the lower-case ones, for a single address, and also applies them to loopback.
  */
 import { BlockList, isIP } from "node:net";

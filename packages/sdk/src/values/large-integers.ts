@@ -4,7 +4,7 @@
  * Without a choice of the user, an integer that a number would change is read as a `bigint`. Code that only passes the value on, such as
  * a list of jobs, then keeps its digits. Where a value goes to code that expects numbers, the caller first asks {@link integerProblem}.
  *
- * Node 20 has neither `JSON.rawJSON` nor the source text in `JSON.parse`. So an integer passes both directions as a marked string.
+ * Some runtimes other than Node lack `JSON.rawJSON` and the source text in `JSON.parse`. So an integer passes both directions as a marked string.
  */
 import { BatonError } from "../base/errors.ts";
 import { findMember } from "../base/find-member.ts";

@@ -1,5 +1,4 @@
 /** The checkpoints of durable functions on their way: kept until they are acknowledged, and sent again on the next stream. */
-import { deferred, type Deferred } from "../base/deferred.ts";
 import { OUTCOME_BATCH_BYTES_MAX, OUTCOME_BATCH_MAX } from "../base/limits.ts";
 import type { WorkerLogger } from "../base/logger.ts";
 import type {
@@ -67,7 +66,7 @@ export function activationOf(
   return context[ACTIVATION];
 }
 
-interface Pending extends Deferred<CheckpointAck> {
+interface Pending extends PromiseWithResolvers<CheckpointAck> {
   readonly attempt: Attempt;
   readonly checkpoint: Checkpoint;
 }
@@ -91,7 +90,7 @@ export class CheckpointOutbox {
     const pending = {
       attempt,
       checkpoint: { jobId, attempt: number, ...content },
-      ...deferred<CheckpointAck>(),
+      ...Promise.withResolvers<CheckpointAck>(),
     };
     if (this.#renewal.isDueAfter(1, this.#pending.size))
       [this.#pending, this.#waiting] = [new Map(this.#pending), new Set(this.#waiting)];

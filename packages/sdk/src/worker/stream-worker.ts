@@ -11,7 +11,6 @@
  */
 import { randomUUID } from "node:crypto";
 
-import { deferred, type Deferred } from "../base/deferred.ts";
 import { BatonError } from "../base/errors.ts";
 import { ORPHANED_MS, QUICK_WELCOME_TIMEOUT_MS, STOP_GRACE_MS } from "../base/limits.ts";
 import { BatonClient } from "../create-client.ts";
@@ -80,13 +79,13 @@ class StreamWorker implements GuestWorker {
   readonly #outgoing: Outgoing;
   readonly #lease: LeaseKeeper;
   /** Resolved when an expired lease is confirmed again, or the worker ends. */
-  #confirmed: Deferred<void> | undefined;
+  #confirmed: PromiseWithResolvers<void> | undefined;
   readonly #failureLog: FailureLog;
   readonly #figures: WorkerFigures;
   readonly #attempts: Attempts;
   readonly #values: AttemptValues;
-  readonly #started = deferred<void>();
-  readonly #closed = deferred<void>();
+  readonly #started = Promise.withResolvers<void>();
+  readonly #closed = Promise.withResolvers<void>();
   #phase: Phase = "idle";
   #lifetime: Lifetime;
   /** Why the latest connection has failed. */
@@ -356,7 +355,7 @@ class StreamWorker implements GuestWorker {
    */
   readonly #withLease = <Ack>(ack: Ack): Ack | Promise<Ack> => {
     if (this.#lease.isValid || this.#phase === "stopped") return ack;
-    return (this.#confirmed ??= deferred<void>()).promise.then(() => ack);
+    return (this.#confirmed ??= Promise.withResolvers<void>()).promise.then(() => ack);
   };
 
   #wantNoMore(): void {

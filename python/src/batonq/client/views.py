@@ -239,7 +239,7 @@ def _reader(kind: Any) -> Callable[[Any], Any]:
         item = _reader(get_args(kind)[0])
         return lambda json: [item(one) for one in json or () if one not in OWN_TAGS]
     if kind is datetime:
-        return lambda json: datetime.fromisoformat(json.replace("Z", "+00:00"))
+        return datetime.fromisoformat
     if kind is Any:
         return without_marks
     if not hasattr(kind, "_fields"):

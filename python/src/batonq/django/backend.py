@@ -4,7 +4,11 @@ from typing import Any
 
 from django.apps import apps
 from django.core import checks
+from django.tasks import task_backends
+from django.tasks.backends.base import BaseTaskBackend
+from django.tasks.signals import task_enqueued
 from django.utils import timezone
+from django.utils.json import normalize_json
 
 from ..client import default_client
 from ..client.http.transport import SUBSTITUTES
@@ -15,7 +19,6 @@ from ..tasks import Task
 from . import outbox
 from .handlers import handler_of
 from .results import django_task, new_result, read_result
-from .tasks_api import BaseTaskBackend, normalize_json, task_backends, task_enqueued
 
 # Django has no registry of tasks, and makes a backend for each thread.
 TASKS: dict[str, Task[..., Any]] = {}

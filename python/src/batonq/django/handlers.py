@@ -8,7 +8,10 @@ from traceback import format_exception
 from typing import Any
 
 from asgiref.sync import sync_to_async
+from django.tasks.base import TaskContext, TaskError, TaskResultStatus
+from django.tasks.signals import task_finished, task_started
 from django.utils import timezone
+from django.utils.json import normalize_json
 from pydantic import with_config
 from typing_extensions import TypedDict
 
@@ -17,14 +20,6 @@ from ..context import current_job
 from ..errors import Cancelled, Fatal, LeaseLost, RateLimited, RetryAfter, Snooze, WorkerStopped
 from .connections import like_a_request
 from .results import new_result, update
-from .tasks_api import (
-    TaskContext,
-    TaskError,
-    TaskResultStatus,
-    normalize_json,
-    task_finished,
-    task_started,
-)
 
 
 @with_config({"extra": "forbid"})

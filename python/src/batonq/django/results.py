@@ -10,6 +10,8 @@ import re
 from importlib import import_module
 from typing import Any
 
+from django.tasks.base import Task, TaskError, TaskResult, TaskResultStatus
+from django.tasks.exceptions import TaskResultDoesNotExist
 from django.utils.module_loading import import_string
 
 from ..client import default_client
@@ -20,7 +22,6 @@ from ..errors import BatonError
 from ..json_text import to_json
 from ..secret_text import replace_references
 from . import outbox
-from .tasks_api import Task, TaskError, TaskResult, TaskResultDoesNotExist, TaskResultStatus
 
 _ID = rf"({OUTBOX_PREFIX})?(0[\da-f]{{7}}(?:-[\da-f]{{4}}){{3}}-[\da-f]{{12}})"
 _OWN_ERROR = "batonq.BatonError"

@@ -76,9 +76,7 @@ def failure_of(raised: BaseException) -> Failure:
 
 def members_of(error: BaseException) -> list[BaseException]:
     """The errors in a group and its subgroups, or else the error itself."""
-    # Python 3.10 has groups only from a backport, which anyio uses.
-    is_group = any(kind.__name__ == "BaseExceptionGroup" for kind in type(error).__mro__)
-    members = getattr(error, "exceptions", ()) if is_group else ()
+    members = error.exceptions if isinstance(error, BaseExceptionGroup) else ()  # noqa: F821
     return [one for member in members for one in members_of(member)] or [error]
 
 

@@ -112,7 +112,7 @@ class ReplayLoop(asyncio.AbstractEventLoop):
         # object, and a traceback can keep this frame alive.
         hooks = tuple(sys.get_asyncgen_hooks())
         self.outer_error, self.recent_errors = sys.exc_info()[1], []
-        # From Python 3.14 on, a thread has one current task for all its loops.
+        # A thread has one current task for all its loops.
         if outer and task:
             asyncio._leave_task(outer, task)
         asyncio._set_running_loop(self)

@@ -60,7 +60,7 @@ def _ms_until(until: datetime | Duration) -> int:
         ms = milliseconds("until", until)
     else:
         try:
-            at = datetime.fromisoformat(str(until).replace("Z", "+00:00"))
+            at = datetime.fromisoformat(str(until))
         except ValueError:
             at = None
         if at is None or at.utcoffset() is None:

@@ -82,7 +82,7 @@ def _observed(job: wire.LeasedJob, has_span: bool) -> Iterator[None]:
 
 def _unless_of_django(event: Any, _hint: object) -> Any:
     """Drops Django's own log record of a failed task, which would be a duplicate Sentry event."""
-    return None if event.get("logger") in ("django.tasks", "django_tasks") else event
+    return None if event.get("logger") == "django.tasks" else event
 
 
 class FailureLog:

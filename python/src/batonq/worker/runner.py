@@ -86,10 +86,8 @@ class Runner(ConnectedHost):
 
     def _attempt_of(self, task: asyncio.Task[Any]) -> Attempt | None:
         own = next((one for one, its in list(self._attempts.values()) if its is task), None)
-        # Since Python 3.12, a task's context also gives the attempt if a handler has created the
-        # task.
-        context: Any = getattr(task, "get_context", dict)()
-        job = own or context.get(CURRENT_JOB)
+        # A task's context also gives the attempt if a handler has created the task.
+        job = own or task.get_context().get(CURRENT_JOB)
         return job if isinstance(job, Attempt) else None
 
     async def start(self) -> None:
@@ -137,7 +135,7 @@ class Runner(ConnectedHost):
             if tasks:
                 await asyncio.wait(tasks, timeout=self.settings.lifetime.bound(_CLEAN_UP_S))
             await self._processes.close()
-            # Poll instead of waiting in a thread: Python 3.12 cannot start threads while it exits.
+            # Poll instead of waiting in a thread: Python cannot start threads while it exits.
             while (code := self._link.poll()) is None:
                 await asyncio.sleep(0.005)
             await self.threads.close(self.settings.lifetime.bound(_CLEAN_UP_S))

@@ -12,11 +12,11 @@ import pytest
 from clients.peers import noted, until
 from django.core.management import call_command
 from django.db import connection, transaction
+from django.tasks import exceptions
 from django.test import Client, override_settings
 from django.utils import timezone
 from opentelemetry import trace
 from shop import elsewhere, made, reports, tasks
-from shop.compat import exceptions
 from shop.models import Order
 from shop.tasks import Declined, break_connection, count, refund, repeat, ship, tally
 

@@ -7,7 +7,6 @@
 import { existsSync } from "node:fs";
 import { Worker as Thread } from "node:worker_threads";
 
-import { deferred } from "../../base/deferred.ts";
 import type { ConnectionOptions } from "../../transport/connection.ts";
 import { threadCode, threadPath } from "./thread.cjs";
 
@@ -52,7 +51,7 @@ const users = new Map<ThreadUser, NodeJS.Timeout>();
 export function useThread(user: ThreadUser): Promise<void> {
   clearTimeout(endTimer);
   shared ??= startThread();
-  const { promise, resolve } = deferred<void>();
+  const { promise, resolve } = Promise.withResolvers<void>();
   const timer = setTimeout(resolve, READY_WAIT_MS_MAX);
   users.set(user, timer);
   return Promise.race([shared.ready, promise]).finally(() => clearTimeout(timer));
@@ -80,7 +79,7 @@ function startThread(): NonNullable<typeof shared> {
   if (program === "") throw new Error("@baton/sdk was bundled from its source, not from its build");
   const options = { eval: isBundled, workerData: "baton leases", execArgv: [], env };
   const thread = new Thread(program, options);
-  const { promise: ready, resolve } = deferred<void>();
+  const { promise: ready, resolve } = Promise.withResolvers<void>();
   thread.once("message", resolve).once("exit", () => resolve());
   thread.on("message", () => {
     postToThread("alive");

@@ -10,7 +10,7 @@ import type { ServerTls } from "../server-tls.ts";
 /**
  * A request that counts as an upgrade only if it is for the gRPC tunnel, or is a CONNECT. Once a server has an `upgrade` listener, Node
  * sends every request with an `Upgrade` header to that listener instead of the routes. Java's HTTP client offers `h2c` on ordinary
- * requests, which would then fail. Only Node 24.9 and later has an option to choose for each request.
+ * requests, which would then fail.
  */
 class Request extends http.IncomingMessage {
   declare isUpgradeOffered: unknown;

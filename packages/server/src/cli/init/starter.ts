@@ -24,7 +24,7 @@ export function starterFor(project: Project): Starter {
   return {
     tasks: { path: `${stem}.${project.extension}`, text: tasksText(project) },
     test: { path: testPath, text: testText(project) },
-    // Node 20 cannot run TypeScript. tsx is installed with Baton.
+    // Node alone runs only ES modules whose types can be stripped. tsx is installed with Baton.
     testCommand: `${isTyped(project) ? "npx tsx" : "node"} --test ${testPath}`,
   };
 }

@@ -61,7 +61,6 @@ class _Event(asyncio.Future[None]):
 
 
 async def _within(sock: socket, seconds: float, operation: Awaitable[T]) -> T:
-    # Before Python 3.12, `wait_for` costs a task and can swallow a cancellation.
     is_late = False
 
     def interrupt() -> None:

@@ -90,9 +90,7 @@ def _tunnel(proxy: str, address: tuple[str, int], seconds: float) -> socket.sock
         login = unquote(f"{parts.username}:{parts.password or ''}")
         headers["Proxy-Authorization"] = f"Basic {b64encode(login.encode()).decode()}"
     connection = HTTPConnection(parts.hostname or "", parts.port, seconds)
-    host, port = address
-    # Python 3.10 does not add the brackets of an IPv6 address.
-    connection.set_tunnel(f"[{host}]" if ":" in host else host, port, headers)
+    connection.set_tunnel(*address, headers)
     try:
         connection.connect()
     except (OSError, HTTPException) as error:

@@ -2,7 +2,7 @@
 
 import os
 
-from .compat import task
+from django.tasks import task
 
 if os.name == "posix":
 

@@ -1,6 +1,6 @@
 """Its task has another name than its function."""
 
-from .compat import task
+from django.tasks import task
 
 
 def make():

@@ -1,6 +1,6 @@
 """No worker imports this at its start, or knows its queue."""
 
-from .compat import task
+from django.tasks import task
 
 
 @task(backend="any_queue", queue_name="reports")

@@ -1,6 +1,5 @@
 import os
 
-import django
 from clients.peers import record_telemetry
 from psycopg.conninfo import conninfo_to_dict
 
@@ -9,7 +8,7 @@ record_telemetry()
 SECRET_KEY = "test"
 ALLOWED_HOSTS = ["testserver"]
 ROOT_URLCONF = "shop.urls"
-INSTALLED_APPS = ["batonq.django", "shop", *(["django_tasks"] if django.VERSION < (6,) else [])]
+INSTALLED_APPS = ["batonq.django", "shop"]
 DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
 TIME_ZONE = "Asia/Tokyo"
 BATON = {"transactional": True}

@@ -7,11 +7,11 @@ from threading import Event
 from asgiref.sync import sync_to_async
 from django.db import connection, transaction
 from django.dispatch import receiver
+from django.tasks import signals, task
 
 import batonq
 from batonq.django import periodic
 
-from .compat import signals, task
 from .models import Order
 
 
