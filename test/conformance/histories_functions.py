@@ -2,7 +2,7 @@
 
 import asyncio
 from contextlib import suppress
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 from batonq import (
     Fatal,
@@ -67,7 +67,7 @@ async def calls(ctx, given=None, /):
 
 @durable
 async def waits(ctx):
-    await ctx.sleep("until", datetime.fromtimestamp(5, timezone.utc))
+    await ctx.sleep("until", datetime.fromtimestamp(5, UTC))
     close = ctx.sleep("close", "1h")
     first = await ctx.race("race", {"bid": ctx.wait_for("go"), "close": close})
     second = await ctx.race("race", {"close": close, "bid": lambda: ctx.wait_for("never")})

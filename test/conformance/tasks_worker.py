@@ -52,7 +52,7 @@ def acting(told):
         try:
             yield 0.01
             job.raise_if_stopped()
-        except (Exception, asyncio.CancelledError):
+        except Exception, asyncio.CancelledError:
             if told.wait == "obey":
                 raise
             if told.wait == "finish":

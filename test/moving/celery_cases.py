@@ -5,7 +5,7 @@ import os
 import threading
 import time
 from contextlib import contextmanager
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 import psycopg
 import pytest
@@ -94,7 +94,7 @@ def test_delay(serve):
 
 def test_run_at(serve):
     serve(now)
-    at = datetime.now(timezone.utc).replace(microsecond=0) + timedelta(seconds=1)
+    at = datetime.now(UTC).replace(microsecond=0) + timedelta(seconds=1)
     assert now.using(run_at=at).enqueue().result() >= at.timestamp()
 
 
@@ -221,7 +221,7 @@ def test_max_attempts(serve):
 
 def minutes_until_retry(job):
     seen = until(lambda: (seen := job.get()).state == "scheduled" and seen)
-    return round((seen.run_at - datetime.now(timezone.utc)).total_seconds() / 60)
+    return round((seen.run_at - datetime.now(UTC)).total_seconds() / 60)
 
 
 def test_retry(serve):

@@ -3,9 +3,9 @@
 import inspect
 from collections.abc import Awaitable, Callable
 from functools import cached_property, wraps
-from typing import Annotated, Any, Generic, get_args, get_origin
+from typing import Annotated, Any, Generic, Required, TypeVar, get_args, get_origin
 
-from typing_extensions import Required, TypedDict, TypeVar
+from typing_extensions import TypedDict
 
 from .batch_source import gives_no_outcome
 from .context import JobContext, current_job

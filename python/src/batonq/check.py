@@ -3,11 +3,10 @@
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from contextlib import AsyncExitStack, asynccontextmanager
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Unpack
 from urllib.parse import urlencode
 
 import grpc
-from typing_extensions import Unpack
 
 from .app_events.subscriptions import Subscriptions
 from .client import AsyncClient

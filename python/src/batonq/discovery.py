@@ -39,7 +39,7 @@ def file_that_defines(module: str, function: str, name: str | None = None) -> st
     try:
         with open(file := _file_of(module) or "", "rb") as source:
             nodes: list[ast.AST] = [ast.parse(source.read())]
-    except (OSError, SyntaxError, ValueError):
+    except OSError, SyntaxError, ValueError:
         return None
     for one in nodes:
         if isinstance(one, ast.Assign) and isinstance(call := one.value, ast.Call):

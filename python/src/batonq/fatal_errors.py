@@ -37,7 +37,7 @@ def is_fatal(error: BaseException, declared: Sequence[Any]) -> bool:
 
 def members_of(error: BaseException) -> Sequence[BaseException]:
     """Returns an `ExceptionGroup`'s members."""
-    return error.exceptions if isinstance(error, ExceptionGroup) else ()  # noqa: F821
+    return error.exceptions if isinstance(error, ExceptionGroup) else ()
 
 
 def _refuse(given: object) -> NoReturn:

@@ -5,12 +5,12 @@
 
 import re
 from collections.abc import Mapping, Sequence
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from functools import cache
 from types import NoneType, UnionType
-from typing import Annotated, Any, Literal, Union, get_args, get_origin
+from typing import Annotated, Any, Literal, Required, Union, get_args, get_origin, get_type_hints
 
-from typing_extensions import Required, get_type_hints, is_typeddict
+from typing_extensions import is_typeddict
 
 from .celery_names import advice
 from .duration import Duration
@@ -105,7 +105,7 @@ def _convert(name: str, value: Any, kind: Any) -> Any:
     if kind is datetime:
         is_aware = isinstance(value, datetime) and value.utcoffset() is not None
         require(is_aware, "a datetime with a time zone")
-        return value.astimezone(timezone.utc).isoformat(timespec="milliseconds")[:-6] + "Z"
+        return value.astimezone(UTC).isoformat(timespec="milliseconds")[:-6] + "Z"
     if origin is Literal:
         require(value in parts, " or ".join(map(repr, parts)))
     elif kind is not Any:

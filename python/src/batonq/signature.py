@@ -6,16 +6,16 @@ positional-only, is the whole input.
 
 import inspect
 import json
+from annotationlib import Format
 from collections.abc import Callable, Container, Mapping, Sequence
 from contextlib import suppress
 from copy import copy
 from functools import cached_property
 from inspect import Parameter
 from types import GenericAlias, SimpleNamespace
-from typing import Annotated, Any, get_args, get_origin, get_type_hints
+from typing import Annotated, Any, NotRequired, get_args, get_origin, get_type_hints
 
-from annotationlib import Format
-from typing_extensions import NotRequired, TypedDict
+from typing_extensions import TypedDict
 
 from .errors import BatonError, refuse
 from .json_text import not_json, to_json
@@ -64,7 +64,7 @@ class Signature:
             return input
         try:
             json.dumps(input)
-        except (TypeError, ValueError, RecursionError):
+        except TypeError, ValueError, RecursionError:
             return read_marked(self._input.encode("input", input))
         return input
 
@@ -76,7 +76,7 @@ class Signature:
             marked = copy(self).json_of(schedule.get("input"))
         except Lossy:
             raise
-        except (BatonError, NameError, TypeError):
+        except BatonError, NameError, TypeError:
             return schedule
         return {**schedule, "input": marked} if _names_types(marked) else schedule
 

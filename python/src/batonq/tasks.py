@@ -4,10 +4,23 @@ import copy
 import functools
 import inspect
 from collections.abc import Callable, Coroutine, Sequence
-from typing import TYPE_CHECKING, Annotated, Any, Generic, Literal, Protocol, overload
+from typing import (
+    TYPE_CHECKING,
+    Annotated,
+    Any,
+    Generic,
+    Literal,
+    ParamSpec,
+    Protocol,
+    Required,
+    Self,
+    TypeVar,
+    Unpack,
+    overload,
+)
 from weakref import WeakValueDictionary
 
-from typing_extensions import ParamSpec, Required, Self, TypedDict, TypeVar, Unpack
+from typing_extensions import TypedDict
 
 from .app_events.declaration import Declaration, Starts, without_events
 from .batch import Batch, BatchItem, In, ItemSignature, Out, alone, read_batch

@@ -66,7 +66,7 @@ class Tunnel:
         with closing(writer):
             try:
                 remote = await asyncio.wait_for(self._open(), _HANDSHAKE_SECONDS_MAX)
-            except (OSError, ProtocolError, asyncio.TimeoutError) as error:
+            except (TimeoutError, OSError, ProtocolError) as error:
                 self.failure = f"cannot reach Baton at {self._server.url}: {_reason_of(error)}"
                 return
             self.failure = None

@@ -1,4 +1,4 @@
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
@@ -25,7 +25,7 @@ def test_skipped_time_passes_sleeps_in_sequence(baton):
 
 
 def test_a_later_test_has_the_true_time(baton):
-    assert echo.enqueue().get().created_at - datetime.now(timezone.utc) < timedelta(hours=1)
+    assert echo.enqueue().get().created_at - datetime.now(UTC) < timedelta(hours=1)
 
 
 def test_a_missing_command_says_what_to_do(monkeypatch, tmp_path):

@@ -1,6 +1,6 @@
 """Keys of tasks, and finding, changing and deleting jobs. Each test runs with both clients."""
 
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
@@ -61,7 +61,7 @@ def test_finds_and_cancels_a_job_by_its_key(client):
 def test_changes_and_deletes_a_job(baton, client):
     baton.worker([thumbnail])
     job = client.enqueue(thumbnail, {"asset": 3}, queue="mial", delay="1h")
-    later = (datetime.now(timezone.utc) + timedelta(days=1)).replace(microsecond=0)
+    later = (datetime.now(UTC) + timedelta(days=1)).replace(microsecond=0)
 
     job.change(run_at=later, priority=3)
     assert (job.get().run_at, job.get().priority) == (later, 3)

@@ -1,6 +1,6 @@
 import asyncio
 import random
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from decimal import Decimal
 
 import pytest
@@ -201,7 +201,7 @@ def test_bad_entries_are_quarantined_and_block_nothing(baton, db, database):
 
 
 def write_as_typescript_does(db):
-    options = {"priority": 7, "run_at": datetime(2099, 1, 1, 0, 0, 0, 250_000, timezone.utc)}
+    options = {"priority": 7, "run_at": datetime(2099, 1, 1, 0, 0, 0, 250_000, UTC)}
     with db.transaction():
         Outbox(db).enqueue("echo", {"order": 7}, **options, retry={"base": "2s"}, tags=["a"])
         Outbox(db).enqueue("echo", b"\0\xff", **options, input_content_type="a/b", slots=2)

@@ -2,7 +2,7 @@
 
 import asyncio
 import itertools
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 import pytest
 
@@ -38,7 +38,7 @@ def run(refunds):
         order.prepare("tea"),
         steps={"charge": str.upper, "charge.compensate": refunds.append},
         calls={ship: lambda item: f"parcel of {item}"},
-        now=datetime(2030, 1, 1, tzinfo=timezone.utc),
+        now=datetime(2030, 1, 1, tzinfo=UTC),
     )
 
 
@@ -48,7 +48,7 @@ def test_a_run_goes_on_with_mocks_approvals_and_time(run):
         run.result()
     run.skip_time("7d")
 
-    assert run.result() == ("parcel of tea", datetime(2030, 1, 4, tzinfo=timezone.utc))
+    assert run.result() == ("parcel of tea", datetime(2030, 1, 4, tzinfo=UTC))
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ import enum
 import math
 from collections import OrderedDict, defaultdict, deque
 from dataclasses import dataclass, field, make_dataclass
-from datetime import datetime, timedelta, timezone, tzinfo
+from datetime import UTC, datetime, timedelta, tzinfo
 from decimal import Decimal
 from pathlib import Path
 from typing import Annotated, NamedTuple
@@ -81,7 +81,7 @@ def test_a_set_has_the_same_order_in_every_process():
 
 def test_no_validator_runs_again():
     calls = []
-    at = datetime.now(timezone.utc) + timedelta(days=1)
+    at = datetime.now(UTC) + timedelta(days=1)
     checked = Annotated[datetime, AfterValidator(lambda at: calls.append(at) or at)]
 
     _, seen = seen_in_replays(checked, at.isoformat())

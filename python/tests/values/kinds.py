@@ -4,7 +4,7 @@ import dataclasses
 import enum
 import itertools
 import re
-from datetime import date, datetime, time, timedelta, timezone
+from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from typing import Annotated, Any, Literal, NamedTuple, Union
 from uuid import UUID, uuid4
@@ -31,7 +31,7 @@ class Right(enum.Flag):
     WRITE = 2
 
 
-OFFSETS = st.sampled_from([None, timezone.utc, timezone(timedelta(hours=-3, minutes=-30))])
+OFFSETS = st.sampled_from([None, UTC, timezone(timedelta(hours=-3, minutes=-30))])
 TEXTS = st.text(max_size=5) | st.sampled_from(["2026-01-01", "aGk=", "1.5", "red", "$batonq"])
 KEYS = [
     Kind(int, st.integers()),

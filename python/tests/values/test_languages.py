@@ -4,7 +4,7 @@ import json
 import re
 from collections.abc import Generator, Iterable
 from dataclasses import dataclass
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from typing import Annotated, Any
 from zoneinfo import ZoneInfo
@@ -172,7 +172,7 @@ def test_nanoseconds_are_cut_with_a_warning(caplog):
 
     at = read(datetime, {"value": "2030-01-01T00:00:00.123456789Z"})
 
-    assert at == datetime(2030, 1, 1, microsecond=123_456, tzinfo=timezone.utc)
+    assert at == datetime(2030, 1, 1, microsecond=123_456, tzinfo=UTC)
     assert "has nanoseconds" in caplog.text
 
 

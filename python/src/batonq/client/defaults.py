@@ -4,9 +4,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import cache
-from typing import Any
-
-from typing_extensions import Unpack
+from typing import Any, Unpack
 
 from ..endpoint import socket_beside
 from ..errors import refuse

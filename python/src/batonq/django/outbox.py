@@ -3,7 +3,7 @@
 import json
 import time
 from collections.abc import Sequence
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from hashlib import sha256
 from typing import Any, Literal, NamedTuple
 from urllib.parse import urlencode
@@ -174,7 +174,7 @@ def tagged(collection: str, tag: str) -> str:
 def written_at(tag: str) -> datetime:
     """Returns when an entry was written, from the timestamp at the start of its UUIDv7."""
     ms = int(tag.removeprefix(OUTBOX_PREFIX).replace("-", "")[:12], 16)
-    return datetime.fromtimestamp(ms / 1_000, timezone.utc)
+    return datetime.fromtimestamp(ms / 1_000, UTC)
 
 
 def unknown_tasks() -> list[str]:

@@ -1,10 +1,9 @@
 """Schedules in the project's time zone."""
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any, TypeVar, Unpack
 
 from django.conf import settings
-from typing_extensions import Unpack
 
 from ..errors import refuse, shown
 from ..schedule import ScheduleOptions

@@ -3,9 +3,7 @@
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
-from typing import Any
-
-from typing_extensions import Unpack
+from typing import Any, Unpack
 
 from ..client import AsyncClient, Client
 from .embedding import Embedding

@@ -11,7 +11,7 @@ def outer_of(callback: Any) -> asyncio.Future[Any] | None:
     try:
         cell = callback.__code__.co_freevars.index("outer")
         outer: asyncio.Future[Any] | None = callback.__closure__[cell].cell_contents
-    except (AttributeError, ValueError):
+    except AttributeError, ValueError:
         return None
     return outer
 

@@ -9,13 +9,23 @@ import re
 import time
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Mapping
 from dataclasses import dataclass, field
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from functools import cached_property
 from inspect import isawaitable, iscoroutinefunction
-from typing import Any, Generic, Literal, NamedTuple, NoReturn, overload
+from typing import (
+    Any,
+    Generic,
+    Literal,
+    NamedTuple,
+    NoReturn,
+    TypeVar,
+    TypeVarTuple,
+    Unpack,
+    overload,
+)
 from uuid import UUID, uuid4
 
-from typing_extensions import TypeVar, TypeVarTuple, Unpack, is_typeddict
+from typing_extensions import is_typeddict
 
 from ..client.submissions import Key
 from ..client.views import SentMessage
@@ -44,7 +54,7 @@ Fallback = TypeVar("Fallback", default=NoReturn)
 Args = TypeVarTuple("Args")
 
 _FAIL: Any = object()
-_EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 class RunInfo(NamedTuple):
@@ -224,7 +234,7 @@ class WorkflowContext:
         if isinstance(until, datetime):
             if until.utcoffset() is None:
                 refuse(f"sleep {name} needs a datetime with a time zone, got {until}")
-            text = until.astimezone(timezone.utc).isoformat(timespec="milliseconds")
+            text = until.astimezone(UTC).isoformat(timespec="milliseconds")
             wait, for_ms = {"until": f"{text[:-6]}Z"}, (until.timestamp() - time.time()) * 1000
         else:
             # The time left until a deadline can be negative.

@@ -1,9 +1,7 @@
 """`@durable`."""
 
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Any, Concatenate, Protocol, overload
-
-from typing_extensions import Unpack
+from typing import TYPE_CHECKING, Any, Concatenate, Protocol, Unpack, overload
 
 from .workflow import DurableOptions, P, R, Workflow
 

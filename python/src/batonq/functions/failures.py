@@ -76,7 +76,7 @@ def failure_of(raised: BaseException) -> Failure:
 
 def members_of(error: BaseException) -> list[BaseException]:
     """The errors in a group and its subgroups, or else the error itself."""
-    members = error.exceptions if isinstance(error, BaseExceptionGroup) else ()  # noqa: F821
+    members = error.exceptions if isinstance(error, BaseExceptionGroup) else ()
     return [one for member in members for one in members_of(member)] or [error]
 
 

@@ -4,9 +4,20 @@ import copy
 import inspect
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Annotated, Any, Generic, Literal
+from typing import (
+    TYPE_CHECKING,
+    Annotated,
+    Any,
+    Generic,
+    Literal,
+    ParamSpec,
+    Required,
+    Self,
+    TypeVar,
+    Unpack,
+)
 
-from typing_extensions import ParamSpec, Required, Self, TypedDict, TypeVar, Unpack
+from typing_extensions import TypedDict
 
 from ..app_events.declaration import CancelOn, Declaration, SignalOn, Starts, without_events
 from ..definitions import WorkflowDefinition

@@ -8,9 +8,7 @@ from collections.abc import Callable
 from concurrent.futures import Executor, ThreadPoolExecutor
 from contextlib import closing
 from threading import Event, Thread
-from typing import TYPE_CHECKING, Any
-
-from typing_extensions import Self, Unpack
+from typing import TYPE_CHECKING, Any, Self, Unpack
 
 from ..client.outbox_proof import RELAYS
 from ..endpoint import EndpointOptions, read_endpoint

@@ -5,7 +5,7 @@ import math
 import re
 from base64 import b64decode
 from collections.abc import Callable, Iterable, Mapping
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
 from typing import Any, NamedTuple
 
@@ -170,7 +170,7 @@ def _fill(message: Any, options: Mapping[str, Any]) -> None:
             ms = milliseconds(name, value) if isinstance(value, str) else math.ceil(value)
             ParseDict({name: ms}, message)
         elif name == "runAt":
-            since = _instant(value) - datetime(1970, 1, 1, tzinfo=timezone.utc)
+            since = _instant(value) - datetime(1970, 1, 1, tzinfo=UTC)
             message.run_at.seconds = since.days * 86_400 + since.seconds
             message.run_at.nanos = since.microseconds * 1_000
         elif name in ("retry", "debounce"):

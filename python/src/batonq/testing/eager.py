@@ -8,7 +8,7 @@ import sys
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from functools import wraps
 from typing import Any, TypeVar, cast
 
@@ -121,7 +121,7 @@ class _EagerServer:
         self, transport: Transport, task: Task[..., Any], spec: dict[str, Any], job: wire.LeasedJob
     ) -> dict[str, Any]:
         """Runs the job until it ends, and returns it as REST shows it."""
-        started_at, checkpoint = datetime.now(timezone.utc), b""
+        started_at, checkpoint = datetime.now(UTC), b""
         if len(self._jobs) >= _JOBS_KEPT_MAX:
             del self._jobs[next(iter(self._jobs))]
         attempts: list[dict[str, Any]] = []
@@ -150,7 +150,7 @@ class _EagerServer:
             if is_in_doubt or (not is_retried and outcome.kind != "snoozed"):
                 break
         stored |= {
-            "finishedAt": datetime.now(timezone.utc),
+            "finishedAt": datetime.now(UTC),
             "state": _STATES.get(outcome.kind, "dead"),
             "failureCount": job.failure_count,
             "result": read_marked(outcome.result or b"null"),
@@ -189,7 +189,7 @@ def _leased(task: Task[..., Any], spec: dict[str, Any]) -> wire.LeasedJob:
         input_content_type=content_type,
         priority=spec.get("priority", 0),
         max_attempts=spec.get("maxAttempts") or task.definition()["maxAttempts"],
-        created_at=wire.Timestamp(seconds=int(datetime.now(timezone.utc).timestamp())),
+        created_at=wire.Timestamp(seconds=int(datetime.now(UTC).timestamp())),
         tags=spec.get("tags"),
         is_at_most_once=False in (spec.get("idempotent"), task.definition().get("idempotent")),
     )

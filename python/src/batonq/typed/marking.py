@@ -268,14 +268,18 @@ def _hides_fields(base: type, shown: object, own: Callable[[], object]) -> bool:
     """Whether a subclass adds fields to `base`. An abstract or empty base does not count."""
     try:
         return bool(shown) and not isabstract(base) and _adds_members(shown, own())
-    except (TypeError, ValueError):  # It adds a field without JSON, such as a `SecretStr`.
+    except TypeError, ValueError:  # It adds a field without JSON, such as a `SecretStr`.
         return True
 
 
 def _adds_members(shown: object, own: object) -> bool:
     if isinstance(shown, dict) and isinstance(own, dict):
         return any(key not in shown or _adds_members(shown[key], own[key]) for key in own)
-    return isinstance(shown, list) and isinstance(own, list) and any(map(_adds_members, shown, own))
+    return (
+        isinstance(shown, list)
+        and isinstance(own, list)
+        and any(map(_adds_members, shown, own, strict=False))
+    )
 
 
 def _item(node: Node, at: int) -> Node | None:

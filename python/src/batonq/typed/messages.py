@@ -2,9 +2,7 @@
 
 import sys
 from functools import lru_cache
-from typing import Any, Literal, get_args, get_origin
-
-from typing_extensions import TypeAliasType
+from typing import Any, Literal, TypeAliasType, get_args, get_origin
 
 from ..errors import BatonError, refuse
 from ..marks import MARK, read_marked

@@ -99,7 +99,7 @@ def _is_read_as_seconds(leaf: Leaf) -> bool:
         return False
     try:
         return TypeAdapter(timedelta).validate_python(leaf.json) in leaf.among
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return False
 
 

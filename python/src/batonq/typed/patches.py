@@ -38,7 +38,7 @@ def as_patch(value: Any, mark: Any) -> Any:
 def with_patches(value: Any, marked: Any) -> Any:
     """`as_patch` throughout a value that an annotation such as `list[dict]` has made of JSON."""
     if type(value) is list and isinstance(marked, list) and len(value) == len(marked):
-        return list(map(with_patches, value, marked))
+        return list(map(with_patches, value, marked, strict=True))
     if type(value) is dict and isinstance(marked, dict):
         members = {key: with_patches(one, marked.get(key)) for key, one in value.items()}
         return as_patch(members, marked.get(MARK, {}))

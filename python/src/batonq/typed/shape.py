@@ -270,7 +270,7 @@ class Shape:
         try:
             schema = self._adapter.json_schema(schema_generator=ServerSchema)
             to_json("schema", schema)
-        except (pydantic.PydanticUserError, BatonError):
+        except pydantic.PydanticUserError, BatonError:
             return None
         return schema
 

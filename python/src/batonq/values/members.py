@@ -41,7 +41,7 @@ def members_of(json: bytes) -> Iterator[Member]:
             end = _DECODER.raw_decode(text, at)[1]
             yield Member(at, end, name)
             at = next_after(end)
-    except (ValueError, IndexError, RecursionError):
+    except ValueError, IndexError, RecursionError:
         raise BatonError("malformed_json", f"expected valid JSON at byte {at}") from None
 
 

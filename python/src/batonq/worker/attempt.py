@@ -7,7 +7,7 @@ import threading
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from functools import cached_property, partial
 from typing import Any
 
@@ -312,7 +312,7 @@ def info_of(job: wire.LeasedJob, namespace: str) -> JobInfo:
         namespace=namespace,
         tags=tuple(tag for tag in job.tags if tag not in OWN_TAGS),
         priority=job.priority,
-        created_at=datetime.fromtimestamp(created_s, timezone.utc),
+        created_at=datetime.fromtimestamp(created_s, UTC),
         max_attempts=job.max_attempts,
         failure_count=job.failure_count,
         run_id=job.run_id or None,

@@ -107,5 +107,5 @@ def _is_part(part: object, whole: object) -> bool:
     if isinstance(part, dict) and isinstance(whole, dict):
         return all(name in whole and _is_part(part[name], whole[name]) for name in part)
     if isinstance(part, list) and isinstance(whole, list):
-        return len(part) <= len(whole) and all(map(_is_part, part, whole))
+        return len(part) <= len(whole) and all(map(_is_part, part, whole, strict=False))
     return part is None or part == whole

@@ -12,9 +12,7 @@ from contextlib import suppress
 from datetime import datetime
 from inspect import CO_COROUTINE
 from types import ModuleType
-from typing import TYPE_CHECKING, Any
-
-from typing_extensions import Self, Unpack
+from typing import TYPE_CHECKING, Any, Self, Unpack
 
 from ..client.defaults import follow_worker
 from ..client.guards import OPEN_WAITS

@@ -101,7 +101,7 @@ class Connection:
             if not response.status or response.is_framed or _is_cut(response):
                 raise
             response.is_complete = True  # RFC 9112 §6.3
-        except (HttpParserError, HttpParserUpgrade):
+        except HttpParserError, HttpParserUpgrade:
             raise ConnectionError("the response is not HTTP/1.1; is this the gRPC port?") from None
         if len(response.body) > BODY_BYTES_MAX:
             raise ConnectionError(f"the response has more than {BODY_BYTES_MAX} bytes")

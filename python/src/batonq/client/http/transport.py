@@ -207,7 +207,7 @@ def problem_of(text: bytes | bytearray) -> BatonError:
     try:
         problem = json.loads(text)
         return BatonError(problem["code"], problem["detail"], problem.get("details") or {})
-    except (ValueError, LookupError, TypeError):
+    except ValueError, LookupError, TypeError:
         return BatonError("connection_failed", f"expected an error of Baton, got {text[:200]!r}")
 
 
