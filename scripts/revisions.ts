@@ -71,7 +71,8 @@ export async function installRuntime(root: string, directory: string): Promise<v
   if (!missingDependencies(directory).some(isNeeded)) return;
   unlinkPackages(directory);
   const workspaces = ["sdk", "tasks", "server"].map((name) => `--workspace=@baton/${name}`);
-  const flags = ["--omit=dev", "--include=optional", "--ignore-scripts", "--prefer-offline"];
+  // The libraries that a build compiles in are development dependencies.
+  const flags = ["--include=dev", "--include=optional", "--ignore-scripts", "--prefer-offline"];
   await execute("npm", ["ci", "--no-audit", ...workspaces, ...flags], { cwd: directory });
 }
 

@@ -46,16 +46,14 @@ export async function jsonOutputSurface(root: string, site: SampleSite): Promise
 /** Finds commands that take `--json` and have no sample. */
 export function unsampledCommands(commands: Surface, outputs: Surface): readonly string[] {
   const samples = [...outputs.items.keys()];
-  return (
-    [...commands.items]
-      // They are the commands of the top level.
-      .filter(([name]) => !name.startsWith("baton jobs "))
-      .filter(
-        ([name, { items }]) =>
-          items.has("--json") && !samples.some((sample) => `${sample} `.startsWith(`${name} `)),
-      )
-      .map(([name]) => `${name} --json needs a line in scripts/contracts/sample-commands.ts`)
-  );
+  return [...commands.items]
+    // They are the commands of the top level.
+    .filter(([name]) => !name.startsWith("baton jobs "))
+    .filter(
+      ([name, { items }]) =>
+        items.has("--json") && !samples.some((sample) => `${sample} `.startsWith(`${name} `)),
+    )
+    .map(([name]) => `${name} --json needs a line in scripts/contracts/sample-commands.ts`);
 }
 
 /** The elements of an array are merged. A field that is null is recorded without a type. */

@@ -3,7 +3,7 @@ import { delimiter, dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 
 // On Windows npm and the tools are .cmd files, which Node's own spawn does not run.
-import spawn from "cross-spawn";
+import { spawn } from "cross-spawn";
 
 /** How a tool ended and what it said. */
 export interface ToolResult {

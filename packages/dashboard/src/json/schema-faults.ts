@@ -26,7 +26,10 @@ const OUTER: readonly string[] = [
 export function schemaFaults(schema: unknown, value: unknown): readonly SchemaFault[] {
   if (!isSchema(schema)) return [];
   try {
-    const { errors } = new Validator(schema, "2020-12", false).validate(value);
+    const { errors } = new Validator(schema, {
+      defaultDraft: "2020-12",
+      shortCircuit: false,
+    }).validate(value);
     const inner = errors.filter(({ keyword }) => !OUTER.includes(keyword));
     return (inner.length > 0 ? inner : errors).map(faultOf);
   } catch {

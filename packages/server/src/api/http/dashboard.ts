@@ -99,15 +99,13 @@ function sendAsset(
     ({ name, extension }) => accepted.includes(name) && files.has(path + extension),
   );
   if (coding !== undefined) void reply.header("content-encoding", coding.name);
-  return (
-    reply
-      // The dashboard's web worker takes its security policy from the response with its script, and not from the page.
-      .header("content-security-policy", PAGE_POLICY)
-      .header("cache-control", "public, max-age=31536000, immutable")
-      .header("vary", "accept-encoding")
-      .type(CONTENT_TYPES[extname(path)] ?? "application/octet-stream")
-      .send(coding === undefined ? plain : files.get(path + coding.extension))
-  );
+  return reply
+    // The dashboard's web worker takes its security policy from the response with its script, and not from the page.
+    .header("content-security-policy", PAGE_POLICY)
+    .header("cache-control", "public, max-age=31536000, immutable")
+    .header("vary", "accept-encoding")
+    .type(CONTENT_TYPES[extname(path)] ?? "application/octet-stream")
+    .send(coding === undefined ? plain : files.get(path + coding.extension));
 }
 
 /** Sends the dashboard's single HTML page, for any path. The page's script chooses the screen from the URL. */

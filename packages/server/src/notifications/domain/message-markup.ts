@@ -21,13 +21,11 @@ export function escaped<Value>(value: Value, kind: ChannelKind): Value;
 export function escaped(value: unknown, kind: ChannelKind): unknown {
   if (kind !== "slack") return value;
   if (typeof value === "string") {
-    return (
-      value
-        // Slack: `<!channel>` and `<address|text>`.
-        .replace(/[&<>]/g, (sign) => ({ "&": "&amp;", "<": "&lt;" })[sign] ?? "&gt;")
-        // Mattermost, Rocket.Chat and Discord: `@channel`, `[text](address)` and `[text]: address`. Slack would show a backslash.
-        .replace(/@(?=\S)|\](?=[(:])/g, `$&${ZERO_WIDTH_SPACE}`)
-    );
+    return value
+      // Slack: `<!channel>` and `<address|text>`.
+      .replace(/[&<>]/g, (sign) => ({ "&": "&amp;", "<": "&lt;" })[sign] ?? "&gt;")
+      // Mattermost, Rocket.Chat and Discord: `@channel`, `[text](address)` and `[text]: address`. Slack would show a backslash.
+      .replace(/@(?=\S)|\](?=[(:])/g, `$&${ZERO_WIDTH_SPACE}`);
   }
   if (Array.isArray(value)) return value.map((item: unknown) => escaped(item, kind));
   if (!isJsonObject(value)) return value;

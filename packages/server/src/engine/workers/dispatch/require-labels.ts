@@ -19,12 +19,10 @@ export async function requireLabels(
   labels: Labels,
 ): Promise<boolean> {
   const selector = selectorText({ requires: { ...lane.wants.requires, ...labels } }, lane.wants);
-  return (
-    lanes
-      .ensure(lane.namespaceId, lane.queue, lane.task, lane.isLimited, selector)
-      .then(({ id }) => withRetry(db, () => jobLaneSet(db, ref, id)))
-      .then(() => true)
-      // The job stays in its lane. The next worker that cannot run it tries the move again.
-      .catch(() => false)
-  );
+  return lanes
+    .ensure(lane.namespaceId, lane.queue, lane.task, lane.isLimited, selector)
+    .then(({ id }) => withRetry(db, () => jobLaneSet(db, ref, id)))
+    .then(() => true)
+    // The job stays in its lane. The next worker that cannot run it tries the move again.
+    .catch(() => false);
 }
