@@ -23,7 +23,10 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.15"
       - run: npm run release -- --build-only --skip-ci
       - uses: actions/upload-artifact@v4
         with:
@@ -53,7 +56,10 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           # Trusted publishing needs npm 11.5.1 or newer.
-          node-version: 24
+          node-version: 26
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.15"
       - name: Install the dependencies, without their scripts
         run: npm run release --ignore-scripts -- --help
       - uses: actions/download-artifact@v4

@@ -5,11 +5,10 @@ runs:
   steps:
     - uses: actions/setup-node@v4
       with:
-        # The oldest that can start a clone. The launcher installs the Node that runs the tests.
-        node-version: 20
+        node-version: 26
     - uses: actions/setup-go@v5
       with:
-        go-version: "1.26"
+        go-version: "1.27"
         cache-dependency-path: "**/go.sum"
     - uses: mamba-org/setup-micromamba@v2
       with:
