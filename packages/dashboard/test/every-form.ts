@@ -258,7 +258,11 @@ export const ENTRIES: readonly Entry[] = [
     page: "limits",
     async arrange(own) {
       const breaker = { failures: 1, probeMs: 3_600_000 };
-      const pay = task({ name: "pay", maxAttempts: 1, run: () => Promise.reject(new Error("503")) });
+      const pay = task({
+        name: "pay",
+        maxAttempts: 1,
+        run: () => Promise.reject(new Error("503")),
+      });
       await own.start({ tasks: [pay] });
       await own.api("PUT", "limits/bank", { task: "pay", breaker });
       await own.client.enqueue(pay, null);

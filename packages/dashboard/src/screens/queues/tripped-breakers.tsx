@@ -22,17 +22,19 @@ export function TrippedBreakers() {
     <>
       {error !== null && <Fault error={error} title="Cannot read the circuit breakers" />}
       {data.length > 0 && (
-        <div className={styles.breakers}><Section title="Tripped circuit breakers">
-          <Table heads={["Limit", "Tripped", "Next probe", { name: "Change", isHidden: true }]}>
-            {data.map((breaker) => (
-              <BreakerRow
-                key={JSON.stringify([breaker.limit, breaker.key, breaker.runId === null])}
-                breaker={breaker}
-                onReset={() => setChosen(breaker)}
-              />
-            ))}
-          </Table>
-        </Section></div>
+        <div className={styles.breakers}>
+          <Section title="Tripped circuit breakers">
+            <Table heads={["Limit", "Tripped", "Next probe", { name: "Change", isHidden: true }]}>
+              {data.map((breaker) => (
+                <BreakerRow
+                  key={JSON.stringify([breaker.limit, breaker.key, breaker.runId === null])}
+                  breaker={breaker}
+                  onReset={() => setChosen(breaker)}
+                />
+              ))}
+            </Table>
+          </Section>
+        </div>
       )}
       {chosen !== undefined && (
         <FormDialog
