@@ -376,7 +376,7 @@ export const limits = list<Limit>("limits");
 export const stepLimits = list<StepLimitUse>("step-limits");
 export const breakers = list<TrippedBreaker>("breakers");
 export const resetBreaker = (send: Send, { limit, key }: TrippedBreaker) =>
-  send("POST", "breakers/reset", { limit, key });
+  post(send, "breakers/reset", { limit, key });
 
 /** What a limit is made of. */
 export type LimitWish = NonNullable<Task["limits"]>[number];

@@ -2131,6 +2131,21 @@ export type Tick = {
   readonly reason: string | null;
 };
 
+/** A key whose attempts keep failing, so that its jobs or steps wait. */
+export type TrippedBreaker = {
+  readonly limit: string;
+  /** Empty if the limit has no key. */
+  readonly key: string;
+  readonly trippedAt: string;
+  readonly nextProbeAt: string;
+  /** The code and message of the latest failure. Needs payloads:read. */
+  readonly lastError: string | null;
+  /** The job of that failure, in a limit of jobs. */
+  readonly jobId: string | null;
+  /** The run of that failure, in a limit of steps. */
+  readonly runId: string | null;
+};
+
 /** A notification, event or broker message that was given up. */
 export type UndeliveredItem = {
   /** Changes when a resend fails. */

@@ -19,7 +19,7 @@ import type {
   StepContext,
   StepLimit,
 } from "./workflow-context.ts";
-import { readBreaker } from "../jobs/task-limit.ts";
+import { readBreaker } from "../jobs/wire-limit.ts";
 
 export type Target = Task | Workflow | NamedWork;
 type Compensation =

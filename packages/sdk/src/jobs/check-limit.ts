@@ -2,7 +2,8 @@ import { BatonError } from "../base/errors.ts";
 import { checkOptionNames, isOneEditApart } from "../base/option-names.ts";
 import type { Validation } from "../base/schema.ts";
 import { shown } from "../base/shown.ts";
-import { readBreaker, type TaskLimit } from "./task-limit.ts";
+import type { TaskLimit } from "./task-limit.ts";
+import { readBreaker } from "./wire-limit.ts";
 
 const LIMIT_NAMES = [
   "name",

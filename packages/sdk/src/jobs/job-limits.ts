@@ -3,7 +3,8 @@ import { toView, withoutAbsent, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/limit.ts";
 import type { Calls } from "../transport/services.ts";
 import { checkLimit } from "./check-limit.ts";
-import { toWireLimit, withChoices, type Breaker, type TaskLimit } from "./task-limit.ts";
+import { withChoices, type Breaker, type TaskLimit } from "./task-limit.ts";
+import { toWireLimit } from "./wire-limit.ts";
 
 /** A limit of jobs. */
 export interface JobLimit extends TaskLimit {
@@ -26,7 +27,10 @@ export interface JobLimitView extends JobLimit, Omit<View<wire.JobLimit>, keyof 
 export interface StepLimitUse extends View<wire.StepLimitUse> {}
 
 /** A key whose attempts keep failing, so that its jobs or steps wait. */
-export interface TrippedBreaker extends View<wire.TrippedBreaker> {}
+export interface TrippedBreaker extends View<wire.TrippedBreaker> {
+  readonly trippedAt: Date;
+  readonly nextProbeAt: Date;
+}
 
 /** Limits of how many jobs run at the same time. */
 export interface JobLimits {
@@ -49,8 +53,7 @@ export function makeJobLimits({ services: { limits }, ask }: Calls): JobLimits {
   return {
     list: async () => (await ask(limits.list, {})).limits.map(toLimit),
     listSteps: async () => (await ask(limits.listSteps, {})).limits.map((one) => toView(one)),
-    listBreakers: async () =>
-      (await ask(limits.listBreakers, {})).breakers.map((one) => toView(one)),
+    listBreakers: async () => (await ask(limits.listBreakers, {})).breakers.map(toBreaker),
     resetBreaker: async (name, key = "") => void (await ask(limits.resetBreaker, { name, key })),
     set: async (limit) => {
       checkLimit(limit);
@@ -65,4 +68,9 @@ function toLimit(limit: wire.JobLimit): JobLimitView {
   const view = toView(limit, "queue", "task", "key", "weight");
   const keys = limit.keys.map((key) => withoutAbsent(key));
   return { ...withChoices(view), keys, permits: limit.permits || "1" };
+}
+
+function toBreaker(breaker: wire.TrippedBreaker): TrippedBreaker {
+  const { trippedAt = new Date(0), nextProbeAt = trippedAt } = breaker;
+  return { ...toView(breaker), trippedAt, nextProbeAt };
 }

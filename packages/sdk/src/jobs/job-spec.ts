@@ -20,7 +20,7 @@ import { arrivingInput } from "./arriving-input.ts";
 import { isJson } from "./from-wire.ts";
 import { optionsAt } from "./option-table.ts";
 import { pickOptions } from "./option.ts";
-import { toWireLimit } from "./task-limit.ts";
+import { toWireLimit } from "./wire-limit.ts";
 import { isTask, stepsOf, type Task } from "./task.ts";
 import type { TaskDefinition } from "./views.ts";
 import { toWireWants } from "./wants.ts";

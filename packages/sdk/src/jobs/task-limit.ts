@@ -1,10 +1,7 @@
 /** The limits that a task's definition can declare. */
-import { refuse } from "../base/errors.ts";
-import { shown } from "../base/shown.ts";
 import { toView, withoutAbsent } from "../base/view.ts";
-import type { Breaker as WireBreaker, JobLimit as WireLimit } from "../gen/baton/v1/limit.ts";
+import type { JobLimit as WireLimit } from "../gen/baton/v1/limit.ts";
 import type { Durations } from "../time/duration.ts";
-import { readOptions } from "../time/time-options.ts";
 
 export interface JobRate {
   readonly count: number;
@@ -25,16 +22,6 @@ export interface Breaker extends Durations<"probe" | "probeMax" | "giveUp"> {
   readonly probeMaxMs?: number | undefined;
   /** Once the breaker has been tripped for this long, a failed probe uses up an attempt. @default 24 hours */
   readonly giveUpMs?: number | undefined;
-}
-
-const BREAKER_OPTIONS = ["failures", "probeMs", "probeMaxMs", "giveUpMs"];
-
-/** The settings with their times in milliseconds, or undefined without a breaker. @throws BatonError invalid_argument */
-export function readBreaker(given: Breaker | boolean = false): WireBreaker | undefined {
-  if (typeof given === "boolean") return given ? {} : undefined;
-  if (typeof given !== "object" || given === null)
-    refuse(`breaker must be true or an object with settings, got ${shown(given)}`);
-  return readOptions(given, BREAKER_OPTIONS);
 }
 
 /** What happens to a new job at the limit. `drop`: it ends at once as cancelled. `replace`: the oldest one is cancelled. */
@@ -75,47 +62,6 @@ export interface TaskLimit {
   readonly sharedAs?: string | undefined;
   /** What `count` and `rate` count for a batch handler. @default "items" */
   readonly counts?: "items" | "batches" | undefined;
-}
-
-export function toWireLimit(
-  limit: TaskLimit & { readonly queue?: string | undefined; readonly task?: string | undefined },
-): WireLimit {
-  const {
-    name = "limit",
-    queue = "",
-    task = "",
-    key = "",
-    count,
-    rate,
-    permits = "",
-    weight = "",
-    whenFull = "",
-  } = limit;
-  const updatedAt = undefined;
-  return {
-    name,
-    queue,
-    task,
-    key,
-    count,
-    rate: rate && {
-      burst: undefined,
-      ...rate,
-      // Untyped code can omit `perMs`. The server refuses 0 with a message, whereas `undefined` would make a worker reconnect for ever.
-      perMs: rate.perMs ?? 0,
-      isWindowed: rate.isWindowed ?? false,
-    },
-    permits: String(permits),
-    weight: String(weight),
-    whenFull,
-    ordered: limit.ordered,
-    whenDead: limit.whenDead,
-    counts: limit.counts,
-    sharedAs: limit.sharedAs,
-    breaker: readBreaker(limit.breaker),
-    updatedAt,
-    keys: [],
-  };
 }
 
 export function toTaskLimit({

@@ -9,6 +9,8 @@ import {
   Fatal,
   RateLimited,
   task,
+  type HandlerContext,
+  type StepContext,
   type StepLimit,
 } from "@baton/sdk";
 
@@ -25,7 +27,7 @@ interface Call {
   readonly key: string;
   readonly n?: number;
 }
-type Code = (call: Call, ctx: { reportUsage(units: number, options?: object): void }) => unknown;
+type Code = (call: Call, ctx: StepContext | HandlerContext) => unknown;
 
 async function aSite(test: TestContext) {
   const t = testCleanup(test);
@@ -33,7 +35,7 @@ async function aSite(test: TestContext) {
   const client = createClient({ address, logger });
   t.after(() => client.close());
   const start = async (options: object) => {
-    const worker = createWorker({ address, logger, leaseMs: 120_000, ...options });
+    const worker = createWorker({ address, logger, leaseMs: 120_000, tasks: [], ...options });
     t.after(() => worker.stop());
     await worker.start();
   };
@@ -78,7 +80,7 @@ function anEndpoint() {
     isDown: true,
     failedCount: 0,
     served: [] as Call[],
-    call(call: Call): void {
+    call: (call: Call): void => {
       if (call.key !== "down" || !endpoint.isDown) return void endpoint.served.push(call);
       endpoint.failedCount += 1;
       throw new Error("503 from the endpoint");
@@ -285,7 +287,7 @@ for (const kind of ["jobs", "steps"] as const) {
         (_call, ctx) => ((callCount += 1), ctx.reportUsage(1)),
       );
 
-      const sent = await Promise.all([..."abc"].map((key) => send({ key })));
+      const sent = await Promise.all(["a", "b", "c"].map((key) => send({ key })));
       await Promise.all(sent.map((one) => one.result()));
 
       assert.equal(callCount, 3);

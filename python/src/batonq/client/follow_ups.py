@@ -81,7 +81,7 @@ class FollowUps:
 class BatchFollowUps(FollowUps):
     """Refuses calls without a key: Baton cannot know which item of a batch a call is for."""
 
-    def take(self, *_call: object) -> NoReturn:  # type: ignore[override]
+    def take(self, *_call: object) -> NoReturn:
         refuse(
             "A batch handler must give each job, run, signal, message and event an idempotency_key "
             "or id, because its retry can have other items. Use item.job.idempotency_key of the "

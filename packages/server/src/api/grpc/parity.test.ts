@@ -26,7 +26,7 @@ import { BulkChangeWithJobs } from "../../engine/changes/domain/bulk-change.ts";
 import { PauseSchema } from "../../engine/pauses/domain/pause.ts";
 import { ErrorGroup } from "../../engine/jobs/domain/job-statistics.ts";
 import { JobWithAttempts, LogLine } from "../../engine/jobs/domain/job-view.ts";
-import { Limit, StepLimitUse } from "../../engine/limits/domain/limit-view.ts";
+import { Limit, StepLimitUse, TrippedBreaker } from "../../engine/limits/domain/limit-view.ts";
 import { Namespace, Quota } from "../../engine/jobs/domain/namespace-view.ts";
 import { Queue } from "../../engine/queues/domain/queue-view.ts";
 import { RiskSchema } from "../../engine/risks/domain/risk-view.ts";
@@ -64,6 +64,7 @@ const SCHEMAS_BY_MESSAGE: Readonly<Record<string, object>> = {
   Job: JobWithAttempts,
   JobLimit: Limit,
   StepLimitUse,
+  TrippedBreaker,
   Key,
   LogLine,
   DeploymentList,

@@ -30,7 +30,7 @@ import {
   LogLine,
   LogPage,
 } from "../../engine/jobs/domain/job-view.ts";
-import { Limit, StepLimitUse } from "../../engine/limits/domain/limit-view.ts";
+import { Limit, StepLimitUse, TrippedBreaker } from "../../engine/limits/domain/limit-view.ts";
 import { Namespace } from "../../engine/jobs/domain/namespace-view.ts";
 import { Queue, Summary } from "../../engine/queues/domain/queue-view.ts";
 import { RiskSchema } from "../../engine/risks/domain/risk-view.ts";
@@ -145,6 +145,7 @@ export const SHARED_SCHEMAS: readonly TSchema[] = [
   BulkChangeWithJobs,
   Limit,
   StepLimitUse,
+  TrippedBreaker,
   WaitReasonSchema,
   ExplanationSchema,
   PauseSchema,

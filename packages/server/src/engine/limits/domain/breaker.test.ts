@@ -29,7 +29,7 @@ describe("a circuit breaker", () => {
     for (const id of "abcd") key.fail(id);
     key.end("healthy");
 
-    const excused = [..."efghij"].map((id) => key.fail(id) !== undefined);
+    const excused = Array.from("efghij").map((id) => key.fail(id) !== undefined);
 
     assert.deepEqual(excused, [false, false, false, false, true, true]);
     assert.equal(key.closedMs(), 5_000);
@@ -38,7 +38,7 @@ describe("a circuit breaker", () => {
   it("doubles the wait after each failed probe, up to 5 minutes", () => {
     const key = aKey({ failures: 1 });
 
-    const waits = [..."abcdefgh"].map((id) => {
+    const waits = Array.from("abcdefgh").map((id) => {
       key.nowMs += key.closedMs();
       key.fail(id);
       return key.closedMs() / 1_000;
