@@ -44,6 +44,7 @@ export function limitRoutes(app: HttpApp): void {
     summary: "Resets a tripped circuit breaker",
     description:
       "The work of its key starts at once. If that still fails, the breaker trips again.",
+    calls: ["breakerReset"],
     body: closed({ limit: TrippedBreaker.properties.limit, key: TrippedBreaker.properties.key }),
     response: { 204: Type.Null(), ...refusals(400, 404) },
     handler: ({ operations, body }) => operations.breakerReset(body.limit, body.key),
