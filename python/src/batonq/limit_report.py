@@ -16,8 +16,10 @@ class UsageReporter:
 
     def report_usage(self, units: float, *, limit: str = "") -> None:
         is_number = isinstance(units, int | float) and not isinstance(units, bool)
+        # A provider's answer can lack the count. An error here would repeat a call that is paid
+        # for, so the server warns instead.
         if not (is_number and 0 <= units < math.inf):
-            refuse(f"the usage must be a number of 0 or more, got {shown(units)}")
+            units = math.nan
         if not isinstance(limit, str):
             refuse(f"limit must be the name of a limit, got {shown(limit)}")
         with _lock:

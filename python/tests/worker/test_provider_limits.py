@@ -6,7 +6,7 @@ import threading
 
 import pytest
 
-from batonq import BatonError, RateLimited, current_job, current_step, durable, task
+from batonq import RateLimited, current_job, current_step, durable, task
 
 QUICK = {"max_attempts": 2, "retry": {"base": "1ms"}}
 either = pytest.mark.parametrize("kind", ["job", "step"])
@@ -47,9 +47,8 @@ def test_a_breaker_keeps_the_attempts_through_an_outage(baton, kind):
 @either
 def test_reported_usage_refunds_an_estimate(baton, kind):
     def code(key, context):
-        for units in (-1, math.nan, True):
-            with pytest.raises(BatonError, match="the usage must be"):
-                context.report_usage(units)
+        for units in (-1, math.nan, True, None):
+            context.report_usage(units, limit="other")
         context.report_usage(1)
         return key
 

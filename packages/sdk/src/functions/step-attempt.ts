@@ -265,9 +265,8 @@ export class StepAttempt {
     if (ending.kind !== "retry" || !mayRepeat || (failures >= this.#code.maxAttempts && !isExcused))
       return this.record({ state: "failed", error: explained(ending), isInDoubt });
     const delayMs = ending.delayMs ?? retryDelayMs(this.#code.retry ?? {}, failures, Math.random());
-    // Each record with an error counts as a failure. The breaker shows the error of an excused one.
     return this.record(
-      { state: "waiting", error: isExcused ? undefined : error, isInDoubt: isInDoubt && undefined },
+      { state: "waiting", error, isInDoubt: isInDoubt && undefined },
       wait(Math.max(delayMs, excusedWaitMs ?? 0)),
     );
   }

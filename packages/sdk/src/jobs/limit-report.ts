@@ -8,6 +8,7 @@ import type { LimitReport } from "../gen/baton/v1/limit.ts";
  * Reports the units that this attempt has really used, such as a model's tokens. When the attempt ends, a rate is charged or refunded the
  * difference from the attempt's `permits`. Several reports add up. See docs/limits.md#weighted-rates.
  *
+ * @param units if this is not a number of 0 or more, the estimate stands, and the job's log gets a warning
  * @param options `limit` is the name of the one limit that is meant. By default, all limits are meant that have a rate and set `permits`
  * @throws BatonError invalid_argument
  */
@@ -26,10 +27,10 @@ export function withUsage(
 ): Usage {
   checkOptionNames(options, ["limit"]);
   const { limit = "" } = options;
-  if (!Number.isFinite(units) || units < 0)
-    refuse(`the usage must be a number of 0 or more, got ${shown(units)}`);
   if (typeof limit !== "string") refuse(`limit must be the name of a limit, got ${shown(limit)}`);
-  return new Map(before).set(limit, (before?.get(limit) ?? 0) + units);
+  // A provider's answer can lack the count. An error here would repeat a call that is paid for, so the server warns instead.
+  const amount = Number.isFinite(units) && units >= 0 ? units : NaN;
+  return new Map(before).set(limit, (before?.get(limit) ?? 0) + amount);
 }
 
 /** Undefined if there is nothing to tell. */

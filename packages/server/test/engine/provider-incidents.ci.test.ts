@@ -27,7 +27,7 @@ const SLOW = { failures: 1, probeMs: HOUR_MS };
 
 interface Context {
   readonly signal: AbortSignal;
-  reportUsage(units: number): void;
+  readonly reportUsage?: (units: number) => void;
 }
 interface Item<Input> {
   readonly input: Input;
@@ -51,7 +51,7 @@ function aTenant(t: ReturnType<typeof testCleanup>, port: number, namespace: str
   const client = createClient(options);
   t.after(() => client.close());
   const start = async (more: object) => {
-    const worker = createWorker({ ...options, leaseMs: 120_000, ...more });
+    const worker = createWorker({ ...options, tasks: [], leaseMs: 120_000, ...more });
     t.after(() => worker.stop());
     await worker.start();
     return worker;
@@ -134,7 +134,7 @@ describe("limits in a provider's incident", () => {
           : text.includes("insert into baton.step_limit_key");
       const send = await site[kind]([limit], (_input, ctx) => {
         if ((callCount += 1) > 1) return;
-        ctx.reportUsage(100);
+        ctx.reportUsage?.(100);
         shared.tap.see = ({ committed }) =>
           lostCount === 0 && committed?.some(isSettling)
             ? ((lostCount += 1), "lose_answer")
@@ -155,7 +155,7 @@ describe("limits in a provider's incident", () => {
       const limit = { rate: { count: 1_000, perMs: 1_000 }, permits: 1 };
       const send = await aSite(t)[kind]([limit], (_input, ctx) => {
         callCount += 1;
-        ctx.reportUsage(Number.NaN);
+        ctx.reportUsage?.(Number.NaN);
       });
 
       await (await send("a")).result().catch(quiet);
@@ -166,7 +166,7 @@ describe("limits in a provider's incident", () => {
     it(`ends ${kind} that report the largest number`, async (t) => {
       const limit = { rate: { count: 1, perMs: HOUR_MS }, permits: 1 };
       const send = await aSite(t)[kind]([limit], (input, ctx) => {
-        ctx.reportUsage(Number.MAX_VALUE);
+        ctx.reportUsage?.(Number.MAX_VALUE);
         return input;
       });
 
@@ -292,7 +292,7 @@ describe("limits in a provider's incident", () => {
     await client.limits.resetBreaker("call/limit", "");
     await second.result();
 
-    assert.notEqual((await first.get()).state, "scheduled");
+    assert.equal(await first.result(), false);
   });
 
   for (const change of ["reset", "removed from its limit", "deleted with its limit"]) {
@@ -315,7 +315,7 @@ describe("limits in a provider's incident", () => {
       else await client.limits.delete("api");
       await backlog.results();
 
-      assert.notEqual((await failed.get()).state, "scheduled");
+      assert.equal(await failed.result(), false);
     });
   }
 
@@ -393,7 +393,7 @@ describe("limits in a provider's incident", () => {
       { name: "tokens", rate, permits: 10 },
     ];
     const code = (n: number) => (step: Context) => {
-      step.reportUsage(20);
+      step.reportUsage?.(20);
       if ((callCount += 1) <= 40) down();
       served.push(n);
       return n;
@@ -481,7 +481,7 @@ describe("limits in a provider's incident", () => {
 
   it("pays off a debt at the new rate after the rate is raised", async (t) => {
     const { client, jobs, placed } = aSite(t);
-    const send = await jobs([], (_input, ctx) => ctx.reportUsage(1_000_000));
+    const send = await jobs([], (_input, ctx) => ctx.reportUsage?.(1_000_000));
     const limit = { name: "tokens", task: "call", permits: 1 };
     await client.limits.set({ ...limit, rate: { count: 1_000, perMs: MINUTE_MS } });
     await (await send("a")).result();
@@ -499,7 +499,7 @@ describe("limits in a provider's incident", () => {
     const send = await jobs([{ rate, permits: 100 }], async (input, ctx) => {
       if (input !== "early") return;
       await answer.promise;
-      ctx.reportUsage(0);
+      ctx.reportUsage?.(0);
     });
     const clock = "select (extract(epoch from baton.clock()) * 1000)::float8 as ms";
     const { rows } = await shared.pool.query<{ ms: number }>(clock);

@@ -333,9 +333,7 @@ class Attempt(UsageReporter):
             record = self.record("waiting", is_in_doubt=is_in_doubt)
         elif outcome.kind == "retry" and may_repeat and has_attempts:
             doubt = None if is_in_doubt else is_in_doubt
-            # Each record with an error counts as a failure. A breaker shows the error it excuses.
-            error = None if is_excused else outcome.error
-            record = self.record("waiting", error=error, is_in_doubt=doubt)
+            record = self.record("waiting", error=outcome.error, is_in_doubt=doubt)
             if not outcome.HasField("delay_ms"):
                 delay_ms = _backoff_ms(self._code.retry or {}, failures)
             delay_ms = max(delay_ms, grant.excused_wait_ms if is_excused else 0)

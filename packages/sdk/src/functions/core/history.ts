@@ -266,7 +266,8 @@ function merged(
   before: RecordedStep | undefined,
   reset: StepRecord | undefined,
 ): RecordedStep {
-  const failures = (before?.failures ?? 0) + (record.error === undefined ? 0 : 1);
+  const isExcused = record.state === "waiting" && before?.excusedWaitMs !== undefined;
+  const failures = (before?.failures ?? 0) + (record.error === undefined || isExcused ? 0 : 1);
   const doubt = foldDoubt(record, before, reset);
   const hasOwnDoubt = record.isInDoubt ?? before?.hasOwnDoubt ?? false;
   // Most steps have one record, and V8 copies an object fastest if nothing follows the spread.

@@ -92,7 +92,8 @@ class Recorded:
             is_answer = self.state == "running" or self.has_queued
             self.losses = before.losses + (is_answer and before.state == "running")
             self.attempts = max(self.attempts, before.attempts)
-            self.failures += before.failures
+            is_excused = self.state == "waiting" and before.last.HasField("excused_wait_ms")
+            self.failures = before.failures + (0 if is_excused else self.failures)
             self.has_queued |= before.has_queued
             if self.is_idempotent is None:
                 self.is_idempotent = before.is_idempotent

@@ -87,15 +87,14 @@ export function outcomeFromMessage(
   return limitReport ? { ...outcome, limitReport: reportFromMessage(limitReport) } : outcome;
 }
 
-/** Bounds what a handler has told its limits. An error would lose the outcome, so a number that is no amount of units is left out. */
+/** Bounds what a handler has told its limits. An error would lose the outcome, so a number that is no amount of units becomes NaN. */
 export function reportFromMessage({ closedLimit, usage }: LimitReportMessage): HandlerReport {
   const nameOf = (name: string): string => storableText(cutText(name, KEY_CHARACTERS_MAX * 2));
-  const amounts = Object.entries(usage)
-    .filter(([, units]) => units >= 0 && Number.isFinite(units))
-    .slice(0, LIMITS_PER_JOB_MAX + 1);
+  const amounts = Object.entries(usage).slice(0, LIMITS_PER_JOB_MAX + 1);
+  const unitsOf = (units: number): number => (Number.isFinite(units) && units >= 0 ? units : NaN);
   return {
     closedLimit: closedLimit && nameOf(closedLimit),
-    usage: new Map(amounts.map(([name, units]) => [nameOf(name), units])),
+    usage: new Map(amounts.map(([name, units]) => [nameOf(name), unitsOf(units)])),
   };
 }
 

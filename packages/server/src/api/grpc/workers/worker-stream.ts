@@ -71,7 +71,8 @@ async function serve(
   options: WorkerStreamOptions,
   fail: (error: unknown) => void,
 ): Promise<void> {
-  const messages = call[Symbol.asyncIterator]();
+  // By default, the end of the worker's messages would destroy the call, and the worker would get neither its last answers nor a status.
+  const messages = call.iterator({ destroyOnReturn: false });
   const operations = operationsOf(call);
   using claim = PROCESS_BUDGET.claim(operations.callerName, "unavailable");
   const hello = await firstMessage(messages, claim);

@@ -12,12 +12,12 @@ function aKey(breaker: Breaker = {}, maxAttempts = 10) {
     state: undefined as BreakerState | undefined,
     nowMs: 0,
     end(callId: string, more: object = {}) {
-      const attempt = { callId, workId: callId, maxAttempts, ...more };
+      const attempt = { callId, workId: callId, maxAttempts, startedAtMs: key.nowMs, ...more };
       const change = afterAttempt(key.state, breaker, attempt, key.nowMs);
       key.state = change.state;
       return change.excusedWaitMs;
     },
-    fail: (callId: string, more: object = {}) => key.end(callId, { failure, ...more }),
+    fail: (callId: string, more: object = {}) => key.end(callId, { failure, suspect: { id: callId, attempt: 1, dueMs: 0 }, ...more }),
     closedMs: () => closedForMs(key.state, key.nowMs),
   };
   return key;
@@ -52,8 +52,10 @@ describe("a circuit breaker", () => {
     key.fail("a");
     const tripped = key.state;
 
-    key.fail("b");
-    key.end("c");
+    key.nowMs += DAY_MS;
+
+    key.fail("b", { startedAtMs: 0 });
+    key.end("c", { startedAtMs: 0 });
 
     assert.equal(key.state, tripped);
   });
@@ -78,6 +80,21 @@ describe("a circuit breaker", () => {
     assert.equal(key.fail("poison"), undefined);
   });
 
+  it("reaches a healthy job behind ten poison jobs that would always go first", () => {
+    const key = aKey({ failures: 1 });
+    const dueMs = new Map(Array.from("0123456789", (id) => [id, 0]));
+    const firstDue = () => [...dueMs].find(([, ms]) => ms <= key.nowMs)?.[0];
+    let probeCount = 0;
+
+    for (let id = firstDue(); id !== undefined && probeCount < 1_000; id = firstDue()) {
+      dueMs.set(id, key.nowMs + (key.fail(id) ?? 0));
+      key.nowMs += key.closedMs();
+      probeCount += 1;
+    }
+
+    assert.ok(probeCount < 100, `${probeCount} probes`);
+  });
+
   it("trips before the only job of a key has used up its attempts", () => {
     const key = aKey({}, 3);
 
@@ -93,7 +110,7 @@ describe("a circuit breaker", () => {
   it("counts the items of a batch as one failure", () => {
     const key = aKey();
 
-    for (let item = 0; item < 100; item += 1) key.fail("batch", { isBatch: true });
+    for (let item = 0; item < 100; item += 1) key.fail(`${item}`, { batchId: "batch" });
 
     assert.equal(key.state?.failureCount, 1);
   });

@@ -5,8 +5,8 @@
  * the breaker or follows the trip is **excused**: it uses up no attempt of its job. After a successful probe, each success lets one more
  * attempt run at the same time, until the state is forgotten.
  *
- * A poison job must not stop a healthy key. So the key closes only if two different jobs have failed one after the other. If the same job
- * fails again, only that job waits, and another may probe at once. After any success, the poison job's failures count again.
+ * Poison jobs must not stop a healthy key. So if the same job fails twice in a row, only that job waits. And a job whose probe has failed
+ * is a **suspect**, which sits out the next probes, whatever its priority. After any success, a poison job's failures count again.
  */
 import { cutText, storableText } from "../../../base/cut-text.ts";
 import type { JobError } from "../../jobs/domain/job.ts";
@@ -16,8 +16,8 @@ import type { Breaker } from "./limit-view.ts";
 const DEFAULTS = { failures: 5, probeMs: 5_000, probeMaxMs: 300_000, giveUpMs: 86_400_000 };
 /** A key that runs this many attempts at once after an outage has recovered. */
 const CONCURRENCY_MAX = 64;
-/** A job whose probe has closed the key waits this many intervals, so that the next two probes are other jobs, whatever its priority. */
-const INTERVALS_SAT_OUT = 2.5;
+/** Further jobs sit out no probe. They return to the queue, behind the other jobs of their priority. */
+const SUSPECTS_MAX = 10;
 const ERROR_CHARACTERS_MAX = 500;
 
 /** Times are milliseconds since 1970, by the database's clock. Statements read `concurrency`, `trip` and `last` from the stored JSON. */
@@ -26,23 +26,35 @@ export interface BreakerState {
   readonly failureCount: number;
   /** The most attempts that may run at the same time. Absent: any number. */
   readonly concurrency?: number | undefined;
-  readonly last?: Pick<JudgedAttempt, "callId" | "workId"> & { readonly error: string };
+  readonly last?: Pick<JudgedAttempt, "callId" | "workId" | "batchId"> & { readonly error: string };
   readonly trip?: {
     readonly atMs: number;
     readonly failedProbeCount: number;
     readonly probeAtMs: number;
     /** No attempt starts before `probeAtMs`. Otherwise only the job that has failed last waits for that time. */
     readonly isClosed: boolean;
+    readonly suspects: readonly Suspect[];
   };
+}
+
+/** A job that waits for the breaker outside its key. When the trip ends, it must be made due at the time of its own retry policy. */
+export interface Suspect {
+  readonly id: string;
+  /** The attempt that has failed. A job that has run again since then waits for another reason. */
+  readonly attempt: number;
+  readonly dueMs: number;
 }
 
 /** An attempt that says something about the provider. A fatal error, a snooze, a cancel or a lost worker does not. */
 export interface JudgedAttempt {
-  /** Identifies the job, the step or the batch. */
+  /** Identifies the job or the step. */
   readonly callId: string;
   /** The id of the job, or of the step's run. */
   readonly workId: string;
-  readonly isBatch?: boolean | undefined;
+  readonly batchId?: string | undefined;
+  readonly startedAtMs: number;
+  /** Of a failed job. A step has none: its worker sets its wait, which the server could not shorten after a recovery. */
+  readonly suspect?: Suspect | undefined;
   readonly maxAttempts: number;
   /** Absent: the attempt has succeeded. */
   readonly failure?: JobError | undefined;
@@ -67,33 +79,51 @@ export function afterAttempt(
   attempt: JudgedAttempt,
   nowMs: number,
 ): BreakerChange {
-  const { callId, workId, failure, maxAttempts } = attempt;
-  // An attempt that ends while the key is closed began before the trip, and so is no probe. The items of a batch share one request.
-  const isKnown =
-    closedForMs(state, nowMs) > 0 || (attempt.isBatch === true && state?.last?.callId === callId);
-  if (failure === undefined)
-    return { state: closedForMs(state, nowMs) > 0 ? state : afterSuccess(state) };
+  const { callId, workId, batchId, failure, maxAttempts } = attempt;
+  // An attempt that began before the key was closed is no probe, however late it ends.
+  const isLate = closedForMs(state, attempt.startedAtMs) > 0;
+  if (failure === undefined) return { state: isLate ? state : afterSuccess(state) };
   const { failures = DEFAULTS.failures, giveUpMs = DEFAULTS.giveUpMs } = breaker;
   const trip = state?.trip;
   // With one attempt, the user has asked that the job is never repeated.
   const mayExcuse = maxAttempts > 1 && nowMs - (trip?.atMs ?? nowMs) < giveUpMs;
-  if (isKnown) return { state, excusedWaitMs: mayExcuse && trip !== undefined ? 0 : undefined };
+  // The items of a batch share one request.
+  if (isLate || (batchId !== undefined && state?.last?.batchId === batchId))
+    return { state, excusedWaitMs: mayExcuse && trip !== undefined ? 0 : undefined };
 
   const error = storableText(cutText(`${failure.code}: ${failure.message}`, ERROR_CHARACTERS_MAX));
   const failureCount = (state?.failureCount ?? 0) + 1;
-  const counted = { ...state, failureCount, last: { callId, workId, error } };
+  const counted = { ...state, failureCount, last: { callId, workId, batchId, error } };
   // The only job of a key, such as the first in an order, would die before the trip if it had fewer attempts than `failures`.
   const threshold = maxAttempts > 1 ? Math.min(failures, maxAttempts) : failures;
   if (trip === undefined && failureCount < threshold) return { state: counted };
 
-  const failedProbeCount = trip === undefined ? 0 : trip.failedProbeCount + 1;
-  const waitMs = probeWaitMs(breaker, failedProbeCount);
   const isClosed = state?.last?.callId !== callId;
-  const next = { atMs: trip?.atMs ?? nowMs, failedProbeCount, probeAtMs: nowMs + waitMs, isClosed };
-  const ownWaitMs = isClosed ? Math.ceil(waitMs * INTERVALS_SAT_OUT) : waitMs;
+  const { ownWaitMs, ...next } = nextProbe(trip, breaker, { ...attempt, isClosed }, nowMs);
   return {
-    state: { ...counted, concurrency: 1, trip: next },
+    state: { ...counted, concurrency: isClosed ? 1 : state?.concurrency, trip: next },
     excusedWaitMs: mayExcuse ? ownWaitMs : undefined,
+  };
+}
+
+/** The trip after one more failure, and how long the job that has failed must wait. */
+function nextProbe(
+  trip: BreakerState["trip"],
+  breaker: Breaker,
+  { suspect, isClosed }: Pick<JudgedAttempt, "suspect"> & { readonly isClosed: boolean },
+  nowMs: number,
+): NonNullable<BreakerState["trip"]> & { readonly ownWaitMs: number } {
+  const failedProbeCount = trip === undefined ? 0 : trip.failedProbeCount + 1;
+  const waitMs = (later: number): number => probeWaitMs(breaker, failedProbeCount + later);
+  const others = trip?.suspects.filter(({ id }) => id !== suspect?.id) ?? [];
+  const isSuspect = suspect !== undefined && others.length < SUSPECTS_MAX;
+  const suspects = isSuspect ? [...others, suspect] : others;
+  // A suspect sits out as many probes as there are suspects, so that at least one of those probes is another job.
+  const satOutMs = suspects.reduce((sum, _, at) => sum + waitMs(at), waitMs(suspects.length) / 2);
+  const closedWaitMs = isSuspect ? Math.ceil(satOutMs) : 0;
+  return {
+    ...{ atMs: trip?.atMs ?? nowMs, failedProbeCount, probeAtMs: nowMs + waitMs(0) },
+    ...{ isClosed, suspects, ownWaitMs: isClosed ? closedWaitMs : waitMs(0) },
   };
 }
 

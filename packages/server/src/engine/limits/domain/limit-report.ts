@@ -9,14 +9,14 @@ import type { JobRate } from "./limit-view.ts";
 export interface HandlerReport {
   /** The limit that its `RateLimited` names. */
   readonly closedLimit?: string | undefined;
-  /** Units by the name of a limit. The name "" stands for all other limits that have a rate and set `permits`. */
+  /** Units by the name of a limit. The name "" stands for all other limits that have a rate and set `permits`. NaN: unknown. */
   readonly usage?: ReadonlyMap<string, number> | undefined;
 }
 
 export interface LimitReport extends HandlerReport {
   /** The delay of a `RateLimited`. */
   readonly closesMs?: number | undefined;
-  readonly judged?: JudgedAttempt | undefined;
+  readonly judged?: Omit<JudgedAttempt, "startedAtMs" | "suspect"> | undefined;
 }
 
 /** A limit of jobs or of steps. */
@@ -69,13 +69,13 @@ export function limitsToClose<Limit extends ReportedLimit>(
 export function usedUnits(limit: ReportedLimit, { usage }: HandlerReport): number | undefined {
   if (usage === undefined || limit.rate === undefined) return undefined;
   const named = namesOf(limit).find((name) => usage.has(name));
-  if (named !== undefined) return usage.get(named);
   // A rate without `permits` counts requests, and must not be charged with tokens.
-  return limit.permits === undefined ? undefined : usage.get("");
+  const units = (named ?? limit.permits) === undefined ? undefined : usage.get(named ?? "");
+  return Number.isNaN(units) ? undefined : units;
 }
 
-/** Warnings for the job's log about names that match no limit. The handler would otherwise believe that its report has had an effect. */
-export function unknownLimitWarnings(
+/** Warnings for the job's log about unknown names and amounts. The handler would otherwise believe that its report has had an effect. */
+export function reportWarnings(
   limits: readonly ReportedLimit[],
   { closedLimit, usage }: HandlerReport,
 ): readonly string[] {
@@ -87,6 +87,8 @@ export function unknownLimitWarnings(
     .map(
       (name) => `The usage of ${JSON.stringify(name)} is ignored: no rate of that name applies.`,
     );
+  if (usage?.values().some(Number.isNaN) === true)
+    warnings.push("The reported usage is not a number of 0 or more, so the estimate stands.");
   if (closedLimit === undefined || isAmong(closedLimit, limits)) return warnings;
   const unknown = `RateLimited names the limit ${JSON.stringify(closedLimit)}, which does not apply`;
   return [...warnings, `${unknown}. The most specific limit is stopped instead.`];

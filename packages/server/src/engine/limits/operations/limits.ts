@@ -21,7 +21,7 @@ import { checkJobLimit, withImpliedCount, type StoredLimit } from "../domain/job
 import { isSharedOrder, keepingSharedOrder } from "../../ordering/domain/shared-order.ts";
 import { RUNNING_QUOTA } from "../domain/running-quota.ts";
 import type { JobLimit, JobLimitView, TrippedBreakerView } from "../domain/limit-view.ts";
-import { breakerList, breakerReset } from "../store/breaker.ts";
+import { breakerList, breakerReset, suspectsRelease } from "../store/breaker.ts";
 import { limitList, limitPut, limitUse } from "../store/job-limit.ts";
 import { resourceLock } from "../../jobs/store/namespace.ts";
 import { inactiveLimitExists } from "../store/inactive-declaration.ts";
@@ -128,6 +128,7 @@ export const LIMITS = {
       const effects = await db.transaction(async (tx) => {
         const keys = await breakerReset(tx, namespaceId, limit, key);
         const ofJobs = keys.filter((one) => !one.is_of_steps);
+        await suspectsRelease(tx, ofJobs.map(({ state }) => state));
         const wakes = ofJobs.map((one) => ({ key: one.key, freed: 0, wake: LEASE_BATCH_MAX }));
         return keys.length === 0 ? undefined : changeKeys(tx, wakes);
       });

@@ -4,7 +4,7 @@ import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import { FOUND_MAX, type RiskQuery } from "../../risks/domain/risk-list.ts";
 import { isAsked, namespaceName } from "../../risks/store/risk.ts";
-import type { BreakerState } from "../domain/breaker.ts";
+import type { BreakerState, Suspect } from "../domain/breaker.ts";
 import type { TrippedBreakerView } from "../domain/limit-view.ts";
 
 /** The state of a key of jobs, or null. A limit that has lost its breaker ignores the state that is left. */
@@ -93,31 +93,52 @@ export async function breakerList(
   }));
 }
 
-/**
- * Forgets a tripped breaker. The job that has failed last is made due, because it waits for the next probe outside its key.
- *
- * @returns the keys that had one. A limit of jobs and a limit of steps can have the same name
- */
+export interface DeletedBreaker {
+  readonly key: string;
+  readonly state: BreakerState;
+}
+
+/** Forgets a tripped breaker. @returns the keys that had one. A limit of jobs and a limit of steps can have the same name */
 export function breakerReset(
   tx: Db,
   namespaceId: number,
   limit: string,
   value: string,
-): Promise<readonly { readonly key: string; readonly is_of_steps: boolean }[]> {
+): Promise<readonly (DeletedBreaker & { readonly is_of_steps: boolean })[]> {
   return tx.query(sql`
-    with gone as (
-      delete from baton.breaker using ${tripped} as tripped
-       where (breaker.key, breaker.namespace_id) = (tripped.id, tripped.namespace_id)
-         and tripped.namespace_id = ${namespaceId} and limit_name = ${limit} and value = ${value}
-      returning breaker.key, is_of_steps, (breaker.state->'last'->>'workId')::uuid as work_id
-    ),
-    hastened as (
-      update baton.job set run_at = baton.clock()
-       where id = any(array(select id from baton.job
-                             where id = any(array(select work_id from gone)) and state = 'scheduled'
-                               for update skip locked))
+    delete from baton.breaker using ${tripped} as tripped
+     where (breaker.key, breaker.namespace_id) = (tripped.id, tripped.namespace_id)
+       and tripped.namespace_id = ${namespaceId} and limit_name = ${limit} and value = ${value}
+    returning breaker.key, breaker.state, is_of_steps`);
+}
+
+/** Forgets the breakers of all keys of these limits of jobs. */
+export function breakerDelete(
+  tx: Db,
+  limitIds: readonly number[],
+): Promise<readonly DeletedBreaker[]> {
+  return tx.query(sql`
+    delete from baton.breaker
+     where (key, namespace_id) in (
+             select key, namespace_id from baton.breaker
+              where split_part(key, ':', 1) = any(${textArray(limitIds.map(String))}::text[])
+                for update skip locked)
+    returning key, state`);
+}
+
+/** Ends the waits that these trips have imposed on their suspects. A job that is locked is being cancelled or promoted anyway. */
+export async function suspectsRelease(tx: Db, ended: readonly BreakerState[]): Promise<void> {
+  const suspects: readonly Suspect[] = ended.flatMap(({ trip }) => trip?.suspects ?? []);
+  if (suspects.length === 0) return;
+  await tx.query(sql`
+    with waiting as (
+      select job.id, to_timestamp(suspect."dueMs" / 1000) as due_at
+        from json_to_recordset(${JSON.stringify(suspects)}::text::json) as suspect(id uuid, attempt integer, "dueMs" float8)
+        join baton.job using (id, attempt)
+       where job.state = 'scheduled'
+         for update of job skip locked
     )
-    select key, is_of_steps from gone`);
+    update baton.job set run_at = least(run_at, greatest(baton.clock(), due_at)) from waiting where job.id = waiting.id`);
 }
 
 /** Deletes the states of keys in which no attempt has ended for a day. @returns how many */

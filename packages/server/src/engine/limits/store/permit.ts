@@ -210,6 +210,15 @@ export async function limitKeySettle(tx: Db, nextInMs: ReadonlyMap<string, numbe
   );
 }
 
+/** Divides the time until the next planned start of each key of a limit. Keys that a lease has locked are skipped, or the two could deadlock. */
+export async function limitKeyHasten(tx: Db, limitId: number, times: number): Promise<void> {
+  await tx.query(sql`
+    update baton.limit_key set next_at = baton.clock() + (next_at - baton.clock()) / ${times}::float8
+     where key = any(array(select key from baton.limit_key
+                            where limit_id = ${limitId} and next_at > baton.clock()
+                              for update skip locked))`);
+}
+
 /** Notes that larger jobs wait for keys that this transaction has locked, and how many permits others took meanwhile. */
 export async function limitKeyOvertake(
   tx: Db,

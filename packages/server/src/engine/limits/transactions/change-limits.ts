@@ -17,6 +17,8 @@ import {
 } from "../store/inactive-limit.ts";
 import { limitChangeAwait, limitChangeLockOf, limitSearchLock } from "../store/limit-change.ts";
 import { inactiveDeclarationPut } from "../store/inactive-declaration.ts";
+import { breakerDelete, suspectsRelease } from "../store/breaker.ts";
+import { limitKeyHasten } from "../store/permit.ts";
 import { namespaceLock, resourceLock } from "../../jobs/store/namespace.ts";
 import { lanePausesRefresh } from "../../pauses/store/pause.ts";
 import { incidentNote } from "../../risks/store/risk.ts";
@@ -76,6 +78,7 @@ export function changeLimits<Result>(
     // The shared orders that remain in `stored` have no member left.
     for (const name of stored.keys()) await end(name);
     await carryState(tx, namespaceId, savesState ? before : []);
+    await easeKeys(tx, before, limits);
     const subjects = limits.filter((limit) => looksShared(limit, limits)).map(({ name }) => name);
     await incidentNote(tx, { kind: "order_split", namespaceId, subjects });
     // `held_tasks` lists the tasks whose jobs a deployment has left without their new permits. Pause their lanes in this commit, so that no
@@ -102,5 +105,25 @@ async function carryState(
     const former = before.find(({ id }) => id === limit.id) ?? limit;
     const lost = stateKindsOf(former).filter((kind) => !kinds.includes(kind));
     if (lost.length > 0) await inactiveSave(tx, limit, lost);
+  }
+}
+
+/** Ends the waits that are left from a breaker that was removed, and shortens those from a rate that was raised. */
+async function easeKeys(
+  tx: Db,
+  before: readonly StoredLimit[],
+  after: readonly StoredLimit[],
+): Promise<void> {
+  const limits = new Map(after.map((limit) => [limit.id, limit]));
+  const removed = before.filter(({ id, breaker }) => breaker && !limits.get(id)?.breaker);
+  if (removed.length > 0) {
+    const deleted = await breakerDelete(tx, removed.map(({ id }) => id));
+    await suspectsRelease(tx, deleted.map(({ state }) => state));
+  }
+  for (const { id, rate: former } of before) {
+    const rate = limits.get(id)?.rate;
+    const times = rate && former ? (rate.count * former.perMs) / (former.count * rate.perMs) : 1;
+    // A key's debt is stored as a time. A million tokens too many would otherwise be paid off at the old rate.
+    if (times > 1 && rate?.isWindowed !== true) await limitKeyHasten(tx, id, times);
   }
 }

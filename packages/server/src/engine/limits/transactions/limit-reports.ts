@@ -11,13 +11,13 @@ import { limitIdOf, type Permits } from "../domain/job-limit.ts";
 import {
   limitsToClose,
   narrownessOf,
-  unknownLimitWarnings,
+  reportWarnings,
   usedUnits,
   type LimitReport,
   type ReportedLimit,
 } from "../domain/limit-report.ts";
 import { settledMs } from "../domain/permits.ts";
-import { breakerPut, type BreakerRow } from "../store/breaker.ts";
+import { breakerPut, suspectsRelease, type BreakerRow } from "../store/breaker.ts";
 import { limitGet, type ClockedLimit } from "../store/job-limit.ts";
 import { limitKeyClose, limitKeyGet, limitKeySettle, type KeyRow } from "../store/permit.ts";
 import { changeKeys } from "./permits.ts";
@@ -25,7 +25,8 @@ import { changeKeys } from "./permits.ts";
 export interface ReportingAttempt extends AttemptRef {
   readonly permits?: Permits | undefined;
   readonly report?: LimitReport | undefined;
-  readonly durationMs: number | undefined;
+  readonly startedAtMs: number;
+  readonly ifExcused?: { readonly delayMs: number } | undefined;
 }
 
 /** A limit of one job, with that job's key and permits in it. */
@@ -73,27 +74,31 @@ export async function applyReports(
       ? [{ key, freed: 0, wake: LEASE_BATCH_MAX }]
       : [],
   );
-  const [closing, , , woken] = await Promise.all([
+  const recovered = changed.flatMap(({ state, before }) =>
+    before?.trip !== undefined && state?.trip === undefined ? [before] : [],
+  );
+  const [closing, , , , woken] = await Promise.all([
     closeKeys(tx, reported),
+    suspectsRelease(tx, recovered),
     settled.size > 0 && limitKeySettle(tx, settled),
     changed.length > 0 && breakerPut(tx, changed),
     changeKeys(tx, wakes),
   ]);
   return {
-    effects: mergeEffects([closing, woken]),
+    effects: mergeEffects([closing, woken, recovered.length > 0 ? { dueInMs: 0 } : NO_EFFECTS]),
     warnings: reported.flatMap(({ attempt, report, limits }) =>
       warningLines(attempt, limits, report),
     ),
   };
 }
 
-/** The lines for a job's log about a report that names no limit of the job or step. */
+/** The lines for a job's log about the parts of a report that have no effect. */
 export function warningLines(
   { jobId, attempt }: AttemptRef,
   limits: readonly ReportedLimit[],
   report: LimitReport,
 ): readonly NewLogLine[] {
-  return unknownLimitWarnings(limits, report).map((message) => {
+  return reportWarnings(limits, report).map((message) => {
     return { jobId, attempt, at: new Date(), level: "warn", message, fields: undefined };
   });
 }
@@ -123,7 +128,7 @@ async function withLimits<Attempt extends ReportingAttempt>(
 }
 
 /** Passes the attempts through the breakers of their keys, in order. */
-function judge<Attempt>(reported: Reported<Attempt>): {
+function judge<Attempt extends ReportingAttempt>(reported: Reported<Attempt>): {
   readonly changed: readonly (BreakerRow & { readonly before: BreakerState | undefined })[];
   readonly excused: ReadonlyMap<Attempt, number>;
 } {
@@ -134,7 +139,10 @@ function judge<Attempt>(reported: Reported<Attempt>): {
       if (breaker === undefined || report.judged === undefined) return [];
       const before = row.breaker ?? undefined;
       const { state } = states.get(key) ?? { state: before };
-      const change = afterAttempt(state, breaker, report.judged, clockMs);
+      const { jobId: id, startedAtMs, ifExcused } = attempt;
+      const suspect = ifExcused && { id, attempt: attempt.attempt, dueMs: clockMs + ifExcused.delayMs };
+      const judged = { ...report.judged, startedAtMs, suspect };
+      const change = afterAttempt(state, breaker, judged, clockMs);
       states.set(key, { key, namespaceId, state: change.state, before });
       return [change];
     });
@@ -155,7 +163,7 @@ function settle(reported: Reported<ReportingAttempt>): ReadonlyMap<string, numbe
       if (rate === undefined || used === taken || limit.counts === "batches") continue;
       const nextInMs = settled.get(row.key) ?? row.next_in_ms ?? undefined;
       const key = { inUse: 0, nextInMs, clockMs };
-      settled.set(row.key, settledMs(key, rate, used - taken, attempt.durationMs ?? 0));
+      settled.set(row.key, settledMs(key, rate, used - taken, clockMs - attempt.startedAtMs));
     }
   }
   return settled;

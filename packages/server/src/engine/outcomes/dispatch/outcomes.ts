@@ -365,7 +365,7 @@ export class Outcomes {
     const closesMs = closesLimits === true ? delayMs : undefined;
     if (isJudged !== true && (closesMs ?? limitReport) === undefined) return undefined;
     const failure = hasFailed ? (error ?? { code: kind, message: "" }) : undefined;
-    const call = { callId: batch?.id ?? jobId, workId: jobId, isBatch: batch !== undefined };
+    const call = { callId: jobId, workId: jobId, batchId: batch?.id };
     const judged = isJudged === true ? { ...call, maxAttempts, failure } : undefined;
     return { ...limitReport, closesMs, judged };
   }

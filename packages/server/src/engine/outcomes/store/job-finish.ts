@@ -272,12 +272,12 @@ export function jobLockRunning(
   tx: Db,
   fences: readonly AttemptKey[],
 ): Promise<
-  readonly (AttemptKey & { readonly permits: Permits | null; readonly batch: Membership | null })[]
+  readonly (AttemptKey & { readonly permits: Permits | null; readonly batch: Membership | null; readonly leased_ms: number })[]
 > {
   return tx.query(
     sql`
     with told as (${fenceRows(fences)})
-    select job.id, job.attempt, job.permits, ${runningBatch} as batch
+    select job.id, job.attempt, job.permits, ${runningBatch} as batch, date_part('epoch', job.leased_at) * 1000 as leased_ms
       from told
      cross join baton.job
      where ${runsUnder(sql`told`)}

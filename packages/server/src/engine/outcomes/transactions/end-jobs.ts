@@ -280,7 +280,7 @@ async function endAttended(
   // Otherwise a run would continue with the late result of an attempt that was lost or has timed out, while its job is being retried.
   const current = ends.flatMap((end) => {
     const row = rows.get(fenceOf(end.jobId, end.attempt));
-    return row === undefined ? [] : [{ ...end, permits: row.permits ?? undefined }];
+    return row ? [{ ...end, permits: row.permits ?? undefined, startedAtMs: row.leased_ms }] : [];
   });
   const excused = await excusedWaits(tx, current);
   const matched = current.map((end) => withExcuse(end, excused.get(end)));
@@ -298,7 +298,7 @@ async function endAttended(
   ]);
   if (isLimited) await keepReservations(tx, moved.endings);
   const returning = await givePermitsBack(tx, running);
-  const { effects: reported, warnings } = await applyReports(tx, matched);
+  const { effects: reported, warnings } = await applyReports(tx, current);
   if (warnings.length > 0) await logAppend(tx, warnings);
   return {
     unmatched: without(ends.map(keyOf), matched),

@@ -86,7 +86,7 @@ export async function breakersOf(
 export function grantOf(claim: store.ClaimRow, breakers: Breakers, nowMs: number): Grant {
   const failure = { code: "", message: "" };
   const changes = claim.limits.flatMap((limit) => {
-    const attempt = judged(claim, limit, failure);
+    const attempt = { ...judged(claim, limit, nowMs), failure };
     return limit.breaker
       ? afterAttempt(breakers.get(keyOf(limit)), limit.breaker, attempt, nowMs)
       : [];
@@ -98,12 +98,12 @@ export function nameOf({ run_id: runId, step }: Step): string {
   return `${runId} ${step}`;
 }
 
-function judged(step: Step, limit: StepLimit, failure: JudgedAttempt["failure"]): JudgedAttempt {
+function judged(step: Step, limit: StepLimit, startedAtMs: number): JudgedAttempt {
   return {
     callId: nameOf(step),
     workId: step.run_id,
     maxAttempts: limit.maxAttempts ?? 1,
-    failure,
+    startedAtMs,
   };
 }
 
@@ -150,7 +150,8 @@ async function changeBreakers(
   for (const step of telling) {
     for (const limit of step.limits) {
       if (limit.breaker === undefined) continue;
-      const attempt = judged(step, limit, step.release.failure);
+      const { failure } = step.release;
+      const attempt = { ...judged(step, limit, nowMs - step.durationMs), failure };
       const { state } = afterAttempt(states.get(keyOf(limit)), limit.breaker, attempt, nowMs);
       states.set(keyOf(limit), state);
     }
