@@ -138,7 +138,7 @@ export async function suspectsRelease(tx: Db, ended: readonly BreakerState[]): P
        where job.state = 'scheduled'
          for update of job skip locked
     )
-    update baton.job set run_at = least(run_at, greatest(baton.clock(), due_at)) from waiting where job.id = waiting.id`);
+    update baton.job set run_at = least(run_at, greatest(baton.clock(), waiting.due_at)) from waiting where job.id = waiting.id`);
 }
 
 /** Deletes the states of keys in which no attempt has ended for a day. @returns how many */
