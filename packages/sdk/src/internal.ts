@@ -177,3 +177,4 @@ export { SDK } from "./base/version.ts";
 export { readGatewayHeaders } from "./transport/gateway-headers.ts";
 export { httpRouteTo } from "./transport/http-route.ts";
 export { sharedGetter } from "./base/shared-getter.ts";
+export { WORKFLOW } from "./workflows/typed-workflow.ts";

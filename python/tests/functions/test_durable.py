@@ -391,6 +391,26 @@ def test_code_that_ignores_a_patch_must_take_its_recorded_path(codes, state, boo
     assert reason in (run.error.message if run.error else "")
 
 
+def test_a_pause_after_a_rollback_names_the_whole_repair():
+    def version(is_new, removed=()):
+        @durable(removed=removed)
+        async def billing(ctx):
+            if is_new and ctx.patched("tax"):
+                await ctx.step("tax", int)
+            await ctx.step("charge", int)
+            await ctx.wait_for("go")
+
+        return billing
+
+    run = MemoryRun(version(True).prepare())
+    run.deploy(version(False))
+    run.signal("go")
+
+    assert run.error.message.endswith('removed=["tax", "(patch) tax"]')
+    run.deploy(version(False, ["tax", "(patch) tax"]))
+    assert run.state == "succeeded"
+
+
 @pytest.mark.parametrize(("code", "is_advised"), [(int, True), (lost, False)])
 def test_a_pause_suggests_removed_unless_the_code_raises(code, is_advised):
     @durable

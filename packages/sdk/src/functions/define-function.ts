@@ -154,13 +154,28 @@ export function defineFunction(given: LooseFunctionOptions): {
     extras: {
       schema,
       declared,
-      function: { task, removed, check: (...replayed) => checkRun(code, ...replayed) },
+      function: {
+        task,
+        removed,
+        changes: () => changesOf(code),
+        check: (...replayed) => checkRun(code, ...replayed),
+      },
     },
   };
 }
 
 function isName(name: unknown): name is string {
   return typeof name === "string" && name !== "" && name.length <= 170;
+}
+
+/** A patch is declared by its call, so the text of `run` is searched for it. That misses a call in a helper, or with a computed name. */
+function changesOf({ run, renamed, removed }: DurableFunction): readonly string[] {
+  const patches = String(run).matchAll(/\.patched\(\s*(["'`])(.+?)\1/g);
+  return [
+    ...new Set(Array.from(patches, ([, , name]) => `ctx.patched(${JSON.stringify(name)})`)),
+    ...Object.keys(renamed).map((name) => `renamed ${JSON.stringify(name)}`),
+    ...removed.map((name) => `removed ${JSON.stringify(name)}`),
+  ];
 }
 
 function areRenames(renamed: unknown): boolean {

@@ -361,6 +361,26 @@ describe("a patch of durable", () => {
 
       assert.deepEqual([run.state, book.join()], [state, booked]);
     });
+
+  it("names the whole repair after a rollback, and does not advise another", async () => {
+    const billing = (isNew: boolean, removed: string[] = []) =>
+      made(
+        async (ctx) => {
+          if (isNew && ctx.patched("tax")) await ctx.step("tax", () => 19);
+          await ctx.step("charge", () => 1);
+          await ctx.waitFor("go");
+        },
+        { removed },
+      );
+    const run = await testFunction(billing(true), null);
+    await run.deploy(billing(false));
+
+    await run.signal("go");
+
+    assert.match(run.error?.message ?? "", /newer code.*removed: \["tax", "\(patch\) tax"\]$/s);
+    await run.deploy(billing(false, ["tax", "(patch) tax"]));
+    assert.equal(run.state, "succeeded");
+  });
 });
 
 it("durable blocks the key of a step whose refusal has followed a lost response", async () => {

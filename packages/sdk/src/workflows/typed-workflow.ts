@@ -37,6 +37,8 @@ export interface Workflow<in Input = never, out Output = unknown> extends Workfl
       | {
           readonly task: Task;
           readonly removed?: readonly string[];
+          /** The declared changes of its steps, as the code writes them, such as `ctx.patched("tax")`. */
+          readonly changes?: () => readonly string[];
           readonly check: (run: Run, records: readonly StepRecord[]) => Promise<FunctionCheck>;
         }
       | undefined;

@@ -1,7 +1,11 @@
 """`batonq workflows check`: prints what a deployment would change, and the runs it would pause."""
 
+import inspect
+import json
+import re
 import sys
 from collections.abc import Iterator
+from contextlib import suppress
 from types import ModuleType
 from typing import Any
 
@@ -31,6 +35,13 @@ def run_check(modules: list[ModuleType], options: dict[str, Any]) -> None:
         deployment = DeploymentCheck()
     for line in _lines(deployment):
         _show(line)
+    # The check has only the new code, so it cannot tell which changes the running code has already.
+    for name, function in functions.items():
+        if changes := ", ".join(_changes_of(function)):
+            _show(
+                f"notice: These changes of {name} cannot be rolled back: {changes}. "
+                "A run that has passed one of them pauses under code from before it."
+            )
     for workflow, run_id, mismatch, warnings in checks:
         for finding in [mismatch] if mismatch else warnings:
             _show(f"{'mismatch' if mismatch else 'warning'}: {workflow} {run_id}: {finding}")
@@ -44,6 +55,19 @@ def run_check(modules: list[ModuleType], options: dict[str, Any]) -> None:
         print(f"The deployment changes {declarations}, without danger.")
     if functions:
         print(f"The code fits {runs}.")
+
+
+def _changes_of(workflow: Workflow[..., Any]) -> Iterator[str]:
+    """The declared changes of a function's steps.
+
+    A patch is declared by its call, so the function's source is searched for it. That misses a call
+    in a helper, or with a computed name.
+    """
+    with suppress(OSError):
+        calls = re.findall(r"""\.patched\(\s*(["'])(.+?)\1""", inspect.getsource(workflow.function))
+        yield from dict.fromkeys(f"ctx.patched({json.dumps(name)})" for _, name in calls)
+    yield from (f"renamed {json.dumps(name)}" for name in workflow.renamed)
+    yield from (f"removed {json.dumps(name)}" for name in workflow.removed)
 
 
 def _lines(deployment: DeploymentCheck) -> Iterator[str]:

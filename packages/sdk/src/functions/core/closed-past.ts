@@ -50,9 +50,10 @@ export class ClosedPast {
   departure(ending: Failure | "returned" | undefined): string | undefined {
     const { cursor, history, unrecorded } = this.#replay;
     const isBehind = cursor.firstMissed !== undefined;
-    // While a step is missed, the code may just not have come to its `ctx.patched` call, so the missed step is the better explanation.
-    const patch = isBehind ? undefined : cursor.ignoredPatch;
-    if (patch !== undefined) return explainPatch(patch, cursor.isRemoved(patch));
+    const patch = cursor.ignoredPatch;
+    if (patch !== undefined && !isBehind) return explainPatch(patch, cursor.isRemoved(patch));
+    const skipped = patch === undefined ? [] : this.#missedAfter(patch);
+    if (patch !== undefined && skipped.length > 0) return explainRollback(patch, skipped);
     // An optimisation for the usual case: without a repair, only a missed step or an unrecorded step in the past can be a departure.
     const oldest = this.#closedTick > 0 ? unrecorded.values().next().value : undefined;
     const mayIntrude = history.resets.size > 0 || (oldest?.turn ?? Infinity) < this.#closedTick;
@@ -84,6 +85,21 @@ export class ClosedPast {
   }
 
   /**
+   * The missed steps, if they all follow a patch whose new path the run has taken. If a step before the patch is missed, the code may just
+   * not have come to its `ctx.patched` call, so that step is the better explanation.
+   */
+  #missedAfter(patch: string): readonly RecordedStep[] {
+    const { cursor, history } = this.#replay;
+    const missed = [...cursor.missed()];
+    const number = history.steps.get(patch)?.number ?? Infinity;
+    if (cursor.isRemoved(patch) || missed.some((one) => one.number < number)) return [];
+    // The replay stops at the first recorded step after the gap. The code may well have the later ones, so they must not be called removed.
+    const reached = [...history.steps.values()].findLast(({ name }) => cursor.hasReached(name));
+    const passed = missed.filter((one) => one.number < (reached?.number ?? 0));
+    return passed.length > 0 ? passed : missed;
+  }
+
+  /**
    * Whether a step is created where a removed step was. It may then have followed that step, and only looks early without it. Without this
    * exception, a run in which another branch has gone on would pause, although the code declares the removal.
    */
@@ -93,8 +109,22 @@ export class ClosedPast {
   }
 }
 
+function callOf(marker: string): string {
+  return `ctx.patched(${JSON.stringify(marker.slice(PATCH.length))})`;
+}
+
+/** Code from before a patch has got a run that took the new path. `removed` needs the patch too, or the run would pause again. */
+function explainRollback(marker: string, missed: readonly RecordedStep[]): string {
+  const names = [...new Set(missed.map(({ name }) => baseOf(name)))];
+  const list = [...names, marker].map((name) => JSON.stringify(name)).join(", ");
+  return (
+    `The run has taken the new path of ${callOf(marker)}, which this code lacks, as after a rollback. Start a worker of the newer code, and keep it until such runs have ended.\n` +
+    `Only if the code has no step in place of those of the new path, which would repeat their effect: removed: [${list}]`
+  );
+}
+
 function explainPatch(marker: string, isRemoved: boolean): string {
-  const call = `ctx.patched(${JSON.stringify(marker.slice(PATCH.length))})`;
+  const call = callOf(marker);
   return isRemoved
     ? `The run has taken the old path of ${call}, which the code has dropped. Put it back until such runs have ended.`
     : `The run has taken the new path of ${call}, but the code does not ask for it. Deploy code that does.\n` +
@@ -132,7 +162,7 @@ function explain(
   const isRepeated = baseOf(old) !== old;
   const isRenamable = !isRepeated && step?.spec.kind === kind && kind !== "signal" && was !== is;
   const mends = [
-    `Roll back, or let older runs keep their path: if (ctx.patched(${is})) { new code } else { old code }`,
+    `Go back to the code that ran it, or let older runs keep their path: if (ctx.patched(${is})) { new code } else { old code }`,
     ...(isRenamable && ending !== "passed"
       ? [`Only if the code no longer has ${was}, and ${is} is that step: renamed: {${was}: ${is}}`]
       : []),

@@ -201,6 +201,6 @@ function hasOrAwaitsSignal({ kind, state }: RecordedStep): boolean {
 function explainOwner(name: string): string {
   return (
     `A record of ${baseOf(name)} may be that of a removed step, and the code still has a step of that name. ` +
-    'Roll back, or let older runs keep their path, in place of removed: if (!ctx.patched("change")) { the dropped step }'
+    'Go back to the code that ran it, or let older runs keep their path, in place of removed: if (!ctx.patched("change")) { the dropped step }'
   );
 }

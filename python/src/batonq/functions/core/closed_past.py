@@ -59,10 +59,11 @@ class ClosedPast:
         """
         history, unrecorded = self._history, self._replay.unrecorded.values()
         is_behind = self._cursor.first_missed() is not None
-        # While a step is missed, the code may just not have come to its `ctx.patched` call, so the
-        # missed step is the better explanation.
-        if not is_behind and (patch := self._cursor.ignored_patch()):
-            return _explain_patch(patch, self._cursor.is_removed(patch))
+        if patch := self._cursor.ignored_patch():
+            if not is_behind:
+                return _explain_patch(patch, self._cursor.is_removed(patch))
+            if skipped := self._missed_after(patch):
+                return _explain_rollback(patch, skipped)
         # An optimisation for the usual case: without a repair, only a missed step or an unrecorded
         # step in the past can be a departure.
         may_intrude = unrecorded and next(iter(unrecorded)).turn < self._closed_turn
@@ -96,6 +97,23 @@ class ClosedPast:
             return offer_to_accept(self._replay, f"{_explain([effect.first], [step])}\n", effect)
         return None
 
+    def _missed_after(self, patch: str) -> list[StepRecord]:
+        """The missed steps, if they all follow a patch whose new path the run has taken.
+
+        If a step before the patch is missed, the code may just not have come to its `ctx.patched`
+        call, so that step is the better explanation.
+        """
+        missed = [one.first for one in self._cursor.missed()]
+        number = self._history.of(patch).first.number
+        if self._cursor.is_removed(patch) or any(one.number < number for one in missed):
+            return []
+        # The replay stops at the first recorded step after the gap. The code may well have the
+        # later ones, so they must not be called removed.
+        steps = self._history.steps.items()
+        numbers = (one.first.number for name, one in steps if name in self._cursor.reached)
+        reached = max(numbers, default=0)
+        return [one for one in missed if one.number < reached] or missed
+
     def _replaces(self, step: Step) -> bool:
         """Whether a step is created where a removed step was.
 
@@ -109,8 +127,26 @@ class ClosedPast:
         )
 
 
+def _call_of(marker: str) -> str:
+    return f"ctx.patched({json.dumps(marker.removeprefix(PATCH), ensure_ascii=False)})"
+
+
+def _explain_rollback(marker: str, missed: Sequence[StepRecord]) -> str:
+    """Code from before a patch has got a run that took the new path.
+
+    `removed` needs the patch too, or the run would pause again.
+    """
+    names = [*dict.fromkeys(base_of(one.name) for one in missed), marker]
+    return (
+        f"The run has taken the new path of {_call_of(marker)}, which this code lacks, as after a "
+        "rollback. Start a worker of the newer code, and keep it until such runs have ended.\n"
+        "Only if the code has no step in place of those of the new path, which would repeat their "
+        f"effect: removed={json.dumps(names, ensure_ascii=False)}"
+    )
+
+
 def _explain_patch(marker: str, is_removed: bool) -> str:
-    call = f"ctx.patched({json.dumps(marker.removeprefix(PATCH), ensure_ascii=False)})"
+    call = _call_of(marker)
     if is_removed:
         return (
             f"The run has taken the old path of {call}, which the code has dropped. "
@@ -147,8 +183,8 @@ def _explain(
         f"The code {what} the recorded step {old.name}.",
         *(f"  {one:<{width}} | {other}".rstrip() for one, other in pairs),
         *([_NOT_DETERMINISTIC] if is_same else []),
-        f"Roll back, or let older runs keep their path: if ctx.patched({now}): new code, "
-        "else: old code",
+        "Go back to the code that ran it, or let older runs keep their path: "
+        f"if ctx.patched({now}): new code, else: old code",
     ]
     # `renamed` and `removed` apply to all steps of a name. Neither fits a step such as `pay~2`,
     # because the code still has the first `pay`.

@@ -231,6 +231,7 @@ def _explain_owner(name: str) -> str:
     return (
         f"A record of {base_of(name)} may be that of a removed step, "
         "and the code still has a step of that "
-        "name. Roll back, or let older runs keep their path, in place of removed: "
+        "name. Go back to the code that ran it, or let older runs keep their path, "
+        "in place of removed: "
         'if not ctx.patched("change"): the dropped step'
     )

@@ -7,7 +7,7 @@ import {
   type Task,
   type Workflow,
 } from "@baton/sdk";
-import { entryFiles } from "@baton/sdk/internal";
+import { entryFiles, WORKFLOW } from "@baton/sdk/internal";
 import { loadTasks, loadWorkflows, taskPlugin, TasksNotLoaded } from "@baton/tasks";
 
 import { readWorkerPlugins } from "../../../config/worker-file.ts";
@@ -58,14 +58,20 @@ export async function checkCode(files: readonly string[], flags: CheckFlags): Pr
       return undefined;
     });
   });
-  const { changes = [], changeCount = 0, dangers = [], notices = [] } = deployment ?? {};
+  const { changes = [], changeCount = 0, dangers = [] } = deployment ?? {};
+  const notices = [...(deployment?.notices ?? []), ...functions.flatMap(rollbackNotice)];
   const lines = [
     ...changeLines(changes, changeCount),
     ...notices.map((text) => `${paint("yellow", "notice:")} ${printable(text)}`),
     ...dangers.map(({ message }) => `${paint("red", "danger:")} ${printable(message)}`),
     ...findings.map(findingText),
   ];
-  if (flags.json) await writeJson({ runCount, items: findings, deployment: deployment ?? null });
+  if (flags.json)
+    await writeJson({
+      runCount,
+      items: findings,
+      deployment: deployment ? { ...deployment, notices } : null,
+    });
   else for (const line of lines) await writeLine(line);
   const { length } = findings.filter(({ mismatch }) => mismatch !== undefined);
   if (length > 0)
@@ -132,6 +138,15 @@ function isSkipped(error: unknown, { source }: CheckFlags): error is Error {
     (SKIPPED_FOR.includes(error.code) ||
       (error.code === "invalid_argument" && source === undefined))
   );
+}
+
+/** The check has only the new code, so it cannot tell which of these changes the running code has already. */
+function rollbackNotice({ name, [WORKFLOW]: own }: Workflow): readonly string[] {
+  const changes = own.function?.changes?.() ?? [];
+  if (changes.length === 0) return [];
+  return [
+    `These changes of ${name} cannot be rolled back: ${changes.join(", ")}. A run that has passed one of them pauses under code from before it.`,
+  ];
 }
 
 function findingText({ workflow, runId, mismatch, warnings = [] }: Finding): string {
