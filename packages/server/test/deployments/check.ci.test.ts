@@ -80,8 +80,10 @@ describe("the check of a deployment", () => {
       const [limit] = await client.limits.list();
       if (limit && step % 4 === 3) await client.limits.delete(limit.name);
       const [before, count] = [await storedIn(client), await manifestCount()];
-      const { changes } = await reader.deployments.check({ source: "shop", ...code });
+      const { changes, dangers } = await reader.deployments.check({ source: "shop", ...code });
       assert.deepEqual([await storedIn(client), await manifestCount()], [before, count]);
+      // Such a worker does not start.
+      if (dangers.some(({ kind }) => kind === "probable_rename")) continue;
 
       const next = await deploy(code.tasks, code);
       await running.drain();
@@ -220,6 +222,18 @@ describe("the check of a deployment", () => {
       "override_ends",
       "",
     ]);
+  });
+
+  it("says which changes of a function cannot be rolled back", async (t) => {
+    const { deploy, run, namespace } = aShop(baton, t);
+    await deploy([aTask("send")]);
+
+    const { exitCode, stdout } = await run(
+      `baton workflows check --namespace ${namespace} ${import.meta.dirname}/shop-changes.ts`,
+    );
+
+    assert.equal(exitCode, 0);
+    assert.match(stdout, /rolled back: ctx.patched\("tax"\), renamed "pay", removed "hold"/);
   });
 
   it("is one command, which checks only the runs with a key of before", async (t) => {

@@ -15,7 +15,7 @@ describe("baton deployments", () => {
     const { client, deploy, run, namespace } = aShop(baton, t);
     const code = (name: string) =>
       aTask(name, { on: "placed", limits: [{ count: 1 }] }).schedule(RARELY);
-    await (await deploy([code("left")])).drain();
+    await (await deploy([code("left"), aTask("edited"), aTask("taken")])).drain();
     await client.appEvents.subscribe({ event: "placed", task: "taken", filter: "false" });
     await client.schedules.put({ name: "taken", task: "left", cron: "0 4 29 2 *" });
     await deploy([code("edited"), code("taken")], { version: "2", workflows: [order] });

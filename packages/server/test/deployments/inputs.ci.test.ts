@@ -169,6 +169,8 @@ describe("inputs across deployments", () => {
     const { client, declare, deploy } = aNamespace(baton, t);
     const scheduled = (name: string, amount: number) => ({
       tasks: [pay({}).schedule({ name, cron: "0 3 29 2 *", input: { amount } })],
+      source: "shop",
+      prune: true,
     });
     await declare(scheduled("cents", 500));
     const job = await client.schedules.run("cents");

@@ -173,8 +173,8 @@ describe("manifests", () => {
     const { deploy, stored, risks } = aPlace(t);
     const code = (name: string) => [aTask(name, { on: "placed" }).schedule(RARELY)];
     await (await deploy(code("a"), { source: "shop" })).drain();
-    await deploy(code("b"), { source: "shop" });
-    assert.equal(await stored(), "a 10, b 10, a on placed, b on placed, schedule a, schedule b");
+    await deploy([aTask("b")], { source: "shop" });
+    assert.equal(await stored(), "a 10, b 10, a on placed, schedule a");
     assert.deepEqual(
       await risks(),
       ["schedule", "subscription", "task"].map((one) => `risk: ${one}_undeclared`),
@@ -182,6 +182,40 @@ describe("manifests", () => {
     await deploy(code("b"), { source: "shop", prune: true });
     assert.equal(await stored(), "b 10, b on placed, schedule b");
     assert.deepEqual(await risks(), []);
+  });
+
+  for (const [what, source, code] of [
+    ["subscriber", "shop", (name: string) => [aTask(name, { on: "placed" })]],
+    ["scheduled task", "shop", (name: string) => [aTask(name).schedule(RARELY)]],
+    [
+      "unnamed subscriber",
+      undefined,
+      (name: string) => [aTask("c"), aTask(name, { on: "placed" })],
+    ],
+    ["schedule", undefined, (name: string) => [aTask("c").schedule({ ...RARELY, name })]],
+  ] as const)
+    it(`do not start a worker that would run a renamed ${what} under both names`, async (t) => {
+      const { deploy, stored, risks } = aPlace(t);
+      await deploy(code("a"), { source });
+      const before = await stored();
+
+      await assert.rejects(deploy(code("b"), { source }), /If that is a rename/);
+
+      assert.equal(await stored(), before);
+      assert.deepEqual(await risks(), ["risk: declaration_refused"]);
+    });
+
+  it("start a second subscriber in the same code, another application or another pool", async (t) => {
+    const { client, deploy } = aPlace(t);
+    const code = (...names: string[]) => names.map((name) => aTask(name, { on: "placed" }));
+    const release = { source: "shop", version: "1", codeVersion: "1" };
+    await deploy(code("a"), release);
+
+    await deploy(code("b"), release);
+    await deploy(code("c"), { source: "blog" });
+    await deploy(code("c", "d"), { source: "blog" });
+
+    assert.equal((await client.appEvents.subscriptions()).length, 4);
   });
 
   it("keep a deleted leftover out through a restart, but not through a rollback", async (t) => {

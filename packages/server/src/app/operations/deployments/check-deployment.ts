@@ -11,7 +11,10 @@ import {
   type CheckedManifest,
 } from "../../../engine/deployments/dispatch/check-manifest.ts";
 import { readRollout } from "../../../engine/deployments/dispatch/reconcile.ts";
-import { manifestOf } from "../../../engine/deployments/dispatch/register-worker.ts";
+import {
+  manifestOf,
+  unstoredManifest,
+} from "../../../engine/deployments/dispatch/register-worker.ts";
 import { requireTaskRoom } from "../../../engine/deployments/dispatch/task-section.ts";
 import type { Election } from "../../../engine/deployments/domain/elect.ts";
 import {
@@ -26,25 +29,22 @@ import {
   storedTemplates,
   templatesIn,
 } from "../../../engine/deployments/domain/templates.ts";
+import {
+  electionsWon,
+  isOtherApplication,
+  renames,
+} from "../../../engine/deployments/domain/takeover.ts";
 import { renamedOrders } from "../../../engine/limits/domain/renamed-order.ts";
 import { sharedOrderName } from "../../../engine/ordering/domain/shared-order.ts";
 import { checkHello, type WorkerHello } from "../../../engine/workers/domain/worker-hello.ts";
 import { limitList } from "../../../engine/limits/store/job-limit.ts";
 import { declaredAround } from "../../../engine/deployments/store/declared.ts";
-import { manifestRanks } from "../../../engine/deployments/store/manifest.ts";
 import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
 import type { WorkflowContext } from "../../../workflows/context.ts";
 import { counted } from "../../domain/deployments/counted.ts";
 import type { Danger, DeploymentCheckView } from "../../domain/deployments/deployment-view.ts";
 import { changeView, titleOf, type Difference } from "../../domain/deployments/difference.ts";
-import {
-  electionsWon,
-  endingOverrides,
-  isOtherApplication,
-  olderNotices,
-  overlaps,
-  renames,
-} from "../../domain/deployments/forecast.ts";
+import { endingOverrides, olderNotices, overlaps } from "../../domain/deployments/forecast.ts";
 import { openJobCount, openRunCount, templateUses, turnCounts } from "../../store/deployment.ts";
 import { changedOrderKeys } from "./changed-order-keys.ts";
 import { openComparison } from "./compare.ts";
@@ -68,12 +68,7 @@ export async function checkDeployment(
   }
   const { outline, definitions, refusals } = checked;
   const rollout = await readRollout({ db: reads, handlers: manifests.handlers }, namespaceId);
-  const own: Manifest = {
-    ...outline,
-    ...(await manifestRanks(reads, namespaceId, outline)),
-    createdAt: new Date(),
-    presence: "open",
-  };
+  const own = await unstoredManifest(reads, namespaceId, outline);
   const elections = electionsWon(rollout, own, (other) => isOtherApplication(own, other));
   const compare = await openComparison(context, rollout);
   const forced = new Set(elections.flatMap(({ ended }) => ended.map(keyOf)));
@@ -81,7 +76,7 @@ export async function checkDeployment(
     await compare(own, elections, () => Promise.resolve(definitions)),
     (one) => (isForeign(own, one) && !forced.has(keyOf(one)) ? "foreign" : "changes"),
   );
-  const renamed = renames(rollout, own, changes);
+  const renamed = renames(rollout, own);
   const harms = [
     ...(await changedOrderKeys(context, hello, changes)),
     ...(await unservedQueues(context, hello)),

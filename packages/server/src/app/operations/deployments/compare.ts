@@ -37,7 +37,7 @@ import {
   type Difference,
   type Subject,
 } from "../../domain/deployments/difference.ts";
-import { isOtherApplication } from "../../domain/deployments/forecast.ts";
+import { isOtherApplication } from "../../../engine/deployments/domain/takeover.ts";
 
 interface Stored extends Subject {
   readonly source?: string | undefined;

@@ -22,7 +22,7 @@ import type {
   OverrideView,
 } from "../../domain/deployments/deployment-view.ts";
 import { changeView, mayRead } from "../../domain/deployments/difference.ts";
-import { electionsWon } from "../../domain/deployments/forecast.ts";
+import { electionsWon } from "../../../engine/deployments/domain/takeover.ts";
 import { functionVersions, manifestWorkers } from "../../store/deployment.ts";
 import { openComparison } from "./compare.ts";
 

@@ -5,23 +5,32 @@
 import { AppError, isErrorCode } from "../../../base/errors.ts";
 import { show } from "../../../base/names.ts";
 import { isPermittedForAll, type Scope } from "../../../base/scope.ts";
+import type { Db } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
 import {
   isNamed,
   keyOf,
   sectionOf,
   targetText,
+  type Manifest,
   type Outline,
   type Problem,
   type SentManifest,
 } from "../domain/manifest.ts";
 import { noteText, titleOf, type Note } from "../domain/notes.ts";
+import { renames } from "../domain/takeover.ts";
 import { DECLARATION_REFUSED, refusalClear, refusalNote } from "../../cluster/store/refusal.ts";
 import { DEFAULT_QUEUE } from "../../jobs/domain/new-job.ts";
 import type { WorkerHello } from "../../workers/domain/worker-hello.ts";
-import { manifestIsKnown, manifestList, manifestsOnQueues } from "../store/manifest.ts";
+import {
+  manifestIsKnown,
+  manifestList,
+  manifestRanks,
+  manifestsOnQueues,
+} from "../store/manifest.ts";
 import { checkManifest, type CheckedManifest } from "./check-manifest.ts";
 import type { Manifests, Settled } from "./manifests.ts";
+import { readRollout } from "./reconcile.ts";
 import {
   createMissingTasks,
   requireTaskRoom,
@@ -89,11 +98,13 @@ export async function registerWorker(
     await noteRefusals(dependencies, namespaceId, checked);
     return standAside({ refusals: checked.refusals, warnings: [] });
   }
+  const hasRunningJobs = hello.held.length > 0;
+  if (!hasRunningJobs && hello.connection <= 1)
+    await refuseRename(dependencies, namespaceId, checked.outline);
   const accepted = checked.outline.declarations.filter(({ isRefused }) => !isRefused).map(keyOf);
   // An old worker that reconnects during a deployment does not show that the new code has been corrected.
   if (hello.manifest !== undefined && hello.connection <= 1)
     await withRetry(db, () => refusalClear(db, namespaceId, accepted));
-  const hasRunningJobs = hello.held.length > 0;
   // A worker that reconnects with running jobs is not refused, because it would lose them.
   if (!hasRunningJobs)
     await refuseOtherEnvironment(dependencies, namespaceId, checked.outline, hello.queues);
@@ -177,6 +188,42 @@ export function manifestOf(
       ({ target }) => !disputed.has(target),
     ),
   };
+}
+
+/** The manifest that an outline would become if its worker connected now. */
+export async function unstoredManifest(
+  db: Db,
+  namespaceId: number,
+  outline: Outline,
+): Promise<Manifest> {
+  const ranks = await manifestRanks(db, namespaceId, outline);
+  return { ...outline, ...ranks, createdAt: new Date(), presence: "open" };
+}
+
+/**
+ * Refuses new code that has probably renamed a subscriber or a schedule, while the old name would stay active. Each event or tick would
+ * start the work under both names. Code that has run before is never refused, so that a restart or a rollback cannot fail here.
+ */
+async function refuseRename(
+  { db, manifests: { handlers } }: RegisterDependencies,
+  namespaceId: number,
+  outline: Outline,
+): Promise<void> {
+  // Only an optimisation: code without triggers renames none.
+  if (outline.declarations.every(({ kind }) => kind !== "subscription" && kind !== "schedule"))
+    return;
+  const rename = await withRetry(db, async () => {
+    const own = await unstoredManifest(db, namespaceId, outline);
+    // A stored manifest with the same content, under any API key, would have lent its rank.
+    if (own.contentRank !== own.id) return undefined;
+    const rollout = await readRollout({ db, handlers }, namespaceId);
+    return renames(rollout, own).find(({ isProbable }) => isProbable);
+  });
+  if (rename === undefined) return;
+  const message = `The worker cannot start. ${rename.message}`;
+  const refusal = { name: keyOf(rename.heir), code: DECLARATION_REFUSED, message };
+  await withRetry(db, () => refusalNote(db, namespaceId, refusal));
+  throw new AppError("invalid_argument", message, { field: "prune" });
 }
 
 /** Tells `baton doctor` why a worker does not start. No manifest shows that, and the older workers hide that the deployment is stuck. */
