@@ -1802,7 +1802,13 @@ create table baton.manifest_choice (
   source text not null,
   version text not null,
   chosen_by text not null,
-  constraint manifest_choice_pkey PRIMARY KEY (namespace_id, source)
+  routes_work boolean default false not null,
+  share_version text,
+  share_percent double precision,
+  shared_at timestamp with time zone,
+  aborted_versions text[] default '{}'::text[] not null,
+  constraint manifest_choice_pkey PRIMARY KEY (namespace_id, source),
+  constraint shares_are_whole CHECK ((share_version IS NULL) = (share_percent IS NULL) AND (share_version IS NULL OR routes_work))
 );
 
 create table baton.manifest_override (

@@ -154,9 +154,15 @@ type CurrentVersion struct {
 	// A version or a code version.
 	Version string `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
 	// The command that removes this choice.
-	Command       string                 `protobuf:"bytes,3,opt,name=command,proto3" json:"command,omitempty"`
-	By            string                 `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
-	At            *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=at,proto3" json:"at,omitempty"`
+	Command string                 `protobuf:"bytes,3,opt,name=command,proto3" json:"command,omitempty"`
+	By      string                 `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	At      *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=at,proto3" json:"at,omitempty"`
+	// It gets all work outside of a share. False: the workers of any version get jobs.
+	RoutesWork bool `protobuf:"varint,6,opt,name=routes_work,json=routesWork,proto3" json:"routes_work,omitempty"`
+	// The version with a share of the new work.
+	ShareVersion  *string           `protobuf:"bytes,7,opt,name=share_version,json=shareVersion,proto3,oneof" json:"share_version,omitempty"`
+	SharePercent  *float64          `protobuf:"fixed64,8,opt,name=share_percent,json=sharePercent,proto3,oneof" json:"share_percent,omitempty"`
+	Aborted       []*AbortedVersion `protobuf:"bytes,9,rep,name=aborted,proto3" json:"aborted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -226,6 +232,106 @@ func (x *CurrentVersion) GetAt() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *CurrentVersion) GetRoutesWork() bool {
+	if x != nil {
+		return x.RoutesWork
+	}
+	return false
+}
+
+func (x *CurrentVersion) GetShareVersion() string {
+	if x != nil && x.ShareVersion != nil {
+		return *x.ShareVersion
+	}
+	return ""
+}
+
+func (x *CurrentVersion) GetSharePercent() float64 {
+	if x != nil && x.SharePercent != nil {
+		return *x.SharePercent
+	}
+	return 0
+}
+
+func (x *CurrentVersion) GetAborted() []*AbortedVersion {
+	if x != nil {
+		return x.Aborted
+	}
+	return nil
+}
+
+// A version whose share was aborted. Its workers can stop when both counts are 0.
+type AbortedVersion struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Version string                 `protobuf:"bytes,1,opt,name=version,proto3" json:"version,omitempty"`
+	// The unfinished runs that it keeps. Up to 10,000.
+	RunCount int32 `protobuf:"varint,2,opt,name=run_count,json=runCount,proto3" json:"run_count,omitempty"`
+	// The oldest 20. Empty without runs:read.
+	RunIds []string `protobuf:"bytes,3,rep,name=run_ids,json=runIds,proto3" json:"run_ids,omitempty"`
+	// Other unfinished jobs, of tasks that the current version lacks. Up to 10,000.
+	JobCount      int32 `protobuf:"varint,4,opt,name=job_count,json=jobCount,proto3" json:"job_count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AbortedVersion) Reset() {
+	*x = AbortedVersion{}
+	mi := &file_baton_v1_deployment_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AbortedVersion) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AbortedVersion) ProtoMessage() {}
+
+func (x *AbortedVersion) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_deployment_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AbortedVersion.ProtoReflect.Descriptor instead.
+func (*AbortedVersion) Descriptor() ([]byte, []int) {
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *AbortedVersion) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
+func (x *AbortedVersion) GetRunCount() int32 {
+	if x != nil {
+		return x.RunCount
+	}
+	return 0
+}
+
+func (x *AbortedVersion) GetRunIds() []string {
+	if x != nil {
+		return x.RunIds
+	}
+	return nil
+}
+
+func (x *AbortedVersion) GetJobCount() int32 {
+	if x != nil {
+		return x.JobCount
+	}
+	return 0
+}
+
 type InactiveDeclaration struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// task, limit, subscription or schedule.
@@ -241,7 +347,7 @@ type InactiveDeclaration struct {
 
 func (x *InactiveDeclaration) Reset() {
 	*x = InactiveDeclaration{}
-	mi := &file_baton_v1_deployment_proto_msgTypes[3]
+	mi := &file_baton_v1_deployment_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -253,7 +359,7 @@ func (x *InactiveDeclaration) String() string {
 func (*InactiveDeclaration) ProtoMessage() {}
 
 func (x *InactiveDeclaration) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_deployment_proto_msgTypes[3]
+	mi := &file_baton_v1_deployment_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -266,7 +372,7 @@ func (x *InactiveDeclaration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InactiveDeclaration.ProtoReflect.Descriptor instead.
 func (*InactiveDeclaration) Descriptor() ([]byte, []int) {
-	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{3}
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *InactiveDeclaration) GetKind() string {
@@ -321,7 +427,7 @@ type DeployedManifest struct {
 
 func (x *DeployedManifest) Reset() {
 	*x = DeployedManifest{}
-	mi := &file_baton_v1_deployment_proto_msgTypes[4]
+	mi := &file_baton_v1_deployment_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -333,7 +439,7 @@ func (x *DeployedManifest) String() string {
 func (*DeployedManifest) ProtoMessage() {}
 
 func (x *DeployedManifest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_deployment_proto_msgTypes[4]
+	mi := &file_baton_v1_deployment_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -346,7 +452,7 @@ func (x *DeployedManifest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeployedManifest.ProtoReflect.Descriptor instead.
 func (*DeployedManifest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{4}
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *DeployedManifest) GetId() string {
@@ -436,7 +542,7 @@ type DeployedWorker struct {
 
 func (x *DeployedWorker) Reset() {
 	*x = DeployedWorker{}
-	mi := &file_baton_v1_deployment_proto_msgTypes[5]
+	mi := &file_baton_v1_deployment_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -448,7 +554,7 @@ func (x *DeployedWorker) String() string {
 func (*DeployedWorker) ProtoMessage() {}
 
 func (x *DeployedWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_deployment_proto_msgTypes[5]
+	mi := &file_baton_v1_deployment_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -461,7 +567,7 @@ func (x *DeployedWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeployedWorker.ProtoReflect.Descriptor instead.
 func (*DeployedWorker) Descriptor() ([]byte, []int) {
-	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{5}
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *DeployedWorker) GetId() string {
@@ -496,7 +602,7 @@ type FunctionVersion struct {
 
 func (x *FunctionVersion) Reset() {
 	*x = FunctionVersion{}
-	mi := &file_baton_v1_deployment_proto_msgTypes[6]
+	mi := &file_baton_v1_deployment_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -508,7 +614,7 @@ func (x *FunctionVersion) String() string {
 func (*FunctionVersion) ProtoMessage() {}
 
 func (x *FunctionVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_deployment_proto_msgTypes[6]
+	mi := &file_baton_v1_deployment_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -521,7 +627,7 @@ func (x *FunctionVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FunctionVersion.ProtoReflect.Descriptor instead.
 func (*FunctionVersion) Descriptor() ([]byte, []int) {
-	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{6}
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *FunctionVersion) GetWorkflow() string {
@@ -579,7 +685,7 @@ type DeploymentNote struct {
 
 func (x *DeploymentNote) Reset() {
 	*x = DeploymentNote{}
-	mi := &file_baton_v1_deployment_proto_msgTypes[7]
+	mi := &file_baton_v1_deployment_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -591,7 +697,7 @@ func (x *DeploymentNote) String() string {
 func (*DeploymentNote) ProtoMessage() {}
 
 func (x *DeploymentNote) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_deployment_proto_msgTypes[7]
+	mi := &file_baton_v1_deployment_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -604,7 +710,7 @@ func (x *DeploymentNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeploymentNote.ProtoReflect.Descriptor instead.
 func (*DeploymentNote) Descriptor() ([]byte, []int) {
-	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{7}
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *DeploymentNote) GetRisk() string {
@@ -647,7 +753,7 @@ type DeclarationOverride struct {
 
 func (x *DeclarationOverride) Reset() {
 	*x = DeclarationOverride{}
-	mi := &file_baton_v1_deployment_proto_msgTypes[8]
+	mi := &file_baton_v1_deployment_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -659,7 +765,7 @@ func (x *DeclarationOverride) String() string {
 func (*DeclarationOverride) ProtoMessage() {}
 
 func (x *DeclarationOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_deployment_proto_msgTypes[8]
+	mi := &file_baton_v1_deployment_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -672,7 +778,7 @@ func (x *DeclarationOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeclarationOverride.ProtoReflect.Descriptor instead.
 func (*DeclarationOverride) Descriptor() ([]byte, []int) {
-	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{8}
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *DeclarationOverride) GetKind() string {
@@ -741,7 +847,7 @@ type DeclarationChange struct {
 
 func (x *DeclarationChange) Reset() {
 	*x = DeclarationChange{}
-	mi := &file_baton_v1_deployment_proto_msgTypes[9]
+	mi := &file_baton_v1_deployment_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -753,7 +859,7 @@ func (x *DeclarationChange) String() string {
 func (*DeclarationChange) ProtoMessage() {}
 
 func (x *DeclarationChange) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_deployment_proto_msgTypes[9]
+	mi := &file_baton_v1_deployment_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -766,7 +872,7 @@ func (x *DeclarationChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeclarationChange.ProtoReflect.Descriptor instead.
 func (*DeclarationChange) Descriptor() ([]byte, []int) {
-	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{9}
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *DeclarationChange) GetAction() string {
@@ -824,7 +930,7 @@ type FieldChange struct {
 
 func (x *FieldChange) Reset() {
 	*x = FieldChange{}
-	mi := &file_baton_v1_deployment_proto_msgTypes[10]
+	mi := &file_baton_v1_deployment_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -836,7 +942,7 @@ func (x *FieldChange) String() string {
 func (*FieldChange) ProtoMessage() {}
 
 func (x *FieldChange) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_deployment_proto_msgTypes[10]
+	mi := &file_baton_v1_deployment_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -849,7 +955,7 @@ func (x *FieldChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FieldChange.ProtoReflect.Descriptor instead.
 func (*FieldChange) Descriptor() ([]byte, []int) {
-	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{10}
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *FieldChange) GetPath() string {
@@ -886,7 +992,7 @@ type CheckDeploymentRequest struct {
 
 func (x *CheckDeploymentRequest) Reset() {
 	*x = CheckDeploymentRequest{}
-	mi := &file_baton_v1_deployment_proto_msgTypes[11]
+	mi := &file_baton_v1_deployment_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -898,7 +1004,7 @@ func (x *CheckDeploymentRequest) String() string {
 func (*CheckDeploymentRequest) ProtoMessage() {}
 
 func (x *CheckDeploymentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_deployment_proto_msgTypes[11]
+	mi := &file_baton_v1_deployment_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -911,7 +1017,7 @@ func (x *CheckDeploymentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckDeploymentRequest.ProtoReflect.Descriptor instead.
 func (*CheckDeploymentRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{11}
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CheckDeploymentRequest) GetDefinitions() []*TaskDefinition {
@@ -949,7 +1055,7 @@ type DeploymentCheck struct {
 
 func (x *DeploymentCheck) Reset() {
 	*x = DeploymentCheck{}
-	mi := &file_baton_v1_deployment_proto_msgTypes[12]
+	mi := &file_baton_v1_deployment_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -961,7 +1067,7 @@ func (x *DeploymentCheck) String() string {
 func (*DeploymentCheck) ProtoMessage() {}
 
 func (x *DeploymentCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_deployment_proto_msgTypes[12]
+	mi := &file_baton_v1_deployment_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -974,7 +1080,7 @@ func (x *DeploymentCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeploymentCheck.ProtoReflect.Descriptor instead.
 func (*DeploymentCheck) Descriptor() ([]byte, []int) {
-	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{12}
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DeploymentCheck) GetChanges() []*DeclarationChange {
@@ -1016,7 +1122,7 @@ type DeploymentDanger struct {
 
 func (x *DeploymentDanger) Reset() {
 	*x = DeploymentDanger{}
-	mi := &file_baton_v1_deployment_proto_msgTypes[13]
+	mi := &file_baton_v1_deployment_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1028,7 +1134,7 @@ func (x *DeploymentDanger) String() string {
 func (*DeploymentDanger) ProtoMessage() {}
 
 func (x *DeploymentDanger) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_deployment_proto_msgTypes[13]
+	mi := &file_baton_v1_deployment_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1041,7 +1147,7 @@ func (x *DeploymentDanger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeploymentDanger.ProtoReflect.Descriptor instead.
 func (*DeploymentDanger) Descriptor() ([]byte, []int) {
-	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{13}
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DeploymentDanger) GetKind() string {
@@ -1070,7 +1176,7 @@ type ResetOverrideRequest struct {
 
 func (x *ResetOverrideRequest) Reset() {
 	*x = ResetOverrideRequest{}
-	mi := &file_baton_v1_deployment_proto_msgTypes[14]
+	mi := &file_baton_v1_deployment_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1082,7 +1188,7 @@ func (x *ResetOverrideRequest) String() string {
 func (*ResetOverrideRequest) ProtoMessage() {}
 
 func (x *ResetOverrideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_deployment_proto_msgTypes[14]
+	mi := &file_baton_v1_deployment_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1095,7 +1201,7 @@ func (x *ResetOverrideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetOverrideRequest.ProtoReflect.Descriptor instead.
 func (*ResetOverrideRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{14}
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ResetOverrideRequest) GetKind() string {
@@ -1122,7 +1228,7 @@ type ResetOverrideResponse struct {
 
 func (x *ResetOverrideResponse) Reset() {
 	*x = ResetOverrideResponse{}
-	mi := &file_baton_v1_deployment_proto_msgTypes[15]
+	mi := &file_baton_v1_deployment_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1134,7 +1240,7 @@ func (x *ResetOverrideResponse) String() string {
 func (*ResetOverrideResponse) ProtoMessage() {}
 
 func (x *ResetOverrideResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_deployment_proto_msgTypes[15]
+	mi := &file_baton_v1_deployment_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1147,7 +1253,7 @@ func (x *ResetOverrideResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetOverrideResponse.ProtoReflect.Descriptor instead.
 func (*ResetOverrideResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{15}
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ResetOverrideResponse) GetIsPending() bool {
@@ -1168,7 +1274,7 @@ type SetCurrentVersionRequest struct {
 
 func (x *SetCurrentVersionRequest) Reset() {
 	*x = SetCurrentVersionRequest{}
-	mi := &file_baton_v1_deployment_proto_msgTypes[16]
+	mi := &file_baton_v1_deployment_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1180,7 +1286,7 @@ func (x *SetCurrentVersionRequest) String() string {
 func (*SetCurrentVersionRequest) ProtoMessage() {}
 
 func (x *SetCurrentVersionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_deployment_proto_msgTypes[16]
+	mi := &file_baton_v1_deployment_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1193,7 +1299,7 @@ func (x *SetCurrentVersionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetCurrentVersionRequest.ProtoReflect.Descriptor instead.
 func (*SetCurrentVersionRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{16}
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SetCurrentVersionRequest) GetSource() string {
@@ -1220,7 +1326,7 @@ type SetCurrentVersionResponse struct {
 
 func (x *SetCurrentVersionResponse) Reset() {
 	*x = SetCurrentVersionResponse{}
-	mi := &file_baton_v1_deployment_proto_msgTypes[17]
+	mi := &file_baton_v1_deployment_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1232,7 +1338,7 @@ func (x *SetCurrentVersionResponse) String() string {
 func (*SetCurrentVersionResponse) ProtoMessage() {}
 
 func (x *SetCurrentVersionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_deployment_proto_msgTypes[17]
+	mi := &file_baton_v1_deployment_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1245,7 +1351,7 @@ func (x *SetCurrentVersionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetCurrentVersionResponse.ProtoReflect.Descriptor instead.
 func (*SetCurrentVersionResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{17}
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SetCurrentVersionResponse) GetHasWorkers() bool {
@@ -1264,7 +1370,7 @@ type UnsetCurrentVersionRequest struct {
 
 func (x *UnsetCurrentVersionRequest) Reset() {
 	*x = UnsetCurrentVersionRequest{}
-	mi := &file_baton_v1_deployment_proto_msgTypes[18]
+	mi := &file_baton_v1_deployment_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1276,7 +1382,7 @@ func (x *UnsetCurrentVersionRequest) String() string {
 func (*UnsetCurrentVersionRequest) ProtoMessage() {}
 
 func (x *UnsetCurrentVersionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_deployment_proto_msgTypes[18]
+	mi := &file_baton_v1_deployment_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1289,7 +1395,7 @@ func (x *UnsetCurrentVersionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsetCurrentVersionRequest.ProtoReflect.Descriptor instead.
 func (*UnsetCurrentVersionRequest) Descriptor() ([]byte, []int) {
-	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{18}
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *UnsetCurrentVersionRequest) GetSource() string {
@@ -1308,7 +1414,7 @@ type UnsetCurrentVersionResponse struct {
 
 func (x *UnsetCurrentVersionResponse) Reset() {
 	*x = UnsetCurrentVersionResponse{}
-	mi := &file_baton_v1_deployment_proto_msgTypes[19]
+	mi := &file_baton_v1_deployment_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1320,7 +1426,7 @@ func (x *UnsetCurrentVersionResponse) String() string {
 func (*UnsetCurrentVersionResponse) ProtoMessage() {}
 
 func (x *UnsetCurrentVersionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_baton_v1_deployment_proto_msgTypes[19]
+	mi := &file_baton_v1_deployment_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1333,7 +1439,7 @@ func (x *UnsetCurrentVersionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnsetCurrentVersionResponse.ProtoReflect.Descriptor instead.
 func (*UnsetCurrentVersionResponse) Descriptor() ([]byte, []int) {
-	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{19}
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *UnsetCurrentVersionResponse) GetWasSet() bool {
@@ -1341,6 +1447,367 @@ func (x *UnsetCurrentVersionResponse) GetWasSet() bool {
 		return x.WasSet
 	}
 	return false
+}
+
+type SetShareRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Source string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	// A version or a code version. Its workers need not have connected yet.
+	Version string `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
+	// 0 to 100.
+	Percent       float64 `protobuf:"fixed64,3,opt,name=percent,proto3" json:"percent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetShareRequest) Reset() {
+	*x = SetShareRequest{}
+	mi := &file_baton_v1_deployment_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetShareRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetShareRequest) ProtoMessage() {}
+
+func (x *SetShareRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_deployment_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetShareRequest.ProtoReflect.Descriptor instead.
+func (*SetShareRequest) Descriptor() ([]byte, []int) {
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *SetShareRequest) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *SetShareRequest) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
+func (x *SetShareRequest) GetPercent() float64 {
+	if x != nil {
+		return x.Percent
+	}
+	return 0
+}
+
+type SetShareResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The version that gets the other work.
+	Current string `protobuf:"bytes,1,opt,name=current,proto3" json:"current,omitempty"`
+	// A worker of the version with the share takes jobs.
+	HasWorkers    bool `protobuf:"varint,2,opt,name=has_workers,json=hasWorkers,proto3" json:"has_workers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetShareResponse) Reset() {
+	*x = SetShareResponse{}
+	mi := &file_baton_v1_deployment_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetShareResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetShareResponse) ProtoMessage() {}
+
+func (x *SetShareResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_deployment_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetShareResponse.ProtoReflect.Descriptor instead.
+func (*SetShareResponse) Descriptor() ([]byte, []int) {
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *SetShareResponse) GetCurrent() string {
+	if x != nil {
+		return x.Current
+	}
+	return ""
+}
+
+func (x *SetShareResponse) GetHasWorkers() bool {
+	if x != nil {
+		return x.HasWorkers
+	}
+	return false
+}
+
+type EndShareRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Source string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	// The version that has the share.
+	Version       string `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EndShareRequest) Reset() {
+	*x = EndShareRequest{}
+	mi := &file_baton_v1_deployment_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EndShareRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EndShareRequest) ProtoMessage() {}
+
+func (x *EndShareRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_deployment_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EndShareRequest.ProtoReflect.Descriptor instead.
+func (*EndShareRequest) Descriptor() ([]byte, []int) {
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *EndShareRequest) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *EndShareRequest) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
+type CompareVersionsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Source        string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CompareVersionsRequest) Reset() {
+	*x = CompareVersionsRequest{}
+	mi := &file_baton_v1_deployment_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CompareVersionsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CompareVersionsRequest) ProtoMessage() {}
+
+func (x *CompareVersionsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_deployment_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CompareVersionsRequest.ProtoReflect.Descriptor instead.
+func (*CompareVersionsRequest) Descriptor() ([]byte, []int) {
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *CompareVersionsRequest) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+type VersionComparison struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Absent: the application has had no share.
+	Since *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=since,proto3" json:"since,omitempty"`
+	// Only the newest 50,000 jobs of the namespace were read.
+	IsPartial     bool              `protobuf:"varint,2,opt,name=is_partial,json=isPartial,proto3" json:"is_partial,omitempty"`
+	Rows          []*VersionFigures `protobuf:"bytes,3,rep,name=rows,proto3" json:"rows,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VersionComparison) Reset() {
+	*x = VersionComparison{}
+	mi := &file_baton_v1_deployment_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VersionComparison) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VersionComparison) ProtoMessage() {}
+
+func (x *VersionComparison) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_deployment_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VersionComparison.ProtoReflect.Descriptor instead.
+func (*VersionComparison) Descriptor() ([]byte, []int) {
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *VersionComparison) GetSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Since
+	}
+	return nil
+}
+
+func (x *VersionComparison) GetIsPartial() bool {
+	if x != nil {
+		return x.IsPartial
+	}
+	return false
+}
+
+func (x *VersionComparison) GetRows() []*VersionFigures {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
+type VersionFigures struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Task    string                 `protobuf:"bytes,1,opt,name=task,proto3" json:"task,omitempty"`
+	Version string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
+	// Ended attempts, without snoozed and cancelled ones.
+	AttemptCount int32 `protobuf:"varint,3,opt,name=attempt_count,json=attemptCount,proto3" json:"attempt_count,omitempty"`
+	// Those that failed, timed out or were lost.
+	FailedCount   int32    `protobuf:"varint,4,opt,name=failed_count,json=failedCount,proto3" json:"failed_count,omitempty"`
+	MedianMs      *float64 `protobuf:"fixed64,5,opt,name=median_ms,json=medianMs,proto3,oneof" json:"median_ms,omitempty"`
+	P95Ms         *float64 `protobuf:"fixed64,6,opt,name=p95_ms,json=p95Ms,proto3,oneof" json:"p95_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VersionFigures) Reset() {
+	*x = VersionFigures{}
+	mi := &file_baton_v1_deployment_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VersionFigures) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VersionFigures) ProtoMessage() {}
+
+func (x *VersionFigures) ProtoReflect() protoreflect.Message {
+	mi := &file_baton_v1_deployment_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VersionFigures.ProtoReflect.Descriptor instead.
+func (*VersionFigures) Descriptor() ([]byte, []int) {
+	return file_baton_v1_deployment_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *VersionFigures) GetTask() string {
+	if x != nil {
+		return x.Task
+	}
+	return ""
+}
+
+func (x *VersionFigures) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
+func (x *VersionFigures) GetAttemptCount() int32 {
+	if x != nil {
+		return x.AttemptCount
+	}
+	return 0
+}
+
+func (x *VersionFigures) GetFailedCount() int32 {
+	if x != nil {
+		return x.FailedCount
+	}
+	return 0
+}
+
+func (x *VersionFigures) GetMedianMs() float64 {
+	if x != nil && x.MedianMs != nil {
+		return *x.MedianMs
+	}
+	return 0
+}
+
+func (x *VersionFigures) GetP95Ms() float64 {
+	if x != nil && x.P95Ms != nil {
+		return *x.P95Ms
+	}
+	return 0
 }
 
 var File_baton_v1_deployment_proto protoreflect.FileDescriptor
@@ -1355,13 +1822,25 @@ const file_baton_v1_deployment_proto_rawDesc = "" +
 	"\x05notes\x18\x03 \x03(\v2\x18.baton.v1.DeploymentNoteR\x05notes\x12;\n" +
 	"\toverrides\x18\x04 \x03(\v2\x1d.baton.v1.DeclarationOverrideR\toverrides\x12C\n" +
 	"\x10current_versions\x18\x05 \x03(\v2\x18.baton.v1.CurrentVersionR\x0fcurrentVersions\x129\n" +
-	"\binactive\x18\x06 \x03(\v2\x1d.baton.v1.InactiveDeclarationR\binactive\"\x98\x01\n" +
+	"\binactive\x18\x06 \x03(\v2\x1d.baton.v1.InactiveDeclarationR\binactive\"\xe5\x02\n" +
 	"\x0eCurrentVersion\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x18\n" +
 	"\acommand\x18\x03 \x01(\tR\acommand\x12\x0e\n" +
 	"\x02by\x18\x04 \x01(\tR\x02by\x12*\n" +
-	"\x02at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\x85\x01\n" +
+	"\x02at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x1f\n" +
+	"\vroutes_work\x18\x06 \x01(\bR\n" +
+	"routesWork\x12(\n" +
+	"\rshare_version\x18\a \x01(\tH\x00R\fshareVersion\x88\x01\x01\x12(\n" +
+	"\rshare_percent\x18\b \x01(\x01H\x01R\fsharePercent\x88\x01\x01\x122\n" +
+	"\aaborted\x18\t \x03(\v2\x18.baton.v1.AbortedVersionR\aabortedB\x10\n" +
+	"\x0e_share_versionB\x10\n" +
+	"\x0e_share_percent\"}\n" +
+	"\x0eAbortedVersion\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\tR\aversion\x12\x1b\n" +
+	"\trun_count\x18\x02 \x01(\x05R\brunCount\x12\x17\n" +
+	"\arun_ids\x18\x03 \x03(\tR\x06runIds\x12\x1b\n" +
+	"\tjob_count\x18\x04 \x01(\x05R\bjobCount\"\x85\x01\n" +
 	"\x13InactiveDeclaration\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -1452,14 +1931,46 @@ const file_baton_v1_deployment_proto_rawDesc = "" +
 	"\x1aUnsetCurrentVersionRequest\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\"6\n" +
 	"\x1bUnsetCurrentVersionResponse\x12\x17\n" +
-	"\awas_set\x18\x01 \x01(\bR\x06wasSet2\x9b\x03\n" +
+	"\awas_set\x18\x01 \x01(\bR\x06wasSet\"]\n" +
+	"\x0fSetShareRequest\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\tR\x06source\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\tR\aversion\x12\x18\n" +
+	"\apercent\x18\x03 \x01(\x01R\apercent\"M\n" +
+	"\x10SetShareResponse\x12\x18\n" +
+	"\acurrent\x18\x01 \x01(\tR\acurrent\x12\x1f\n" +
+	"\vhas_workers\x18\x02 \x01(\bR\n" +
+	"hasWorkers\"C\n" +
+	"\x0fEndShareRequest\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\tR\x06source\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\tR\aversion\"0\n" +
+	"\x16CompareVersionsRequest\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\tR\x06source\"\x92\x01\n" +
+	"\x11VersionComparison\x120\n" +
+	"\x05since\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x1d\n" +
+	"\n" +
+	"is_partial\x18\x02 \x01(\bR\tisPartial\x12,\n" +
+	"\x04rows\x18\x03 \x03(\v2\x18.baton.v1.VersionFiguresR\x04rows\"\xdd\x01\n" +
+	"\x0eVersionFigures\x12\x12\n" +
+	"\x04task\x18\x01 \x01(\tR\x04task\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\tR\aversion\x12#\n" +
+	"\rattempt_count\x18\x03 \x01(\x05R\fattemptCount\x12!\n" +
+	"\ffailed_count\x18\x04 \x01(\x05R\vfailedCount\x12 \n" +
+	"\tmedian_ms\x18\x05 \x01(\x01H\x00R\bmedianMs\x88\x01\x01\x12\x1a\n" +
+	"\x06p95_ms\x18\x06 \x01(\x01H\x01R\x05p95Ms\x88\x01\x01B\f\n" +
+	"\n" +
+	"_median_msB\t\n" +
+	"\a_p95_ms2\xae\x05\n" +
 	"\x11DeploymentService\x12B\n" +
 	"\x04List\x12 .baton.v1.ListDeploymentsRequest\x1a\x18.baton.v1.DeploymentList\x12D\n" +
 	"\x05Check\x12 .baton.v1.CheckDeploymentRequest\x1a\x19.baton.v1.DeploymentCheck\x12H\n" +
 	"\x05Reset\x12\x1e.baton.v1.ResetOverrideRequest\x1a\x1f.baton.v1.ResetOverrideResponse\x12U\n" +
 	"\n" +
 	"SetCurrent\x12\".baton.v1.SetCurrentVersionRequest\x1a#.baton.v1.SetCurrentVersionResponse\x12[\n" +
-	"\fUnsetCurrent\x12$.baton.v1.UnsetCurrentVersionRequest\x1a%.baton.v1.UnsetCurrentVersionResponseB$Z\"baton.invalid/baton.git/go/batonpbb\x06proto3"
+	"\fUnsetCurrent\x12$.baton.v1.UnsetCurrentVersionRequest\x1a%.baton.v1.UnsetCurrentVersionResponse\x12>\n" +
+	"\x05Share\x12\x19.baton.v1.SetShareRequest\x1a\x1a.baton.v1.SetShareResponse\x12I\n" +
+	"\aPromote\x12\x19.baton.v1.EndShareRequest\x1a#.baton.v1.SetCurrentVersionResponse\x12<\n" +
+	"\x05Abort\x12\x19.baton.v1.EndShareRequest\x1a\x18.baton.v1.AbortedVersion\x12H\n" +
+	"\aCompare\x12 .baton.v1.CompareVersionsRequest\x1a\x1b.baton.v1.VersionComparisonB$Z\"baton.invalid/baton.git/go/batonpbb\x06proto3"
 
 var (
 	file_baton_v1_deployment_proto_rawDescOnce sync.Once
@@ -1473,65 +1984,83 @@ func file_baton_v1_deployment_proto_rawDescGZIP() []byte {
 	return file_baton_v1_deployment_proto_rawDescData
 }
 
-var file_baton_v1_deployment_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_baton_v1_deployment_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_baton_v1_deployment_proto_goTypes = []any{
 	(*ListDeploymentsRequest)(nil),      // 0: baton.v1.ListDeploymentsRequest
 	(*DeploymentList)(nil),              // 1: baton.v1.DeploymentList
 	(*CurrentVersion)(nil),              // 2: baton.v1.CurrentVersion
-	(*InactiveDeclaration)(nil),         // 3: baton.v1.InactiveDeclaration
-	(*DeployedManifest)(nil),            // 4: baton.v1.DeployedManifest
-	(*DeployedWorker)(nil),              // 5: baton.v1.DeployedWorker
-	(*FunctionVersion)(nil),             // 6: baton.v1.FunctionVersion
-	(*DeploymentNote)(nil),              // 7: baton.v1.DeploymentNote
-	(*DeclarationOverride)(nil),         // 8: baton.v1.DeclarationOverride
-	(*DeclarationChange)(nil),           // 9: baton.v1.DeclarationChange
-	(*FieldChange)(nil),                 // 10: baton.v1.FieldChange
-	(*CheckDeploymentRequest)(nil),      // 11: baton.v1.CheckDeploymentRequest
-	(*DeploymentCheck)(nil),             // 12: baton.v1.DeploymentCheck
-	(*DeploymentDanger)(nil),            // 13: baton.v1.DeploymentDanger
-	(*ResetOverrideRequest)(nil),        // 14: baton.v1.ResetOverrideRequest
-	(*ResetOverrideResponse)(nil),       // 15: baton.v1.ResetOverrideResponse
-	(*SetCurrentVersionRequest)(nil),    // 16: baton.v1.SetCurrentVersionRequest
-	(*SetCurrentVersionResponse)(nil),   // 17: baton.v1.SetCurrentVersionResponse
-	(*UnsetCurrentVersionRequest)(nil),  // 18: baton.v1.UnsetCurrentVersionRequest
-	(*UnsetCurrentVersionResponse)(nil), // 19: baton.v1.UnsetCurrentVersionResponse
-	(*timestamppb.Timestamp)(nil),       // 20: google.protobuf.Timestamp
-	(*TaskDefinition)(nil),              // 21: baton.v1.TaskDefinition
-	(*Manifest)(nil),                    // 22: baton.v1.Manifest
+	(*AbortedVersion)(nil),              // 3: baton.v1.AbortedVersion
+	(*InactiveDeclaration)(nil),         // 4: baton.v1.InactiveDeclaration
+	(*DeployedManifest)(nil),            // 5: baton.v1.DeployedManifest
+	(*DeployedWorker)(nil),              // 6: baton.v1.DeployedWorker
+	(*FunctionVersion)(nil),             // 7: baton.v1.FunctionVersion
+	(*DeploymentNote)(nil),              // 8: baton.v1.DeploymentNote
+	(*DeclarationOverride)(nil),         // 9: baton.v1.DeclarationOverride
+	(*DeclarationChange)(nil),           // 10: baton.v1.DeclarationChange
+	(*FieldChange)(nil),                 // 11: baton.v1.FieldChange
+	(*CheckDeploymentRequest)(nil),      // 12: baton.v1.CheckDeploymentRequest
+	(*DeploymentCheck)(nil),             // 13: baton.v1.DeploymentCheck
+	(*DeploymentDanger)(nil),            // 14: baton.v1.DeploymentDanger
+	(*ResetOverrideRequest)(nil),        // 15: baton.v1.ResetOverrideRequest
+	(*ResetOverrideResponse)(nil),       // 16: baton.v1.ResetOverrideResponse
+	(*SetCurrentVersionRequest)(nil),    // 17: baton.v1.SetCurrentVersionRequest
+	(*SetCurrentVersionResponse)(nil),   // 18: baton.v1.SetCurrentVersionResponse
+	(*UnsetCurrentVersionRequest)(nil),  // 19: baton.v1.UnsetCurrentVersionRequest
+	(*UnsetCurrentVersionResponse)(nil), // 20: baton.v1.UnsetCurrentVersionResponse
+	(*SetShareRequest)(nil),             // 21: baton.v1.SetShareRequest
+	(*SetShareResponse)(nil),            // 22: baton.v1.SetShareResponse
+	(*EndShareRequest)(nil),             // 23: baton.v1.EndShareRequest
+	(*CompareVersionsRequest)(nil),      // 24: baton.v1.CompareVersionsRequest
+	(*VersionComparison)(nil),           // 25: baton.v1.VersionComparison
+	(*VersionFigures)(nil),              // 26: baton.v1.VersionFigures
+	(*timestamppb.Timestamp)(nil),       // 27: google.protobuf.Timestamp
+	(*TaskDefinition)(nil),              // 28: baton.v1.TaskDefinition
+	(*Manifest)(nil),                    // 29: baton.v1.Manifest
 }
 var file_baton_v1_deployment_proto_depIdxs = []int32{
-	4,  // 0: baton.v1.DeploymentList.manifests:type_name -> baton.v1.DeployedManifest
-	6,  // 1: baton.v1.DeploymentList.functions:type_name -> baton.v1.FunctionVersion
-	7,  // 2: baton.v1.DeploymentList.notes:type_name -> baton.v1.DeploymentNote
-	8,  // 3: baton.v1.DeploymentList.overrides:type_name -> baton.v1.DeclarationOverride
+	5,  // 0: baton.v1.DeploymentList.manifests:type_name -> baton.v1.DeployedManifest
+	7,  // 1: baton.v1.DeploymentList.functions:type_name -> baton.v1.FunctionVersion
+	8,  // 2: baton.v1.DeploymentList.notes:type_name -> baton.v1.DeploymentNote
+	9,  // 3: baton.v1.DeploymentList.overrides:type_name -> baton.v1.DeclarationOverride
 	2,  // 4: baton.v1.DeploymentList.current_versions:type_name -> baton.v1.CurrentVersion
-	3,  // 5: baton.v1.DeploymentList.inactive:type_name -> baton.v1.InactiveDeclaration
-	20, // 6: baton.v1.CurrentVersion.at:type_name -> google.protobuf.Timestamp
-	20, // 7: baton.v1.InactiveDeclaration.since:type_name -> google.protobuf.Timestamp
-	20, // 8: baton.v1.DeployedManifest.created_at:type_name -> google.protobuf.Timestamp
-	5,  // 9: baton.v1.DeployedManifest.workers:type_name -> baton.v1.DeployedWorker
-	9,  // 10: baton.v1.DeployedManifest.differences:type_name -> baton.v1.DeclarationChange
-	20, // 11: baton.v1.DeclarationOverride.at:type_name -> google.protobuf.Timestamp
-	10, // 12: baton.v1.DeclarationChange.fields:type_name -> baton.v1.FieldChange
-	21, // 13: baton.v1.CheckDeploymentRequest.definitions:type_name -> baton.v1.TaskDefinition
-	22, // 14: baton.v1.CheckDeploymentRequest.manifest:type_name -> baton.v1.Manifest
-	9,  // 15: baton.v1.DeploymentCheck.changes:type_name -> baton.v1.DeclarationChange
-	13, // 16: baton.v1.DeploymentCheck.dangers:type_name -> baton.v1.DeploymentDanger
-	0,  // 17: baton.v1.DeploymentService.List:input_type -> baton.v1.ListDeploymentsRequest
-	11, // 18: baton.v1.DeploymentService.Check:input_type -> baton.v1.CheckDeploymentRequest
-	14, // 19: baton.v1.DeploymentService.Reset:input_type -> baton.v1.ResetOverrideRequest
-	16, // 20: baton.v1.DeploymentService.SetCurrent:input_type -> baton.v1.SetCurrentVersionRequest
-	18, // 21: baton.v1.DeploymentService.UnsetCurrent:input_type -> baton.v1.UnsetCurrentVersionRequest
-	1,  // 22: baton.v1.DeploymentService.List:output_type -> baton.v1.DeploymentList
-	12, // 23: baton.v1.DeploymentService.Check:output_type -> baton.v1.DeploymentCheck
-	15, // 24: baton.v1.DeploymentService.Reset:output_type -> baton.v1.ResetOverrideResponse
-	17, // 25: baton.v1.DeploymentService.SetCurrent:output_type -> baton.v1.SetCurrentVersionResponse
-	19, // 26: baton.v1.DeploymentService.UnsetCurrent:output_type -> baton.v1.UnsetCurrentVersionResponse
-	22, // [22:27] is the sub-list for method output_type
-	17, // [17:22] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	4,  // 5: baton.v1.DeploymentList.inactive:type_name -> baton.v1.InactiveDeclaration
+	27, // 6: baton.v1.CurrentVersion.at:type_name -> google.protobuf.Timestamp
+	3,  // 7: baton.v1.CurrentVersion.aborted:type_name -> baton.v1.AbortedVersion
+	27, // 8: baton.v1.InactiveDeclaration.since:type_name -> google.protobuf.Timestamp
+	27, // 9: baton.v1.DeployedManifest.created_at:type_name -> google.protobuf.Timestamp
+	6,  // 10: baton.v1.DeployedManifest.workers:type_name -> baton.v1.DeployedWorker
+	10, // 11: baton.v1.DeployedManifest.differences:type_name -> baton.v1.DeclarationChange
+	27, // 12: baton.v1.DeclarationOverride.at:type_name -> google.protobuf.Timestamp
+	11, // 13: baton.v1.DeclarationChange.fields:type_name -> baton.v1.FieldChange
+	28, // 14: baton.v1.CheckDeploymentRequest.definitions:type_name -> baton.v1.TaskDefinition
+	29, // 15: baton.v1.CheckDeploymentRequest.manifest:type_name -> baton.v1.Manifest
+	10, // 16: baton.v1.DeploymentCheck.changes:type_name -> baton.v1.DeclarationChange
+	14, // 17: baton.v1.DeploymentCheck.dangers:type_name -> baton.v1.DeploymentDanger
+	27, // 18: baton.v1.VersionComparison.since:type_name -> google.protobuf.Timestamp
+	26, // 19: baton.v1.VersionComparison.rows:type_name -> baton.v1.VersionFigures
+	0,  // 20: baton.v1.DeploymentService.List:input_type -> baton.v1.ListDeploymentsRequest
+	12, // 21: baton.v1.DeploymentService.Check:input_type -> baton.v1.CheckDeploymentRequest
+	15, // 22: baton.v1.DeploymentService.Reset:input_type -> baton.v1.ResetOverrideRequest
+	17, // 23: baton.v1.DeploymentService.SetCurrent:input_type -> baton.v1.SetCurrentVersionRequest
+	19, // 24: baton.v1.DeploymentService.UnsetCurrent:input_type -> baton.v1.UnsetCurrentVersionRequest
+	21, // 25: baton.v1.DeploymentService.Share:input_type -> baton.v1.SetShareRequest
+	23, // 26: baton.v1.DeploymentService.Promote:input_type -> baton.v1.EndShareRequest
+	23, // 27: baton.v1.DeploymentService.Abort:input_type -> baton.v1.EndShareRequest
+	24, // 28: baton.v1.DeploymentService.Compare:input_type -> baton.v1.CompareVersionsRequest
+	1,  // 29: baton.v1.DeploymentService.List:output_type -> baton.v1.DeploymentList
+	13, // 30: baton.v1.DeploymentService.Check:output_type -> baton.v1.DeploymentCheck
+	16, // 31: baton.v1.DeploymentService.Reset:output_type -> baton.v1.ResetOverrideResponse
+	18, // 32: baton.v1.DeploymentService.SetCurrent:output_type -> baton.v1.SetCurrentVersionResponse
+	20, // 33: baton.v1.DeploymentService.UnsetCurrent:output_type -> baton.v1.UnsetCurrentVersionResponse
+	22, // 34: baton.v1.DeploymentService.Share:output_type -> baton.v1.SetShareResponse
+	18, // 35: baton.v1.DeploymentService.Promote:output_type -> baton.v1.SetCurrentVersionResponse
+	3,  // 36: baton.v1.DeploymentService.Abort:output_type -> baton.v1.AbortedVersion
+	25, // 37: baton.v1.DeploymentService.Compare:output_type -> baton.v1.VersionComparison
+	29, // [29:38] is the sub-list for method output_type
+	20, // [20:29] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_baton_v1_deployment_proto_init() }
@@ -1540,19 +2069,21 @@ func file_baton_v1_deployment_proto_init() {
 		return
 	}
 	file_baton_v1_worker_proto_init()
-	file_baton_v1_deployment_proto_msgTypes[6].OneofWrappers = []any{}
+	file_baton_v1_deployment_proto_msgTypes[2].OneofWrappers = []any{}
 	file_baton_v1_deployment_proto_msgTypes[7].OneofWrappers = []any{}
 	file_baton_v1_deployment_proto_msgTypes[8].OneofWrappers = []any{}
-	file_baton_v1_deployment_proto_msgTypes[10].OneofWrappers = []any{}
+	file_baton_v1_deployment_proto_msgTypes[9].OneofWrappers = []any{}
 	file_baton_v1_deployment_proto_msgTypes[11].OneofWrappers = []any{}
-	file_baton_v1_deployment_proto_msgTypes[14].OneofWrappers = []any{}
+	file_baton_v1_deployment_proto_msgTypes[12].OneofWrappers = []any{}
+	file_baton_v1_deployment_proto_msgTypes[15].OneofWrappers = []any{}
+	file_baton_v1_deployment_proto_msgTypes[26].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_baton_v1_deployment_proto_rawDesc), len(file_baton_v1_deployment_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   20,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -26,6 +26,10 @@ const (
 	DeploymentService_Reset_FullMethodName        = "/baton.v1.DeploymentService/Reset"
 	DeploymentService_SetCurrent_FullMethodName   = "/baton.v1.DeploymentService/SetCurrent"
 	DeploymentService_UnsetCurrent_FullMethodName = "/baton.v1.DeploymentService/UnsetCurrent"
+	DeploymentService_Share_FullMethodName        = "/baton.v1.DeploymentService/Share"
+	DeploymentService_Promote_FullMethodName      = "/baton.v1.DeploymentService/Promote"
+	DeploymentService_Abort_FullMethodName        = "/baton.v1.DeploymentService/Abort"
+	DeploymentService_Compare_FullMethodName      = "/baton.v1.DeploymentService/Compare"
 )
 
 // DeploymentServiceClient is the client API for DeploymentService service.
@@ -42,6 +46,14 @@ type DeploymentServiceClient interface {
 	SetCurrent(ctx context.Context, in *SetCurrentVersionRequest, opts ...grpc.CallOption) (*SetCurrentVersionResponse, error)
 	// Lets the newest running version apply again. Safe to repeat.
 	UnsetCurrent(ctx context.Context, in *UnsetCurrentVersionRequest, opts ...grpc.CallOption) (*UnsetCurrentVersionResponse, error)
+	// Gives one version a share of the new work, and the current version the rest. Safe to repeat.
+	Share(ctx context.Context, in *SetShareRequest, opts ...grpc.CallOption) (*SetShareResponse, error)
+	// Makes the version with the share current, and gives it all work. Safe to repeat.
+	Promote(ctx context.Context, in *EndShareRequest, opts ...grpc.CallOption) (*SetCurrentVersionResponse, error)
+	// Ends a share. Its version keeps its unfinished runs, and gets no other work. Safe to repeat.
+	Abort(ctx context.Context, in *EndShareRequest, opts ...grpc.CallOption) (*AbortedVersion, error)
+	// The attempts of an application's versions, for the jobs created since its latest share began.
+	Compare(ctx context.Context, in *CompareVersionsRequest, opts ...grpc.CallOption) (*VersionComparison, error)
 }
 
 type deploymentServiceClient struct {
@@ -102,6 +114,46 @@ func (c *deploymentServiceClient) UnsetCurrent(ctx context.Context, in *UnsetCur
 	return out, nil
 }
 
+func (c *deploymentServiceClient) Share(ctx context.Context, in *SetShareRequest, opts ...grpc.CallOption) (*SetShareResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SetShareResponse)
+	err := c.cc.Invoke(ctx, DeploymentService_Share_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *deploymentServiceClient) Promote(ctx context.Context, in *EndShareRequest, opts ...grpc.CallOption) (*SetCurrentVersionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SetCurrentVersionResponse)
+	err := c.cc.Invoke(ctx, DeploymentService_Promote_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *deploymentServiceClient) Abort(ctx context.Context, in *EndShareRequest, opts ...grpc.CallOption) (*AbortedVersion, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AbortedVersion)
+	err := c.cc.Invoke(ctx, DeploymentService_Abort_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *deploymentServiceClient) Compare(ctx context.Context, in *CompareVersionsRequest, opts ...grpc.CallOption) (*VersionComparison, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(VersionComparison)
+	err := c.cc.Invoke(ctx, DeploymentService_Compare_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // DeploymentServiceServer is the server API for DeploymentService service.
 // All implementations must embed UnimplementedDeploymentServiceServer
 // for forward compatibility.
@@ -116,6 +168,14 @@ type DeploymentServiceServer interface {
 	SetCurrent(context.Context, *SetCurrentVersionRequest) (*SetCurrentVersionResponse, error)
 	// Lets the newest running version apply again. Safe to repeat.
 	UnsetCurrent(context.Context, *UnsetCurrentVersionRequest) (*UnsetCurrentVersionResponse, error)
+	// Gives one version a share of the new work, and the current version the rest. Safe to repeat.
+	Share(context.Context, *SetShareRequest) (*SetShareResponse, error)
+	// Makes the version with the share current, and gives it all work. Safe to repeat.
+	Promote(context.Context, *EndShareRequest) (*SetCurrentVersionResponse, error)
+	// Ends a share. Its version keeps its unfinished runs, and gets no other work. Safe to repeat.
+	Abort(context.Context, *EndShareRequest) (*AbortedVersion, error)
+	// The attempts of an application's versions, for the jobs created since its latest share began.
+	Compare(context.Context, *CompareVersionsRequest) (*VersionComparison, error)
 	mustEmbedUnimplementedDeploymentServiceServer()
 }
 
@@ -140,6 +200,18 @@ func (UnimplementedDeploymentServiceServer) SetCurrent(context.Context, *SetCurr
 }
 func (UnimplementedDeploymentServiceServer) UnsetCurrent(context.Context, *UnsetCurrentVersionRequest) (*UnsetCurrentVersionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method UnsetCurrent not implemented")
+}
+func (UnimplementedDeploymentServiceServer) Share(context.Context, *SetShareRequest) (*SetShareResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Share not implemented")
+}
+func (UnimplementedDeploymentServiceServer) Promote(context.Context, *EndShareRequest) (*SetCurrentVersionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Promote not implemented")
+}
+func (UnimplementedDeploymentServiceServer) Abort(context.Context, *EndShareRequest) (*AbortedVersion, error) {
+	return nil, status.Error(codes.Unimplemented, "method Abort not implemented")
+}
+func (UnimplementedDeploymentServiceServer) Compare(context.Context, *CompareVersionsRequest) (*VersionComparison, error) {
+	return nil, status.Error(codes.Unimplemented, "method Compare not implemented")
 }
 func (UnimplementedDeploymentServiceServer) mustEmbedUnimplementedDeploymentServiceServer() {}
 func (UnimplementedDeploymentServiceServer) testEmbeddedByValue()                           {}
@@ -252,6 +324,78 @@ func _DeploymentService_UnsetCurrent_Handler(srv interface{}, ctx context.Contex
 	return interceptor(ctx, in, info, handler)
 }
 
+func _DeploymentService_Share_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetShareRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DeploymentServiceServer).Share(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DeploymentService_Share_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DeploymentServiceServer).Share(ctx, req.(*SetShareRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _DeploymentService_Promote_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(EndShareRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DeploymentServiceServer).Promote(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DeploymentService_Promote_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DeploymentServiceServer).Promote(ctx, req.(*EndShareRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _DeploymentService_Abort_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(EndShareRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DeploymentServiceServer).Abort(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DeploymentService_Abort_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DeploymentServiceServer).Abort(ctx, req.(*EndShareRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _DeploymentService_Compare_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CompareVersionsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DeploymentServiceServer).Compare(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: DeploymentService_Compare_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DeploymentServiceServer).Compare(ctx, req.(*CompareVersionsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // DeploymentService_ServiceDesc is the grpc.ServiceDesc for DeploymentService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -278,6 +422,22 @@ var DeploymentService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "UnsetCurrent",
 			Handler:    _DeploymentService_UnsetCurrent_Handler,
+		},
+		{
+			MethodName: "Share",
+			Handler:    _DeploymentService_Share_Handler,
+		},
+		{
+			MethodName: "Promote",
+			Handler:    _DeploymentService_Promote_Handler,
+		},
+		{
+			MethodName: "Abort",
+			Handler:    _DeploymentService_Abort_Handler,
+		},
+		{
+			MethodName: "Compare",
+			Handler:    _DeploymentService_Compare_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

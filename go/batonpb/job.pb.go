@@ -1971,12 +1971,14 @@ type Attempt struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Attempt int32                  `protobuf:"varint,1,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	// "" while it runs; then succeeded, retry, failed, snoozed, cancelled, timed_out, lost.
-	Outcome       string                 `protobuf:"bytes,2,opt,name=outcome,proto3" json:"outcome,omitempty"`
-	Worker        string                 `protobuf:"bytes,3,opt,name=worker,proto3" json:"worker,omitempty"`
-	LeasedAt      *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=leased_at,json=leasedAt,proto3" json:"leased_at,omitempty"`
-	StartedAt     *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
-	FinishedAt    *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=finished_at,json=finishedAt,proto3" json:"finished_at,omitempty"`
-	Error         *JobError              `protobuf:"bytes,7,opt,name=error,proto3" json:"error,omitempty"`
+	Outcome    string                 `protobuf:"bytes,2,opt,name=outcome,proto3" json:"outcome,omitempty"`
+	Worker     string                 `protobuf:"bytes,3,opt,name=worker,proto3" json:"worker,omitempty"`
+	LeasedAt   *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=leased_at,json=leasedAt,proto3" json:"leased_at,omitempty"`
+	StartedAt  *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
+	FinishedAt *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=finished_at,json=finishedAt,proto3" json:"finished_at,omitempty"`
+	Error      *JobError              `protobuf:"bytes,7,opt,name=error,proto3" json:"error,omitempty"`
+	// The version of its worker's application, or else the code version.
+	Version       *string `protobuf:"bytes,8,opt,name=version,proto3,oneof" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2058,6 +2060,13 @@ func (x *Attempt) GetError() *JobError {
 		return x.Error
 	}
 	return nil
+}
+
+func (x *Attempt) GetVersion() string {
+	if x != nil && x.Version != nil {
+		return *x.Version
+	}
+	return ""
 }
 
 type GetJobRequest struct {
@@ -2498,7 +2507,9 @@ type JobFilter struct {
 	// A change refuses a filter without conditions, unless this is true. Conditions still apply, and reads ignore it.
 	All *bool `protobuf:"varint,12,opt,name=all,proto3,oneof" json:"all,omitempty"`
 	// True: only unfinished jobs that have had a failed or lost attempt, in any state. False: only the others.
-	IsRetrying    *bool `protobuf:"varint,13,opt,name=is_retrying,json=isRetrying,proto3,oneof" json:"is_retrying,omitempty"`
+	IsRetrying *bool `protobuf:"varint,13,opt,name=is_retrying,json=isRetrying,proto3,oneof" json:"is_retrying,omitempty"`
+	// Only jobs with an attempt on a worker of this application version.
+	Version       *string `protobuf:"bytes,14,opt,name=version,proto3,oneof" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2622,6 +2633,13 @@ func (x *JobFilter) GetIsRetrying() bool {
 		return *x.IsRetrying
 	}
 	return false
+}
+
+func (x *JobFilter) GetVersion() string {
+	if x != nil && x.Version != nil {
+		return *x.Version
+	}
+	return ""
 }
 
 type CountJobsRequest struct {
@@ -4456,7 +4474,7 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"\bJobError\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x14\n" +
-	"\x05stack\x18\x03 \x01(\tR\x05stack\"\xb0\x02\n" +
+	"\x05stack\x18\x03 \x01(\tR\x05stack\"\xdb\x02\n" +
 	"\aAttempt\x12\x18\n" +
 	"\aattempt\x18\x01 \x01(\x05R\aattempt\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\tR\aoutcome\x12\x16\n" +
@@ -4466,7 +4484,10 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"started_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x12;\n" +
 	"\vfinished_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"finishedAt\x12(\n" +
-	"\x05error\x18\a \x01(\v2\x12.baton.v1.JobErrorR\x05error\"&\n" +
+	"\x05error\x18\a \x01(\v2\x12.baton.v1.JobErrorR\x05error\x12\x1d\n" +
+	"\aversion\x18\b \x01(\tH\x00R\aversion\x88\x01\x01B\n" +
+	"\n" +
+	"\b_version\"&\n" +
 	"\rGetJobRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\"\xd2\x01\n" +
 	"\x0eFindJobRequest\x12\x12\n" +
@@ -4498,7 +4519,7 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"\x11ChangeJobResponse\")\n" +
 	"\x10DeleteJobRequest\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\"\x13\n" +
-	"\x11DeleteJobResponse\"\xe6\x04\n" +
+	"\x11DeleteJobResponse\"\x91\x05\n" +
 	"\tJobFilter\x12\x16\n" +
 	"\x06states\x18\x01 \x03(\tR\x06states\x12\x19\n" +
 	"\x05queue\x18\x02 \x01(\tH\x00R\x05queue\x88\x01\x01\x12\x17\n" +
@@ -4515,7 +4536,8 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"\tid_prefix\x18\v \x01(\tH\x04R\bidPrefix\x88\x01\x01\x12\x15\n" +
 	"\x03all\x18\f \x01(\bH\x05R\x03all\x88\x01\x01\x12$\n" +
 	"\vis_retrying\x18\r \x01(\bH\x06R\n" +
-	"isRetrying\x88\x01\x01B\b\n" +
+	"isRetrying\x88\x01\x01\x12\x1d\n" +
+	"\aversion\x18\x0e \x01(\tH\aR\aversion\x88\x01\x01B\b\n" +
 	"\x06_queueB\a\n" +
 	"\x05_taskB\x06\n" +
 	"\x04_tagB\r\n" +
@@ -4523,7 +4545,9 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"\n" +
 	"_id_prefixB\x06\n" +
 	"\x04_allB\x0e\n" +
-	"\f_is_retrying\"{\n" +
+	"\f_is_retryingB\n" +
+	"\n" +
+	"\b_version\"{\n" +
 	"\x10CountJobsRequest\x12+\n" +
 	"\x06filter\x18\x01 \x01(\v2\x13.baton.v1.JobFilterR\x06filter\x12(\n" +
 	"\rinclude_kinds\x18\x02 \x01(\bH\x00R\fincludeKinds\x88\x01\x01B\x10\n" +
@@ -4904,6 +4928,7 @@ func file_baton_v1_job_proto_init() {
 	file_baton_v1_job_proto_msgTypes[18].OneofWrappers = []any{}
 	file_baton_v1_job_proto_msgTypes[19].OneofWrappers = []any{}
 	file_baton_v1_job_proto_msgTypes[21].OneofWrappers = []any{}
+	file_baton_v1_job_proto_msgTypes[24].OneofWrappers = []any{}
 	file_baton_v1_job_proto_msgTypes[26].OneofWrappers = []any{}
 	file_baton_v1_job_proto_msgTypes[27].OneofWrappers = []any{}
 	file_baton_v1_job_proto_msgTypes[28].OneofWrappers = []any{}

@@ -79,6 +79,10 @@ deployments reset task copy
 deployments list
 deployments set-current unknown 1
 deployments unset-current unknown
+deployments share unknown 2 5%
+deployments compare unknown
+deployments promote unknown 2
+deployments abort unknown 2
 namespaces
 homes assign shop east
 homes list

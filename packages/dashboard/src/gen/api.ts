@@ -106,6 +106,8 @@ export type Attempt = {
   /** null while the attempt runs. */
   readonly outcome: "succeeded" | "retry" | "failed" | "snoozed" | "cancelled" | "timed_out" | "lost" | null;
   readonly worker: string | null;
+  /** The `version` of its worker, or else the code version. */
+  readonly version: string | null;
   readonly leasedAt: string | null;
   readonly startedAt: string | null;
   readonly finishedAt: string | null;
@@ -157,6 +159,8 @@ export type BulkChange = {
     readonly errorCode?: string | null;
     /** True: only unfinished jobs that have had a failed or lost attempt, in any state. False: only the others. */
     readonly isRetrying?: boolean | null;
+    /** Only jobs with an attempt on a worker of this application version. */
+    readonly version?: string | null;
     readonly finishedAfter?: string | null;
     readonly finishedBefore?: string | null;
   };
@@ -213,6 +217,8 @@ export type BulkChangeWithJobs = {
     readonly errorCode?: string | null;
     /** True: only unfinished jobs that have had a failed or lost attempt, in any state. False: only the others. */
     readonly isRetrying?: boolean | null;
+    /** Only jobs with an attempt on a worker of this application version. */
+    readonly version?: string | null;
     readonly finishedAfter?: string | null;
     readonly finishedBefore?: string | null;
   };
@@ -414,6 +420,20 @@ export type DeploymentList = {
     readonly command: string;
     readonly by: string;
     readonly at: string;
+    /** It gets all work outside of a share. False: the workers of any version get jobs. */
+    readonly routesWork: boolean;
+    /** The version with a share of the new work. */
+    readonly shareVersion: string | null;
+    readonly sharePercent: number | null;
+    readonly aborted: readonly ({
+      readonly version: string;
+      /** The unfinished runs that it keeps. Up to 10,000. */
+      readonly runCount: number;
+      /** The oldest 20. Empty without `runs:read`. */
+      readonly runIds: readonly (string)[];
+      /** Other unfinished jobs, of tasks that the current version lacks. Up to 10,000. Its workers can stop when both counts are 0. */
+      readonly jobCount: number;
+    })[];
   })[];
   /** Declarations that have left the code, and continue if they return. At most 1,000 of each kind. */
   readonly inactive: readonly ({
@@ -2137,6 +2157,23 @@ export type UnresolvedPage = {
     readonly workflow: string;
   })[];
   readonly nextCursor: string | null;
+};
+
+/** The attempts of an application's versions, for the jobs created since its latest share began. */
+export type VersionComparison = {
+  readonly since: string | null;
+  /** Only the newest 50,000 jobs of the namespace were read. */
+  readonly isPartial: boolean;
+  readonly rows: readonly ({
+    readonly task: string;
+    readonly version: string;
+    /** Ended attempts, without snoozed and cancelled ones. */
+    readonly attemptCount: number;
+    /** Those that failed, timed out or were lost. */
+    readonly failedCount: number;
+    readonly medianMs: number | null;
+    readonly p95Ms: number | null;
+  })[];
 };
 
 /** Turns signed HTTP requests into jobs, runs or signals. */

@@ -44,6 +44,25 @@ export interface Deployments {
   setCurrent(source: string, version: string): Promise<{ readonly hasWorkers: boolean }>;
   /** Lets the newest running version apply again. */
   unsetCurrent(source: string): Promise<{ readonly wasSet: boolean }>;
+  /**
+   * Gives one version a share of the new jobs and runs. The current version gets the rest, and its declarations stay in force. If no
+   * version is set as current, the only other running one becomes current.
+   *
+   * @param version its workers need not have connected yet
+   * @param percent 0 to 100
+   * @throws BatonError change_refused
+   */
+  share(
+    source: string,
+    version: string,
+    percent: number,
+  ): Promise<{ readonly current: string; readonly hasWorkers: boolean }>;
+  /** Makes the version with the share current, and gives it all work. @throws BatonError change_refused */
+  promote(source: string, version: string): Promise<{ readonly hasWorkers: boolean }>;
+  /** Ends a share. Its version keeps its unfinished runs, and gets no other work. @throws BatonError change_refused */
+  abort(source: string, version: string): Promise<View<wire.AbortedVersion>>;
+  /** Attempts, failures and durations by task and version, for the jobs created since the application's latest share began. */
+  compare(source: string): Promise<View<wire.VersionComparison>>;
 }
 
 export function makeDeployments({ services: { deployments }, ask }: Calls): Deployments {
@@ -64,5 +83,9 @@ export function makeDeployments({ services: { deployments }, ask }: Calls): Depl
     reset: (kind, name) => ask(deployments.reset, { kind, name }),
     setCurrent: (source, version) => ask(deployments.setCurrent, { source, version }),
     unsetCurrent: (source) => ask(deployments.unsetCurrent, { source }),
+    share: (source, version, percent) => ask(deployments.share, { source, version, percent }),
+    promote: (source, version) => ask(deployments.promote, { source, version }),
+    abort: async (source, version) => toView(await ask(deployments.abort, { source, version })),
+    compare: async (source) => toView(await ask(deployments.compare, { source })),
   };
 }

@@ -16,6 +16,7 @@ const FIELDS = [
   "jobIds",
   "errorCode",
   "isRetrying",
+  "version",
   "finishedAfter",
   "finishedBefore",
 ];
@@ -61,6 +62,7 @@ export function toWireFilter(filter: JobFilter): WireJobFilter {
     jobIds: [...(filter.jobIds ?? [])],
     errorCode: filter.errorCode,
     isRetrying: filter.isRetrying,
+    version: filter.version,
     ...bounds,
   };
 }

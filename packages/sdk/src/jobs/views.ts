@@ -77,6 +77,8 @@ export interface JobFilter {
   readonly errorCode?: string | undefined;
   /** True: only unfinished jobs that have had a failed or lost attempt, in any state. False: only the others. */
   readonly isRetrying?: boolean | undefined;
+  /** Only jobs with an attempt on a worker of this application version. */
+  readonly version?: string | undefined;
   /** The two bounds of the finish time match only finished jobs. */
   readonly finishedAfter?: Date | string | undefined;
   readonly finishedBefore?: Date | string | undefined;

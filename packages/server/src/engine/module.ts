@@ -106,7 +106,13 @@ export async function engineModule(options: EngineOptions): Promise<Engine> {
   } = dispatch;
   const quotas = new Quotas(reads);
   await atStart(core, () =>
-    Promise.all([quotas.refreshOnce(), lanes.load(), workers.loadPaused(), flowWriter.passOnce()]),
+    Promise.all([
+      quotas.refreshOnce(),
+      lanes.load(),
+      workers.loadPaused(),
+      workers.loadRoutings(),
+      flowWriter.passOnce(),
+    ]),
   );
   let isRetired = false;
   const turnUnready = (): void => {

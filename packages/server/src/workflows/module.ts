@@ -62,6 +62,7 @@ import { rolloutNextEnded } from "./functions/store/function-rollout.ts";
 import type { Db } from "../db/sql.ts";
 import { workflowSection } from "./deployments/operations/workflow-section.ts";
 import { RUN_DELETIONS } from "./runs/operations/run-deletions.ts";
+import { drawRun } from "../engine/queues/domain/version-routing.ts";
 
 export const WORKFLOW_OPERATIONS = {
   ...WORKFLOWS,
@@ -121,6 +122,8 @@ export async function workflowModule(
       core.idleness.wake();
       deliveryHint.wake();
     },
+    drawShares: ({ namespaceId, workflow }) =>
+      drawRun(engine.lanes.routings(namespaceId), workflow, Math.random),
     knownTask: (namespaceId, name) => engine.lanes.task(namespaceId, name),
     ensureLane: (...name) => engine.lanes.ensure(...name),
     mapInput: async (on, { kind, from }, template) =>

@@ -18,6 +18,7 @@ export const NO_PARTS: RunDependencies = {
   idempotencyMs: () => 24 * 60 * 60 * 1_000,
   awaitedReplies: new Map(),
   knownTask: () => undefined,
+  drawShares: () => undefined,
   ensureLane: () => Promise.resolve({ id: 0 }),
   readEnvironment: () => Promise.resolve([]),
   ...CONDUCTOR_TRANSLATIONS,

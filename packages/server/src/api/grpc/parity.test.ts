@@ -19,7 +19,7 @@ import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from "@bufbuild/pr
 import { SearchPage } from "../../app/domain/search-view.ts";
 import { Diagnosis, Loop } from "../../engine/risks/domain/health-view.ts";
 import { AuditEntry, Identity, Key, Role, Session } from "../../access/domain/access-view.ts";
-import { DeploymentList } from "../../app/domain/deployments/deployment-view.ts";
+import { DeploymentList, VersionComparison } from "../../app/domain/deployments/deployment-view.ts";
 import { ExplanationSchema } from "../../app/domain/explanation.ts";
 import { REFERS_TO, type SchemaNode } from "../../base/schema.ts";
 import { BulkChangeWithJobs } from "../../engine/changes/domain/bulk-change.ts";
@@ -67,6 +67,7 @@ const SCHEMAS_BY_MESSAGE: Readonly<Record<string, object>> = {
   Key,
   LogLine,
   DeploymentList,
+  VersionComparison,
   Diagnosis,
   UndeliveredItem,
   Loop,

@@ -4,6 +4,7 @@ import { AuditEntry, Identity, Key, Role, Session } from "../../access/domain/ac
 import {
   DeclarationOverride,
   DeploymentList,
+  VersionComparison,
 } from "../../app/domain/deployments/deployment-view.ts";
 import { ExplanationSchema } from "../../app/domain/explanation.ts";
 import { SearchPage } from "../../app/domain/search-view.ts";
@@ -107,6 +108,7 @@ export const SHARED_SCHEMAS: readonly TSchema[] = [
   Delivery,
   DeclarationOverride,
   DeploymentList,
+  VersionComparison,
   RiskSchema,
   Diagnosis,
   UndeliveredItem,

@@ -25,6 +25,7 @@ export interface FilterFlags {
   readonly createdBefore?: Date;
   readonly error?: string;
   readonly retrying?: boolean;
+  readonly sourceVersion?: string;
   readonly finishedAfter?: Date;
   readonly finishedBefore?: Date;
 }
@@ -51,6 +52,7 @@ export function withFilterOptions(command: Command, states: readonly JobState[])
     .option("--queue <name>", "only jobs of this queue")
     .option("--task <name>", "only jobs of this task")
     .option("--tag <tag>", "only jobs with this tag")
+    .option("--source-version <version>", "only jobs with an attempt on this application version")
     .option(
       "--created-after <time>",
       "only jobs submitted after this time, or within this age such as 15m",
@@ -88,6 +90,7 @@ export function filterOf(flags: FilterFlags): JobFilter {
     createdBefore: flags.createdBefore,
     errorCode: flags.error,
     isRetrying: flags.retrying,
+    version: flags.sourceVersion,
     finishedAfter: flags.finishedAfter,
     finishedBefore: flags.finishedBefore,
   });
@@ -111,6 +114,7 @@ export function filterText(flags: FilterFlags, kind: string): string {
     parts.push(`accepted before ${flags.createdBefore.toISOString()}`);
   }
   if (flags.error !== undefined) parts.push(`with error ${flags.error}`);
+  if (flags.sourceVersion !== undefined) parts.push(`tried on version ${flags.sourceVersion}`);
   if (flags.retrying !== undefined) parts.push(`that are ${flags.retrying ? "" : "not "}retrying`);
   if (flags.finishedAfter !== undefined) {
     parts.push(`ended after ${flags.finishedAfter.toISOString()}`);

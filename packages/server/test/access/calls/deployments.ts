@@ -5,7 +5,7 @@ import {
   TaskServiceService,
 } from "@baton/sdk/contract";
 
-import { again, named, nothing, rest, rpc, type Cases } from "./call.ts";
+import { again, named, nothing, rest, rpc, type Cases, type Renew } from "./call.ts";
 
 const CHANGES_OTHER_KINDS = [
   "queues:change",
@@ -13,6 +13,14 @@ const CHANGES_OTHER_KINDS = [
   "app_events:change",
   "schedules:change",
 ] as const;
+
+const CANARY = { source: "shop", version: "2" };
+const ofVersion = (version: string) => ({ param: () => ["shop", version] });
+/** The current version cannot change while another case has left a share. */
+const withoutShare: Renew = async ({ operations }) => {
+  await operations.currentVersionSet("shop", "1").catch(() => operations.shareAbort("shop", "2"));
+  return {};
+};
 
 export const DEPLOYMENT_CASES = {
   deploymentList: {
@@ -53,12 +61,41 @@ export const DEPLOYMENT_CASES = {
       }),
       rpc(DeploymentServiceService.setCurrent, () => ({ source: "shop", version: "1" })),
     ].map((call) => ({ ...call, alsoNeeds: CHANGES_OTHER_KINDS })),
+    renew: withoutShare,
   },
   currentVersionUnset: {
     changes: [
       rest("DELETE /api/v1/current-versions/{source}", named("shop")),
       rpc(DeploymentServiceService.unsetCurrent, () => ({ source: "shop" })),
     ].map((call) => ({ ...call, alsoNeeds: CHANGES_OTHER_KINDS })),
+    renew: withoutShare,
+  },
+  shareSet: {
+    changes: [
+      rest("PUT /api/v1/shares/{source}/{version}", { ...ofVersion("2"), body: { percent: 5 } }),
+      rpc(DeploymentServiceService.share, () => ({ ...CANARY, percent: 6 })),
+    ].map((call) => ({ ...call, alsoNeeds: CHANGES_OTHER_KINDS })),
+    renew: withoutShare,
+  },
+  shareAbort: {
+    changes: [
+      rest("POST /api/v1/shares/{source}/{version}/abort", ofVersion("2")),
+      rpc(DeploymentServiceService.abort, () => CANARY),
+    ].map((call) => ({ ...call, alsoNeeds: CHANGES_OTHER_KINDS })),
+    renew: ({ operations }) => again(operations.shareSet("shop", "2", 5)),
+  },
+  sharePromote: {
+    changes: [
+      rest("POST /api/v1/shares/{source}/{version}/promote", ofVersion("1")),
+      rpc(DeploymentServiceService.promote, () => ({ source: "shop", version: "1" })),
+    ].map((call) => ({ ...call, alsoNeeds: CHANGES_OTHER_KINDS })),
+    renew: withoutShare,
+  },
+  versionCompare: {
+    shows: [
+      rest("GET /api/v1/version-comparisons/{source}", named("shop")),
+      rpc(DeploymentServiceService.compare, () => ({ source: "shop" })),
+    ].map((call) => ({ ...call, alsoNeeds: ["jobs:read"] as const, sign: () => "attemptCount" })),
   },
   taskDelete: {
     changes: [

@@ -44,7 +44,26 @@ export interface CurrentVersion {
   /** The command that removes this choice. */
   command: string;
   by: string;
-  at: Date | undefined;
+  at:
+    | Date
+    | undefined;
+  /** It gets all work outside of a share. False: the workers of any version get jobs. */
+  routesWork: boolean;
+  /** The version with a share of the new work. */
+  shareVersion?: string | undefined;
+  sharePercent?: number | undefined;
+  aborted: AbortedVersion[];
+}
+
+/** A version whose share was aborted. Its workers can stop when both counts are 0. */
+export interface AbortedVersion {
+  version: string;
+  /** The unfinished runs that it keeps. Up to 10,000. */
+  runCount: number;
+  /** The oldest 20. Empty without runs:read. */
+  runIds: string[];
+  /** Other unfinished jobs, of tasks that the current version lacks. Up to 10,000. */
+  jobCount: number;
 }
 
 export interface InactiveDeclaration {
@@ -194,6 +213,52 @@ export interface UnsetCurrentVersionRequest {
 
 export interface UnsetCurrentVersionResponse {
   wasSet: boolean;
+}
+
+export interface SetShareRequest {
+  source: string;
+  /** A version or a code version. Its workers need not have connected yet. */
+  version: string;
+  /** 0 to 100. */
+  percent: number;
+}
+
+export interface SetShareResponse {
+  /** The version that gets the other work. */
+  current: string;
+  /** A worker of the version with the share takes jobs. */
+  hasWorkers: boolean;
+}
+
+export interface EndShareRequest {
+  source: string;
+  /** The version that has the share. */
+  version: string;
+}
+
+export interface CompareVersionsRequest {
+  source: string;
+}
+
+export interface VersionComparison {
+  /** Absent: the application has had no share. */
+  since:
+    | Date
+    | undefined;
+  /** Only the newest 50,000 jobs of the namespace were read. */
+  isPartial: boolean;
+  rows: VersionFigures[];
+}
+
+export interface VersionFigures {
+  task: string;
+  version: string;
+  /** Ended attempts, without snoozed and cancelled ones. */
+  attemptCount: number;
+  /** Those that failed, timed out or were lost. */
+  failedCount: number;
+  medianMs?: number | undefined;
+  p95Ms?: number | undefined;
 }
 
 function createBaseListDeploymentsRequest(): ListDeploymentsRequest {
@@ -355,7 +420,17 @@ export const DeploymentList: MessageFns<DeploymentList> = {
 };
 
 function createBaseCurrentVersion(): CurrentVersion {
-  return { source: "", version: "", command: "", by: "", at: undefined };
+  return {
+    source: "",
+    version: "",
+    command: "",
+    by: "",
+    at: undefined,
+    routesWork: false,
+    shareVersion: undefined,
+    sharePercent: undefined,
+    aborted: [],
+  };
 }
 
 export const CurrentVersion: MessageFns<CurrentVersion> = {
@@ -374,6 +449,18 @@ export const CurrentVersion: MessageFns<CurrentVersion> = {
     }
     if (message.at !== undefined) {
       Timestamp.encode(toTimestamp(message.at), writer.uint32(42).fork()).join();
+    }
+    if (message.routesWork !== false) {
+      writer.uint32(48).bool(message.routesWork);
+    }
+    if (message.shareVersion !== undefined) {
+      writer.uint32(58).string(message.shareVersion);
+    }
+    if (message.sharePercent !== undefined) {
+      writer.uint32(65).double(message.sharePercent);
+    }
+    for (const v of message.aborted ?? []) {
+      AbortedVersion.encode(v!, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -431,6 +518,38 @@ export const CurrentVersion: MessageFns<CurrentVersion> = {
             message.at = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.routesWork = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.shareVersion = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 65) {
+              break;
+            }
+
+            message.sharePercent = reader.double();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.aborted.push(AbortedVersion.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -453,6 +572,101 @@ export const CurrentVersion: MessageFns<CurrentVersion> = {
     message.command = object.command ?? "";
     message.by = object.by ?? "";
     message.at = object.at ?? undefined;
+    message.routesWork = object.routesWork ?? false;
+    message.shareVersion = object.shareVersion ?? undefined;
+    message.sharePercent = object.sharePercent ?? undefined;
+    message.aborted = object.aborted?.map((e) => AbortedVersion.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseAbortedVersion(): AbortedVersion {
+  return { version: "", runCount: 0, runIds: [], jobCount: 0 };
+}
+
+export const AbortedVersion: MessageFns<AbortedVersion> = {
+  encode(message: AbortedVersion, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.version !== "") {
+      writer.uint32(10).string(message.version);
+    }
+    if (message.runCount !== 0) {
+      writer.uint32(16).int32(message.runCount);
+    }
+    for (const v of message.runIds ?? []) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.jobCount !== 0) {
+      writer.uint32(32).int32(message.jobCount);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AbortedVersion {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAbortedVersion();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.version = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.runCount = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.runIds.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.jobCount = reader.int32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<AbortedVersion>, I>>(base?: I): AbortedVersion {
+    return AbortedVersion.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<AbortedVersion>, I>>(object: I): AbortedVersion {
+    const message = createBaseAbortedVersion();
+    message.version = object.version ?? "";
+    message.runCount = object.runCount ?? 0;
+    message.runIds = object.runIds?.map((e) => e) || [];
+    message.jobCount = object.jobCount ?? 0;
     return message;
   },
 };
@@ -1917,6 +2131,468 @@ export const UnsetCurrentVersionResponse: MessageFns<UnsetCurrentVersionResponse
   },
 };
 
+function createBaseSetShareRequest(): SetShareRequest {
+  return { source: "", version: "", percent: 0 };
+}
+
+export const SetShareRequest: MessageFns<SetShareRequest> = {
+  encode(message: SetShareRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.source !== "") {
+      writer.uint32(10).string(message.source);
+    }
+    if (message.version !== "") {
+      writer.uint32(18).string(message.version);
+    }
+    if (message.percent !== 0) {
+      writer.uint32(25).double(message.percent);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetShareRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetShareRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.source = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.version = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 25) {
+              break;
+            }
+
+            message.percent = reader.double();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SetShareRequest>, I>>(base?: I): SetShareRequest {
+    return SetShareRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetShareRequest>, I>>(object: I): SetShareRequest {
+    const message = createBaseSetShareRequest();
+    message.source = object.source ?? "";
+    message.version = object.version ?? "";
+    message.percent = object.percent ?? 0;
+    return message;
+  },
+};
+
+function createBaseSetShareResponse(): SetShareResponse {
+  return { current: "", hasWorkers: false };
+}
+
+export const SetShareResponse: MessageFns<SetShareResponse> = {
+  encode(message: SetShareResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.current !== "") {
+      writer.uint32(10).string(message.current);
+    }
+    if (message.hasWorkers !== false) {
+      writer.uint32(16).bool(message.hasWorkers);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetShareResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetShareResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.current = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.hasWorkers = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<SetShareResponse>, I>>(base?: I): SetShareResponse {
+    return SetShareResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<SetShareResponse>, I>>(object: I): SetShareResponse {
+    const message = createBaseSetShareResponse();
+    message.current = object.current ?? "";
+    message.hasWorkers = object.hasWorkers ?? false;
+    return message;
+  },
+};
+
+function createBaseEndShareRequest(): EndShareRequest {
+  return { source: "", version: "" };
+}
+
+export const EndShareRequest: MessageFns<EndShareRequest> = {
+  encode(message: EndShareRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.source !== "") {
+      writer.uint32(10).string(message.source);
+    }
+    if (message.version !== "") {
+      writer.uint32(18).string(message.version);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EndShareRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEndShareRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.source = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.version = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<EndShareRequest>, I>>(base?: I): EndShareRequest {
+    return EndShareRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<EndShareRequest>, I>>(object: I): EndShareRequest {
+    const message = createBaseEndShareRequest();
+    message.source = object.source ?? "";
+    message.version = object.version ?? "";
+    return message;
+  },
+};
+
+function createBaseCompareVersionsRequest(): CompareVersionsRequest {
+  return { source: "" };
+}
+
+export const CompareVersionsRequest: MessageFns<CompareVersionsRequest> = {
+  encode(message: CompareVersionsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.source !== "") {
+      writer.uint32(10).string(message.source);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CompareVersionsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCompareVersionsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.source = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<CompareVersionsRequest>, I>>(base?: I): CompareVersionsRequest {
+    return CompareVersionsRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<CompareVersionsRequest>, I>>(object: I): CompareVersionsRequest {
+    const message = createBaseCompareVersionsRequest();
+    message.source = object.source ?? "";
+    return message;
+  },
+};
+
+function createBaseVersionComparison(): VersionComparison {
+  return { since: undefined, isPartial: false, rows: [] };
+}
+
+export const VersionComparison: MessageFns<VersionComparison> = {
+  encode(message: VersionComparison, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.since !== undefined) {
+      Timestamp.encode(toTimestamp(message.since), writer.uint32(10).fork()).join();
+    }
+    if (message.isPartial !== false) {
+      writer.uint32(16).bool(message.isPartial);
+    }
+    for (const v of message.rows ?? []) {
+      VersionFigures.encode(v!, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VersionComparison {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVersionComparison();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.since = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isPartial = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.rows.push(VersionFigures.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<VersionComparison>, I>>(base?: I): VersionComparison {
+    return VersionComparison.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<VersionComparison>, I>>(object: I): VersionComparison {
+    const message = createBaseVersionComparison();
+    message.since = object.since ?? undefined;
+    message.isPartial = object.isPartial ?? false;
+    message.rows = object.rows?.map((e) => VersionFigures.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseVersionFigures(): VersionFigures {
+  return { task: "", version: "", attemptCount: 0, failedCount: 0, medianMs: undefined, p95Ms: undefined };
+}
+
+export const VersionFigures: MessageFns<VersionFigures> = {
+  encode(message: VersionFigures, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.task !== "") {
+      writer.uint32(10).string(message.task);
+    }
+    if (message.version !== "") {
+      writer.uint32(18).string(message.version);
+    }
+    if (message.attemptCount !== 0) {
+      writer.uint32(24).int32(message.attemptCount);
+    }
+    if (message.failedCount !== 0) {
+      writer.uint32(32).int32(message.failedCount);
+    }
+    if (message.medianMs !== undefined) {
+      writer.uint32(41).double(message.medianMs);
+    }
+    if (message.p95Ms !== undefined) {
+      writer.uint32(49).double(message.p95Ms);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): VersionFigures {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseVersionFigures();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.task = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.version = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.attemptCount = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.failedCount = reader.int32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 41) {
+              break;
+            }
+
+            message.medianMs = reader.double();
+            continue;
+          }
+          case 6: {
+            if (tag !== 49) {
+              break;
+            }
+
+            message.p95Ms = reader.double();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<VersionFigures>, I>>(base?: I): VersionFigures {
+    return VersionFigures.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<VersionFigures>, I>>(object: I): VersionFigures {
+    const message = createBaseVersionFigures();
+    message.task = object.task ?? "";
+    message.version = object.version ?? "";
+    message.attemptCount = object.attemptCount ?? 0;
+    message.failedCount = object.failedCount ?? 0;
+    message.medianMs = object.medianMs ?? undefined;
+    message.p95Ms = object.p95Ms ?? undefined;
+    return message;
+  },
+};
+
 export type DeploymentServiceDefinition = typeof DeploymentServiceDefinition;
 export const DeploymentServiceDefinition = {
   name: "DeploymentService",
@@ -1964,6 +2640,42 @@ export const DeploymentServiceDefinition = {
       requestType: UnsetCurrentVersionRequest as typeof UnsetCurrentVersionRequest,
       requestStream: false,
       responseType: UnsetCurrentVersionResponse as typeof UnsetCurrentVersionResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Gives one version a share of the new work, and the current version the rest. Safe to repeat. */
+    share: {
+      name: "Share",
+      requestType: SetShareRequest as typeof SetShareRequest,
+      requestStream: false,
+      responseType: SetShareResponse as typeof SetShareResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Makes the version with the share current, and gives it all work. Safe to repeat. */
+    promote: {
+      name: "Promote",
+      requestType: EndShareRequest as typeof EndShareRequest,
+      requestStream: false,
+      responseType: SetCurrentVersionResponse as typeof SetCurrentVersionResponse,
+      responseStream: false,
+      options: {},
+    },
+    /** Ends a share. Its version keeps its unfinished runs, and gets no other work. Safe to repeat. */
+    abort: {
+      name: "Abort",
+      requestType: EndShareRequest as typeof EndShareRequest,
+      requestStream: false,
+      responseType: AbortedVersion as typeof AbortedVersion,
+      responseStream: false,
+      options: {},
+    },
+    /** The attempts of an application's versions, for the jobs created since its latest share began. */
+    compare: {
+      name: "Compare",
+      requestType: CompareVersionsRequest as typeof CompareVersionsRequest,
+      requestStream: false,
+      responseType: VersionComparison as typeof VersionComparison,
       responseStream: false,
       options: {},
     },
@@ -2029,6 +2741,48 @@ export const DeploymentServiceService = {
       Buffer.from(UnsetCurrentVersionResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): UnsetCurrentVersionResponse => UnsetCurrentVersionResponse.decode(value),
   },
+  /** Gives one version a share of the new work, and the current version the rest. Safe to repeat. */
+  share: {
+    path: "/baton.v1.DeploymentService/Share" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetShareRequest): Buffer => Buffer.from(SetShareRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetShareRequest => SetShareRequest.decode(value),
+    responseSerialize: (value: SetShareResponse): Buffer => Buffer.from(SetShareResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetShareResponse => SetShareResponse.decode(value),
+  },
+  /** Makes the version with the share current, and gives it all work. Safe to repeat. */
+  promote: {
+    path: "/baton.v1.DeploymentService/Promote" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: EndShareRequest): Buffer => Buffer.from(EndShareRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): EndShareRequest => EndShareRequest.decode(value),
+    responseSerialize: (value: SetCurrentVersionResponse): Buffer =>
+      Buffer.from(SetCurrentVersionResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetCurrentVersionResponse => SetCurrentVersionResponse.decode(value),
+  },
+  /** Ends a share. Its version keeps its unfinished runs, and gets no other work. Safe to repeat. */
+  abort: {
+    path: "/baton.v1.DeploymentService/Abort" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: EndShareRequest): Buffer => Buffer.from(EndShareRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): EndShareRequest => EndShareRequest.decode(value),
+    responseSerialize: (value: AbortedVersion): Buffer => Buffer.from(AbortedVersion.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AbortedVersion => AbortedVersion.decode(value),
+  },
+  /** The attempts of an application's versions, for the jobs created since its latest share began. */
+  compare: {
+    path: "/baton.v1.DeploymentService/Compare" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CompareVersionsRequest): Buffer =>
+      Buffer.from(CompareVersionsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CompareVersionsRequest => CompareVersionsRequest.decode(value),
+    responseSerialize: (value: VersionComparison): Buffer => Buffer.from(VersionComparison.encode(value).finish()),
+    responseDeserialize: (value: Buffer): VersionComparison => VersionComparison.decode(value),
+  },
 } as const;
 
 export interface DeploymentServiceServer extends UntypedServiceImplementation {
@@ -2042,6 +2796,14 @@ export interface DeploymentServiceServer extends UntypedServiceImplementation {
   setCurrent: handleUnaryCall<SetCurrentVersionRequest, SetCurrentVersionResponse>;
   /** Lets the newest running version apply again. Safe to repeat. */
   unsetCurrent: handleUnaryCall<UnsetCurrentVersionRequest, UnsetCurrentVersionResponse>;
+  /** Gives one version a share of the new work, and the current version the rest. Safe to repeat. */
+  share: handleUnaryCall<SetShareRequest, SetShareResponse>;
+  /** Makes the version with the share current, and gives it all work. Safe to repeat. */
+  promote: handleUnaryCall<EndShareRequest, SetCurrentVersionResponse>;
+  /** Ends a share. Its version keeps its unfinished runs, and gets no other work. Safe to repeat. */
+  abort: handleUnaryCall<EndShareRequest, AbortedVersion>;
+  /** The attempts of an application's versions, for the jobs created since its latest share began. */
+  compare: handleUnaryCall<CompareVersionsRequest, VersionComparison>;
 }
 
 export interface DeploymentServiceClient extends Client {
@@ -2124,6 +2886,70 @@ export interface DeploymentServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: UnsetCurrentVersionResponse) => void,
+  ): ClientUnaryCall;
+  /** Gives one version a share of the new work, and the current version the rest. Safe to repeat. */
+  share(
+    request: SetShareRequest,
+    callback: (error: ServiceError | null, response: SetShareResponse) => void,
+  ): ClientUnaryCall;
+  share(
+    request: SetShareRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetShareResponse) => void,
+  ): ClientUnaryCall;
+  share(
+    request: SetShareRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetShareResponse) => void,
+  ): ClientUnaryCall;
+  /** Makes the version with the share current, and gives it all work. Safe to repeat. */
+  promote(
+    request: EndShareRequest,
+    callback: (error: ServiceError | null, response: SetCurrentVersionResponse) => void,
+  ): ClientUnaryCall;
+  promote(
+    request: EndShareRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetCurrentVersionResponse) => void,
+  ): ClientUnaryCall;
+  promote(
+    request: EndShareRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetCurrentVersionResponse) => void,
+  ): ClientUnaryCall;
+  /** Ends a share. Its version keeps its unfinished runs, and gets no other work. Safe to repeat. */
+  abort(
+    request: EndShareRequest,
+    callback: (error: ServiceError | null, response: AbortedVersion) => void,
+  ): ClientUnaryCall;
+  abort(
+    request: EndShareRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AbortedVersion) => void,
+  ): ClientUnaryCall;
+  abort(
+    request: EndShareRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AbortedVersion) => void,
+  ): ClientUnaryCall;
+  /** The attempts of an application's versions, for the jobs created since its latest share began. */
+  compare(
+    request: CompareVersionsRequest,
+    callback: (error: ServiceError | null, response: VersionComparison) => void,
+  ): ClientUnaryCall;
+  compare(
+    request: CompareVersionsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: VersionComparison) => void,
+  ): ClientUnaryCall;
+  compare(
+    request: CompareVersionsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: VersionComparison) => void,
   ): ClientUnaryCall;
 }
 

@@ -415,7 +415,11 @@ export interface Attempt {
   leasedAt: Date | undefined;
   startedAt: Date | undefined;
   finishedAt: Date | undefined;
-  error: JobError | undefined;
+  error:
+    | JobError
+    | undefined;
+  /** The version of its worker's application, or else the code version. */
+  version?: string | undefined;
 }
 
 export interface GetJobRequest {
@@ -502,7 +506,11 @@ export interface JobFilter {
     | boolean
     | undefined;
   /** True: only unfinished jobs that have had a failed or lost attempt, in any state. False: only the others. */
-  isRetrying?: boolean | undefined;
+  isRetrying?:
+    | boolean
+    | undefined;
+  /** Only jobs with an attempt on a worker of this application version. */
+  version?: string | undefined;
 }
 
 export interface CountJobsRequest {
@@ -3516,6 +3524,7 @@ function createBaseAttempt(): Attempt {
     startedAt: undefined,
     finishedAt: undefined,
     error: undefined,
+    version: undefined,
   };
 }
 
@@ -3541,6 +3550,9 @@ export const Attempt: MessageFns<Attempt> = {
     }
     if (message.error !== undefined) {
       JobError.encode(message.error, writer.uint32(58).fork()).join();
+    }
+    if (message.version !== undefined) {
+      writer.uint32(66).string(message.version);
     }
     return writer;
   },
@@ -3614,6 +3626,14 @@ export const Attempt: MessageFns<Attempt> = {
             message.error = JobError.decode(reader, reader.uint32());
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.version = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3640,6 +3660,7 @@ export const Attempt: MessageFns<Attempt> = {
     message.error = (object.error !== undefined && object.error !== null)
       ? JobError.fromPartial(object.error)
       : undefined;
+    message.version = object.version ?? undefined;
     return message;
   },
 };
@@ -4185,6 +4206,7 @@ function createBaseJobFilter(): JobFilter {
     idPrefix: undefined,
     all: undefined,
     isRetrying: undefined,
+    version: undefined,
   };
 }
 
@@ -4228,6 +4250,9 @@ export const JobFilter: MessageFns<JobFilter> = {
     }
     if (message.isRetrying !== undefined) {
       writer.uint32(104).bool(message.isRetrying);
+    }
+    if (message.version !== undefined) {
+      writer.uint32(114).string(message.version);
     }
     return writer;
   },
@@ -4349,6 +4374,14 @@ export const JobFilter: MessageFns<JobFilter> = {
             message.isRetrying = reader.bool();
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.version = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4379,6 +4412,7 @@ export const JobFilter: MessageFns<JobFilter> = {
     message.idPrefix = object.idPrefix ?? undefined;
     message.all = object.all ?? undefined;
     message.isRetrying = object.isRetrying ?? undefined;
+    message.version = object.version ?? undefined;
     return message;
   },
 };

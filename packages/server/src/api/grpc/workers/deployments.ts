@@ -29,5 +29,10 @@ export function deploymentMethods(
       operations.overrideReset({ kind: memberOf(DECLARED_KINDS, kind, "kind"), name }),
     setCurrent: ({ source, version }, operations) => operations.currentVersionSet(source, version),
     unsetCurrent: ({ source }, operations) => operations.currentVersionUnset(source),
+    share: ({ source, version, percent }, operations) =>
+      operations.shareSet(source, version, percent),
+    promote: ({ source, version }, operations) => operations.sharePromote(source, version),
+    abort: ({ source, version }, operations) => operations.shareAbort(source, version),
+    compare: ({ source }, operations) => operations.versionCompare(source),
   });
 }

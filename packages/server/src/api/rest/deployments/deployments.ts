@@ -2,8 +2,10 @@
 import { Type } from "@fastify/type-provider-typebox";
 
 import {
+  AbortedVersion,
   DeclarationOverride,
   DeploymentList,
+  VersionComparison,
 } from "../../../app/domain/deployments/deployment-view.ts";
 import type { HttpApp } from "../../http/app.ts";
 import { listOf, viewOf } from "../../http/view-json.ts";
@@ -65,7 +67,49 @@ export function deploymentRoutes(app: HttpApp): void {
   route("DELETE /current-versions/:source", {
     operationId: "unsetCurrentVersion",
     summary: "Lets the newest running version of an application apply again",
-    response: { 200: Type.Object({ wasSet: Type.Boolean() }), ...refusals(400, 404) },
+    response: { 200: Type.Object({ wasSet: Type.Boolean() }), ...refusals(400, 404, 409) },
     handler: ({ params, operations }) => operations.currentVersionUnset(params.source),
+  });
+
+  route("PUT /shares/:source/:version", {
+    operationId: "setShare",
+    calls: ["shareSet"],
+    summary: "Gives one version of an application a share of the new work",
+    description:
+      "The current version gets the rest, and its declarations stay in force. Needs the permissions to change every kind of declaration.",
+    body: Type.Object(
+      { percent: Type.Number({ minimum: 0, maximum: 100 }) },
+      { additionalProperties: false },
+    ),
+    response: {
+      200: Type.Object({ current: Type.String(), hasWorkers }),
+      ...refusals(400, 404, 409),
+    },
+    handler: ({ params, body, operations }) =>
+      operations.shareSet(params.source, params.version, body.percent),
+  });
+
+  route("POST /shares/:source/:version/promote", {
+    operationId: "promoteShare",
+    calls: ["sharePromote"],
+    summary: "Makes the version with the share current, and gives it all work",
+    response: { 200: Type.Object({ hasWorkers }), ...refusals(400, 404, 409) },
+    handler: ({ params, operations }) => operations.sharePromote(params.source, params.version),
+  });
+
+  route("POST /shares/:source/:version/abort", {
+    operationId: "abortShare",
+    calls: ["shareAbort"],
+    summary: "Ends a share; its version keeps only its unfinished runs",
+    response: { 200: viewOf(AbortedVersion), ...refusals(400, 404, 409) },
+    handler: ({ params, operations }) => operations.shareAbort(params.source, params.version),
+  });
+
+  route("GET /version-comparisons/:source", {
+    operationId: "compareVersions",
+    calls: ["versionCompare"],
+    summary: "Attempts, failures and durations of an application, by task and version",
+    response: { 200: viewOf(VersionComparison), ...refusals(400, 404) },
+    handler: ({ params, operations }) => operations.versionCompare(params.source),
   });
 }

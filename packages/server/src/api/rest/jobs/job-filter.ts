@@ -1,7 +1,12 @@
 /** Filters of jobs, in query strings and in bodies. */
 import { type Static, Type } from "@fastify/type-provider-typebox";
 import { optional } from "../../../base/schema.ts";
-import { Filter, IS_RETRYING, type JobFilter } from "../../../engine/jobs/domain/job-filter.ts";
+import {
+  BY_VERSION,
+  Filter,
+  IS_RETRYING,
+  type JobFilter,
+} from "../../../engine/jobs/domain/job-filter.ts";
 import { State } from "../../../engine/jobs/domain/job-view.ts";
 import { withoutNulls } from "../../http/view-json.ts";
 import { parseOptionalInstantOrAge } from "../../../requests/instant.ts";
@@ -30,6 +35,7 @@ export const filterQuery = {
   ),
   errorCode: Type.Optional(Type.String({ description: ERROR_CODE })),
   isRetrying: Type.Optional(Type.Boolean({ description: IS_RETRYING })),
+  version: Type.Optional(Type.String({ description: BY_VERSION })),
   finishedAfter: Type.Optional(Type.String({ description: FINISHED })),
   finishedBefore: Type.Optional(Type.String({ description: FINISHED })),
 };
@@ -78,6 +84,7 @@ export function filterOfQuery(query: Static<typeof FilterQuery>): JobFilter {
     idPrefix: query.idPrefix,
     errorCode: query.errorCode,
     ...(query.isRetrying !== undefined && { isRetrying: query.isRetrying }),
+    ...(query.version && { version: query.version }),
     ...(query.hideEndedFunctions &&
       (query.task ?? query.jobId ?? query.idPrefix) === undefined && { hideEndedFunctions: true }),
   };

@@ -76,12 +76,56 @@ const FunctionVersion = resource({
 });
 export type FunctionVersionView = View<typeof FunctionVersion>;
 
+export const AbortedVersion = resource({
+  version: Type.String(),
+  runCount: Type.Integer({ description: "The unfinished runs that it keeps. Up to 10,000." }),
+  runIds: Type.Array(Type.String(), { description: "The oldest 20. Empty without `runs:read`." }),
+  jobCount: Type.Integer({
+    description:
+      "Other unfinished jobs, of tasks that the current version lacks. Up to 10,000. Its workers can stop when both counts are 0.",
+  }),
+});
+export type AbortedVersionView = View<typeof AbortedVersion>;
+
+export const VersionComparison = resource(
+  {
+    since: optional(instant()),
+    isPartial: Type.Boolean({
+      description: "Only the newest 50,000 jobs of the namespace were read.",
+    }),
+    rows: Type.Array(
+      resource({
+        task: Type.String(),
+        version: Type.String(),
+        attemptCount: Type.Integer({
+          description: "Ended attempts, without snoozed and cancelled ones.",
+        }),
+        failedCount: Type.Integer({ description: "Those that failed, timed out or were lost." }),
+        medianMs: optional(Type.Number()),
+        p95Ms: optional(Type.Number()),
+      }),
+    ),
+  },
+  {
+    $id: "VersionComparison",
+    description:
+      "The attempts of an application's versions, for the jobs created since its latest share began.",
+  },
+);
+export type ComparisonView = View<typeof VersionComparison>;
+
 const CurrentVersion = resource({
   source: Type.String(),
   version: Type.String({ description: "A version or a code version." }),
   command: Type.String({ description: "Removes this choice." }),
   by: Type.String(),
   at: instant(),
+  routesWork: Type.Boolean({
+    description: "It gets all work outside of a share. False: the workers of any version get jobs.",
+  }),
+  shareVersion: optional(Type.String({ description: "The version with a share of the new work." })),
+  sharePercent: optional(Type.Number()),
+  aborted: Type.Array(AbortedVersion),
 });
 
 const InactiveDeclaration = resource({

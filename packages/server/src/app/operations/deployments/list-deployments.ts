@@ -17,6 +17,7 @@ import {
 import { manifestDefinitions } from "../../../engine/deployments/store/manifest.ts";
 import type { ScheduleContext } from "../../../schedules/operations/schedule-views.ts";
 import type {
+  AbortedVersionView,
   DeploymentListView,
   ManifestView,
   OverrideView,
@@ -25,6 +26,9 @@ import { changeView, mayRead } from "../../domain/deployments/difference.ts";
 import { electionsWon } from "../../../engine/deployments/domain/takeover.ts";
 import { functionVersions, manifestWorkers } from "../../store/deployment.ts";
 import { openComparison } from "./compare.ts";
+import type { EngineContext } from "../../../engine/context.ts";
+import { shareList, type ShareRow } from "../../../engine/deployments/store/choice.ts";
+import { keptWork } from "../../store/version-share.ts";
 
 const MANIFESTS_MAX = 100;
 const DIFFERENCES_MAX = 20;
@@ -81,6 +85,20 @@ export async function listDeployments(context: ScheduleContext): Promise<Deploym
     (handler) => handler.inactive?.(namespaceId) ?? [],
   );
   const functions = await functionVersions(reads, namespaceId);
+  const shares = await shareList(reads, namespaceId);
+  const currentVersions = await Array.fromAsync(rollout.choices, async (choice) => {
+    const row = shares.find(({ source }) => source === choice.source);
+    return {
+      ...choice,
+      command: commandText(choiceNote(choice).repair, namespace),
+      routesWork: row?.routesWork === true,
+      shareVersion: row?.version,
+      sharePercent: row?.percent,
+      aborted: row
+        ? await Array.fromAsync(row.aborted, (one) => abortedView(context, row, one))
+        : [],
+    };
+  });
   return {
     manifests,
     functions: isPermitted(caller, "runs:read")
@@ -92,15 +110,21 @@ export async function listDeployments(context: ScheduleContext): Promise<Deploym
       risk !== undefined && mayRead(caller, kind) ? { risk, message, command } : [],
     ),
     overrides: overrideViews(context, rollout),
-    currentVersions: rollout.choices.map((choice) => ({
-      ...choice,
-      command: commandText(choiceNote(choice).repair, namespace),
-    })),
+    currentVersions,
     inactive: inactive
       .flat()
       .filter(({ kind }) => mayRead(caller, kind))
       .map((one) => ({ kind: one.kind, name: one.name, title: titleOf(one), since: one.since })),
   };
+}
+
+export async function abortedView(
+  { reads, namespaceId, caller }: EngineContext,
+  { source, current }: ShareRow,
+  version: string,
+): Promise<AbortedVersionView> {
+  const kept = await keptWork(reads, namespaceId, { source, version, current });
+  return { version, ...kept, runIds: isPermitted(caller, "runs:read") ? kept.runIds : [] };
 }
 
 export function overrideViews(

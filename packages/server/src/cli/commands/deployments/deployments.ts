@@ -10,14 +10,25 @@ import { paint, printable, withCommandName } from "../../output/terminal.ts";
 import { agoText } from "../../output/time-text.ts";
 import { warn } from "../../output/warnings.ts";
 import { changeLines } from "./change-text.ts";
+import {
+  abortCommand,
+  abortedText,
+  compareCommand,
+  promoteCommand,
+  shareCommand,
+} from "./shares.ts";
 
 const KINDS: readonly DeclaredKind[] = ["task", "limit", "workflow", "subscription", "schedule"];
 
 /** `baton deployments` */
 export function createCommand(): Command {
   return new Command("deployments")
-    .description("Shows which code is in force, states the current version, and ends overrides.")
+    .description("Shows which code is in force, releases versions, and ends overrides.")
     .addCommand(listCommand(), { isDefault: true })
+    .addCommand(shareCommand())
+    .addCommand(compareCommand())
+    .addCommand(promoteCommand())
+    .addCommand(abortCommand())
     .addCommand(setCurrentCommand())
     .addCommand(unsetCurrentCommand())
     .addCommand(resetCommand());
@@ -29,13 +40,7 @@ function listCommand(): Command {
       const list = await useClient(flags, (client) => client.deployments.list());
       if (flags.json) return writeView(list);
       const blocks = [
-        ...list.currentVersions.map(({ source, version, by, at, command }) =>
-          noteText(
-            "current:",
-            `Version ${version} of ${source}, set by ${by}, ${agoText(at)}. To let the newest running version apply:`,
-            command,
-          ),
-        ),
+        ...list.currentVersions.flatMap((one) => currentTexts(one, flags)),
         ...list.manifests.map(manifestText),
         ...(list.functions.length > 0 ? [tableText(FUNCTION_COLUMNS, list.functions)] : []),
         ...list.notes.map(({ message, command }) => noteText("note:", message, command)),
@@ -108,6 +113,28 @@ function resetCommand(): Command {
         `The ${kind} ${printable(name)} ${isPending ? "stays as it is until a worker that declares it connects" : "follows its code"}.`,
       );
     });
+}
+
+function currentTexts(
+  current: DeploymentList["currentVersions"][number],
+  flags: ClientFlags,
+): readonly string[] {
+  const { source, version, by, at, command, routesWork, shareVersion, sharePercent } = current;
+  const head = `Version ${version} of ${source}, set by ${by}, ${agoText(at)}.`;
+  return [
+    shareVersion === undefined
+      ? noteText(
+          "current:",
+          `${head}${routesWork ? " It gets all new work." : ""} To let the newest running version apply:`,
+          command,
+        )
+      : noteText(
+          "current:",
+          `${head} Version ${shareVersion} gets ${sharePercent}% of the new work. To compare them:`,
+          hintText({ name: "deployments compare", operands: [source] }, flags),
+        ),
+    ...current.aborted.map((one) => `${paint("yellow", "aborted:")} ${abortedText(source, one)}`),
+  ];
 }
 
 function manifestText(manifest: DeploymentList["manifests"][number]): string {

@@ -108,10 +108,10 @@ export class Leaser {
     }
   }
 
-  /** Reloads which lanes and workers are paused, and looks for jobs in the other lanes, poison jobs included. */
+  /** Reloads the routings and which lanes and workers are paused, and looks for jobs in the other lanes, poison jobs included. */
   async pollPauses(): Promise<void> {
     const { lanes, workers } = this.#options;
-    await Promise.all([lanes.loadPaused(), workers.loadPaused()]);
+    await Promise.all([lanes.loadPaused(), workers.loadPaused(), workers.loadRoutings()]);
     this.#poisonJobs.wake();
     this.wakeLanes([...lanes.all()].filter((lane) => lane.hasBacklog));
   }

@@ -95,7 +95,8 @@ export function stepBulkChange(
     const after = foundIds.at(-1) ?? change.after;
     // A caller that deletes by a tag alone may mean to erase a person's data, and must not take the result for complete.
     const isByTagAlone =
-      (filter.task ?? filter.queue ?? filter.jobIds ?? filter.errorCode) === undefined;
+      (filter.task ?? filter.queue ?? filter.jobIds ?? filter.errorCode ?? filter.version) ===
+      undefined;
     if (isLast && kind === "delete" && isByTagAlone && filter.tag !== undefined)
       skipped.push(...((await eraser?.leftovers?.(tx, change.namespaceId, filter.tag)) ?? []));
     await bulkChangeAdvance(tx, id, { after, changedIds, skipped, isLast }, BULK_CHANGE_IDS_MAX);

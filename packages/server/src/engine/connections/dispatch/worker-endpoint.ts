@@ -26,7 +26,12 @@ import { SYSTEM_QUEUE } from "../../jobs/domain/new-job.ts";
 import { surplusWorkers } from "../domain/surplus-workers.ts";
 import type { Namesake } from "../../workers/domain/namesakes.ts";
 import { withCodeVersions } from "../../jobs/domain/code-versions.ts";
-import { OLDER_FORM_LABEL, VALUES_LABEL } from "../../jobs/domain/worker-selector.ts";
+import {
+  OLDER_FORM_LABEL,
+  RELEASE_LABELS,
+  VALUES_LABEL,
+  type Labels,
+} from "../../jobs/domain/worker-selector.ts";
 import {
   checkHello,
   remainingLeaseMs,
@@ -74,6 +79,7 @@ import { WorkerSecrets } from "./worker-secrets.ts";
 import { WorkerSession, type WorkerSink } from "../../workers/dispatch/worker-session.ts";
 import type { Workers } from "../../workers/dispatch/workers.ts";
 import { awaitManifest } from "../../deployments/dispatch/await-manifest.ts";
+import { releaseLabels } from "../../deployments/dispatch/check-manifest.ts";
 import { WorkerInputs } from "../../deployments/dispatch/worker-inputs.ts";
 import { WorkerSchemas } from "../../deployments/dispatch/worker-schemas.ts";
 import { WorkerTemplates } from "../../deployments/dispatch/worker-templates.ts";
@@ -136,6 +142,14 @@ export class WorkerEndpoint {
     const { db } = this.#options;
     await withPatientRetry(db, () => workerDetach(db, keys));
     this.#onDetached();
+    return () => undefined;
+  });
+
+  /** Reloads the routings on this server, and then has the other servers do so. Never rejects: their polls find the change too. */
+  readonly reroute = batchCalls<void, void>("changes of routings", async () => {
+    const { workers, announce, onError } = this.#options;
+    await workers.loadRoutings().catch(onError);
+    announce({ isHoldChanged: true });
     return () => undefined;
   });
 
@@ -219,6 +233,7 @@ export class WorkerEndpoint {
     const schemas = new WorkerSchemas({ db, now }, hello);
     const labels = {
       ...own,
+      ...releaseLabels(hello.manifest),
       ...schemas.labels,
       ...templates.labels,
       ...(hello.knowsValues === true && { [VALUES_LABEL]: "true" }),
@@ -232,6 +247,7 @@ export class WorkerEndpoint {
     });
     const { tasks, queues, atMostOnceTasks } = applicant.row;
     const { key, registration, namesakes, secretInputs } = await this.#hellos.add(applicant);
+    await this.#rerouteFor({ namespaceId, labels });
     const { secretKeys = NO_SECRET_KEYS, owners } = this.#options;
     const secrets = new WorkerSecrets({
       sink,
@@ -321,6 +337,19 @@ export class WorkerEndpoint {
     // A server's own worker ends with the server. It only finishes its jobs, or the server would never become safe to stop.
     if (isSystem && this.isDraining) connection.drain();
     return connection;
+  }
+
+  /** Call it when a worker's row has changed. The first and the last worker of a version change the routes of its application. */
+  async #rerouteFor({
+    namespaceId,
+    labels,
+  }: {
+    readonly namespaceId: number;
+    readonly labels: Labels;
+  }): Promise<void> {
+    const routings = this.#options.lanes.routings(namespaceId);
+    if (routings.some(({ source }) => source === labels[RELEASE_LABELS.source]))
+      await this.reroute();
   }
 
   /** Begins or ends turning new workers away for a drain. Workers of the system queue reconnect, which decides whether they get jobs. */
@@ -494,7 +523,9 @@ export class WorkerEndpoint {
         inputs.giveBack();
         session.group?.recount();
         // A failed write is ignored, because the session decides whether the worker gets jobs.
-        void withRetry(db, () => workerDrain(db, session.id)).catch(() => undefined);
+        void withRetry(db, () => workerDrain(db, session.id))
+          .then(() => this.#rerouteFor(session))
+          .catch(() => undefined);
       },
       onClosed: async (inOrder) => {
         // A newer connection has replaced this session, or the code that closed it takes care of its row.
@@ -509,6 +540,7 @@ export class WorkerEndpoint {
           await this.#options.prefetcher.emptied(session);
           const released = await withPatientRetry(db, () => releaseWorker(db, owners, session.key));
           announce(released.effects);
+          if (this.isOpen) await this.#rerouteFor(session);
           // If this was the last worker of its manifest, programs expect the rollout to have ended when the worker's `drain` returns.
           if (this.isOpen)
             await this.#options.manifests
@@ -516,6 +548,7 @@ export class WorkerEndpoint {
               .catch(this.#options.onError);
         } else {
           await this.#detach(session.key);
+          if (this.isOpen) await this.#rerouteFor(session);
         }
       },
     });

@@ -22,6 +22,7 @@ import {
   SECTIONS,
   senderOf,
   type Declaration,
+  type ManifestHead,
   type Outline,
   type Section,
   type Problem,
@@ -29,6 +30,7 @@ import {
   type SentManifest,
 } from "../domain/manifest.ts";
 import type { ManifestSection, ManifestSections } from "./section.ts";
+import { RELEASE_LABELS, type Labels } from "../../jobs/domain/worker-selector.ts";
 
 export interface CheckedManifest {
   readonly outline: Outline;
@@ -146,6 +148,16 @@ export async function checkManifest(
     refusals: items.flatMap(({ declaration: { kind, name, target }, index, error }) =>
       error ? { kind, name, target, index, ...refusalOf(error) } : [],
     ),
+  };
+}
+
+/** The hidden labels that name a worker's code, with the values that its stored manifest has. */
+export function releaseLabels(manifest: ManifestHead | undefined): Labels {
+  if (manifest === undefined) return {};
+  return {
+    [RELEASE_LABELS.source]: storable(manifest.source),
+    [RELEASE_LABELS.version]: storable(manifest.version || manifest.codeVersion),
+    [RELEASE_LABELS.codeVersion]: storable(manifest.codeVersion),
   };
 }
 

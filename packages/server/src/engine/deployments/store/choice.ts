@@ -18,20 +18,25 @@ export function choiceList(db: Db, namespaceId: number): Promise<readonly Choice
  * Stores a choice, and raises the namespace's revision so that an election follows. An unknown version is not stored: a mistyped one would
  * overrule every manifest of the application, and none of its deployments would apply any more.
  *
- * @returns false if no stored manifest has this source and version
+ * @param isPromotion the version must have the share, or be current already, and then gets all work. Any other choice ends the routing
+ * @returns false if no stored manifest has this source and version, or if a share is in the way
  */
 export async function choicePut(
   db: Db,
   namespaceId: number,
   { source, version, by }: Omit<Choice, "at">,
+  isPromotion: boolean,
 ): Promise<boolean> {
   const rows = await db.query(sql`
     with chosen as (
-      insert into baton.manifest_choice (namespace_id, source, version, chosen_by)
-      select ${namespaceId}, ${source}, ${version}, ${by}
+      insert into baton.manifest_choice (namespace_id, source, version, chosen_by, routes_work)
+      select ${namespaceId}, ${source}, ${version}, ${by}, ${isPromotion}::boolean
        where exists (select from baton.manifest where namespace_id = ${namespaceId} and ${hasVersion(sql`${source}::text`, sql`${version}::text`)})
           on conflict (namespace_id, source) do update
-         set version = excluded.version, chosen_by = excluded.chosen_by, at = excluded.at
+         set version = excluded.version, chosen_by = excluded.chosen_by, at = excluded.at, routes_work = excluded.routes_work,
+             share_version = null, share_percent = null, aborted_versions = '{}'
+       where case when excluded.routes_work then excluded.version = coalesce(manifest_choice.share_version, manifest_choice.version)
+                  else manifest_choice.share_version is null end
       returning 1
     )
     update baton.manifest_state set revision = revision + 1 where namespace_id = ${namespaceId} and exists (select from chosen)
@@ -39,13 +44,68 @@ export async function choicePut(
   return rows.length > 0;
 }
 
-/** @returns whether the application had a chosen version */
+/** Leaves a choice with a share as it is. @returns whether it has deleted one */
 export async function choiceDelete(db: Db, namespaceId: number, source: string): Promise<boolean> {
   const rows = await db.query(sql`
     with revised as (update baton.manifest_state set revision = revision + 1 where namespace_id = ${namespaceId})
-    delete from baton.manifest_choice where namespace_id = ${namespaceId} and source = ${source}
+    delete from baton.manifest_choice where namespace_id = ${namespaceId} and source = ${source} and share_version is null
     returning 1`);
   return rows.length > 0;
+}
+
+/** The columns of a choice that only routing reads. Elections do not see them. */
+export interface ShareRow {
+  readonly source: string;
+  readonly current: string;
+  readonly routesWork: boolean;
+  readonly version?: string | undefined;
+  readonly percent?: number | undefined;
+  readonly since?: Date | undefined;
+  readonly aborted: readonly string[];
+}
+
+export function shareList(db: Db, namespaceId: number): Promise<readonly ShareRow[]> {
+  return queryViews(
+    db,
+    sql`
+    select source, version as current, routes_work as "routesWork", share_version as version, share_percent as percent, shared_at as since,
+           aborted_versions as aborted
+      from baton.manifest_choice
+     where namespace_id = ${namespaceId}`,
+  );
+}
+
+/** @returns false if the application has no current version, if this is that version, or if another version has the share */
+export async function sharePut(
+  db: Db,
+  namespaceId: number,
+  {
+    source,
+    version,
+    percent,
+  }: { readonly source: string; readonly version: string; readonly percent: number },
+): Promise<boolean> {
+  const rows = await db.query(sql`
+    update baton.manifest_choice
+       set routes_work = true, share_version = ${version}, share_percent = ${percent},
+           shared_at = case when share_version is null then baton.clock() else shared_at end,
+           aborted_versions = array_remove(aborted_versions, ${version}::text)
+     where namespace_id = ${namespaceId} and source = ${source} and version <> ${version} and coalesce(share_version = ${version}, true)
+    returning 1`);
+  return rows.length > 0;
+}
+
+/** Does nothing unless this version has the share. */
+export async function shareAbort(
+  db: Db,
+  namespaceId: number,
+  source: string,
+  version: string,
+): Promise<void> {
+  await db.query(sql`
+    update baton.manifest_choice
+       set share_version = null, share_percent = null, aborted_versions = aborted_versions || share_version
+     where namespace_id = ${namespaceId} and source = ${source} and share_version = ${version}`);
 }
 
 /** The versions of an application that can be chosen, the most recently seen first. */

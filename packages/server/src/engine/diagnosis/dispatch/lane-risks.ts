@@ -31,7 +31,7 @@ export function waitingLanes(lanes: Lanes, workers: Workers): RiskSource {
   return {
     kinds: ["worker_missing", "queue_behind"],
     find: async (db, query) => {
-      const heads = await explainHeads(db, await laneHeads(db, query), workers);
+      const heads = await explainHeads(db, await laneHeads(db, query), { lanes, workers });
       const listed = heads
         .filter((head) => kindOf(head) === "worker_missing" && !isExcused(head, isLate(head)))
         .slice(0, GROUPS_MAX);
@@ -45,10 +45,10 @@ export function waitingLanes(lanes: Lanes, workers: Workers): RiskSource {
 async function explainHeads(
   db: Db,
   heads: readonly LaneHead[],
-  workers: Workers,
+  { lanes, workers }: { readonly lanes: Lanes; readonly workers: Workers },
 ): Promise<readonly ExplainedHead[]> {
   if (heads.length === 0) return [];
-  const facts = await readLaneFacts(db, heads, false);
+  const facts = await readLaneFacts(db, heads, false, (id) => lanes.routings(id));
   const timedIds = heads.filter((one) => facts.get(factsKey(one))?.times).map(({ jobId }) => jobId);
   const needs = await jobNeeds(db, timedIds, (lane) => workers.usualTimeoutMs(lane));
   return heads.map((head) => {

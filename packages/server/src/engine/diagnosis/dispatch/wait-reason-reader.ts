@@ -223,7 +223,9 @@ export class WaitReasonReader {
     const hasLargeJobs = [...lanes.all()].some(
       (lane) => lane.namespaceId === namespaceId && lane.slots > 1,
     );
-    const read = await this.#orNone(readLaneFacts(db, missing, hasLargeJobs));
+    const read = await this.#orNone(
+      readLaneFacts(db, missing, hasLargeJobs, (id) => lanes.routings(id)),
+    );
     if (this.#known.size + read.size > LANES_KEPT_MAX) this.#known.clear();
     for (const address of missing) {
       const key = factsKey(address);

@@ -37,6 +37,7 @@ import {
 import { TICK_AWAITED } from "../../jobs/domain/job.ts";
 import { MISMATCH_CODE, RISKS } from "../../risks/domain/risks.ts";
 import type { WaitReasonKind, WaitReason } from "../../jobs/domain/wait-reason-view.ts";
+import type { Route } from "../../queues/domain/version-routing.ts";
 
 /** Accompanies the statement that jobs have no worker, while a server is drained. Their workers may be running, but unable to connect. */
 const DRAIN_ADVICE =
@@ -55,6 +56,8 @@ export interface LaneFacts {
   readonly taskQueues: readonly string[];
   /** Labels that workers need for these jobs. Only those that have them count above. */
   readonly requires?: Labels | undefined;
+  /** The version that gets these jobs, if their application has a share. Only the workers on the route count above. */
+  readonly route?: Route | undefined;
   /** Slots that each of these jobs takes. Only workers that have them count above. Absent: 1. */
   readonly slots?: number | undefined;
   /** The slots of a larger job that waits in another lane, and for which a worker may keep its free slots. Absent: no such job waits. */
@@ -374,6 +377,13 @@ function workerShortage(
         ? `The worker "${paused}" for this task is`
         : `All ${lane.pausedWorkers.length} workers for this task are`;
     return { kind: "workers_paused", message: `${workers} paused. Resume: ${command}`, command };
+  }
+  if (lane.workerCount === 0 && lane.route !== undefined) {
+    const [source, version] = [lane.route.source, lane.route.version].map((one) =>
+      JSON.stringify(one),
+    );
+    const message = `The job belongs to version ${version} of ${source}, which has no connected worker for it. Start one, or see "baton deployments" to give its work to another version.`;
+    return { kind: "code_version_missing", message, since };
   }
   if (lane.workerCount === 0 && lane.requires?.[TEMPLATES_LABEL] !== undefined) {
     const { what, remedy } = RISKS[MISMATCH_CODE];

@@ -15,6 +15,7 @@ import { isUuid, jobIdsFrom } from "../../../base/job-id.ts";
 import {
   BULK_JOBS_MAX,
   DESCRIPTION_CHARACTERS_MAX,
+  KEY_CHARACTERS_MAX,
   MAX_ATTEMPTS_DEFAULT,
   NAME_CHARACTERS_MAX,
   NOTIFY_NAMES_MAX,
@@ -148,11 +149,12 @@ export function checkReason(reason: string | undefined): SpecProblem | undefined
  * hide the mistake.
  */
 export function checkFilter(filter: JobFilter): SpecProblem | undefined {
-  const { queue, task, tag, jobIds, idPrefix, errorCode } = filter;
+  const { queue, task, tag, jobIds, idPrefix, errorCode, version } = filter;
   return (
     checkJobIds(jobIds) ??
     checkIdPrefix(idPrefix) ??
     checkText("errorCode", errorCode, NAME_CHARACTERS_MAX) ??
+    checkText("version", version, 2 * KEY_CHARACTERS_MAX) ??
     (queue === undefined ? undefined : checkName("queue", queue)) ??
     (task === undefined ? undefined : checkWorkName("task", task)) ??
     (tag === undefined ? undefined : checkTag("tag", tag))

@@ -7,6 +7,8 @@ import { State } from "./job-view.ts";
 export const IS_RETRYING =
   "True: only unfinished jobs that have had a failed or lost attempt, in any state. False: only the others.";
 
+export const BY_VERSION = "Only jobs with an attempt on a worker of this application version.";
+
 export const Filter = Type.Object(
   {
     states: optional(Type.Array(State, { description: "Any of these." })),
@@ -25,6 +27,7 @@ export const Filter = Type.Object(
       }),
     ),
     isRetrying: optional(Type.Boolean({ description: IS_RETRYING })),
+    version: optional(Type.String({ description: BY_VERSION })),
     finishedAfter: optional(instant()),
     finishedBefore: optional(instant()),
   },

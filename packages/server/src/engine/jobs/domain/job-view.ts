@@ -30,6 +30,9 @@ export const Attempt = resource(
       Type.Enum(OUTCOMES, { type: "string", description: "null while the attempt runs." }),
     ),
     worker: optional(Type.String()),
+    version: optional(
+      Type.String({ description: "The `version` of its worker, or else the code version." }),
+    ),
     leasedAt: optional(instant()),
     startedAt: optional(instant()),
     finishedAt: optional(instant()),

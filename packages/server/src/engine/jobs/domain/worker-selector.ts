@@ -16,6 +16,12 @@ export interface WorkerSelector {
   readonly slots?: number | undefined;
 }
 
+/** The selector of a lane. Only Baton sets `share`, so it is no part of a job's options. */
+export interface LaneSelector extends WorkerSelector {
+  /** The share of a version to which the lane's jobs belong. See queues/domain/version-routing.ts. */
+  readonly share?: string | undefined;
+}
+
 /** The empty selector, which most jobs have: any worker with the task and queue can run the job. */
 export const ANYWHERE = "";
 /** The server gives this label to workers that can read opaque values, and does not show it. */
@@ -31,7 +37,14 @@ export const SCHEMAS_LABEL = "baton.schemas";
 export const OLDER_INPUTS_LABEL = "baton.older-inputs";
 /** A hidden label of the SDKs of 0.5. Only they can finish the stored runs of the older function form that `durable` cannot continue. */
 export const OLDER_FORM_LABEL = "baton.older-form";
+/** Hidden labels with the application, the version and the code version of a worker's manifest. */
+export const RELEASE_LABELS = {
+  source: "baton.source",
+  version: "baton.version",
+  codeVersion: "baton.code-version",
+} as const;
 export const HIDDEN_LABELS = [
+  ...Object.values(RELEASE_LABELS),
   OLDER_FORM_LABEL,
   VALUES_LABEL,
   TEMPLATES_LABEL,
@@ -45,17 +58,23 @@ const LEAST = ">=";
  *
  * {@link SCHEMAS_LABEL} is stored as the member `schemas`, and not under `requires`. Stored lanes have that form.
  */
-export function selectorText(job: WorkerSelector, task: WorkerSelector | undefined): string {
+export function selectorText(
+  job: WorkerSelector,
+  task: LaneSelector | undefined,
+  share = task?.share,
+): string {
   const requires = job.requires ?? task?.requires;
   const prefers = job.prefers ?? task?.prefers;
   const slots = job.slots ?? task?.slots ?? 1;
-  if (requires === undefined && prefers === undefined && slots === 1) return ANYWHERE;
+  if (requires === undefined && prefers === undefined && slots === 1 && share === undefined)
+    return ANYWHERE;
   const { [SCHEMAS_LABEL]: schemas, ...labels } = requires ?? {};
   const wanted = {
     ...sorted("requires", labels),
     ...(schemas === undefined ? undefined : { schemas }),
     ...sorted("prefers", prefers),
     ...(slots === 1 ? undefined : { slots }),
+    ...(share === undefined ? undefined : { share }),
   };
   return Object.keys(wanted).length === 0 ? ANYWHERE : JSON.stringify(wanted);
 }
@@ -66,19 +85,19 @@ function sorted(name: string, labels: Labels = {}): Readonly<Record<string, obje
 }
 
 /** Reads what {@link selectorText} wrote. */
-export function readSelector(text: string): WorkerSelector {
+export function readSelector(text: string): LaneSelector {
   const { schemas, ...selector } = parseSelector(text);
   if (schemas === undefined) return selector;
   return { ...selector, requires: { ...selector.requires, [SCHEMAS_LABEL]: schemas } };
 }
 
-/** As {@link readSelector}, without the version that Baton has chosen for the job's input. */
+/** As {@link readSelector}, without the version that Baton has chosen for the job's input, and without its share. */
 export function selectorBesideVersion(text: string): WorkerSelector {
-  const { schemas: _version, ...selector } = parseSelector(text);
+  const { schemas: _version, share: _share, ...selector } = parseSelector(text);
   return selector;
 }
 
-function parseSelector(text: string): WorkerSelector & { readonly schemas?: string | undefined } {
+function parseSelector(text: string): LaneSelector & { readonly schemas?: string | undefined } {
   if (text === ANYWHERE) return {};
   const wanted: unknown = JSON.parse(text);
   if (typeof wanted !== "object" || wanted === null) return {};
@@ -87,6 +106,7 @@ function parseSelector(text: string): WorkerSelector & { readonly schemas?: stri
     requires: "requires" in wanted ? labelsIn(wanted.requires) : undefined,
     prefers: "prefers" in wanted ? labelsIn(wanted.prefers) : undefined,
     slots: "slots" in wanted && typeof wanted.slots === "number" ? wanted.slots : undefined,
+    ...("share" in wanted && typeof wanted.share === "string" && { share: wanted.share }),
   };
 }
 

@@ -4,6 +4,7 @@ import { sql, type Statement } from "../../../db/sql.ts";
 import { isFingerprint } from "../domain/error-fingerprint.ts";
 import type { JobFilter } from "../domain/job-filter.ts";
 import { FUNCTION_LANES, hasFingerprint, isInErrorGroup } from "./error-fingerprint.ts";
+import { RELEASE_LABELS } from "../domain/worker-selector.ts";
 
 /**
  * The condition that a live `job` is retrying. Filters and figures share it, so that a figure leads to the jobs that it counts. The state
@@ -15,7 +16,7 @@ export const isRetrying = sql`(job.returned_at is not null and job.failure_count
 /** @param isLive whether the row is of the table of live jobs */
 export function rarerConditions(filter: JobFilter, isLive: boolean): Statement {
   return sql`${prefixCondition(filter)} ${idCondition(filter, isLive)} ${errorCondition(filter, isLive)} ${finishedConditions(filter, isLive)}
-    ${retryCondition(filter, isLive)} ${filter.hideEndedFunctions && !isLive ? NO_ENDED_FUNCTION : sql``}`;
+    ${retryCondition(filter, isLive)} ${versionCondition(filter)} ${filter.hideEndedFunctions && !isLive ? NO_ENDED_FUNCTION : sql``}`;
 }
 
 const NO_ENDED_FUNCTION = sql`and (job.run_id is null or job.state = 'dead' or job.lane_id not in ${FUNCTION_LANES})`;
@@ -46,6 +47,16 @@ function retryCondition(filter: JobFilter, isLive: boolean): Statement {
   if (filter.isRetrying === undefined) return sql``;
   const condition = isLive ? isRetrying : sql`false`;
   return filter.isRetrying ? sql`and ${condition}` : sql`and not ${condition}`;
+}
+
+/** The version of the code of a row called `worker`. Null if it has none. An attempt records its version through its worker. */
+export const versionOfWorker = sql`nullif(worker.labels ->> ${RELEASE_LABELS.version}::text, '')`;
+
+function versionCondition({ version }: JobFilter): Statement {
+  if (version === undefined) return sql``;
+  const workers = sql`(select worker.id from baton.worker where ${versionOfWorker} = ${version})`;
+  return sql`and (job.worker_id in ${workers}
+                  or exists (select from baton.attempt where attempt.job_id = job.id and attempt.worker_id in ${workers}))`;
 }
 
 function errorCondition({ errorCode, includeRepaired }: JobFilter, isLive: boolean): Statement {

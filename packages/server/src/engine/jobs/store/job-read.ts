@@ -18,6 +18,7 @@ import type { AttemptKey } from "./fence.ts";
 import { filterConditions } from "./job-change.ts";
 import { checkpointOfJob } from "./job-checkpoint.ts";
 import { running, runs } from "./lease-batch.ts";
+import { versionOfWorker } from "./job-filter.ts";
 
 interface JobRow {
   readonly id: string;
@@ -302,6 +303,7 @@ interface AttemptRow {
   readonly attempt: number;
   readonly outcome: Outcome | null;
   readonly worker: string | null;
+  readonly version: string | null;
   readonly leased_at: Date | null;
   readonly started_at: Date | null;
   readonly finished_at: Date | null;
@@ -317,7 +319,7 @@ export async function attemptList(
 ): Promise<readonly AttemptView[]> {
   const rows = await db.query<AttemptRow>(
     sql`
-    select attempt.*, worker.name as worker
+    select attempt.*, worker.name as worker, ${versionOfWorker} as version
       from (
         select attempt, outcome, worker_id, leased_at, started_at, finished_at, error
           from baton.attempt
@@ -341,6 +343,7 @@ export async function attemptList(
     attempt: row.attempt,
     outcome: row.outcome ?? undefined,
     worker: row.worker ?? undefined,
+    version: row.version ?? undefined,
     leasedAt: row.leased_at ?? undefined,
     startedAt: row.started_at ?? undefined,
     finishedAt: row.finished_at ?? undefined,

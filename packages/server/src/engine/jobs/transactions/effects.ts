@@ -57,7 +57,7 @@ export interface Effects {
   readonly changedTasks?: readonly TaskNames[] | undefined;
   /** A limit of jobs was defined or deleted. */
   readonly isLimitChanged?: boolean | undefined;
-  /** A pause began or ended, a key was closed, or jobs became poison jobs. */
+  /** A pause began or ended, a key was closed, jobs became poison jobs, or the routing of versions changed. */
   readonly isHoldChanged?: boolean | undefined;
   /**
    * Whether some of the new jobs were not leased at their insert. It is only information for the caller: the admission announces those

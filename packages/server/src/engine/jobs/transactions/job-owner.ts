@@ -17,6 +17,7 @@ import type { JobSpec } from "../domain/job-spec.ts";
 import type { RunOptions } from "../domain/job-target.ts";
 import type { AttemptRef, FinalState, JobError, Outcome, Owner } from "../domain/job.ts";
 import { mergeEffects, NO_EFFECTS, type Effects } from "./effects.ts";
+import type { RunShares } from "../../queues/domain/version-routing.ts";
 
 /** A job that the engine starts by itself, on behalf of its owner. */
 export interface OwnedJob {
@@ -33,6 +34,8 @@ export interface OwnedJob {
   readonly isAgain?: boolean | undefined;
   /** Defaults for a task without a definition. Only steps of translated workflows have them. */
   readonly taskDefaults?: Pick<JobSpec, "maxAttempts"> | undefined;
+  /** Those of the run that owns the job. */
+  readonly shares?: RunShares | undefined;
   /** The options of the run, if the task names a workflow. */
   readonly run?: RunOptions | undefined;
 }

@@ -6,7 +6,8 @@
  */
 import { Outage } from "../domain/batch-outage.ts";
 import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
-import { readSelector, type WorkerSelector } from "../../jobs/domain/worker-selector.ts";
+import { readSelector, type LaneSelector } from "../../jobs/domain/worker-selector.ts";
+import type { Route } from "../domain/version-routing.ts";
 import type { LaneRow } from "../store/lane.ts";
 import { LeaseStart } from "../../lease/dispatch/lease-start.ts";
 import { ReadyRanges } from "../../lease/dispatch/ready-ranges.ts";
@@ -22,7 +23,7 @@ export class Lane {
   readonly namespaceId: number;
   readonly queue: string;
   readonly task: string;
-  readonly wants: WorkerSelector;
+  readonly wants: LaneSelector;
   /** Slots of a worker that each of its jobs takes. */
   readonly slots: number;
   /** Whether it is for jobs with limits. */
@@ -39,6 +40,8 @@ export class Lane {
   readonly whole: Lane;
   /** Whether a rate limit covers its queue and task now. */
   readonly hasRate: () => boolean;
+  /** The version whose workers may run its jobs at present. A view has none of its own: see `whole`. */
+  route: Route | undefined;
   /** Whether the last lease found that its limits, and not the slots, bound how many of its jobs run. */
   arePermitsScarce = false;
   /** Whether the table may have ready jobs. It is cleared only after a search has found too few. */

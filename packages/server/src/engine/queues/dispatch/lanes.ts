@@ -3,6 +3,8 @@
  * unknown lane or task is read when it is first used, and `load` regularly catches up with changes whose announcement was lost. New lanes
  * are created through this class too.
  */
+import { isDeepStrictEqual } from "node:util";
+
 import { Batcher } from "../../../base/batcher.ts";
 import type { AppError } from "../../../base/errors.ts";
 import { BULK_JOBS_MAX, INTAKE_PENDING_MAX, LANES_MAX, TASKS_MAX } from "../../../base/limits.ts";
@@ -11,6 +13,7 @@ import { refuse } from "../../../base/pages.ts";
 import type { Database } from "../../../db/db.ts";
 import { withRetry } from "../../../db/retry.ts";
 import type { TaskDefinition } from "../domain/task-view.ts";
+import { routeOf, type Routing } from "../domain/version-routing.ts";
 import { ANYWHERE } from "../../jobs/domain/worker-selector.ts";
 import * as store from "../store/lane.ts";
 import {
@@ -52,6 +55,7 @@ export class Lanes {
   /** Creates lanes in one transaction at a time, so that concurrent calls for the same new lane create it once. */
   readonly #making: Batcher<MakeCall>;
   readonly #laneListeners: ((lane: Lane) => void)[] = [];
+  #routings: ReadonlyMap<number, readonly Routing[]> = new Map();
 
   /** @param dbToMake the pool that creates lanes. No transaction that waits for a lane may use it */
   constructor(db: Database, dbToMake = db) {
@@ -90,6 +94,23 @@ export class Lanes {
   /** Reloads which lanes are paused. The jobs of resumed lanes can be leased again. */
   async loadPaused(): Promise<void> {
     this.#setPaused(await lanePaused(this.#db));
+  }
+
+  /** The applications of a namespace whose work is routed by version. */
+  routings(namespaceId: number): readonly Routing[] {
+    return this.#routings.get(namespaceId) ?? NO_ROUTINGS;
+  }
+
+  /** Replaces the routings of all namespaces. @returns the namespaces in which a lane has got another route */
+  setRoutings(routings: ReadonlyMap<number, readonly Routing[]>): ReadonlySet<number> {
+    this.#routings = routings;
+    const changed = new Set<number>();
+    for (const lane of this.#byId.values()) {
+      const route = routeOf(this.routings(lane.namespaceId), lane);
+      if (!isDeepStrictEqual(route, lane.route)) changed.add(lane.namespaceId);
+      lane.route = route;
+    }
+    return changed;
   }
 
   /** Calls `listener` for each lane that becomes known from now on. */
@@ -260,6 +281,7 @@ export class Lanes {
     const lane = new Lane(row, () => this.limits.of(row.namespaceId, row.queue, row.task).hasRate);
     const known = this.#names(lane.namespaceId);
     lane.setPaused(row.isHeld);
+    lane.route = routeOf(this.routings(lane.namespaceId), lane);
     this.#byId.set(lane.id, lane);
     const lanes = lane.isLimited ? known.limited : known.lanes;
     const tasks = lanes.get(lane.queue) ?? new Map<string, Lane>();
@@ -287,6 +309,7 @@ export class Lanes {
 function withSelector(task: string, selector = ANYWHERE): string {
   return selector === ANYWHERE ? task : `${task}\n${selector}`;
 }
+const NO_ROUTINGS: readonly Routing[] = [];
 const NOTHING_KNOWN: Pick<KnownNames, "lanes" | "limited"> = {
   lanes: new Map(),
   limited: new Map(),

@@ -17,6 +17,7 @@ import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import type { JobStarter } from "./start-jobs.ts";
 import { withTaskDefaults, type CheckedJob } from "./submit-check.ts";
+import { drawJob, shareOfStep } from "../../queues/domain/version-routing.ts";
 
 interface NumberedJob extends OwnedJob {
   readonly attemptsBefore?: number | undefined;
@@ -74,7 +75,12 @@ export class OwnedJobs {
     // `limits.problem`, such as a missing limit key, would refuse a caller's job. There is no caller here, so the job takes the permits
     // that come closest.
     const limits = this.#lanes.limits.of(namespaceId, queue, spec.task).permitsOf(spec, queue);
-    return { queue, limits, wants: selectorText(spec, task), ...job };
+    const routings = this.#lanes.routings(namespaceId);
+    const share =
+      job.owner?.kind === "run"
+        ? shareOfStep(routings, spec.task, job.shares)
+        : drawJob(routings, spec, Math.random);
+    return { queue, limits, wants: selectorText(spec, task, share), ...job };
   }
 
   #laneOf({ namespaceId, queue, spec, limits, wants }: RoutedJob): Lane | undefined {

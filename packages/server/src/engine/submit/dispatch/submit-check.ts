@@ -28,6 +28,7 @@ import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import { InputCheck } from "./input-check.ts";
 import { runningVersionsIn } from "./running-versions.ts";
 import type { Db } from "../../../db/db.ts";
+import { drawJob } from "../../queues/domain/version-routing.ts";
 
 export interface SubmitCheckOptions {
   readonly db: Db;
@@ -113,7 +114,7 @@ export class SubmitCheck {
       const limits = this.#permitsOf(namespaceId, spec, queue);
       const { permits } = limits;
       const problem = limitProblem(limits, spec);
-      const selector = selectorText(spec, task);
+      const selector = this.#selectorOf(namespaceId, spec, task);
       const lane = lanes.find(namespaceId, queue, spec.task, permits !== undefined, selector);
       if (lane === undefined || task === undefined || (problem ?? this.#problem(spec))) {
         return undefined;
@@ -159,7 +160,7 @@ export class SubmitCheck {
       const found = this.#permitsOf(namespaceId, spec, queue);
       const problem = limitProblem(found, spec);
       if (problem !== undefined) problems.push({ index, error: refusalOf(problem) });
-      return { queue, wants: selectorText(spec, task), ...found };
+      return { queue, wants: this.#selectorOf(namespaceId, spec, task), ...found };
     });
     const names = runnable.map(({ spec }, position) => ({
       queue: permits[position]?.queue ?? DEFAULT_QUEUE,
@@ -228,6 +229,11 @@ export class SubmitCheck {
     const lane = name && lanes.find(namespaceId, name.queue, name.task, isLimited, name.wants);
     if (lane === undefined || task === undefined) throw new Error(`${spec.task} was not looked up`);
     return withTaskDefaults(spec, lane, task, limits);
+  }
+
+  #selectorOf(namespaceId: number, spec: JobSpec, task: TaskDefinition | undefined): string {
+    const routings = this.#options.lanes.routings(namespaceId);
+    return selectorText(spec, task, drawJob(routings, spec, Math.random));
   }
 
   #permitsOf(namespaceId: number, spec: JobSpec, queue: string): PermitsOfJob {

@@ -14,6 +14,7 @@ import { canPrefetch } from "./prefetch-buffer.ts";
 import { CANDIDATES_MAX, WorkerChooser, type Candidates } from "./worker-chooser.ts";
 import type { WorkerDeadline } from "./worker-deadline.ts";
 import type { SlotCounter, WorkerSession } from "./worker-session.ts";
+import { isOnRoute } from "../../queues/domain/version-routing.ts";
 
 /** What "lately" means for {@link WorkerGroup.endedLately}. */
 const LATELY_MS = 250;
@@ -55,7 +56,8 @@ export function canRun(worker: Abilities, lane: Lane): boolean {
     worker.tasks.has(lane.task) &&
     worker.queues.has(lane.queue) &&
     lane.slots <= worker.slots &&
-    hasLabels(worker.labels, lane.wants.requires)
+    hasLabels(worker.labels, lane.wants.requires) &&
+    isOnRoute(worker.labels, lane.whole.route)
   );
 }
 

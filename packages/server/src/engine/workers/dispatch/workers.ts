@@ -21,10 +21,11 @@ import { attemptOptions, type AttemptOptions } from "../../jobs/domain/attempt-o
 import { fenceOf, type AttemptRef } from "../../jobs/domain/job.ts";
 import type { SchedulingPolicy } from "../domain/scheduling-policy.ts";
 import { POISON_CRASHES } from "../../lease/domain/poison-jobs.ts";
-import { hasLabels } from "../../jobs/domain/worker-selector.ts";
+import { hasLabels, RELEASE_LABELS } from "../../jobs/domain/worker-selector.ts";
 import type { PresentedAttempt } from "../domain/worker-hello.ts";
 import { jobLeasedBy, jobLeasedLong, jobInputs } from "../../lease/store/job-lease.ts";
 import { workerPaused } from "../../pauses/store/pause.ts";
+import { routingList, type StampedRouting } from "../store/version-routing.ts";
 import { workerWithLeases } from "../store/worker.ts";
 import type { JobSpans } from "./job-spans.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
@@ -75,6 +76,15 @@ export class Workers {
   readonly #reconcileAgain = new Set<WorkerSession>();
   /** The paused workers, by namespace and id or name. The value says whether the worker must also drain and exit. */
   #paused: ReadonlyMap<string, boolean> = new Map();
+  #routings: readonly StampedRouting[] = [];
+  /** For each namespace that has had a routing, how often its routes have changed. */
+  readonly #routeChanges = new Map<number, number>();
+
+  /** Reloads which versions get which work. Calls take turns, so that an older answer cannot replace a newer one. */
+  readonly loadRoutings = batchCalls<void, void>("reloads of routings", async () => {
+    this.#setRoutings(await routingList(this.#options.db, this.#routings));
+    return () => undefined;
+  });
 
   /** Hundreds of workers can arrive at once, so their jobs are read together. */
   readonly #leasedTo = batchCalls("arriving workers", async (workerIds: readonly number[]) => {
@@ -129,6 +139,24 @@ export class Workers {
       rows.map(({ namespaceId, name, thenStops }) => [`${namespaceId} ${name}`, thenStops]),
     );
     for (const session of this.#byId.values()) this.#pause(session);
+  }
+
+  /** A group's lanes are fixed, so the workers of a namespace whose routes have changed move to new groups. */
+  #setRoutings(routings: readonly StampedRouting[]): void {
+    const before = this.#routings;
+    if (routings.length === before.length && routings.every((one) => before.includes(one))) return;
+    this.#routings = routings;
+    const byNamespace = Map.groupBy(routings, ({ namespaceId }) => namespaceId);
+    // At its first routing, a namespace may have no lane with a route yet. Its groups must still be split by version, for later lanes.
+    const first = new Set(byNamespace.keys()).difference(this.#routeChanges);
+    const changed = first.union(this.#options.lanes.setRoutings(byNamespace));
+    for (const id of changed) this.#routeChanges.set(id, (this.#routeChanges.get(id) ?? 0) + 1);
+    for (const session of this.#groupOf.keys()) {
+      if (!changed.has(session.namespaceId) || !(RELEASE_LABELS.source in session.labels)) continue;
+      this.#regroup(session);
+      session.recall();
+      this.offer(session);
+    }
   }
 
   #pause(session: WorkerSession): void {
@@ -555,7 +583,12 @@ export class Workers {
     queues: readonly string[],
   ): WorkerGroup {
     const names = [[...new Set(tasks)].sort(), [...new Set(queues)].sort()];
-    const labelNames = [...(this.#selectorLabels.get(namespaceId) ?? [])].sort();
+    const routeChanges =
+      RELEASE_LABELS.source in ownLabels ? this.#routeChanges.get(namespaceId) : undefined;
+    const labelNames = [
+      ...(this.#selectorLabels.get(namespaceId) ?? []),
+      ...(routeChanges === undefined ? [] : Object.values(RELEASE_LABELS)),
+    ].sort();
     const labels = Object.fromEntries(
       labelNames.flatMap((name) => {
         const value = Object.hasOwn(ownLabels, name) ? ownLabels[name] : undefined;
@@ -572,6 +605,7 @@ export class Workers {
       isSized ? slots : 0,
       [...batches],
       deadline && id,
+      routeChanges,
     ]);
     const known = this.#groups.get(key);
     if (known !== undefined) return known;

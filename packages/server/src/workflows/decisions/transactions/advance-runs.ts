@@ -65,7 +65,8 @@ export async function startRuns(
   const inserted: store.NewRun[] = [];
   for (const start of starts) {
     const program = programOf(programs, start.programId);
-    const row = newRow(start, program, factsOf(start));
+    const shares = dependencies.drawShares(start);
+    const row = newRow(shares ? { ...start, shares } : start, program, factsOf(start));
     const run = await decideRun(tx, dependencies, { row, program }, [{ kind: "started" }], budget);
     advanced.push(run);
     inserted.push({ ...ROOT, ...start, depth: row.depth, state: run.stateText });

@@ -365,6 +365,7 @@ function addChild(
     startedBy,
     jobDefaults,
     rootId: rootOf(row),
+    shares: row.state.shares,
     ...own,
     ...keyed,
     ...(program.isPart === true && { ownerId }),

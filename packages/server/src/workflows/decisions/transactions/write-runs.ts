@@ -273,12 +273,13 @@ function jobsOf(
   { row, program, decided, end }: DecidedRun,
 ): readonly OwnedJob[] {
   const dialect = dialectOf(program);
-  const { jobDefaults, traceParent } = row.state;
+  const { jobDefaults, traceParent, shares } = row.state;
   const jobs: OwnedJob[] = decided.flatMap((one) =>
     one.jobs.map(
       ({ id = newJobId(row.now_ms), step, branch, job, delayMs, isAgain, idempotencyKey }) => ({
         id,
         isAgain,
+        shares,
         effectKey: idempotencyKey,
         hasStreams: row.has_streams ?? undefined,
         namespaceId: row.namespace_id,

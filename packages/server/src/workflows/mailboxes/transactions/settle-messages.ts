@@ -173,7 +173,9 @@ async function startSuccessor(
   const program = await dependencies.programs.get(tx, start.programId);
   children.started.push({
     ...{ ...start, correlationId, tags, parent: undefined, depth: 0 },
-    state: writeState(initialState(program, { ...start, mailbox })),
+    state: writeState(
+      initialState(program, { ...start, mailbox, shares: dependencies.drawShares(start) }),
+    ),
     // A successor with a limit has no permit yet. It waits until its `start` timer fires and the limit has room.
     isWaiting: limit !== undefined,
   });

@@ -10,6 +10,7 @@ import type { RepairOptions, Retry, Instruction } from "./retry-plan.ts";
 import type { RunNotices, UnresolvedStep } from "./unresolved.ts";
 import type { Mailbox } from "../../functions/domain/mailbox.ts";
 import type { RunMapping } from "../../../engine/deployments/domain/templates.ts";
+import type { RunShares } from "../../../engine/queues/domain/version-routing.ts";
 
 export const STEP_STATES = [
   "pending",
@@ -250,6 +251,8 @@ export interface Inherited {
   readonly jobDefaults?: JobDefaults | undefined;
   /** The run whose budget of descendants it counts for. Absent: it is a root run. */
   readonly rootId?: string | undefined;
+  /** Drawn for a root run when it starts. Absent: it follows the current version of each application. */
+  readonly shares?: RunShares | undefined;
   /** For an item of `each`: its owner, the nearest run above it that is no item. */
   readonly ownerId?: string | undefined;
 }
@@ -403,6 +406,7 @@ export function initialState(
     isDebounced,
     jobDefaults,
     rootId,
+    shares,
     ownerId,
     delay,
     given,
@@ -435,6 +439,7 @@ export function initialState(
     ...(isDebounced && { isDebounced }),
     ...(jobDefaults !== undefined && { jobDefaults }),
     ...(rootId !== undefined && { rootId }),
+    ...(shares !== undefined && { shares }),
     ...(ownerId !== undefined && { ownerId }),
     ...(delay !== undefined && { delay }),
     ...(given !== undefined && { given }),

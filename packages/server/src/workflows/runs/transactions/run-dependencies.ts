@@ -44,6 +44,8 @@ export interface RunDependencies extends Translations {
   readonly wakeDeliveries: () => void;
   /** A task's definition, as far as this server knows it. */
   readonly knownTask: (namespaceId: number, name: string) => TaskDefinition | undefined;
+  /** Draws a new root run into the shares of versions. */
+  readonly drawShares: (start: RunStart) => RunState["shares"];
   /** Finds or makes a lane, outside of the caller's transaction. @throws AppError resource_exhausted, unavailable */
   readonly ensureLane: (
     namespaceId: number,

@@ -110,7 +110,8 @@ async function insertWaiting(
   await runInsert(
     tx,
     starts.map((start) => {
-      const state = writeState(initialState(programOf(programs, start.programId), start));
+      const drawn = { ...start, shares: dependencies.drawShares(start) };
+      const state = writeState(initialState(programOf(programs, start.programId), drawn));
       return { ...ROOT, ...start, depth: start.depth ?? 0, state, isWaiting: true };
     }),
   );

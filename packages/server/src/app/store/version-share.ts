@@ -1,0 +1,96 @@
+/** Statements about the work of an application's versions. */
+import { jobIdBefore } from "../../base/job-id.ts";
+import { COUNT_MAX } from "../../base/limits.ts";
+import { readableJson, sql, type Db, type Statement } from "../../db/sql.ts";
+import { hasVersion } from "../../engine/deployments/store/choice.ts";
+import { RELEASE_LABELS } from "../../engine/jobs/domain/worker-selector.ts";
+import { versionOfWorker } from "../../engine/jobs/store/job-filter.ts";
+import type { ComparisonView } from "../domain/deployments/deployment-view.ts";
+
+const RUNS_NAMED_MAX = 20;
+/** A comparison sorts the durations of all attempts that it reads. With a share of 1 %, this leaves 500 jobs for the new version. */
+export const COMPARED_JOBS_MAX = 50_000;
+
+export interface KeptWork {
+  readonly runCount: number;
+  readonly runIds: readonly string[];
+  readonly jobCount: number;
+}
+
+/** The unfinished runs that were drawn into a version's share, and the unfinished jobs without a run whose task the current version lacks. */
+export async function keptWork(
+  db: Db,
+  namespaceId: number,
+  { source, version, current }: Readonly<Record<"source" | "version" | "current", string>>,
+): Promise<KeptWork> {
+  const targetsOf = (named: string): Statement => sql`
+    select json_array_elements_text(outline -> 'targets')
+      from baton.manifest
+     where namespace_id = ${namespaceId} and ${hasVersion(sql`${source}::text`, sql`${named}::text`)}`;
+  const [row] = await db.query<KeptWork>(sql`
+    with kept as materialized (
+      select id from baton.run
+       where namespace_id = ${namespaceId}
+         -- The search in the text only saves parsing the states of other runs.
+         and case when strpos(state::text, '"shares"') > 0 then ${readableJson(sql`state`)} -> 'shares' ->> ${source}::text = ${version} end
+       order by id
+       limit ${COUNT_MAX}
+    )
+    select (select count(*) from kept) as "runCount",
+           to_json(array(select id from kept order by id limit ${RUNS_NAMED_MAX})) as "runIds",
+           (select count(*)
+              from (select from baton.job
+                     where run_id is null
+                       and lane_id in (select id from baton.lane
+                                        where namespace_id = ${namespaceId} and task in (${targetsOf(version)} except ${targetsOf(current)}))
+                     limit ${COUNT_MAX}) as job) as "jobCount"`);
+  return row ?? { runCount: 0, runIds: [], jobCount: 0 };
+}
+
+/**
+ * Counts the ended attempts of the newest jobs of a namespace, by task and by the version of their workers. Unfinished jobs count too.
+ * Otherwise a version that fails every attempt would look healthy for as long as its jobs are retried.
+ */
+export async function versionFigures(
+  db: Db,
+  namespaceId: number,
+  source: string,
+  since: Date = new Date(0),
+): Promise<{ readonly rows: ComparisonView["rows"]; readonly jobCount: number }> {
+  const newest = sql`
+       and id >= ${jobIdBefore(since.getTime())} and lane_id = any(array(select id from baton.lane where namespace_id = ${namespaceId}))
+     order by id desc
+     limit ${COMPARED_JOBS_MAX}`;
+  const percentile = (fraction: number): Statement =>
+    sql`round(percentile_cont(${fraction}::float8) within group (order by date_part('epoch', finished_at - started_at) * 1000))`;
+  const [row] = await db.query<{
+    readonly rows: ComparisonView["rows"];
+    readonly jobCount: number;
+  }>(sql`
+    with job as materialized (
+      (select id, lane_id, worker_id, outcome, started_at, finished_at from baton.job_finished where attempt > 0 ${newest})
+      union all
+      (select id, lane_id, null, null, null, null from baton.job where attempt > 0 ${newest})
+      order by id desc
+      limit ${COMPARED_JOBS_MAX}
+    ), ended as (
+      select lane_id, worker_id, outcome, started_at, finished_at from job where outcome is not null
+      union all
+      select lane_id, earlier.worker_id, earlier.outcome, earlier.started_at, earlier.finished_at
+        from job
+        join baton.attempt as earlier on earlier.job_id = job.id
+    ), figures as (
+      select lane.task, ${versionOfWorker} as version, count(*) as "attemptCount",
+             count(*) filter (where outcome <> 'succeeded') as "failedCount",
+             ${percentile(0.5)} as "medianMs", ${percentile(0.95)} as "p95Ms"
+        from ended
+        join baton.lane on lane.id = lane_id
+        join baton.worker on worker.id = worker_id
+       where outcome not in ('snoozed', 'cancelled') and worker.labels ->> ${RELEASE_LABELS.source}::text = ${source}
+         and ${versionOfWorker} is not null
+       group by 1, 2
+    )
+    select (select count(*) from job) as "jobCount",
+           (select coalesce(json_strip_nulls(json_agg(figures order by task, version)), '[]') from figures) as rows`);
+  return row ?? { rows: [], jobCount: 0 };
+}

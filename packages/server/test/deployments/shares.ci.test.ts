@@ -1,0 +1,272 @@
+/** One version gets a share of the new work, and is then promoted or aborted. */
+import assert from "node:assert/strict";
+import { describe, it, type TestContext } from "node:test";
+
+import { createClient, durable, task, type Client } from "@baton/sdk";
+
+import { aServer, runCli } from "../cli.ts";
+import { TestedBaton } from "../functions/a-baton.ts";
+import { until } from "../until.ts";
+import { aNamespace } from "./a-namespace.ts";
+
+/** Each task and function returns the versions that have run it. */
+function versionOf(version: string, more: object = {}) {
+  const probe = task({ name: "probe", maxAttempts: Number(version), run: () => version });
+  const child = durable({
+    name: "child",
+    run: async (_input: unknown, ctx) => version + (await ctx.call("probe", probe, undefined)),
+  });
+  const order = durable({
+    name: "order",
+    run: async (_input: unknown, ctx) => {
+      const first = await ctx.step("first", () => version);
+      await ctx.waitFor("go");
+      const called = await ctx.call("probe", probe, undefined);
+      return first + version + called + (await ctx.call("child", child, null));
+    },
+  });
+  return { source: "shop", version, tasks: [probe], workflows: [order, child], ...more };
+}
+
+const probe = async (client: Client, count = 20) => {
+  const jobs = await Promise.all(
+    Array.from({ length: count }, () => client.enqueue("probe", null)),
+  );
+  return [...new Set(await Promise.all(jobs.map((job) => job.result())))].join();
+};
+
+describe("a share", () => {
+  const baton = new TestedBaton();
+  const aShop = (t: TestContext) => {
+    const shop = aNamespace(baton, t);
+    const { client, namespace } = shop;
+    return {
+      ...shop,
+      share: (percent: number) => client.deployments.share("shop", "2", percent),
+      /** Starts a run, and waits until its function has recorded a step. @returns what finishes it */
+      begin: async () => {
+        const run = await client.runs.start("order", null);
+        await until(async () =>
+          JSON.stringify(await client.runs.get(run.id)).includes("signal:go"),
+        );
+        const finish = async () => {
+          await client.runs.signal(run.id, { name: "go" });
+          return run.result();
+        };
+        return { id: run.id, finish };
+      },
+      cli: async (command: string) => {
+        const words = [...command.split(" "), "--namespace", namespace];
+        const { stdout, stderr } = await runCli(t, words, {
+          env: { BATON_ADDRESS: baton.server.address },
+        });
+        return stdout + stderr;
+      },
+    };
+  };
+
+  it("of 5 % gets 4 to 6 % of 10,000 jobs on two servers, whatever the slots are", async (t) => {
+    const { client, deploy, share, namespace } = aShop(t);
+    const { address } = await aServer(t, { DATABASE_URL: baton.server.databaseUrl });
+    const other = createClient({ address, namespace });
+    t.after(() => other.close());
+    await deploy(versionOf("1", { slots: 20 }));
+    await share(5);
+    await deploy(versionOf("2", { slots: 200, address }));
+    // Only the canary's server is sure to know it at once.
+    await until(async () => (await probe(client)).includes("2"));
+    const specs = Array.from({ length: 1_000 }, () => ({
+      task: "probe",
+      input: null,
+      tags: ["bulk"],
+    }));
+
+    for (let bulk = 0; bulk < 10; bulk += 1) await (bulk % 2 ? client : other).enqueueMany(specs);
+
+    const count = async (version?: string) =>
+      (await client.countJobs({ tag: "bulk", version })).counts.succeeded;
+    await until(async () => (await count()) === 10_000);
+    const canary = await count("2");
+    assert.ok(canary >= 400 && canary <= 600, `${canary} jobs`);
+    assert.equal(await count("1"), 10_000 - canary);
+  });
+
+  it("leaves the current declarations in force until its promotion moves all work", async (t) => {
+    const { client, deploy, share, begin } = aShop(t);
+    await deploy(versionOf("1"));
+    assert.deepEqual(await share(0), { current: "1", hasWorkers: false });
+    await deploy(versionOf("2"));
+    const run = await begin();
+    assert.deepEqual(
+      [await probe(client), (await client.tasks.get("probe")).maxAttempts],
+      ["1", 1],
+    );
+
+    await client.deployments.promote("shop", "2");
+
+    assert.deepEqual(
+      [await probe(client), (await client.tasks.get("probe")).maxAttempts],
+      ["2", 2],
+    );
+    assert.equal(await run.finish(), "12222");
+  });
+
+  it("keeps each run with its steps and children on one version when it changes", async (t) => {
+    const { deploy, share, begin } = aShop(t);
+    await deploy(versionOf("1"));
+    const [before, older] = [await begin(), await begin()];
+    await share(100);
+    await deploy(versionOf("2"));
+    const drawn = await begin();
+
+    assert.equal(await before.finish(), "11111");
+    await share(0);
+    assert.deepEqual([await drawn.finish(), await older.finish()], ["22222", "11111"]);
+  });
+
+  it("keeps the order of a key across both versions", async (t) => {
+    const { client, deploy, share } = aShop(t);
+    const ran: (readonly [number, string])[] = [];
+    const ledger = (version: string) => {
+      const run = (input: { n: number }) => void ran.push([input.n, version]);
+      const limits = [{ key: "${input.account}", ordered: true }];
+      return { source: "shop", version, tasks: [task({ name: "book", limits, run })] };
+    };
+    await deploy(ledger("1"));
+    await share(50);
+    await deploy(ledger("2"));
+    const numbers = Array.from({ length: 60 }, (_, n) => n);
+
+    await client.enqueueMany(numbers.map((n) => ({ task: "book", input: { account: "a", n } })));
+
+    await until(() => ran.length === numbers.length);
+    assert.deepEqual(
+      ran.map(([n]) => n),
+      numbers,
+    );
+    assert.equal(new Set(ran.map(([, version]) => version)).size, 2);
+  });
+
+  for (const [percent, gone, left] of [
+    [100, "2", "1"],
+    [0, "1", "2"],
+  ] as const)
+    it(`gives version ${left} the backlog and the new work while version ${gone} has no worker`, async (t) => {
+      const { client, deploy, share, begin } = aShop(t);
+      const first = await deploy(versionOf("1"));
+      await share(percent);
+      const workers = { 1: first, 2: await deploy(versionOf("2")) };
+      await client.queues.pause("default");
+      const queued = await client.enqueue("probe", null);
+
+      await workers[gone].drain();
+      await client.queues.resume("default");
+
+      assert.deepEqual([await queued.result(), await probe(client)], [left, left]);
+      assert.equal(await (await begin()).finish(), left.repeat(5));
+    });
+
+  it("reports a run whose version has no worker, until that version returns", async (t) => {
+    const { client, deploy, share, begin } = aShop(t);
+    await deploy(versionOf("1"));
+    await share(100);
+    const canary = await deploy(versionOf("2"));
+    const run = await begin();
+    await canary.drain();
+
+    const result = run.finish();
+
+    await until(async () =>
+      /belongs to version .{0,2}2/.test(JSON.stringify(await client.risks())),
+    );
+    await deploy(versionOf("2"));
+    assert.equal(await result, "22222");
+  });
+
+  it("that is aborted keeps only its runs, names them, and says when its workers can stop", async (t) => {
+    const { client, deploy, begin, cli } = aShop(t);
+    await deploy(versionOf("1"));
+    assert.match(await cli("deployments share shop 2 100%"), /Version 1 is current/);
+    await deploy(versionOf("2"));
+    const run = await begin();
+    await client.queues.pause("default");
+    const queued = await client.enqueue("probe", null);
+
+    const aborted = await cli("deployments abort shop 2");
+    await client.queues.resume("default");
+
+    assert.match(aborted, new RegExp(`Keep its workers: it still has 1 run .*\\n  ${run.id}`));
+    assert.deepEqual([await queued.result(), await (await begin()).finish()], ["1", "11111"]);
+    await client.deployments.share("shop", "3", 100);
+    await deploy(versionOf("3"));
+    assert.deepEqual([await run.finish(), await probe(client)], ["22222", "3"]);
+    assert.match(
+      await cli("deployments"),
+      /Version 2 of shop gets no new work. Its workers can stop/,
+    );
+  });
+
+  it("that is aborted gives up its runs when the current version is set again", async (t) => {
+    const { client, deploy, share, begin } = aShop(t);
+    await deploy(versionOf("1"));
+    await share(100);
+    const canary = await deploy(versionOf("2"));
+    const run = await begin();
+    await client.deployments.abort("shop", "2");
+    await canary.drain();
+
+    await client.deployments.setCurrent("shop", "1");
+
+    assert.equal(await run.finish(), "21111");
+  });
+
+  it("refuses what would leave open who gets the work", async (t) => {
+    const { client, deploy, share } = aShop(t);
+    const { deployments } = client;
+    await deploy(versionOf("1"));
+    await deploy(versionOf("3"));
+    await assert.rejects(share(5), /several other versions run/);
+    await deployments.setCurrent("shop", "1");
+    await assert.rejects(deployments.share("shop", "1", 5), /it is the current version/);
+    await assert.rejects(share(101), { code: "invalid_argument" });
+    await share(5);
+
+    await assert.rejects(deployments.share("shop", "3", 5), /Promote or abort it first/);
+    await assert.rejects(deployments.setCurrent("shop", "1"), /Promote or abort it first/);
+    await assert.rejects(deployments.unsetCurrent("shop"), /Promote or abort it first/);
+    await assert.rejects(deployments.promote("shop", "2"), /no worker has connected/);
+    await assert.rejects(deployments.promote("shop", "3"), /it has no share/);
+    await assert.rejects(deployments.abort("shop", "3"), /it has no share/);
+    assert.equal(await probe(client), "1");
+  });
+
+  it("is compared with the current version, by the attempts of each", async (t) => {
+    const { client, deploy, share, cli } = aShop(t);
+    const run = () => assert.fail("declined");
+    const failing = {
+      tasks: [task({ name: "probe", run })],
+      workflows: [durable({ name: "order", run })],
+    };
+    await deploy(versionOf("1"));
+    await share(0);
+    await deploy(versionOf("2", failing));
+    await probe(client, 3);
+    await share(100);
+    const retried = await client.enqueue("probe", null, { maxAttempts: 2, retry: { strategy: "fixed", baseMs: 3_600_000, jitter: 0 } });
+    await until(async () => (await retried.get()).state === "scheduled");
+    await assert.rejects((await client.runs.start("order", null)).result());
+
+    const { rows } = await client.deployments.compare("shop");
+
+    assert.deepEqual(
+      rows.map((one) => `${one.task} ${one.version} ${one.failedCount}/${one.attemptCount}`),
+      ["function:order 2 1/1", "probe 1 0/3", "probe 2 1/1"],
+    );
+    assert.equal((await client.getJob(retried.id)).attempts[0]?.version, "2");
+    assert.match(await cli("deployments compare shop"), /probe +2 +1 +1 \(100.0%\) +\d+ ms/);
+    assert.equal(
+      JSON.parse(await cli("list --task probe --source-version 2 --json")).items.length,
+      1,
+    );
+  });
+});
