@@ -145,3 +145,24 @@ func TestManyShortJobsRunOnceEachWithinTheSlots(t *testing.T) {
 	}
 	wantJSON(t, startCount.Load(), "500")
 }
+
+func TestAShareDecidesWhichVersionGetsNewJobs(t *testing.T) {
+	s := newWorkerSite(t)
+	task := baton.NewTask[string, any]("probe")
+	versions := make(chan string, 100)
+	for _, version := range []string{"1", "2"} {
+		s.start(baton.WorkerOptions{Source: "shop", Version: version},
+			baton.Handle(task, func(context.Context, *baton.Job[string]) (any, error) {
+				versions <- version
+				return nil, nil
+			}))
+	}
+
+	for percent, want := range map[int]string{0: "1", 100: "2"} {
+		rest(t, s.namespace, "PUT", "/shares/shop/2", fmt.Sprintf(`{"percent": %d}`, percent))
+		for range 20 {
+			rest(t, s.namespace, "POST", "/jobs", `{"task": "probe", "input": ""}`)
+			wantJSON(t, <-versions, `"`+want+`"`)
+		}
+	}
+}

@@ -14,7 +14,7 @@ import { until } from "../until.ts";
 import { Business, WAIT_MS } from "./business.ts";
 import { everyOne, Fleet, type Start } from "./fleet.ts";
 import { missing, violations } from "./laws.ts";
-import { CLOSING, codeOf, type Plan, type Step } from "./plans.ts";
+import { CLOSING, codeOf, type Canary, type Plan, type Step } from "./plans.ts";
 
 const quiet = () => undefined;
 export const QUIET = { debug: quiet, info: quiet, warn: quiet, error: quiet };
@@ -48,7 +48,7 @@ export async function judge(t: TestContext, setup: Setup, plan: Plan): Promise<v
 
   const loaded = new AbortController();
   const playAll = async () => {
-    for (const [index, step] of [plan.first, ...plan.steps].entries()) {
+    for (const [index, step] of [...(plan.canaries ?? []), plan.first, ...plan.steps].entries()) {
       const change = () =>
         everyOne([play(scene, step), setup.disturb?.(index) ?? Promise.resolve()]);
       await (index % 2 === 0 ? business.withHeldExports(change) : change());
@@ -124,16 +124,14 @@ async function play(scene: Scene, step: Step): Promise<void> {
     case "restart":
       await restart(scene, step.place);
       break;
+    case "canary":
+      await release(scene, step);
+      break;
     case "set-current": {
       if (!isNamed) return;
       const age = fleet.known[step.place % fleet.known.length] ?? 0;
       fleet.beginChange([age], true);
-      await baton(
-        "deployments",
-        "set-current",
-        "shop",
-        codeOf(plan, age).worker.version || `c${age}`,
-      );
+      await baton("deployments", "set-current", "shop", versionOf(plan, age));
       fleet.chosen = age;
       assert.equal(await ageInForce(scene), age, "a choice is in force when its command returns");
       break;
@@ -152,6 +150,30 @@ async function play(scene: Scene, step: Step): Promise<void> {
   fleet.endChange();
   const { lacks, untriggered } = codeOf(plan, fleet.current);
   business.hasHadLedger ||= ![...lacks, ...untriggered].includes("ledger");
+}
+
+function versionOf(plan: Plan, age: number): string {
+  return codeOf(plan, age).worker.version || `c${age}`;
+}
+
+async function release(scene: Scene, { place, percent, end }: Canary): Promise<void> {
+  const { plan, fleet, business, baton } = scene;
+  const { current } = fleet;
+  const age = [0, 1, 2].filter((one) => one !== current)[place] ?? 0;
+  const [old, next] = [versionOf(plan, current), versionOf(plan, age)];
+  fleet.beginChange([current], true);
+  await baton("deployments", "set-current", "shop", old);
+  fleet.chosen = current;
+  await baton("deployments", "share", "shop", next, `${percent}%`);
+  await fleet.start([age]);
+  await business.untilNextOrder();
+  assert.equal(await ageInForce(scene), current, "a share leaves the declarations as they are");
+  fleet.beginChange([age], true);
+  await baton("deployments", end, "shop", next);
+  if (end === "promote") fleet.chosen = age;
+  await business.untilNextOrder();
+  // Later steps may stop any worker, so an aborted version must give up its runs.
+  if (end === "abort") await baton("deployments", "set-current", "shop", old);
 }
 
 async function restart(scene: Scene, place: number): Promise<void> {

@@ -68,8 +68,35 @@ export const plans = (seed: number, numRuns: number) =>
     .sample(plan, { seed, numRuns, unbiased: true })
     .map((one, index) => ({ ...one, hasVersions: index % 2 === 0 }));
 
-export type Plan = ReturnType<typeof plans>[number];
-export type Step = Plan["steps"][number];
+/** Another version gets a share, and is then promoted or aborted. `place` counts among the versions that are not current. */
+const canary = fc.record({
+  kind: kind("canary"),
+  place: fc.constantFrom(0, 1),
+  percent: fc.constantFrom(5, 50, 100),
+});
+
+/** Plans of a named application that begin, over the backlog, with an aborted and a promoted canary. */
+export function canaryPlans(seed: number, numRuns: number): readonly Plan[] {
+  const drawn = fc.sample(canary, { seed, numRuns: 2 * numRuns, unbiased: true });
+  return plans(seed, numRuns).map((one, index) => ({
+    ...one,
+    application: one.application === "unnamed" ? "named" : one.application,
+    canaries: drawn
+      .slice(2 * index, 2 * index + 2)
+      .map((own, at) => ({ ...own, end: (index + at) % 2 === 0 ? "abort" : "promote" })),
+    steps: one.steps.slice(0, 1),
+  }));
+}
+
+export interface Canary {
+  readonly kind: "canary";
+  readonly place: number;
+  readonly percent: number;
+  readonly end: "promote" | "abort";
+}
+
+export type Plan = ReturnType<typeof plans>[number] & { readonly canaries?: readonly Canary[] };
+export type Step = Plan["steps"][number] | Canary;
 
 export function codeOf({ versions, application, hasVersions }: Plan, own: number): Code {
   const { restartGraceMs, ...declared } = versions[own] ?? {

@@ -7,7 +7,7 @@ import { SEED, sized } from "../../packages/server/test/seed.ts";
 import { suiteCleanup } from "../../packages/server/test/suite.ts";
 import type { Start } from "./fleet.ts";
 import { judge, QUIET } from "./judge.ts";
-import { plans } from "./plans.ts";
+import { canaryPlans, plans } from "./plans.ts";
 import { shop } from "./shop.ts";
 
 const start: Start = async (place, code, book, age) => {
@@ -33,5 +33,9 @@ describe("generated deployments on two servers", { concurrency: 3 }, () => {
 
   for (const [index, plan] of plans(SEED, sized({ usual: 3, full: 48 })).entries())
     it(`keep each event, period, limit and pause (${index})`, (t) =>
+      judge(t, { addresses, start }, plan));
+
+  for (const [index, plan] of canaryPlans(SEED, sized({ usual: 2, full: 12 })).entries())
+    it(`keep them through shares, promotions and aborts (${index})`, (t) =>
       judge(t, { addresses, start }, plan));
 });

@@ -121,6 +121,49 @@ describe("deployments in the dashboard", { skip: whyNoBrowser() }, () => {
     await checkScreen(page, "inactive");
   });
 
+  it("releases a canary, compares it, aborts it, and promotes it", async (test) => {
+    const { client, address, apiKey } = site;
+    const start = async (version: string) => {
+      const tasks = [task({ name: "quote", run: () => version })];
+      const workflows = [durable({ name: "offer", run: (_: unknown, ctx) => ctx.waitFor("go") })];
+      const worker = createWorker({ address, apiKey, source: "sales", version, tasks, workflows });
+      cleanup.after(() => worker.stop());
+      await worker.start();
+    };
+    const quote = async () => (await client.enqueue("quote", null)).result();
+    await start("1");
+    const page = await site.visit(test, "deployments");
+    const dialog = page.getByRole("dialog");
+    const confirm = async (name: string) => {
+      await page.getByRole("button", { name }).click();
+      await dialog.getByRole("button", { name }).click();
+      await dialog.waitFor({ state: "detached" });
+    };
+
+    await page.getByRole("article", { name: "sales 1" }).getByText("Release a canary").click();
+    await dialog.getByLabel("New version").fill("2");
+    await dialog.getByLabel("Percent").fill("100");
+    await dialog.getByRole("button", { name: "Set the share" }).click();
+    await page.getByText("Version 2 gets 100% of the new work").waitFor();
+    assert.equal(await quote(), "1");
+    await start("2");
+    assert.equal(await quote(), "2");
+    const run = await client.runs.start("offer", null);
+    await page.reload();
+    await page.getByRole("row", { name: /quote 2 1 attempt 0 failed/ }).waitFor();
+    await checkScreen(page, "canary");
+
+    await confirm("Abort");
+    await page.getByRole("link", { name: run.id }).waitFor();
+    assert.equal(await quote(), "1");
+    await checkScreen(page, "aborted");
+
+    await client.deployments.share("sales", "2", 0);
+    await page.reload();
+    await confirm("Promote");
+    assert.equal(await quote(), "2");
+  });
+
   it("marks overrides where the things themselves are shown", async (test) => {
     const { client, api } = site;
     await deploy(3);

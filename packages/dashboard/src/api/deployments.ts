@@ -1,7 +1,12 @@
 /** Manifests, code versions and overrides. */
 import { queryOptions } from "@tanstack/react-query";
 
-import type { DeclarationOverride, DeploymentList, RunChanges } from "../gen/api.ts";
+import type {
+  DeclarationOverride,
+  DeploymentList,
+  RunChanges,
+  VersionComparison,
+} from "../gen/api.ts";
 import { get, parse } from "./client.ts";
 import { list } from "./queries.ts";
 import type { Send } from "./use-change.ts";
@@ -31,6 +36,35 @@ export function setCurrentVersion(send: Send, source: string, version: string): 
 
 export function unsetCurrentVersion(send: Send, source: string): Promise<string> {
   return send("DELETE", `current-versions/${encodeURIComponent(source)}`);
+}
+
+export const comparison = (source: string) =>
+  queryOptions({
+    queryKey: ["version-comparisons", source],
+    queryFn: ({ signal }) =>
+      get<VersionComparison>(`version-comparisons/${encodeURIComponent(source)}`, { signal }),
+    refetchInterval: POLL_MS,
+  });
+
+const sharePath = (source: string, version: string): string =>
+  `shares/${encodeURIComponent(source)}/${encodeURIComponent(version)}`;
+
+export function setShare(
+  send: Send,
+  source: string,
+  version: string,
+  percent: number | undefined,
+): Promise<string> {
+  return send("PUT", sharePath(source, version), { body: JSON.stringify({ percent }) });
+}
+
+export function endShare(
+  send: Send,
+  source: string,
+  version: string,
+  end: "promote" | "abort",
+): Promise<string> {
+  return send("POST", `${sharePath(source, version)}/${end}`);
 }
 
 interface Move {

@@ -78,7 +78,7 @@ describe("a share", () => {
     const specs = Array.from({ length: 1_000 }, () => ({
       task: "probe",
       input: null,
-      tags: ["bulk"],
+      options: { tags: ["bulk"] },
     }));
 
     for (let bulk = 0; bulk < 10; bulk += 1) await (bulk % 2 ? client : other).enqueueMany(specs);
@@ -252,7 +252,10 @@ describe("a share", () => {
     await deploy(versionOf("2", failing));
     await probe(client, 3);
     await share(100);
-    const retried = await client.enqueue("probe", null, { maxAttempts: 2, retry: { strategy: "fixed", baseMs: 3_600_000, jitter: 0 } });
+    const retried = await client.enqueue("probe", null, {
+      maxAttempts: 2,
+      retry: { strategy: "fixed", baseMs: 3_600_000, jitter: "none" },
+    });
     await until(async () => (await retried.get()).state === "scheduled");
     await assert.rejects((await client.runs.start("order", null)).result());
 

@@ -7,6 +7,8 @@ import { Button } from "../../parts/button.tsx";
 import { FormDialog } from "../../parts/form-dialog.tsx";
 import { Note } from "../../parts/note.tsx";
 import { Time } from "../../parts/time.tsx";
+import { ShareButton } from "./canary.tsx";
+import styles from "./deployments.module.css";
 
 type Manifest = DeploymentList["manifests"][number];
 type CurrentVersion = DeploymentList["currentVersions"][number];
@@ -15,14 +17,14 @@ type CurrentVersion = DeploymentList["currentVersions"][number];
 const UNNAMED = "worker";
 
 /** An operator's choice of a version, with the button that removes the choice. */
-export function CurrentVersionNote({ source, version, by, at }: CurrentVersion) {
+export function CurrentVersionNote({ source, version, by, at, routesWork }: CurrentVersion) {
   const [isAsking, setAsking] = useState(false);
   const name = visibleText(source);
   return (
     <Note look="warning" title={`Version ${visibleText(version)} of ${name} is set as current`}>
       <p>
         Set by {visibleText(by)}, <Time at={at} />. The declarations of its other versions do not
-        apply.
+        apply.{routesWork && " It gets all new work."}
       </p>
       <p>
         <Button needs="tasks:change" onClick={() => setAsking(true)}>
@@ -43,8 +45,8 @@ export function CurrentVersionNote({ source, version, by, at }: CurrentVersion) 
   );
 }
 
-/** Nothing for a manifest that is already current, or that has no version to name. */
-export function SetCurrentButton({
+/** Nothing for a manifest that has no version to name, or while its application has a canary. */
+export function VersionButtons({
   manifest: { source, version, codeVersion, workerCount },
   currentVersions,
 }: {
@@ -56,12 +58,16 @@ export function SetCurrentButton({
   const isCurrent = currentVersions.some(
     (one) => one.source === source && [version, codeVersion].includes(one.version),
   );
-  if (isCurrent || chosen === "" || source === "" || source === UNNAMED) return null;
+  const own = currentVersions.find((one) => one.source === source);
+  if (own?.shareVersion || chosen === "" || source === "" || source === UNNAMED) return null;
   return (
-    <div>
-      <Button needs="tasks:change" onClick={() => setAsking(true)}>
-        Set as current
-      </Button>
+    <div className={styles.buttons}>
+      {!isCurrent && (
+        <Button needs="tasks:change" onClick={() => setAsking(true)}>
+          Set as current
+        </Button>
+      )}
+      {(isCurrent || own === undefined) && <ShareButton source={source} />}
       {isAsking && (
         <FormDialog
           title={`Set version ${visibleText(chosen)} of ${visibleText(source)} as current?`}

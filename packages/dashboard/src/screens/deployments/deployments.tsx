@@ -15,7 +15,8 @@ import { Page, Section, Unread } from "../../parts/page.tsx";
 import { StateMark } from "../../parts/state-mark.tsx";
 import table from "../../parts/table.module.css";
 import { Time } from "../../parts/time.tsx";
-import { CurrentVersionNote, SetCurrentButton } from "./current-version.tsx";
+import { AbortedNote, Canary } from "./canary.tsx";
+import { CurrentVersionNote, VersionButtons } from "./current-version.tsx";
 import styles from "./deployments.module.css";
 import { ManifestCard, manifestName } from "./manifest-card.tsx";
 import { MoveDialog } from "./move-dialog.tsx";
@@ -34,12 +35,19 @@ export function Deployments() {
   const { data, error } = useQuery(deployments);
   if (data === undefined) return <Unread title="Deployments" error={error} />;
   const { manifests, functions, notes, overrides, currentVersions, inactive } = data;
+  const settled = currentVersions.filter(({ shareVersion }) => shareVersion === null);
+  const aborted = currentVersions.flatMap(({ source, aborted: own }) =>
+    own.map((one) => ({ source, ...one })),
+  );
   return (
     <Page title="Deployments">
-      {currentVersions.length + notes.length > 0 && (
+      {settled.length + aborted.length + notes.length > 0 && (
         <div className={styles.stack}>
-          {currentVersions.map((one) => (
+          {settled.map((one) => (
             <CurrentVersionNote key={one.source} {...one} />
+          ))}
+          {aborted.map((one) => (
+            <AbortedNote key={JSON.stringify([one.source, one.version])} {...one} />
           ))}
           {notes.map(({ message, command }) => (
             <Note key={message} look="warning" title={visibleText(message)}>
@@ -52,6 +60,12 @@ export function Deployments() {
           ))}
         </div>
       )}
+      {currentVersions.map(
+        (one) =>
+          one.shareVersion !== null && (
+            <Canary key={one.source} current={one} version={one.shareVersion} />
+          ),
+      )}
       <Section title="Applications">
         {manifests.length === 0 && (
           <Empty title="No code is deployed yet">
@@ -63,7 +77,7 @@ export function Deployments() {
         <div className={styles.stack}>
           {manifests.map((one) => (
             <ManifestCard key={one.id} manifest={one}>
-              <SetCurrentButton manifest={one} currentVersions={currentVersions} />
+              <VersionButtons manifest={one} currentVersions={currentVersions} />
             </ManifestCard>
           ))}
         </div>
