@@ -145,6 +145,11 @@ async function aBusyTenant(
   await gapInsert(db, (await operations.scheduleGet("s")).id, [missedTick]);
   await operations.appEventEmit({ ...DELETABLE, payload: "null" });
   await operations.currentVersionSet("shop", "1");
+  // A share to abort. It belongs to a second application, because it would keep the current version of the first from changing.
+  await db.query(sql`
+    insert into baton.manifest_choice (namespace_id, source, version, chosen_by)
+    select id, 'blog', '1', 'ada' from baton.namespace where name = ${namespace}`);
+  await operations.shareSet("blog", "2", 5);
   await undeliveredKeep(db, {
     loop: "theirs",
     item: "message 1",

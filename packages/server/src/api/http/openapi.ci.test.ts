@@ -416,6 +416,10 @@ function fullOperations(): Operations {
       currentVersions: [],
       inactive: [],
     }),
+    versionCompare: async () => ({
+      isPartial: false,
+      rows: [{ task: "t", version: "1", attemptCount: 1, failedCount: 0 }],
+    }),
     overrideList: async () => [
       { kind: "task", name: "t", message: "m", command: "c", isReset: false, at: AT },
     ],
@@ -529,7 +533,13 @@ describe("the OpenAPI document", () => {
   ): Record<string, unknown> {
     const given = body?.content["application/json"].schema;
     const schema = components.schemas[given?.$ref?.split("/").at(-1) ?? ""] ?? given;
-    const values: Record<string, unknown> = { string: "x", integer: 1, object: {}, array: [{}] };
+    const values: Record<string, unknown> = {
+      string: "x",
+      integer: 1,
+      number: 1,
+      object: {},
+      array: [{}],
+    };
     return Object.fromEntries(
       (schema?.required ?? []).map((name) => [
         name,

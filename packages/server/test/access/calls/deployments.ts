@@ -14,7 +14,6 @@ const CHANGES_OTHER_KINDS = [
   "schedules:change",
 ] as const;
 
-const CANARY = { source: "shop", version: "2" };
 const ofVersion = (version: string) => ({ param: () => ["shop", version] });
 /** The current version cannot change while another case has left a share. */
 const withoutShare: Renew = async ({ operations }) => {
@@ -73,16 +72,16 @@ export const DEPLOYMENT_CASES = {
   shareSet: {
     changes: [
       rest("PUT /api/v1/shares/{source}/{version}", { ...ofVersion("2"), body: { percent: 5 } }),
-      rpc(DeploymentServiceService.share, () => ({ ...CANARY, percent: 6 })),
+      rpc(DeploymentServiceService.share, () => ({ source: "shop", version: "2", percent: 6 })),
     ].map((call) => ({ ...call, alsoNeeds: CHANGES_OTHER_KINDS })),
     renew: withoutShare,
   },
   shareAbort: {
     changes: [
-      rest("POST /api/v1/shares/{source}/{version}/abort", ofVersion("2")),
-      rpc(DeploymentServiceService.abort, () => CANARY),
+      rest("POST /api/v1/shares/{source}/{version}/abort", { param: () => ["blog", "2"] }),
+      rpc(DeploymentServiceService.abort, () => ({ source: "blog", version: "2" })),
     ].map((call) => ({ ...call, alsoNeeds: CHANGES_OTHER_KINDS })),
-    renew: ({ operations }) => again(operations.shareSet("shop", "2", 5)),
+    renew: ({ operations }) => again(operations.shareSet("blog", "2", 5)),
   },
   sharePromote: {
     changes: [

@@ -19,6 +19,7 @@ describe("jobFilterFromMessage", () => {
       jobIds: ["1", "2"],
       idPrefix: "0190a6b2",
       isRetrying: false,
+      version: "1.5",
       errorCode: "SmtpError",
       finishedAfter: AT,
       finishedBefore: AT,

@@ -369,6 +369,7 @@ describe("JobService.List", () => {
           jobIds: undefined,
           idPrefix: undefined,
           isRetrying: undefined,
+          version: undefined,
           errorCode: undefined,
           finishedAfter: undefined,
           finishedBefore: undefined,

@@ -93,7 +93,7 @@ describe("POST /api/v1/jobs/cancel", () => {
     assert.equal(
       problemLine(response),
       "400 invalid_argument: unknown property filter.state; known are states, queue, task, tag, " +
-        "createdAfter, createdBefore, jobIds, idPrefix, errorCode, isRetrying, finishedAfter, finishedBefore, all",
+        "createdAfter, createdBefore, jobIds, idPrefix, errorCode, isRetrying, version, finishedAfter, finishedBefore, all",
     );
   });
 });

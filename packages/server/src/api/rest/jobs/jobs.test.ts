@@ -125,7 +125,7 @@ describe("GET /api/v1/jobs", () => {
     [
       "stat=dead",
       "unknown query parameter stat; known are state, queue, task, tag, createdAfter, " +
-        "createdBefore, jobId, idPrefix, errorCode, isRetrying, finishedAfter, finishedBefore, hideEndedFunctions, limit, cursor, includePayloads, searchMs",
+        "createdBefore, jobId, idPrefix, errorCode, isRetrying, version, finishedAfter, finishedBefore, hideEndedFunctions, limit, cursor, includePayloads, searchMs",
     ],
     ["limit=0", "query parameter limit must be at least 1, got 0"],
     ["limit=1001", "query parameter limit must be at most 1000, got 1001"],
@@ -176,6 +176,7 @@ describe("GET /api/v1/jobs/{id}", () => {
           attempt: 1,
           outcome: "retry",
           worker: "w",
+          version: "1.5",
           leasedAt: END,
           error: { code: "TypeError", message: "x is not a function", stack: "at run" },
         },
@@ -195,6 +196,7 @@ describe("GET /api/v1/jobs/{id}", () => {
         attempt: 1,
         outcome: "retry",
         worker: "w",
+        version: "1.5",
         leasedAt: "2026-11-22T10:00:05.000Z",
         startedAt: null,
         finishedAt: null,
@@ -204,6 +206,7 @@ describe("GET /api/v1/jobs/{id}", () => {
         attempt: 2,
         outcome: "succeeded",
         worker: null,
+        version: null,
         leasedAt: null,
         startedAt: null,
         finishedAt: null,
