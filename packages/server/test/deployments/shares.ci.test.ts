@@ -91,6 +91,21 @@ describe("a share", () => {
     assert.equal(await count("1"), 10_000 - canary);
   });
 
+  it("gets the first job that is drawn into it, although that job needs a new lane", async (t) => {
+    const { client, deploy, share } = aShop(t);
+    await deploy(versionOf("1"));
+    await share(5);
+    await deploy(versionOf("2"));
+    const draws = [0];
+    t.mock.method(
+      Math,
+      "random",
+      () => (new Error().stack?.includes("drawJob") ? draws.pop() : undefined) ?? 0.5,
+    );
+
+    assert.deepEqual([await probe(client, 1), await probe(client, 1)], ["2", "1"]);
+  });
+
   it("leaves the current declarations in force until its promotion moves all work", async (t) => {
     const { client, deploy, share, begin } = aShop(t);
     await deploy(versionOf("1"));

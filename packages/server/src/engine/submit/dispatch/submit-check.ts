@@ -75,6 +75,11 @@ function limitProblem(
 export class SubmitCheck {
   readonly #options: SubmitCheckOptions;
   readonly #inputs: InputCheck;
+  /**
+   * The share that each job has drawn. The first job of a share leaves the fast path, because its lane is new. If it drew again on the slow
+   * path, it would mostly lose, and a small share would get no lane and no work for a long time.
+   */
+  readonly #drawn = new WeakMap<JobSpec, string | undefined>();
 
   constructor(options: SubmitCheckOptions) {
     this.#options = options;
@@ -233,7 +238,9 @@ export class SubmitCheck {
 
   #selectorOf(namespaceId: number, spec: JobSpec, task: TaskDefinition | undefined): string {
     const routings = this.#options.lanes.routings(namespaceId);
-    return selectorText(spec, task, drawJob(routings, spec, Math.random));
+    if (routings.length === 0) return selectorText(spec, task);
+    if (!this.#drawn.has(spec)) this.#drawn.set(spec, drawJob(routings, spec, Math.random));
+    return selectorText(spec, task, this.#drawn.get(spec));
   }
 
   #permitsOf(namespaceId: number, spec: JobSpec, queue: string): PermitsOfJob {
