@@ -86,7 +86,7 @@ type StepRecord struct {
 	// Its output was stored before the database was upgraded from release 0.5, and has the forms of that release. Set by the server.
 	PredatesUpgrade *bool `protobuf:"varint,34,opt,name=predates_upgrade,json=predatesUpgrade,proto3,oneof" json:"predates_upgrade,omitempty"`
 	// Set by the server when it grants permits under a circuit breaker. If this attempt fails and may be retried, the worker records a wait
-	// of at least this long without an error, so that the failure does not count.
+	// of at least this long, whatever attempts are left. That failure does not count among the step's failures.
 	ExcusedWaitMs *int64 `protobuf:"varint,35,opt,name=excused_wait_ms,json=excusedWaitMs,proto3,oneof" json:"excused_wait_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

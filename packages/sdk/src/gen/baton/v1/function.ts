@@ -108,7 +108,7 @@ export interface StepRecord {
     | undefined;
   /**
    * Set by the server when it grants permits under a circuit breaker. If this attempt fails and may be retried, the worker records a wait
-   * of at least this long without an error, so that the failure does not count.
+   * of at least this long, whatever attempts are left. That failure does not count among the step's failures.
    */
   excusedWaitMs?: number | undefined;
 }

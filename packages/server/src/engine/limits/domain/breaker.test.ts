@@ -17,7 +17,8 @@ function aKey(breaker: Breaker = {}, maxAttempts = 10) {
       key.state = change.state;
       return change.excusedWaitMs;
     },
-    fail: (callId: string, more: object = {}) => key.end(callId, { failure, suspect: { id: callId, attempt: 1, dueMs: 0 }, ...more }),
+    fail: (callId: string, more: object = {}) =>
+      key.end(callId, { failure, suspect: { id: callId, attempt: 1, dueMs: 0 }, ...more }),
     closedMs: () => closedForMs(key.state, key.nowMs),
   };
   return key;

@@ -128,7 +128,10 @@ export const LIMITS = {
       const effects = await db.transaction(async (tx) => {
         const keys = await breakerReset(tx, namespaceId, limit, key);
         const ofJobs = keys.filter((one) => !one.is_of_steps);
-        await suspectsRelease(tx, ofJobs.map(({ state }) => state));
+        await suspectsRelease(
+          tx,
+          ofJobs.map(({ state }) => state),
+        );
         const wakes = ofJobs.map((one) => ({ key: one.key, freed: 0, wake: LEASE_BATCH_MAX }));
         return keys.length === 0 ? undefined : changeKeys(tx, wakes);
       });

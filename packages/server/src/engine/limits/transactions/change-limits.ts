@@ -117,8 +117,14 @@ async function easeKeys(
   const limits = new Map(after.map((limit) => [limit.id, limit]));
   const removed = before.filter(({ id, breaker }) => breaker && !limits.get(id)?.breaker);
   if (removed.length > 0) {
-    const deleted = await breakerDelete(tx, removed.map(({ id }) => id));
-    await suspectsRelease(tx, deleted.map(({ state }) => state));
+    const deleted = await breakerDelete(
+      tx,
+      removed.map(({ id }) => id),
+    );
+    await suspectsRelease(
+      tx,
+      deleted.map(({ state }) => state),
+    );
   }
   for (const { id, rate: former } of before) {
     const rate = limits.get(id)?.rate;

@@ -128,7 +128,9 @@ async function withLimits<Attempt extends ReportingAttempt>(
 }
 
 /** Passes the attempts through the breakers of their keys, in order. */
-function judge<Attempt extends ReportingAttempt>(reported: Reported<Attempt>): {
+function judge<Attempt extends ReportingAttempt>(
+  reported: Reported<Attempt>,
+): {
   readonly changed: readonly (BreakerRow & { readonly before: BreakerState | undefined })[];
   readonly excused: ReadonlyMap<Attempt, number>;
 } {
@@ -140,7 +142,11 @@ function judge<Attempt extends ReportingAttempt>(reported: Reported<Attempt>): {
       const before = row.breaker ?? undefined;
       const { state } = states.get(key) ?? { state: before };
       const { jobId: id, startedAtMs, ifExcused } = attempt;
-      const suspect = ifExcused && { id, attempt: attempt.attempt, dueMs: clockMs + ifExcused.delayMs };
+      const suspect = ifExcused && {
+        id,
+        attempt: attempt.attempt,
+        dueMs: clockMs + ifExcused.delayMs,
+      };
       const judged = { ...report.judged, startedAtMs, suspect };
       const change = afterAttempt(state, breaker, judged, clockMs);
       states.set(key, { key, namespaceId, state: change.state, before });

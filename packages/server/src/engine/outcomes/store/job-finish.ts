@@ -272,7 +272,11 @@ export function jobLockRunning(
   tx: Db,
   fences: readonly AttemptKey[],
 ): Promise<
-  readonly (AttemptKey & { readonly permits: Permits | null; readonly batch: Membership | null; readonly leased_ms: number })[]
+  readonly (AttemptKey & {
+    readonly permits: Permits | null;
+    readonly batch: Membership | null;
+    readonly leased_ms: number;
+  })[]
 > {
   return tx.query(
     sql`

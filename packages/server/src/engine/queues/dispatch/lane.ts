@@ -6,8 +6,9 @@
  */
 import { Outage } from "../domain/batch-outage.ts";
 import { FUNCTION_TASK_PREFIX } from "../../jobs/domain/job.ts";
-import { readSelector, type WorkerSelector } from "../../jobs/domain/worker-selector.ts";
+import { readSelector, type LaneSelector } from "../../jobs/domain/worker-selector.ts";
 import type { LimitedJobs } from "../../limits/domain/job-limit.ts";
+import type { Route } from "../domain/version-routing.ts";
 import type { LaneRow } from "../store/lane.ts";
 import { LeaseStart } from "../../lease/dispatch/lease-start.ts";
 import { ReadyRanges } from "../../lease/dispatch/ready-ranges.ts";
@@ -23,7 +24,7 @@ export class Lane {
   readonly namespaceId: number;
   readonly queue: string;
   readonly task: string;
-  readonly wants: WorkerSelector;
+  readonly wants: LaneSelector;
   /** Slots of a worker that each of its jobs takes. */
   readonly slots: number;
   /** Whether it is for jobs with limits. */
@@ -40,6 +41,8 @@ export class Lane {
   readonly whole: Lane;
   /** The kinds of limit that cover its queue and task now. */
   readonly limits: () => Pick<LimitedJobs, "hasRate" | "hasBreaker">;
+  /** The version whose workers may run its jobs at present. A view has none of its own: see `whole`. */
+  route: Route | undefined;
   /** Whether the last lease found that its limits, and not the slots, bound how many of its jobs run. */
   arePermitsScarce = false;
   /** Whether the table may have ready jobs. It is cleared only after a search has found too few. */

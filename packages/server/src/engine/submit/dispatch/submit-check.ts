@@ -28,6 +28,7 @@ import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import { InputCheck } from "./input-check.ts";
 import { runningVersionsIn } from "./running-versions.ts";
 import type { Db } from "../../../db/db.ts";
+import { drawJob } from "../../queues/domain/version-routing.ts";
 
 export interface SubmitCheckOptions {
   readonly db: Db;
@@ -74,6 +75,11 @@ function limitProblem(
 export class SubmitCheck {
   readonly #options: SubmitCheckOptions;
   readonly #inputs: InputCheck;
+  /**
+   * The share that each job has drawn. The first job of a share leaves the fast path, because its lane is new. If it drew again on the slow
+   * path, it would mostly lose, and a small share would get no lane and no work for a long time.
+   */
+  readonly #drawn = new WeakMap<JobSpec, string | undefined>();
 
   constructor(options: SubmitCheckOptions) {
     this.#options = options;
@@ -113,7 +119,7 @@ export class SubmitCheck {
       const limits = this.#permitsOf(namespaceId, spec, queue);
       const { permits } = limits;
       const problem = limitProblem(limits, spec);
-      const selector = selectorText(spec, task);
+      const selector = this.#selectorOf(namespaceId, spec, task);
       const lane = lanes.find(namespaceId, queue, spec.task, permits !== undefined, selector);
       if (lane === undefined || task === undefined || (problem ?? this.#problem(spec))) {
         return undefined;
@@ -159,7 +165,7 @@ export class SubmitCheck {
       const found = this.#permitsOf(namespaceId, spec, queue);
       const problem = limitProblem(found, spec);
       if (problem !== undefined) problems.push({ index, error: refusalOf(problem) });
-      return { queue, wants: selectorText(spec, task), ...found };
+      return { queue, wants: this.#selectorOf(namespaceId, spec, task), ...found };
     });
     const names = runnable.map(({ spec }, position) => ({
       queue: permits[position]?.queue ?? DEFAULT_QUEUE,
@@ -228,6 +234,13 @@ export class SubmitCheck {
     const lane = name && lanes.find(namespaceId, name.queue, name.task, isLimited, name.wants);
     if (lane === undefined || task === undefined) throw new Error(`${spec.task} was not looked up`);
     return withTaskDefaults(spec, lane, task, limits);
+  }
+
+  #selectorOf(namespaceId: number, spec: JobSpec, task: TaskDefinition | undefined): string {
+    const routings = this.#options.lanes.routings(namespaceId);
+    if (routings.length === 0) return selectorText(spec, task);
+    if (!this.#drawn.has(spec)) this.#drawn.set(spec, drawJob(routings, spec, Math.random));
+    return selectorText(spec, task, this.#drawn.get(spec));
   }
 
   #permitsOf(namespaceId: number, spec: JobSpec, queue: string): PermitsOfJob {
