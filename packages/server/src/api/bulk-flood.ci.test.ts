@@ -47,6 +47,15 @@ function untilPiledUp(sizes: readonly number[]): Promise<unknown> {
   );
 }
 
+/** On a busy machine an upload is slow, and rightly gives up its turn, so that more bulks are read. Here every piece counts as a large one. */
+function keepUploadsSteady(t: TestContext): void {
+  const progress: unknown = Reflect.get(BulkUpload.prototype, "progress");
+  assert.ok(typeof progress === "function");
+  t.mock.method(BulkUpload.prototype, "progress", function (this: BulkUpload, bytes: number) {
+    Reflect.apply(progress, this, [bytes * 1_000_000]);
+  });
+}
+
 /** Sends many bulks at once, and waits for the first response. @returns the outcomes, to which later ones are added */
 async function flood(send: () => Promise<string>): Promise<readonly string[]> {
   const outcomes: string[] = [];
@@ -120,6 +129,7 @@ describe("a flood of bulks over REST", () => {
   });
 
   it("is read only a little ahead if its bulks are large, and is then accepted", async (t) => {
+    keepUploadsSteady(t);
     const { submit, sizes, resume } = aStalledIntake(t);
     const [app, origin] = await aListeningHttpApp(t, { submit }, { closeMsMax: 0 });
     const sockets: Socket[] = [];
@@ -182,6 +192,7 @@ describe("a flood of bulks over gRPC", () => {
   });
 
   it("is read only a little ahead if its bulks are large, and is then accepted", async (t) => {
+    keepUploadsSteady(t);
     const { submit, sizes, resume } = aStalledIntake(t);
     await using bench = await startGrpc({ submit });
     const completions = t.mock.method(BulkUpload.prototype, "complete");

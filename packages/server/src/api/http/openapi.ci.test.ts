@@ -423,6 +423,9 @@ function fullOperations(): Operations {
     overrideList: async () => [
       { kind: "task", name: "t", message: "m", command: "c", isReset: false, at: AT },
     ],
+    breakerList: async () => [
+      { limit: "l", key: "k", trippedAt: AT, nextProbeAt: AT, lastError: "e", jobId: JOB_ID },
+    ],
     stepLimitList: async () => [{ name: "t", count: 1, inUse: 1, waitingCount: 2 }],
     limitList: async () => [
       { name: "l", count: 1, updatedAt: AT, keys: [{ key: "k", inUse: 1, waitingCount: 0 }] },

@@ -75,12 +75,12 @@ export function createCommand(): Command {
       return entries.length === 0 ? note("No entries.") : writeLine(tableText(COLUMNS, entries));
     });
   for (const [change, description, done] of [
-    ["retry", "Makes entries that were set aside pending again.", "Retried"],
-    ["discard", "Deletes entries that were set aside, or by id also refused ones.", "Discarded"],
+    ["retry", "Makes quarantined entries pending again.", "Retried"],
+    ["discard", "Deletes quarantined entries, or by id also refused ones.", "Discarded"],
   ] as const) {
     onDatabase(change, description)
       .argument("[ids...]", "ids of the entries")
-      .option("--all", "all entries that were set aside")
+      .option("--all", "all quarantined entries")
       .option("--json", "print JSON")
       .action(async (ids: readonly string[], flags: Flags & { readonly all?: true }) => {
         if (ids.length > 0 === (flags.all ?? false)) throw usageError("Give either ids or --all.");
@@ -88,7 +88,7 @@ export function createCommand(): Command {
         if (wrong !== undefined)
           throw usageError(`An entry's id is a UUID, got ${JSON.stringify(wrong)}.`);
         const count = await useOutbox(flags, (own) => own[change](flags.all ? "all" : ids));
-        if (count < ids.length) note("Ids of entries that are not set aside were skipped.");
+        if (count < ids.length) note("Ids of entries that are not quarantined were skipped.");
         if (count < ids.length && change === "discard")
           note(
             "They may have been delivered. If a refused one is still listed, repeat this while a current server or relay takes entries.",
