@@ -13,6 +13,7 @@ import { withUniqueScope } from "../../../app-events/domain/start-options.ts";
 import { forDisplay } from "../../../app/display.ts";
 import { exactJson } from "../../../base/json/exact-json.ts";
 import { optional } from "../../../base/schema.ts";
+import { parseOptionalInstant } from "../../../requests/instant.ts";
 import type { HttpApp } from "../../http/app.ts";
 import { memberOf, memberText } from "../../http/json-body.ts";
 import { listOf, pageOf, viewOf, withoutNulls } from "../../http/view-json.ts";
@@ -126,7 +127,7 @@ export function appEventRoutes(app: HttpApp): void {
     handler: ({ body, operations }) =>
       operations.appEventDeleteMany({
         ...withoutNulls(body),
-        before: body.before === undefined ? undefined : new Date(body.before),
+        before: parseOptionalInstant("before", body.before),
       }),
   });
 
