@@ -177,7 +177,9 @@ def test_the_calls_of_handlers_wait_through_a_stall_and_take_effect_once(cluster
 
     def submits_for_an_item(items: list[BatchItem[str, str]]) -> None:
         for item in items:
-            item.succeed(submits(item.input))
+            work.block(item.input)
+            keyed = child.using(client=client, idempotency_key=item.job.idempotency_key)
+            item.succeed(keyed.enqueue(item.input).id)
 
     async def submits_in_a_step(ctx, name: str) -> str:
         return await ctx.step("submit", submits, name, max_attempts=1)

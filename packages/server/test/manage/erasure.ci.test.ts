@@ -178,7 +178,7 @@ describe("an erasure", () => {
       batch: { size: 2, wait: "1h" },
       run: async (items, ctx) => {
         ctx.log.info("Both customers");
-        const { id } = await client.enqueue(plain, null);
+        const { id } = await client.enqueue(plain, null, { idempotencyKey: "both" });
         for (const item of items) item.succeed(id);
       },
     });
