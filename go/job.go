@@ -103,7 +103,12 @@ func (j *JobInfo) ReportUsageOf(limit string, units int) error {
 	case units < 0:
 		return fault.New(ErrInvalidArgument, "the usage must be 0 or more, got %d", units)
 	case j.recorder != nil:
-		j.recorder.Record(func(calls *testjob.Calls) { calls.Usage[limit] += units })
+		j.recorder.Record(func(calls *testjob.Calls) {
+			if calls.Usage == nil {
+				calls.Usage = map[string]int{}
+			}
+			calls.Usage[limit] += units
+		})
 	case j.attempt != nil:
 		j.attempt.AddUsage(strings.ToValidUTF8(limit, "?"), float64(units))
 	}

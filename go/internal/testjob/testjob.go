@@ -39,7 +39,7 @@ type Recorder struct {
 
 // New returns a recorder whose job has this checkpoint, or none for nil.
 func New(checkpoint []byte) *Recorder {
-	return &Recorder{calls: Calls{Chunks: map[string][]string{}, Usage: map[string]int{}}, checkpoint: checkpoint}
+	return &Recorder{calls: Calls{Chunks: map[string][]string{}}, checkpoint: checkpoint}
 }
 
 type contextKey struct{}
