@@ -114,7 +114,8 @@ describe("a client with several addresses", () => {
     const first = await client.enqueue("echo", 1);
     servers[first.id === jobId(1) ? 0 : 1]?.kill();
 
-    const second = await client.enqueue("echo", 2);
+    // The call can still reach the dying connection. Without a key, the client would then ask for a receipt, which these servers lack.
+    const second = await client.enqueue("echo", 2, { idempotencyKey: "second" });
 
     assert.deepEqual([first.id, second.id].sort(), [jobId(1), jobId(2)]);
   });

@@ -30,6 +30,8 @@ export interface BusyTenant extends Tenant {
   readonly workerId: string;
   /** Without it, the worker is lost after ten minutes. */
   readonly heartbeat: () => void;
+  /** Trips the breaker of the key `k` of a limit of steps named `api`. */
+  readonly tripBreaker: () => Promise<unknown>;
   readonly queuedId: string;
   readonly runningId: string;
   readonly deadId: string;
@@ -171,8 +173,18 @@ async function aBusyTenant(
     approving: await aRun(operations, "approving"),
     unresolved: await aRun(operations, "unresolved"),
   };
+  const tripped = {
+    failureCount: 5,
+    last: { callId: "call", workId: runIds.waiting, error: "Error: 503" },
+    trip: { atMs: 0, failedProbeCount: 0, probeAtMs: 0, isClosed: true, suspects: [] },
+  };
   return {
     heartbeat: () => void worker.connection.heartbeat(),
+    tripBreaker: () =>
+      db.query(sql`
+        insert into baton.breaker (key, namespace_id, state)
+        select '["api","k"]', id, ${JSON.stringify(tripped)}::text::jsonb from baton.namespace where name = ${namespace}
+            on conflict do nothing`),
     ...{ namespace, operations, workerId: worker.instance, queuedId, runningId, deadId },
     ...{ bulkChangeId, runIds, schedule: "s", ids: {} },
     valueId,

@@ -9,7 +9,7 @@ import {
   TaskServiceService,
 } from "@baton/sdk/contract";
 
-import { SECRET } from "../two-namespaces.ts";
+import { SECRET, type BusyTenant } from "../two-namespaces.ts";
 import { again, events, nothing, rest, rpc, type Cases } from "./call.ts";
 
 export const QUEUE_CASES = {
@@ -97,7 +97,11 @@ export const QUEUE_CASES = {
     same: [
       rest("POST /api/v1/breakers/reset", { body: { limit: "absent", key: "" } }),
       rpc(LimitServiceService.resetBreaker, () => ({ name: "absent", key: "" })),
-    ],
+    ].map((call) => ({ ...call, isRefused: true })),
+    others: [
+      rest("POST /api/v1/breakers/reset", { body: { limit: "api", key: "k" } }),
+      rpc(LimitServiceService.resetBreaker, () => ({ name: "api", key: "k" })),
+    ].map((call) => ({ ...call, renew: (theirs: BusyTenant) => again(theirs.tripBreaker()) })),
   },
   limitPut: {
     changes: [
