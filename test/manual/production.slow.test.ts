@@ -104,7 +104,7 @@ it("takes the tutorial's shop to production", { skip: lacksDebianPostgres() }, a
   await shell(block("export BATON_ADDRESS"));
   await asOperator("keys create ada");
   const old = await aWorker("shop.ts --source");
-  assert.match(await asOperator("runs start order"), /You paid 900 cents/);
+  assert.match(await asOperator("runs start order"), /succeeded +receipt\n.*succeeded +run /);
   await asOperator("channels apply");
   assert.equal(messages.length, 1);
   await asOperator("baton doctor");
@@ -118,6 +118,6 @@ it("takes the tutorial's shop to production", { skip: lacksDebianPostgres() }, a
   await aWorker("--tasks shop-v2.ts");
   await Promise.all([stop(old), stop(first)]);
 
-  assert.match(await asOperator("runs start order"), /You paid 900 cents/);
+  assert.match(await asOperator("runs start order"), /succeeded +receipt\n.*succeeded +run /);
   await assert.rejects(shell(`${exports}\nunset BATON_API_KEY\n${block("baton doctor")}`), /key/i);
 });
