@@ -62,7 +62,7 @@ export async function installRuntime(root: string, directory: string): Promise<v
   linkPackages(root, directory);
   const { packages }: { readonly packages: Readonly<Record<string, { readonly dev?: boolean }>> } =
     JSON.parse(readFileSync(join(directory, "package-lock.json"), "utf8"));
-  // It runs on this process's Node, and needs no tools or types.
+  // The checked-out revision runs on this process's Node, so it needs no Node of its own, no development tools and no type packages.
   const isNeeded = (path: string): boolean =>
     packages[path]?.dev !== true &&
     !/^node_modules\/(node-(bin|darwin|linux|win)-|@baton\/runtime$|@types\/|undici-types$)/.test(

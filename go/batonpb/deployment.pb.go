@@ -157,7 +157,7 @@ type CurrentVersion struct {
 	Command string                 `protobuf:"bytes,3,opt,name=command,proto3" json:"command,omitempty"`
 	By      string                 `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
 	At      *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=at,proto3" json:"at,omitempty"`
-	// It gets all work outside of a share. False: the workers of any version get jobs.
+	// Whether the current version gets all work that is not in a share. If false, the workers of any version get jobs.
 	RoutesWork bool `protobuf:"varint,6,opt,name=routes_work,json=routesWork,proto3" json:"routes_work,omitempty"`
 	// The version with a share of the new work.
 	ShareVersion  *string           `protobuf:"bytes,7,opt,name=share_version,json=shareVersion,proto3,oneof" json:"share_version,omitempty"`
@@ -1730,7 +1730,7 @@ type VersionFigures struct {
 	Version string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
 	// Ended attempts, without snoozed and cancelled ones.
 	AttemptCount int32 `protobuf:"varint,3,opt,name=attempt_count,json=attemptCount,proto3" json:"attempt_count,omitempty"`
-	// Those that failed, timed out or were lost.
+	// The attempts that failed, timed out or were lost.
 	FailedCount   int32    `protobuf:"varint,4,opt,name=failed_count,json=failedCount,proto3" json:"failed_count,omitempty"`
 	MedianMs      *float64 `protobuf:"fixed64,5,opt,name=median_ms,json=medianMs,proto3,oneof" json:"median_ms,omitempty"`
 	P95Ms         *float64 `protobuf:"fixed64,6,opt,name=p95_ms,json=p95Ms,proto3,oneof" json:"p95_ms,omitempty"`

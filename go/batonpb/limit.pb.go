@@ -204,7 +204,7 @@ func (x *TrippedBreaker) GetRunId() string {
 
 type ResetBreakerRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Of the limit.
+	// The name of the limit whose breaker is reset.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// "": the limit has no key.
 	Key           string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`

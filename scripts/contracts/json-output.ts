@@ -47,7 +47,7 @@ export async function jsonOutputSurface(root: string, site: SampleSite): Promise
 export function unsampledCommands(commands: Surface, outputs: Surface): readonly string[] {
   const samples = [...outputs.items.keys()];
   return [...commands.items]
-    // They are the commands of the top level.
+    // The commands under `baton jobs` are the same as top-level ones, such as `baton list`, and would be listed twice.
     .filter(([name]) => !name.startsWith("baton jobs "))
     .filter(
       ([name, { items }]) =>

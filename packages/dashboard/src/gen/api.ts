@@ -420,7 +420,7 @@ export type DeploymentList = {
     readonly command: string;
     readonly by: string;
     readonly at: string;
-    /** It gets all work outside of a share. False: the workers of any version get jobs. */
+    /** Whether the current version gets all work that is not in a share. If false, the workers of any version get jobs. */
     readonly routesWork: boolean;
     /** The version with a share of the new work. */
     readonly shareVersion: string | null;
@@ -2205,7 +2205,7 @@ export type VersionComparison = {
     readonly version: string;
     /** Ended attempts, without snoozed and cancelled ones. */
     readonly attemptCount: number;
-    /** Those that failed, timed out or were lost. */
+    /** The attempts that failed, timed out or were lost. */
     readonly failedCount: number;
     readonly medianMs: number | null;
     readonly p95Ms: number | null;

@@ -149,7 +149,8 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
             .some((one) => one.end === "paid" && accountOf(one.n) === accountOf(n) && one.n > n),
       ),
   },
-  // It gives up at once, so a hopeless job is excused only when it trips the breaker, which needs another job's success in between.
+  // A job that always fails must still die. With `giveUpMs: 1`, only the failure that trips the breaker uses up no attempt, and the breaker
+  // can trip again only after another job has succeeded.
   breaker: {
     limit: { breaker: { failures: 1, probeMs: WAIT_MS, probeMaxMs: WAIT_MS, giveUpMs: 1 } },
     excuses: 5,

@@ -1,4 +1,4 @@
-/** One version gets a share of the new work, and is then promoted or aborted. */
+/** Canary releases: an operator gives one version of an application a share of the new jobs and runs, and then promotes or aborts it. */
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 

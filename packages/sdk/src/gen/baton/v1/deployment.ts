@@ -47,7 +47,7 @@ export interface CurrentVersion {
   at:
     | Date
     | undefined;
-  /** It gets all work outside of a share. False: the workers of any version get jobs. */
+  /** Whether the current version gets all work that is not in a share. If false, the workers of any version get jobs. */
   routesWork: boolean;
   /** The version with a share of the new work. */
   shareVersion?: string | undefined;
@@ -255,7 +255,7 @@ export interface VersionFigures {
   version: string;
   /** Ended attempts, without snoozed and cancelled ones. */
   attemptCount: number;
-  /** Those that failed, timed out or were lost. */
+  /** The attempts that failed, timed out or were lost. */
   failedCount: number;
   medianMs?: number | undefined;
   p95Ms?: number | undefined;

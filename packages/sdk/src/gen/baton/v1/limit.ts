@@ -52,7 +52,7 @@ export interface TrippedBreaker {
 }
 
 export interface ResetBreakerRequest {
-  /** Of the limit. */
+  /** The name of the limit whose breaker is reset. */
   name: string;
   /** "": the limit has no key. */
   key: string;

@@ -71,7 +71,8 @@ async function serve(
   options: WorkerStreamOptions,
   fail: (error: unknown) => void,
 ): Promise<void> {
-  // By default, the end of the worker's messages would destroy the call, and the worker would get neither its last answers nor a status.
+  // A worker that stops closes its side of the stream first. Node's default iterator would then destroy the whole gRPC call, and the worker
+  // would get neither its last acknowledgements nor the call's status.
   const messages = call.iterator({ destroyOnReturn: false });
   const operations = operationsOf(call);
   using claim = PROCESS_BUDGET.claim(operations.callerName, "unavailable");

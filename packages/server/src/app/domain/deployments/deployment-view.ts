@@ -100,7 +100,9 @@ export const VersionComparison = resource(
         attemptCount: Type.Integer({
           description: "Ended attempts, without snoozed and cancelled ones.",
         }),
-        failedCount: Type.Integer({ description: "Those that failed, timed out or were lost." }),
+        failedCount: Type.Integer({
+          description: "The attempts that failed, timed out or were lost.",
+        }),
         medianMs: optional(Type.Number()),
         p95Ms: optional(Type.Number()),
       }),
@@ -121,7 +123,8 @@ const CurrentVersion = resource({
   by: Type.String(),
   at: instant(),
   routesWork: Type.Boolean({
-    description: "It gets all work outside of a share. False: the workers of any version get jobs.",
+    description:
+      "Whether the current version gets all work that is not in a share. If false, the workers of any version get jobs.",
   }),
   shareVersion: optional(Type.String({ description: "The version with a share of the new work." })),
   sharePercent: optional(Type.Number()),

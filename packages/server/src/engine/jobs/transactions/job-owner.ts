@@ -34,7 +34,7 @@ export interface OwnedJob {
   readonly isAgain?: boolean | undefined;
   /** Defaults for a task without a definition. Only steps of translated workflows have them. */
   readonly taskDefaults?: Pick<JobSpec, "maxAttempts"> | undefined;
-  /** Those of the run that owns the job. */
+  /** The canary versions that the owning run was given to. The job goes to the same versions. */
   readonly shares?: RunShares | undefined;
   /** The options of the run, if the task names a workflow. */
   readonly run?: RunOptions | undefined;

@@ -16,7 +16,7 @@ import type { Breaker } from "./limit-view.ts";
 const DEFAULTS = { failures: 5, probeMs: 5_000, probeMaxMs: 300_000, giveUpMs: 86_400_000 };
 /** A key that runs this many attempts at once after an outage has recovered. */
 const CONCURRENCY_MAX = 64;
-/** Further jobs sit out no probe. They return to the queue, behind the other jobs of their priority. */
+/** The most suspects that one trip stores. When the list is full, a job whose probe fails waits only for its ordinary retry delay. */
 const SUSPECTS_MAX = 10;
 const ERROR_CHARACTERS_MAX = 500;
 
@@ -31,7 +31,7 @@ export interface BreakerState {
     readonly atMs: number;
     readonly failedProbeCount: number;
     readonly probeAtMs: number;
-    /** No attempt starts before `probeAtMs`. Otherwise only the job that has failed last waits for that time. */
+    /** If true, no attempt starts before `probeAtMs`. If false, only the job that has failed last waits for that time. */
     readonly isClosed: boolean;
     readonly suspects: readonly Suspect[];
   };
@@ -53,7 +53,10 @@ export interface JudgedAttempt {
   readonly workId: string;
   readonly batchId?: string | undefined;
   readonly startedAtMs: number;
-  /** Of a failed job. A step has none: its worker sets its wait, which the server could not shorten after a recovery. */
+  /**
+   * Set if a job has failed and can be retried, so that it can sit out the next probes. A step never sits out: its worker records its wait,
+   * and the server could not shorten that wait after the provider has recovered.
+   */
   readonly suspect?: Suspect | undefined;
   readonly maxAttempts: number;
   /** Absent: the attempt has succeeded. */

@@ -47,7 +47,7 @@ export interface Route {
   readonly allExcept?: readonly string[];
 }
 
-/** By application, the version whose share a run was drawn into. The run's steps and children follow it. */
+/** Maps each application to the canary version that a run was given to at its start. The run's steps and child runs go to that version too. */
 export type RunShares = Labels;
 
 /** The mark of the jobs without a run. It names no version, because lanes are never deleted, and these jobs only follow the present share. */
