@@ -164,14 +164,18 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
       );
     },
   },
-  // Each job is estimated at 1 unit and uses 11, so it leaves a debt of a whole period.
+  // Each job is estimated at 1 unit and uses 16. The rate's burst absorbs 5 of them, so more than a whole period of debt is left. An attempt
+  // that has timed out leaves no debt, because its report never commits.
   usage: {
     limit: { count: 1, permits: 1, rate: { count: 10, perMs: WAIT_MS } },
     uses: "usage",
     holds: ({ calls }) =>
       calls
         .filter(({ n }) => accountOf(n) === "A")
-        .every(({ atMs }, index, all) => atMs >= (all[index - 1]?.atMs ?? 0) + WAIT_MS),
+        .every(({ atMs }, index, all) => {
+          const before = all[index - 1];
+          return before === undefined || before.end === "aborted" || atMs >= before.atMs + WAIT_MS;
+        }),
   },
   drop: full("drop"),
   refuse: full("refuse"),

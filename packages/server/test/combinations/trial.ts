@@ -164,7 +164,7 @@ export class Trial {
 
   async #remember(call: Call, ctx: HandlerContext, pool: pg.Pool): Promise<void> {
     const { attempt } = call.job;
-    if (this.#uses("usage")) ctx.reportUsage(11);
+    if (this.#uses("usage")) ctx.reportUsage(16);
     if (this.#uses("transaction")) call.booked = await ctx.transaction("book", pool, () => attempt);
     if (!this.#uses("checkpoint")) return;
     call.resumed = await ctx.loadCheckpoint();
