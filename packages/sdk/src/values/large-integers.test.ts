@@ -18,6 +18,14 @@ describe("a large integer", () => {
     assert.equal(readValue(ID, "round"), Number(ID));
   });
 
+  it("is found at every offset, also behind shorter numbers", () => {
+    for (let length = 0; length < 40; length += 1) {
+      const json = `["${"x".repeat(length)}",${"7".repeat((length % 15) + 1)},${ID}]`;
+
+      assert.equal(stringifyValue(readValue(json)), json);
+    }
+  });
+
   it("is named with its place and the remedy", () => {
     assert.match(
       integerProblem("input", `{"users":[1,{"id":${ID}}]}`, UNCHOSEN) ?? "",

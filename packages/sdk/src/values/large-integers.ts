@@ -15,8 +15,8 @@ import { JsonScanner } from "./json-scanner.ts";
 /** The option `largeIntegers`. */
 export type LargeIntegers = "bigint" | "round" | undefined;
 
-/** Integers of fewer than 16 digits are safe. Most texts have no longer run of digits, and need no further check. */
-const MANY_DIGITS = /\d{16}/;
+/** Integers with fewer digits are safe. Most texts have no such run of digits, and need no further check. */
+const UNSAFE_DIGITS_MIN = 16;
 /** Finds all long integers, and some look-alikes inside of strings. */
 const LONG_INTEGER = /(?:^|[:,[])\s*(-?\d{16,})(?![\d.eE])/g;
 const INTEGER = /^-?\d{16,}$/;
@@ -124,9 +124,20 @@ function problemIn(name: string, value: unknown, owner: string): string | undefi
 }
 
 function mayHaveBigInt(json: string, largeIntegers: LargeIntegers): boolean {
-  if (largeIntegers === "round" || !MANY_DIGITS.test(json)) return false;
+  if (largeIntegers === "round" || !hasManyDigits(json)) return false;
   for (const [, word = ""] of json.matchAll(LONG_INTEGER))
     if (becomesBigInt(word, largeIntegers)) return true;
+  return false;
+}
+
+/** Looks at the end of each possible run first, and so skips most characters. A regular expression takes as long as parsing the text. */
+function hasManyDigits(json: string): boolean {
+  for (let start = 0; start + UNSAFE_DIGITS_MIN <= json.length;) {
+    let at = start + UNSAFE_DIGITS_MIN - 1;
+    while (at >= start && json.charCodeAt(at) >= 0x30 && json.charCodeAt(at) <= 0x39) at -= 1;
+    if (at < start) return true;
+    start = at + 1;
+  }
   return false;
 }
 
