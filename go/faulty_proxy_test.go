@@ -2,6 +2,7 @@ package baton_test
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net"
 	"path"
@@ -29,6 +30,8 @@ type faultyProxy struct {
 	sockets []net.Conn
 	faults  map[string]func(*proxiedCall) error
 	counts  map[string]int
+	// onStreamed handles each message of a multiplexed stream. Without it, such a stream never opens, as behind a proxy that buffers.
+	onStreamed func(client grpc.ServerStream, pass func() error) error
 }
 
 type proxiedCall struct {
@@ -88,6 +91,12 @@ func (p *faultyProxy) cut() error {
 
 func (p *faultyProxy) handle(_ any, stream grpc.ServerStream) error {
 	method, _ := grpc.MethodFromServerStream(stream)
+	p.mutex.Lock()
+	onStreamed := p.onStreamed
+	p.mutex.Unlock()
+	if path.Base(method) == "Multiplex" && onStreamed != nil {
+		return p.passStream(stream, method, onStreamed)
+	}
 	call := &proxiedCall{p, stream, method, &emptypb.Empty{}}
 	if err := stream.RecvMsg(call.request); err != nil {
 		return err
@@ -101,6 +110,23 @@ func (p *faultyProxy) handle(_ any, stream grpc.ServerStream) error {
 		return call.pass()
 	}
 	return fault(call)
+}
+
+func (p *faultyProxy) passStream(client grpc.ServerStream, method string, onStreamed func(grpc.ServerStream, func() error) error) error {
+	headers, _ := metadata.FromIncomingContext(client.Context())
+	description := &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}
+	server, err := p.upstream.NewStream(metadata.NewOutgoingContext(client.Context(), headers), description, method)
+	if err != nil {
+		return err
+	}
+	request, response := &emptypb.Empty{}, &emptypb.Empty{}
+	for err = server.RecvMsg(response); err == nil; {
+		if client.SendMsg(response) != nil || client.RecvMsg(request) != nil {
+			return nil
+		}
+		err = onStreamed(client, func() error { return errors.Join(server.SendMsg(request), server.RecvMsg(response)) })
+	}
+	return err
 }
 
 func (c *proxiedCall) pass() error {

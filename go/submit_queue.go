@@ -22,8 +22,10 @@ import (
 const (
 	// groupJobsMax bounds a group, which the server writes in one statement. The TypeScript SDK has the same bounds.
 	groupJobsMax = 200
+	// groupBytesMax stays below the 1 MB at which nginx refuses a request by default.
+	groupBytesMax = 768 << 10
 	// A larger job is sent alone. Only one group is in flight at a time, so grouping large jobs would lower the throughput.
-	groupedJobBytesMax = 4 << 10
+	groupedJobBytesMax = 16 << 10
 	// After this time, the next group is sent without waiting for the current one, which may be blocked by a database lock.
 	groupWaitMax = 250 * time.Millisecond
 	// No groups are sent for this time after one was declined. The cause, such as a bad input, tends to last.
@@ -41,7 +43,8 @@ type submitQueue struct {
 }
 
 type queuedSubmit struct {
-	spec *batonpb.JobSpec
+	spec  *batonpb.JobSpec
+	bytes int
 	// done is closed once the fields below it are set. Without a response or an error, the server has declined the group.
 	done     chan struct{}
 	try      submitTry
@@ -54,8 +57,8 @@ type queuedSubmit struct {
 // submit sends one job whose input is sealed.
 func (c *Client) submit(ctx context.Context, spec *batonpb.JobSpec) (*batonpb.SubmitResponse, error) {
 	// With a token function, each call can have another caller. A debounced job needs a lookup of its own, for which a server would decline the group.
-	if !c.endpoint.HasTokenFunction() && spec.Debounce == nil && proto.Size(spec) <= groupedJobBytesMax {
-		if response, err := c.submitInGroup(ctx, spec); response != nil || err != nil {
+	if bytes := proto.Size(spec); !c.endpoint.HasTokenFunction() && spec.Debounce == nil && bytes <= groupedJobBytesMax {
+		if response, err := c.submitInGroup(ctx, spec, bytes); response != nil || err != nil {
 			return response, err
 		}
 	}
@@ -66,8 +69,8 @@ func (c *Client) submit(ctx context.Context, spec *batonpb.JobSpec) (*batonpb.Su
 }
 
 // submitInGroup returns neither a response nor an error if the job has surely not been accepted, and should be sent alone.
-func (c *Client) submitInGroup(ctx context.Context, spec *batonpb.JobSpec) (*batonpb.SubmitResponse, error) {
-	queued := &queuedSubmit{spec: spec, done: make(chan struct{})}
+func (c *Client) submitInGroup(ctx context.Context, spec *batonpb.JobSpec, bytes int) (*batonpb.SubmitResponse, error) {
+	queued := &queuedSubmit{spec: spec, bytes: bytes, done: make(chan struct{})}
 	if ctx.Err() != nil || !c.submits.add(queued) {
 		return nil, nil
 	}
@@ -152,7 +155,7 @@ func (q *submitQueue) sendGroup(onSend func()) {
 		}
 		onSend()
 		try = newSubmitTry()
-		responses, err = sendJobs(transport.WithRequestID(ctx, try.requestID), batonpb.NewJobServiceClient(conn), group)
+		responses, err = sendJobs(transport.WithRequestID(ctx, try.requestID), batonpb.NewJobServiceClient(conn.Submits()), group)
 		return err
 	})
 	if !isConnected {
@@ -184,9 +187,9 @@ func (q *submitQueue) takeAll() []*queuedSubmit {
 func (q *submitQueue) takeGroup() []*queuedSubmit {
 	q.mutex.Lock()
 	defer q.mutex.Unlock()
-	count, keys := 0, map[string]bool{}
+	count, bytes, keys := 0, 0, map[string]bool{}
 	for _, queued := range q.waiting[:min(len(q.waiting), groupJobsMax)] {
-		if keys[queued.spec.IdempotencyKey] || keys[queued.spec.UniqueKey] {
+		if bytes += queued.bytes; bytes > groupBytesMax || keys[queued.spec.IdempotencyKey] || keys[queued.spec.UniqueKey] {
 			break
 		}
 		keys[queued.spec.IdempotencyKey], keys[queued.spec.UniqueKey], keys[""] = true, true, false

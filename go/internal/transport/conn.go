@@ -18,6 +18,7 @@ type Conn struct {
 
 	endpoint *Endpoint
 	client   *grpc.ClientConn
+	streams  callStreams
 }
 
 // Close ends the connection and all its calls.

@@ -21,8 +21,10 @@ const COOLDOWN_MS = 1_000;
 const WAIT_MS_MAX = 250;
 /** As many runs as the server starts in one transaction. */
 const MEMBERS_MAX = 200;
+/** Below the 1 MB at which nginx refuses a request by default. */
+const GROUP_BYTES_MAX = 768 * 1024;
 /** Limit of the mean size of a group's calls. Only one group is in flight, and with larger calls it would hold too few of them. */
-const MEAN_BYTES_MAX = MESSAGE_BYTES / 64;
+const MEAN_BYTES_MAX = 16 * 1024;
 
 export interface GroupedMethod<Request, Response> {
   /** The calls of a smaller group are sent one by one. */
@@ -93,7 +95,7 @@ export class CallGroups<Request, Response> {
       // A web request must fail after its timeout, also beside a handler's call that waits through the outage.
       (group.members[0]?.waitsOut === undefined) !== (waitsOut === undefined) ||
       group.members.length === MEMBERS_MAX ||
-      group.bytes + bytes > MESSAGE_BYTES ||
+      group.bytes + bytes > GROUP_BYTES_MAX ||
       keys.some((key) => group?.keys.has(key))
     ) {
       group = { members: [], sinceMs: performance.now(), keys: new Set(), bytes: 0 };
