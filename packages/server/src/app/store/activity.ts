@@ -1,6 +1,9 @@
 /**
  * The only statement that an idle server polls with, while its loops skip their passes. A loop may skip them only if all its work shows
  * here.
+ *
+ * Parked jobs are not pending. They go on only after an event, a change of a limit or a pause, or at their key's `opens_at`. If they counted,
+ * one key that waits for a day would keep the sweep reading all parked keys every few seconds.
  */
 import assert from "node:assert/strict";
 
@@ -17,7 +20,6 @@ export async function activityRead(db: Db): Promise<Activity> {
     select coalesce(
              exists (select from baton.lease_batch)
              or (select lane_id from baton.job where is_in_line order by lane_id limit 1) is not null
-             or (select min(waits_for) from baton.job) is not null
              or exists (select from baton.worker where ${detachedWorker})
              or exists (select from baton.bulk_change where state = 'running')
              or exists (select from baton.limit_change)
@@ -54,6 +56,7 @@ export async function activityRead(db: Db): Promise<Activity> {
              array(select row(id, connection, server_id) from baton.worker where gone_at is null order by id),
              array(select id from baton.lane where is_held order by id),
              array(select xmin::text from baton.pause union all
+                   select xmin::text from baton.job_limit union all
                    select xmin::text from baton.namespace union all
                    select xmin::text from baton.role order by 1))::text) as version
       from (select max(sequence) as sequence from baton.event) as latest`,

@@ -9,11 +9,12 @@ import { Idleness } from "./idleness.ts";
 const EVENTS = ["pending", "changed", "written", "hanging look", "failed look"] as const;
 
 /** @returns for each round of a look and a pass, whether the pass ran */
-async function play(rounds: readonly string[], dueInMs = SLOW_POLL_MS) {
+async function play(rounds: readonly string[], dueInMs = SLOW_POLL_MS, passMs = 0) {
   let [nowMs, version, passCount] = [0, 0, 0];
   const idleness = new Idleness(() => nowMs);
   const pass = idleness.restingDue(async () => {
     passCount += 1;
+    nowMs += passMs;
     return dueInMs;
   });
   const ran = [];
@@ -56,5 +57,9 @@ describe("a resting loop", () => {
     assert.equal(ran.slice(0, 30).lastIndexOf(true), 1);
     assert.ok(ran.includes(true, 30));
     assert.equal((await play(quiet(10), 0)).includes(false), false);
+  });
+
+  it("rests longer after a slow pass", async () => {
+    assert.equal((await play(quiet(200), SLOW_POLL_MS, 500)).lastIndexOf(true), 1);
   });
 });

@@ -2,7 +2,7 @@
  * Lets polling loops rest while the cluster has no work. One statement then polls for all of them.
  *
  * The cluster is idle when two looks in a row find nothing pending and the same version. Each loop makes one more pass, and rests
- * until a look or a local write says otherwise. As a safety net it still runs every two minutes or so.
+ * until a look or a local write says otherwise. As a safety net it still runs every two minutes or so, and a slow one less often.
  */
 import { SLOW_POLL_MS } from "../limits.ts";
 
@@ -11,6 +11,8 @@ export const LOOK_AHEAD_MS = 3 * SLOW_POLL_MS;
 /** Idleness ends by itself when the next look is late. */
 const TRUSTED_MS = 1.5 * SLOW_POLL_MS;
 const REST_MS = 120_000;
+/** A pass that reads much rests this many times as long as it took. So an idle server's work does not grow with what is stored. */
+const REST_TIMES = 2_000;
 
 export interface Activity {
   readonly isPending: boolean;
@@ -65,9 +67,11 @@ export class Idleness {
       if (period && last?.period === period && this.#now() < Math.min(period.untilMs, last.untilMs))
         return last.result;
       last = undefined;
+      const startMs = this.#now();
       const result = await pass();
+      const restMs = Math.max(REST_MS, (this.#now() - startMs) * REST_TIMES);
       // With jitter, so that the loops do not all run at once.
-      const untilMs = this.#now() + REST_MS * (0.5 + Math.random());
+      const untilMs = this.#now() + restMs * (0.5 + Math.random());
       if (period && isDone(result)) last = { period, untilMs, result };
       return result;
     };
