@@ -77,7 +77,7 @@ export async function aDispatch(
   const { announce } = announcer;
   const owners = options.owners ?? NO_OWNERS;
   const workers = new Workers({ db, lanes, now, onError });
-  const placement = new JobStarter({ workers, announce, idempotencyMs: () => 60_000 });
+  const placement = new JobStarter({ workers, announce, onError, idempotencyMs: () => 60_000 });
   const leaser = new Leaser({ loops: new LoopTally(), db, lanes, workers, announce, now, onError });
   const random = (): number => 0.5;
   const outcomes = new Outcomes({ db, owners, lanes, workers, announce, now, random, onError });

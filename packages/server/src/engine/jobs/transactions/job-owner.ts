@@ -42,8 +42,12 @@ export interface OwnedJob {
 
 /** How an owner starts its jobs. */
 export interface OwnedWork {
-  /** Inserts jobs in a transaction. They reach their workers with its commit. */
-  readonly insertJobs: (tx: Transaction, jobs: readonly OwnedJob[]) => Promise<Effects>;
+  /** Inserts jobs in a transaction. They reach their workers with its commit, or with `answersFirst` after the answer to its caller. */
+  readonly insertJobs: (
+    tx: Transaction,
+    jobs: readonly OwnedJob[],
+    options?: { readonly answersFirst?: boolean },
+  ) => Promise<Effects>;
   /** By id, why `insertJobs` would refuse some of these jobs. Absent: it refuses none. */
   readonly refusals?:
     | ((tx: Transaction, jobs: readonly OwnedJob[]) => Promise<ReadonlyMap<string, string>>)

@@ -10,8 +10,8 @@ import { isWithoutDefinition, queueOf, isOrdered } from "../../jobs/domain/new-j
 import { selectorText } from "../../jobs/domain/worker-selector.ts";
 import { jobTakeBack } from "../../jobs/store/job-change.ts";
 import { refersToValues, valuesOwn } from "../../jobs/store/value-owner.ts";
-import { NO_EFFECTS, type Effects } from "../../jobs/transactions/effects.ts";
-import type { OwnedJob } from "../../jobs/transactions/job-owner.ts";
+import { NO_EFFECTS } from "../../jobs/transactions/effects.ts";
+import type { OwnedJob, OwnedWork } from "../../jobs/transactions/job-owner.ts";
 import { inheritTickets } from "../../ordering/transactions/tickets.ts";
 import type { Lane } from "../../queues/dispatch/lane.ts";
 import type { Lanes } from "../../queues/dispatch/lanes.ts";
@@ -48,7 +48,7 @@ export class OwnedJobs {
    *
    * @throws AppError resource_exhausted when a job needs a new queue, and the limit of queues is reached
    */
-  readonly insert = async (tx: Transaction, jobs: readonly OwnedJob[]): Promise<Effects> => {
+  readonly insert: OwnedWork["insertJobs"] = async (tx, jobs, { answersFirst } = {}) => {
     const numbered = jobs.some((job) => job.isAgain === true) ? await takeBack(tx, jobs) : jobs;
     const routed = numbered.map((job) => this.#routed(job));
     // If all lanes are cached, nothing is awaited here, so the insert is sent together with the transaction's other statements.
@@ -59,7 +59,7 @@ export class OwnedJobs {
     await this.#placement.admit(
       tx,
       all.map((job) => ({ job })),
-      { source: "owner" },
+      { source: "owner", answersFirst },
     );
     // A job that repeats a dead step takes over that step's ticket, or it would wait behind the dead job.
     const effects = all.some(isOrdered) ? await inheritTickets(tx, all) : NO_EFFECTS;

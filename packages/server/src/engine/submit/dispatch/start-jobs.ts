@@ -6,6 +6,8 @@
  * A slot is reserved before the insert, so that nothing else takes it. The job is delivered only after the commit, so that no worker runs
  * a job that is rolled back.
  */
+import { setImmediate } from "node:timers/promises";
+
 import type { Transaction } from "../../../db/transaction.ts";
 import { admitJobs, type AdmitOptions, type Admitted } from "../transactions/admit-jobs.ts";
 import { jobsOf, stateOf, type Candidate } from "../transactions/candidate.ts";
@@ -23,13 +25,14 @@ export interface PlacementOptions {
   readonly workers: Workers;
   readonly idempotencyMs: () => number;
   readonly announce: (effects: Effects) => void;
+  readonly onError: (error: unknown) => void;
   /** Reports that a job of this lane has a list as one ordered key. */
   readonly onListKey?: (laneId: number) => void;
 }
 
 interface Admission extends Pick<AdmitOptions, "source" | "isRepeat" | "receiptsOf"> {
-  /** Delays the delivery after the commit. It must call `deliver` once. */
-  readonly defer?: ((deliver: () => void) => void) | undefined;
+  /** Delays the delivery by one turn of the event loop, so that a caller who waits for the commit gets its answer before the worker wakes. */
+  readonly answersFirst?: boolean | undefined;
 }
 
 type Slots = readonly (ReservedSlot | undefined)[];
@@ -56,9 +59,9 @@ export class JobStarter {
   async admit(
     tx: Transaction,
     candidates: readonly Candidate<CheckedJob>[],
-    { defer = (deliver) => deliver(), ...admission }: Admission,
+    { answersFirst = false, ...admission }: Admission,
   ): Promise<Admitted["verdicts"]> {
-    const { idempotencyMs, announce } = this.#options;
+    const { idempotencyMs, announce, onError } = this.#options;
     const jobs = jobsOf(candidates);
     const startMs = performance.now();
     let slots: Slots = [];
@@ -79,7 +82,9 @@ export class JobStarter {
     });
     tx.onCommit(() => {
       const states = verdicts().map(stateOf);
-      defer(() => this.#deliver(jobs, states, slots, startMs));
+      const deliver = (): void => this.#deliver(jobs, states, slots, startMs);
+      if (answersFirst) setImmediate().then(deliver).catch(onError);
+      else deliver();
       const own = effectsOf(jobs, states);
       announce(effects === NO_EFFECTS ? own : mergeEffects([own, effects]));
       for (const { lane, extra } of jobs) if (extra?.hasListKey) this.#reportListKey(lane, startMs);

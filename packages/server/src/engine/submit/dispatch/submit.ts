@@ -9,8 +9,6 @@
  * Only the operations `submit` and `submitGroup` come here. Besides the APIs, outboxes, webhooks and brokers call them. App events,
  * schedules and runs insert their jobs in their own transactions, through start-jobs.ts.
  */
-import { setImmediate } from "node:timers/promises";
-
 import { BatchMeasure } from "../../../base/batch-measure.ts";
 import { Batcher, type BatcherBounds } from "../../../base/batcher.ts";
 import { AppError, refuseBadJobs, type BadJob } from "../../../base/errors.ts";
@@ -193,14 +191,11 @@ export class Submissions {
    * @returns a function that answers the calls. It is separate, so that an error in it cannot cause a second write
    */
   async #admit(calls: readonly SubmitCall[], doubt: Doubt): Promise<() => void> {
-    const { db, placement, onError } = this.#options;
+    const { db, placement } = this.#options;
     const candidates = calls.flatMap(({ jobs, callerTasks }) =>
       jobs.map((job) => candidateOf(job, callerTasks)),
     );
-    const defer =
-      calls.length === 1 && this.#pace.answersFirst(calls[0]?.jobs ?? [])
-        ? (deliver: () => void) => void setImmediate().then(deliver).catch(onError)
-        : undefined;
+    const answersFirst = calls.length === 1 && this.#pace.answersFirst(calls[0]?.jobs ?? []);
     const receiptsOf = (all: readonly AdmissionVerdict[]): readonly Receipt[] =>
       byCall(calls, all, receiptsOfCall).flat();
     const verdicts = await withRetry(db, (isRetry) => {
@@ -209,7 +204,7 @@ export class Submissions {
       if (isRetry) doubt.workerIds ??= new Set(candidates.flatMap(({ job }) => job.workerId ?? []));
       const isRepeat = doubt.workerIds !== undefined;
       return inOwnCommit(db, candidates, isRepeat, (tx) =>
-        placement.admit(tx, candidates, { source: "call", isRepeat, receiptsOf, defer }),
+        placement.admit(tx, candidates, { source: "call", isRepeat, receiptsOf, answersFirst }),
       );
     });
     return () =>

@@ -4,11 +4,14 @@
  */
 import type { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
-import type { Transaction } from "../../../db/transaction.ts";
 import type { RunInput } from "../../../engine/jobs/domain/job-target.ts";
 import type { TaskDefinition } from "../../../engine/queues/domain/task-view.ts";
 import type { Effects } from "../../../engine/jobs/transactions/effects.ts";
-import type { JobOwners, OwnedJob } from "../../../engine/jobs/transactions/job-owner.ts";
+import type {
+  JobOwners,
+  OwnedJob,
+  OwnedWork,
+} from "../../../engine/jobs/transactions/job-owner.ts";
 import type { Decided, RunEnd } from "../domain/decision.ts";
 import type { Translations } from "../../definitions/domain/dialect.ts";
 import type { Program } from "../../definitions/domain/program.ts";
@@ -63,8 +66,7 @@ export interface RunDependencies extends Translations {
   /** How long idempotency keys are kept. */
   readonly idempotencyMs: () => number;
   readonly links: ApprovalLinks;
-  /** Inserts jobs in a transaction. They reach their workers with its commit. */
-  readonly insertJobs: (tx: Transaction, jobs: readonly OwnedJob[]) => Promise<Effects>;
+  readonly insertJobs: OwnedWork["insertJobs"];
   /**
    * For each run its input with the schema's defaults, or why it is refused: invalid_input, input_check_timed_out,
    * payload_too_large. All runs of one call share one time limit.

@@ -32,6 +32,8 @@ interface StartCall extends SingleStart {
 
 export class RunStarts {
   readonly #options: RunBatchOptions;
+  /** For a lone start, whose caller should not wait for the delivery of the first job. */
+  readonly #answeringFirst: RunDependencies;
   readonly #plain: Batcher<StartCall>;
   /**
    * Starts with idempotency keys have their own batches: a key can wait for another transaction, which would delay the starts without keys.
@@ -41,6 +43,11 @@ export class RunStarts {
 
   constructor(options: RunBatchOptions) {
     this.#options = options;
+    const { runs } = options;
+    this.#answeringFirst = {
+      ...runs,
+      insertJobs: (tx, jobs) => runs.insertJobs(tx, jobs, { answersFirst: true }),
+    };
     const batches: BatcherOptions<StartCall> = {
       write: (calls) => this.#write(calls),
       writesMax: 2,
@@ -83,7 +90,8 @@ export class RunStarts {
   }
 
   #write(batch: readonly StartCall[]): Promise<void> {
-    const { db, runs, announce } = this.#options;
+    const { db, announce } = this.#options;
+    const runs = batch.length === 1 ? this.#answeringFirst : this.#options.runs;
     // A try whose response was lost may have committed. Every later try must look for its runs first, also the tries for the halves of the
     // batch. Otherwise a caller could get an error for a run that has started.
     let wasRepeated = false;
