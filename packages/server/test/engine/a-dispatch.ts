@@ -101,7 +101,11 @@ export async function aDispatch(
     },
     stops,
     dueService: { wake: (dueInMs) => told.scheduled.push(dueInMs) },
-    watchers: { hint: (jobIds) => told.changed.push(...jobIds), hintEvents: () => undefined },
+    watchers: {
+      hint: (jobIds) => told.changed.push(...jobIds),
+      hintEnds: () => undefined,
+      hintEvents: () => undefined,
+    },
     otherServers: {
       lanes: () => undefined,
       requeued: () => undefined,

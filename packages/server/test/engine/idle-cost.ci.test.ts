@@ -42,7 +42,10 @@ it("is idle beside dead jobs, parked keys, sleeping runs and schedules, and read
   const worker = createWorker({ address, tasks: [ordered, daily], workflows: [nap], onError() {} });
   await using _ = {
     [Symbol.asyncDispose]: () =>
-      worker.stop().then(() => Promise.all([db.close(), client.close()])),
+      worker
+        .stop()
+        .then(() => db.close())
+        .then(() => client.close()),
   };
   await worker.start();
   const isPending = () =>

@@ -50,6 +50,8 @@ export interface Effects {
   readonly timerInMs?: number | undefined;
   /** Jobs that clients who watch them should read again. */
   readonly changedJobIds?: readonly string[] | undefined;
+  /** Their watchers get the last view without a pause. */
+  readonly endedRunIds?: readonly string[] | undefined;
   /** For waits on any server, see `Watchers.hints`. At most 60 ASCII characters each. */
   readonly hints?: readonly string[] | undefined;
   readonly stops?: readonly StopNotice[] | undefined;
@@ -83,6 +85,7 @@ export function mergeEffects(effects: readonly Effects[]): Effects {
     dueInMs: earliest(all.flatMap((one) => one.dueInMs ?? [])),
     timerInMs: earliest(all.flatMap((one) => one.timerInMs ?? [])),
     changedJobIds: all.flatMap((one) => one.changedJobIds ?? []),
+    endedRunIds: all.flatMap((one) => one.endedRunIds ?? []),
     hints: all.flatMap((one) => one.hints ?? []),
     stops: all.flatMap((one) => one.stops ?? []),
     changedTasks: all.flatMap((one) => one.changedTasks ?? []),

@@ -19,7 +19,11 @@ export interface Listeners {
   readonly prefetcher: { recallAll(): void };
   /** Handles jobs and schedules when they are due. */
   readonly dueService: { wake(dueInMs: number, only?: "timers"): void };
-  readonly watchers: { hint(jobIds: readonly string[]): void; hintEvents(): void };
+  readonly watchers: {
+    hint(jobIds: readonly string[]): void;
+    hintEnds(runIds: readonly string[]): void;
+    hintEvents(): void;
+  };
   readonly idleness?: { wake(): void };
   readonly otherServers: {
     lanes(laneIds: Iterable<number>): void;
@@ -113,6 +117,7 @@ export class Announcer {
     if (dueInMs !== undefined) dueService.wake(dueInMs);
     if (effects.timerInMs !== undefined) dueService.wake(effects.timerInMs, "timers");
     if (changedJobIds !== undefined && changedJobIds.length > 0) watchers.hint(changedJobIds);
+    if (effects.endedRunIds?.length) watchers.hintEnds(effects.endedRunIds);
     if (effects.hints?.length) watchers.hint(effects.hints);
     return (effects.stops ?? []).filter((stop) => !stops.cancel(stop));
   }

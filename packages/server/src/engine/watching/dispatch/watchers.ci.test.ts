@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { before, beforeEach, describe, it } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { aDatabase } from "../../../../test/database.ts";
 import { aTroubledDatabase, type TroubledDatabase } from "../../../../test/engine/a-dispatch.ts";
@@ -63,6 +64,27 @@ describe("Watchers", () => {
     present((await leaseFrom(db, [laneId], [workerId]))[0]).id;
   const succeed = (jobId: string) =>
     jobSucceed(db, [{ jobId, attempt: 1, result: "1", durationMs: 1 }]);
+
+  for (const marks of [
+    ["running", undefined],
+    ["running", "advanced", undefined],
+  ])
+    it(`shows an end without the pause between views, after ${marks.length - 1} earlier marks`, async () => {
+      const watchers = theWatchers(NEVER_MS);
+      let mark = marks[0];
+      const look = async () => ({ view: mark ?? "ended", isLast: mark === undefined });
+      const watch = watchers.watch("run", async () => mark, look, new AbortController().signal);
+      await watch.next();
+      const views = Array.fromAsync(watch);
+
+      for (mark of marks.slice(1)) {
+        watchers.hint(["run"]);
+        if (mark === undefined && marks.length > 2) watchers.hintEnds(["run"]);
+        await nextTurn();
+      }
+
+      assert.equal((await Promise.race([views, nextTurn([])])).at(-1), "ended");
+    });
 
   describe("watchJob", () => {
     it("shows the job as it is, then at each change it is hinted of, until its end", async () => {

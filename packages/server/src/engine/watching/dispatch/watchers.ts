@@ -34,7 +34,7 @@ import type { Lanes } from "../../queues/dispatch/lanes.ts";
 import { JobWaits } from "../../retention/dispatch/job-waits.ts";
 import { pollIntervalMs, WatchReads } from "./watch-load.ts";
 
-/** The least time between two views of {@link Watchers.watch}. */
+/** The least time between two views of {@link Watchers.watch}, unless the second is the last. */
 const WATCH_PAUSE_MS = 100;
 const WATCHED_LATELY_MS = 1_000;
 /** Events read by one statement. */
@@ -64,6 +64,7 @@ export class Watchers {
   readonly waits = new JobWaits();
   readonly #options: WatchersOptions;
   readonly #listeners = new HintListeners();
+  readonly #endListeners = new HintListeners();
   readonly #reads = new WatchReads();
   /** Wakes each watch of events. */
   readonly #events = new Set<() => void>();
@@ -91,6 +92,11 @@ export class Watchers {
     if (this.#events.size > 0) this.hintEvents();
   }
 
+  /** Hints that these resources of {@link watch} have ended. */
+  hintEnds(ids: readonly string[]): void {
+    this.#endListeners.wake(ids);
+  }
+
   /** Hints that there are new events. */
   hintEvents(): void {
     this.#wakeTail?.();
@@ -113,7 +119,10 @@ export class Watchers {
       while (!signal.aborted && !this.#isStopped) {
         // The first read fails fast. Once the client has a view, reads are retried for longer, so that the watch outlasts a failover.
         const retry = shown === "" ? withRetry : withPatientRetry;
-        const glance = await retry(db, () => this.#reads.run(() => jobGlance(db, jobId)));
+        const glance =
+          shown === ""
+            ? undefined
+            : await retry(db, () => this.#reads.run(() => jobGlance(db, jobId)));
         // The glance is cheap and has no payloads. The job is read only if it has changed, and always the first time, which checks that it
         // belongs to this namespace.
         if (glance === undefined || glanceText(glance) !== shown) {
@@ -150,7 +159,7 @@ export class Watchers {
   /**
    * Watches any resource: yields its current view, and then a view after each change, until the last one.
    *
-   * @param glance a cheap read of a mark that changes with the resource. Undefined: the resource does not exist
+   * @param glance a cheap read of a mark that changes with the resource. Undefined: the resource has ended, or does not exist
    */
   async *watch<View>(
     id: string,
@@ -159,23 +168,34 @@ export class Watchers {
     signal: AbortSignal,
   ): AsyncGenerator<View> {
     const { wait, end } = this.#listen(id);
+    const ended = new Hint();
+    this.#endListeners.add(id, ended);
     try {
       let shown: string | undefined;
+      let pauseEndMs = 0;
       while (!signal.aborted && !this.#isStopped) {
         const retry = shown === undefined ? withRetry : withPatientRetry;
         const mark = await retry(this.#options.db, () => this.#reads.run(glance));
         if (mark === undefined || mark !== shown) {
+          // Many steps of a run may end at once, and a watcher needs no view of each. The end does not wait, or each result would take as
+          // long as the pause.
+          const pauseMs = mark === undefined ? 0 : pauseEndMs - performance.now();
+          if (pauseMs > 0) {
+            await ended.wait(pauseMs, signal);
+            pauseEndMs = 0;
+            continue;
+          }
           shown = mark;
           const { view, isLast } = await this.#reads.run(look);
           yield view;
           if (isLast) return;
-          // Many steps of a run may end at once, and a watcher needs no view of each.
-          await new Hint().wait(WATCH_PAUSE_MS, signal);
+          pauseEndMs = performance.now() + WATCH_PAUSE_MS;
         }
         await wait(signal);
       }
       if (this.#isStopped) throw shuttingDown();
     } finally {
+      this.#endListeners.remove(id, ended);
       end();
     }
   }
@@ -333,18 +353,19 @@ export class Watchers {
   async #followUntilIdle(): Promise<void> {
     const hint = new Hint();
     this.#wakeTail = hint.wake;
-    let position = await this.#skipAhead();
+    let position: number | undefined;
     while (this.#count > 0 && !this.#isStopped) {
       if (this.#events.size === 0 && !this.#options.hasOthers()) {
         // This is the only server and no client watches events, so its own hints suffice and no events are read. If another server joins,
         // the polls of the watches find what was skipped here.
         await hint.wait(TAIL_POLL_MS);
-        position = await this.#skipAhead();
+        position = undefined;
         continue;
       }
-      const { events, lastSequence } = await this.#read(position).catch((error: unknown) => {
+      const from: number = position ?? (await this.#skipAhead());
+      const { events, lastSequence } = await this.#read(from).catch((error: unknown) => {
         this.#options.onError(error);
-        return { events: [], lastSequence: position };
+        return { events: [], lastSequence: from };
       });
       position = lastSequence;
       if (events.length > 0) {

@@ -158,6 +158,7 @@ export async function writeRuns(
     {
       timerInMs: hasNext ? 0 : Number.isFinite(timerInMs) ? Math.max(0, timerInMs) : undefined,
       changedJobIds: runs.map((run) => run.row.id),
+      endedRunIds: endedRows.map(({ id }) => id),
     },
   ]);
 }

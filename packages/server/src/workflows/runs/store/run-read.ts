@@ -285,7 +285,7 @@ export function toSummary(row: RunListRow): RunSummary {
  * change without a decision; a watcher would otherwise show old progress until the next step ends. Other such changes, as the next attempt
  * of a job, show only with the next change of this text.
  *
- * @returns undefined if the run does not exist
+ * @returns undefined if the run has ended, or does not exist
  */
 export async function runGlance(
   db: Db,
@@ -296,9 +296,6 @@ export async function runGlance(
     select concat_ws(' ', revision, paused_at, is_waiting,
                      (select sum(hashtext(progress)) from baton.stream_writer where owner_id = run.id and generation = run.generation)) as mark
       from baton.run
-     where id = ${id} and namespace_id = ${namespaceId}
-    union all
-    select concat_ws(' ', revision, outcome) from baton.run_finished
      where id = ${id} and namespace_id = ${namespaceId}`);
   return row?.mark;
 }
