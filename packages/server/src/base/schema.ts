@@ -7,6 +7,8 @@ import assert from "node:assert/strict";
 import { Type } from "typebox";
 import type { Static, TObject, TOptional, TProperties, TSchema, TUnsafe } from "typebox";
 
+import { IS_JSON_TEXT, REFERS_TO, type SchemaNode } from "./schema-node.ts";
+
 /** A value of a schema inside the server: read-only, with `undefined` for null, `Date` for instants and text for payloads. */
 export type View<Schema extends TSchema> = WithoutNulls<Static<Schema>>;
 
@@ -19,22 +21,6 @@ export type WithoutNulls<Value> = Value extends null
       : Value extends object
         ? { readonly [Name in keyof Value]: WithoutNulls<Value[Name]> }
         : Value;
-
-/** Keys for converters. They are symbols, so validators and the OpenAPI document ignore them. */
-export const REFERS_TO = Symbol("refersTo");
-export const IS_JSON_TEXT = Symbol("isJsonText");
-
-/** What converters read of a schema. */
-export interface SchemaNode {
-  readonly properties?: Readonly<Record<string, SchemaNode>>;
-  readonly required?: readonly string[];
-  readonly items?: SchemaNode;
-  readonly anyOf?: readonly SchemaNode[];
-  readonly enum?: readonly unknown[];
-  readonly default?: unknown;
-  readonly [REFERS_TO]?: SchemaNode;
-  readonly [IS_JSON_TEXT]?: true;
-}
 
 /** An object of a response. Its JSON has every property, with the default or null where the view has none; absent payloads are omitted. */
 export function resource<Properties extends TProperties>(

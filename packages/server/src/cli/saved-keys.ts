@@ -2,15 +2,13 @@
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import path from "node:path";
-import { z } from "zod";
-
-const Saved = z.record(z.string(), z.string());
 
 /** The key for a server: BATON_API_KEY, or that of the last login there. */
 export async function apiKeyFor(address: string): Promise<string | undefined> {
   const given = process.env["BATON_API_KEY"];
   if (given !== undefined && given !== "") return given;
-  return (await readSaved())[address];
+  const saved = (await readSaved())[address];
+  return typeof saved === "string" ? saved : undefined;
 }
 
 /** @param key absent: forgets the saved one @returns the file */
@@ -23,10 +21,10 @@ export async function saveKey(address: string, key: string | undefined): Promise
   return file;
 }
 
-async function readSaved(): Promise<Readonly<Record<string, string>>> {
+async function readSaved(): Promise<Readonly<Record<string, unknown>>> {
   const text = await readFile(fileName(), "utf8").catch(() => "{}");
   try {
-    return Saved.parse(JSON.parse(text));
+    return { ...JSON.parse(text) };
   } catch {
     // It was edited by hand; a login writes it anew.
     return {};

@@ -3,7 +3,8 @@ import type { TObject } from "typebox";
 import { AppError } from "../base/errors.ts";
 import type { JsonTextResult } from "../base/json/json-text.ts";
 import { memberOf } from "../base/pages.ts";
-import type { SchemaNode, View } from "../base/schema.ts";
+import type { View } from "../base/schema.ts";
+import type { SchemaNode } from "../base/schema-node.ts";
 
 export function isEmpty(value: unknown): boolean {
   return value === "" || (Array.isArray(value) && value.length === 0);

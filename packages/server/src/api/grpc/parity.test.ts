@@ -21,7 +21,7 @@ import { Diagnosis, Loop } from "../../engine/risks/domain/health-view.ts";
 import { AuditEntry, Identity, Key, Role, Session } from "../../access/domain/access-view.ts";
 import { DeploymentList, VersionComparison } from "../../app/domain/deployments/deployment-view.ts";
 import { ExplanationSchema } from "../../app/domain/explanation.ts";
-import { REFERS_TO, type SchemaNode } from "../../base/schema.ts";
+import { REFERS_TO, type SchemaNode } from "../../base/schema-node.ts";
 import { BulkChangeWithJobs } from "../../engine/changes/domain/bulk-change.ts";
 import { PauseSchema } from "../../engine/pauses/domain/pause.ts";
 import { ErrorGroup } from "../../engine/jobs/domain/job-statistics.ts";

@@ -1,16 +1,8 @@
 /** Converts between views and JSON, as their schemas say. */
 import { type TSchema, type TUnsafe, Type } from "@fastify/type-provider-typebox";
 import type { Page } from "../../base/page.ts";
-import {
-  IS_JSON_TEXT,
-  REFERS_TO,
-  optional,
-  refTo,
-  resource,
-  type SchemaNode,
-  type View,
-  type WithoutNulls,
-} from "../../base/schema.ts";
+import { optional, refTo, resource, type View, type WithoutNulls } from "../../base/schema.ts";
+import { IS_JSON_TEXT, REFERS_TO, type SchemaNode } from "../../base/schema-node.ts";
 
 const IS_VIEW = Symbol("isView");
 

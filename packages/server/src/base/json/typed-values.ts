@@ -2,7 +2,7 @@
 import { withMilliseconds } from "@baton/sdk/time";
 
 import type { SpecProblem } from "../names.ts";
-import { REFERS_TO, type SchemaNode } from "../schema.ts";
+import { REFERS_TO, type SchemaNode } from "../schema-node.ts";
 import { isJsonObject } from "./exact-json.ts";
 
 /** The member of a closed set that a text names, in any letter case. */

@@ -2,7 +2,7 @@
 import type { RunChange, RunCounts, RunHistory, WaitingApproval } from "@baton/sdk";
 import { Argument, Command, Option } from "commander";
 
-import { RUN_ACTIVITIES, RUN_STATES } from "../../workflows/runs/domain/run-schemas.ts";
+import { RUN_ACTIVITIES, RUN_STATES } from "../../workflows/runs/domain/shown-states.ts";
 import { clientCommand, useClient, withClientOptions, type ClientFlags } from "../client.ts";
 import { answersOf, withDecisionOptions, type DecisionFlags } from "../input/decision-options.ts";
 import { parseInteger } from "../input/option-values.ts";

@@ -2,7 +2,7 @@
 import type { RunFilter } from "@baton/sdk";
 import { InvalidArgumentError, Option, type Command } from "commander";
 
-import { RUN_ACTIVITIES, RUN_STATES } from "../../workflows/runs/domain/run-schemas.ts";
+import { RUN_ACTIVITIES, RUN_STATES } from "../../workflows/runs/domain/shown-states.ts";
 import { parseChoices, parseInstantOrAge } from "./option-values.ts";
 import { withoutAbsent } from "./without-absent.ts";
 

@@ -2,7 +2,7 @@
 import type { LogLine } from "@baton/sdk";
 import { z } from "zod";
 
-import { RUN_STATES } from "../../workflows/runs/domain/run-schemas.ts";
+import { RUN_STATES } from "../../workflows/runs/domain/shown-states.ts";
 import { JOB_STATES } from "../input/filter-options.ts";
 import { findingPage, HOLDS_PAGE } from "../output/manual-link.ts";
 import { clientTool, type ClientTool } from "./client-tool.ts";

@@ -17,12 +17,8 @@ import {
 import { JobError } from "../../../engine/jobs/domain/job-view.ts";
 import { RETRY_ACTIONS } from "./retry-plan.ts";
 import { STEP_STATES } from "./run-state.ts";
+import { RUN_ACTIVITIES, RUN_STATES } from "./shown-states.ts";
 import { UNRESOLVED_REASONS } from "./unresolved.ts";
-
-export const RUN_STATES = ["running", "succeeded", "failed", "cancelled"] as const;
-
-/** What a run in the state `running` does. */
-export const RUN_ACTIVITIES = ["active", "waiting", "paused", "stopping"] as const;
 
 /** The kinds of steps, for display. */
 export const STEP_KINDS = [

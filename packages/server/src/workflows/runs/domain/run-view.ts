@@ -5,7 +5,6 @@ import type { Approvers } from "../../definitions/domain/program.ts";
 import type {
   RetryPlan,
   Run,
-  RUN_STATES,
   RunEntry,
   RunLogEntry,
   RunStep,
@@ -13,6 +12,7 @@ import type {
   Workflow,
 } from "./run-schemas.ts";
 import type { ApprovalRequest, JobDefaults } from "./run-state.ts";
+import type { RUN_STATES } from "./shown-states.ts";
 
 export type RunOutcome = (typeof RUN_STATES)[number];
 
