@@ -13,6 +13,7 @@ import { END_TO_END } from "./end-to-end.ts";
 import { FIRST_SCREEN } from "./first-screen.ts";
 import { FUNCTIONS } from "./functions.ts";
 import { GO } from "./go.ts";
+import { INTERFACES } from "./interfaces.ts";
 import { HISTORY } from "./history.ts";
 import { IDLE } from "./idle.ts";
 import { IDLE_WORKERS } from "./idle-workers.ts";
@@ -51,6 +52,7 @@ export const SCENARIOS: readonly Scenario[] = [
   WORKFLOWS,
   PYTHON,
   GO,
+  INTERFACES,
   END_TO_END,
   BURN_DOWN,
   BATCHES,
