@@ -22,8 +22,8 @@ import (
 const (
 	// groupJobsMax bounds a group, which the server writes in one statement. The TypeScript SDK has the same bounds.
 	groupJobsMax = 200
-	// groupBytesMax stays below the 1 MB at which nginx refuses a request by default.
-	groupBytesMax = 768 << 10
+	// groupBytesMax stays below the 1 MiB at which nginx refuses a request by default.
+	groupBytesMax = 1000 << 10
 	// A larger job is sent alone. Only one group is in flight at a time, so grouping large jobs would lower the throughput.
 	groupedJobBytesMax = 16 << 10
 	// After this time, the next group is sent without waiting for the current one, which may be blocked by a database lock.

@@ -44,6 +44,21 @@ it("a group without a response holds later calls up only for a moment", async ()
   assert.deepEqual(sent, [3]);
 });
 
+it("sends 64 calls of 15 KiB as one group", async () => {
+  const method = {
+    sizeMin: 2,
+    bytesOf: () => 15 * 1024,
+    alone: () => Promise.resolve(1),
+    together: (_: unknown, requests: number[]) =>
+      Promise.resolve(requests.map(() => requests.length)),
+  };
+  const { send } = new CallGroups<number, number>(services, method, REPEATED);
+
+  const sizes = await Promise.all(Array.from({ length: 64 }, (_, index) => send(index)));
+
+  assert.deepEqual(new Set(sizes), new Set([64]));
+});
+
 it("64 calls of any size are sent in order, without waiting for each other's responses", async () => {
   for (let bytes = 100; bytes < 1_000_000; bytes = Math.ceil(bytes * 1.2)) {
     const sent: number[] = [];

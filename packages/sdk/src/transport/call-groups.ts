@@ -21,10 +21,10 @@ const COOLDOWN_MS = 1_000;
 const WAIT_MS_MAX = 250;
 /** As many runs as the server starts in one transaction. */
 const MEMBERS_MAX = 200;
-/** Below the 1 MB at which nginx refuses a request by default. */
-const GROUP_BYTES_MAX = 768 * 1024;
+/** Below the 1 MiB at which nginx refuses a request by default. */
+const GROUP_BYTES_MAX = 1_000 * 1024;
 /** Limit of the mean size of a group's calls. Only one group is in flight, and with larger calls it would hold too few of them. */
-const MEAN_BYTES_MAX = 16 * 1024;
+const MEAN_BYTES_MAX = GROUP_BYTES_MAX / 64;
 
 export interface GroupedMethod<Request, Response> {
   /** The calls of a smaller group are sent one by one. */
