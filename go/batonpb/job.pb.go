@@ -3513,8 +3513,10 @@ type ListJobsRequest struct {
 	// Opaque, from a previous page.
 	Cursor          string `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	IncludePayloads bool   `protobuf:"varint,4,opt,name=include_payloads,json=includePayloads,proto3" json:"include_payloads,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Leaves out the succeeded and cancelled jobs that ran durable functions, unless the filter has a task or ids.
+	HideEndedFunctions *bool `protobuf:"varint,5,opt,name=hide_ended_functions,json=hideEndedFunctions,proto3,oneof" json:"hide_ended_functions,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *ListJobsRequest) Reset() {
@@ -3571,6 +3573,13 @@ func (x *ListJobsRequest) GetCursor() string {
 func (x *ListJobsRequest) GetIncludePayloads() bool {
 	if x != nil {
 		return x.IncludePayloads
+	}
+	return false
+}
+
+func (x *ListJobsRequest) GetHideEndedFunctions() bool {
+	if x != nil && x.HideEndedFunctions != nil {
+		return *x.HideEndedFunctions
 	}
 	return false
 }
@@ -4638,13 +4647,15 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"\x06_errorB\a\n" +
 	"\x05_stepB\v\n" +
 	"\t_activityB\v\n" +
-	"\t_event_id\"\xa6\x01\n" +
+	"\t_event_id\"\xf6\x01\n" +
 	"\x0fListJobsRequest\x12+\n" +
 	"\x06filter\x18\x01 \x01(\v2\x13.baton.v1.JobFilterR\x06filter\x12\x19\n" +
 	"\x05limit\x18\x02 \x01(\x05H\x00R\x05limit\x88\x01\x01\x12\x16\n" +
 	"\x06cursor\x18\x03 \x01(\tR\x06cursor\x12)\n" +
-	"\x10include_payloads\x18\x04 \x01(\bR\x0fincludePayloadsB\b\n" +
-	"\x06_limit\"\xb6\x01\n" +
+	"\x10include_payloads\x18\x04 \x01(\bR\x0fincludePayloads\x125\n" +
+	"\x14hide_ended_functions\x18\x05 \x01(\bH\x01R\x12hideEndedFunctions\x88\x01\x01B\b\n" +
+	"\x06_limitB\x17\n" +
+	"\x15_hide_ended_functions\"\xb6\x01\n" +
 	"\x10ListJobsResponse\x12!\n" +
 	"\x04jobs\x18\x01 \x03(\v2\r.baton.v1.JobR\x04jobs\x12\x1f\n" +
 	"\vnext_cursor\x18\x02 \x01(\tR\n" +

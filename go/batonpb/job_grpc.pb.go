@@ -68,7 +68,7 @@ type JobServiceClient interface {
 	// The receipt of a request id that starts with ffffffff does not expire. This lets such receipts, of jobs or runs, expire in 15
 	// minutes.
 	ReleaseReceipts(ctx context.Context, in *ReleaseReceiptsRequest, opts ...grpc.CallOption) (*ReleaseReceiptsResponse, error)
-	// Tells a relay which entries of an outbox can affect each other. See docs/protocol.md#outbox.
+	// Tells a relay which entries of an outbox can affect each other. See proto/README.md#outbox.
 	GetOrderKeys(ctx context.Context, in *GetOrderKeysRequest, opts ...grpc.CallOption) (*GetOrderKeysResponse, error)
 	// One job with its attempts.
 	Get(ctx context.Context, in *GetJobRequest, opts ...grpc.CallOption) (*Job, error)
@@ -344,7 +344,7 @@ type JobServiceServer interface {
 	// The receipt of a request id that starts with ffffffff does not expire. This lets such receipts, of jobs or runs, expire in 15
 	// minutes.
 	ReleaseReceipts(context.Context, *ReleaseReceiptsRequest) (*ReleaseReceiptsResponse, error)
-	// Tells a relay which entries of an outbox can affect each other. See docs/protocol.md#outbox.
+	// Tells a relay which entries of an outbox can affect each other. See proto/README.md#outbox.
 	GetOrderKeys(context.Context, *GetOrderKeysRequest) (*GetOrderKeysResponse, error)
 	// One job with its attempts.
 	Get(context.Context, *GetJobRequest) (*Job, error)

@@ -335,6 +335,8 @@ export interface ListOptions {
   readonly cursor?: string | undefined;
   /** With input and result. @default false */
   readonly includePayloads?: boolean | undefined;
+  /** Leaves out the succeeded and cancelled jobs that ran durable functions, unless the filter has a task or ids. @default false */
+  readonly hideEndedFunctions?: boolean | undefined;
 }
 
 export interface WatchOptions {

@@ -450,6 +450,7 @@ export class BatonClient implements Client {
       limit: options.limit,
       cursor: options.cursor ?? "",
       includePayloads,
+      hideEndedFunctions: options.hideEndedFunctions,
     });
     const { parseJson, values } = this.#services;
     return {

@@ -672,6 +672,8 @@ export interface ListJobsRequest {
   /** Opaque, from a previous page. */
   cursor: string;
   includePayloads: boolean;
+  /** Leaves out the succeeded and cancelled jobs that ran durable functions, unless the filter has a task or ids. */
+  hideEndedFunctions?: boolean | undefined;
 }
 
 export interface ListJobsResponse {
@@ -5586,7 +5588,7 @@ export const SearchHit: MessageFns<SearchHit> = {
 };
 
 function createBaseListJobsRequest(): ListJobsRequest {
-  return { filter: undefined, limit: undefined, cursor: "", includePayloads: false };
+  return { filter: undefined, limit: undefined, cursor: "", includePayloads: false, hideEndedFunctions: undefined };
 }
 
 export const ListJobsRequest: MessageFns<ListJobsRequest> = {
@@ -5602,6 +5604,9 @@ export const ListJobsRequest: MessageFns<ListJobsRequest> = {
     }
     if (message.includePayloads !== false) {
       writer.uint32(32).bool(message.includePayloads);
+    }
+    if (message.hideEndedFunctions !== undefined) {
+      writer.uint32(40).bool(message.hideEndedFunctions);
     }
     return writer;
   },
@@ -5651,6 +5656,14 @@ export const ListJobsRequest: MessageFns<ListJobsRequest> = {
             message.includePayloads = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.hideEndedFunctions = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5674,6 +5687,7 @@ export const ListJobsRequest: MessageFns<ListJobsRequest> = {
     message.limit = object.limit ?? undefined;
     message.cursor = object.cursor ?? "";
     message.includePayloads = object.includePayloads ?? false;
+    message.hideEndedFunctions = object.hideEndedFunctions ?? undefined;
     return message;
   },
 };
@@ -6637,7 +6651,7 @@ export const JobServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Tells a relay which entries of an outbox can affect each other. See docs/protocol.md#outbox. */
+    /** Tells a relay which entries of an outbox can affect each other. See proto/README.md#outbox. */
     getOrderKeys: {
       name: "GetOrderKeys",
       requestType: GetOrderKeysRequest as typeof GetOrderKeysRequest,
@@ -6854,7 +6868,7 @@ export const JobServiceService = {
       Buffer.from(ReleaseReceiptsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReleaseReceiptsResponse => ReleaseReceiptsResponse.decode(value),
   },
-  /** Tells a relay which entries of an outbox can affect each other. See docs/protocol.md#outbox. */
+  /** Tells a relay which entries of an outbox can affect each other. See proto/README.md#outbox. */
   getOrderKeys: {
     path: "/baton.v1.JobService/GetOrderKeys" as const,
     requestStream: false as const,
@@ -7029,7 +7043,7 @@ export interface JobServiceServer extends UntypedServiceImplementation {
    * minutes.
    */
   releaseReceipts: handleUnaryCall<ReleaseReceiptsRequest, ReleaseReceiptsResponse>;
-  /** Tells a relay which entries of an outbox can affect each other. See docs/protocol.md#outbox. */
+  /** Tells a relay which entries of an outbox can affect each other. See proto/README.md#outbox. */
   getOrderKeys: handleUnaryCall<GetOrderKeysRequest, GetOrderKeysResponse>;
   /** One job with its attempts. */
   get: handleUnaryCall<GetJobRequest, Job>;
@@ -7173,7 +7187,7 @@ export interface JobServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReleaseReceiptsResponse) => void,
   ): ClientUnaryCall;
-  /** Tells a relay which entries of an outbox can affect each other. See docs/protocol.md#outbox. */
+  /** Tells a relay which entries of an outbox can affect each other. See proto/README.md#outbox. */
   getOrderKeys(
     request: GetOrderKeysRequest,
     callback: (error: ServiceError | null, response: GetOrderKeysResponse) => void,

@@ -99,10 +99,12 @@ export function jobMethods(context: MethodContext, payloadBytesMax: number): rea
           ...(await Promise.all([operations.jobGet(jobId), operations.attemptList(jobId)])),
         ),
       find: (key, operations) => operations.jobFind(key),
-      list: async ({ filter, cursor, ...options }, operations) => {
+      list: async ({ filter, cursor, hideEndedFunctions, ...options }, operations) => {
+        const given = filter && jobFilterFromMessage(filter);
+        const hides = hideEndedFunctions === true && (given?.task ?? given?.jobIds) === undefined;
         const page = await forDisplay(operations).jobList({
           ...options,
-          filter: filter && jobFilterFromMessage(filter),
+          filter: hides ? { ...given, hideEndedFunctions } : given,
           cursor: presentText(cursor),
         });
         return { ...page, jobs: page.items.map((job) => jobMessage(job)) };

@@ -1,4 +1,4 @@
-import type { Client, Job, JobFilter } from "@baton/sdk";
+import type { Client, Job, JobFilter, ListOptions } from "@baton/sdk";
 import { Command } from "commander";
 
 import { useClient, withClientOptions, type ClientFlags } from "../../client.ts";
@@ -29,10 +29,14 @@ const BLOCK_JOBS = 200;
 
 /** `baton list` */
 export function createCommand(): Command {
-  const command = new Command("list").description("Lists jobs, newest first.");
+  const command = new Command("list").description(
+    "Lists jobs, newest first. The succeeded and cancelled jobs that ran durable functions show only with --task, --all or --json.",
+  );
   withPageOptions(withClientOptions(withFilterOptions(command, JOB_STATES)));
   return command.action(async (flags: ClientFlags & FilterFlags & PageFlags) => {
-    await useClient(flags, (client) => printJobs(client, filterOf(flags), flags, jobsText));
+    // A function leaves a job each time that it resumes, and those would fill the page. Scripts, which read JSON, get every job.
+    const page = { ...flags, hideEndedFunctions: !flags.json };
+    await useClient(flags, (client) => printJobs(client, filterOf(flags), page, jobsText));
   });
 }
 
@@ -54,7 +58,7 @@ export function withPageOptions(command: Command): Command {
 export async function printJobs(
   client: Client,
   filter: JobFilter,
-  flags: ClientFlags & PageFlags,
+  flags: ClientFlags & PageFlags & Pick<ListOptions, "hideEndedFunctions">,
   text: (jobs: readonly Job[]) => string,
 ): Promise<void> {
   const includePayloads = flags.payloads ?? false;
@@ -63,8 +67,13 @@ export async function printJobs(
     const jobs = client.jobs(filter, { includePayloads });
     return flags.json ? printLines(jobs) : printBlocks(jobs, text);
   }
-  const { limit, cursor } = flags;
-  const page = await client.listJobs(filter, { limit, cursor, includePayloads });
+  const { limit, cursor, hideEndedFunctions } = flags;
+  const page = await client.listJobs(filter, {
+    limit,
+    cursor,
+    includePayloads,
+    hideEndedFunctions,
+  });
   if (flags.json) {
     return writeView({
       items: page.jobs.map(jobJson),

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { createClient, type Client } from "@baton/sdk";
+import { createClient, createWorker, durable, type Client } from "@baton/sdk";
 
 import { aCliWorker, release } from "../../../../test/cli-worker.ts";
 import { aServer, runCli, startCli, type CliResult } from "../../../../test/cli.ts";
@@ -164,6 +164,26 @@ describe("commands that look at jobs", () => {
       assert.match(second.stdout, /^JOB +STATE +TASK +QUEUE +ATTEMPT +ACCEPTED +TOOK\n/);
       assert.match(second.stdout, new RegExp(`\n${ids[2]} +scheduled +echo +default +0 `));
       assert.equal(second.stdout.trim().split("\n").length, 2);
+    });
+
+    it("hides the ended jobs that ran a durable function, unless they are asked for", async () => {
+      const greet = durable({ name: "greet", run: () => Promise.resolve("hello") });
+      const worker = createWorker({ address, source: "greeter", tasks: [], workflows: [greet] });
+      cleanup.after(() => worker.stop());
+      await worker.start();
+      const job = await client.enqueue("echo", 1, { delayMs: 3_600_000 });
+      await (await client.runs.start(greet, null)).result();
+
+      const [plain, ...asked] = await Promise.all([
+        baton("list", "--limit", "1"),
+        baton("list", "--task", "function:greet"),
+        baton("list", "--all"),
+        baton("list", "--json"),
+      ]);
+
+      assert.match(plain.stdout, new RegExp(job.id));
+      assert.doesNotMatch(plain.stdout, /function:greet/);
+      for (const { stdout } of asked) assert.match(stdout, /function:greet/);
     });
 
     it("prints a line of JSON for each of all jobs", async () => {

@@ -144,8 +144,9 @@ async function jobPage(
   { cursor, includePayloads = false, searchMs }: JobListOptions,
 ): Promise<Page<JobView>> {
   const { reads, namespaceId, holds: waitReasons } = context;
-  // A cursor is valid only for the filter that it was made for.
-  const list = ["jobs", withoutInstants(filter)];
+  // A cursor is valid only for the filter that it was made for. Hiding does not count, because `baton list` hides only without
+  // `--json`, and a cursor from one form of its output must continue the other.
+  const list = ["jobs", withoutInstants({ ...filter, hideEndedFunctions: undefined })];
   const { tag } = filter;
   // Only an optimisation: a rare tag is read by its index in one query. The scan in stretches finds the same jobs, over more pages.
   const isLookedUp =
