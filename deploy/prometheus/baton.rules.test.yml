@@ -90,7 +90,7 @@ tests:
               runbook: docs/monitoring.md#batondeadjobs
       - { eval_time: 30m, alertname: BatonDeadJobs, exp_alerts: [] }
 
-  - name: a stalled loop, one that only lacks its database, and items set aside
+  - name: a stalled loop, one that only lacks its database, and quarantined items
     interval: 1m
     input_series:
       - series: baton_loop_lag_seconds{instance="one",loop="timers"}
@@ -118,7 +118,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, loop: ticks, state: retried }
             exp_annotations:
-              summary: The loop ticks has set 2 items aside.
+              summary: The loop ticks has quarantined 2 items.
               runbook: docs/monitoring.md#batonitemssetaside
 
   - name: work at risk

@@ -80,7 +80,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "The loop {{ $labels.loop }} has set {{ $value }} items aside."
+          summary: "The loop {{ $labels.loop }} has quarantined {{ $value }} items."
           runbook: docs/monitoring.md#batonitemssetaside
 
       - alert: BatonEffectsAtRisk

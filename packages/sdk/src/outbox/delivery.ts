@@ -5,7 +5,7 @@
  * the receipt until the relay has deleted the entry and releases it. So an entry can be sent again after any crash, however much
  * later, and the user's own keys stay free for the user. Claims only save work: two relays may send the same entry.
  *
- * Before an entry is set aside, `Recover` either finds that an earlier attempt was accepted, or makes the request id void.
+ * Before an entry is quarantined, `Recover` either finds that an earlier attempt was accepted, or makes the request id void.
  *
  * Entries that cannot affect each other are sent together, and so share commits. For the others, see line.ts.
  */
@@ -225,7 +225,7 @@ async function settle(route: Route, outcomes: Outcomes): Promise<string[]> {
   if (failures.length > 0) await entryFail(pool, failures);
   // The log omits the error message, which can quote the input.
   for (const { id, name, code, retryInMs, errorCode } of failures) {
-    if (retryInMs === undefined) logger.error("outbox entry set aside", { id, name, code });
+    if (retryInMs === undefined) logger.error("outbox entry quarantined", { id, name, code });
     else if (errorCode === null && !isWait({ code }))
       logger.warn("outbox entry not accepted; retrying", { id, name, code });
   }

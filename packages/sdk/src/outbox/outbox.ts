@@ -59,11 +59,11 @@ export interface Outbox {
     readonly state?: OutboxEntry["state"] | undefined;
     readonly limit?: number | undefined;
   }): Promise<readonly OutboxEntry[]>;
-  /** Makes entries that were set aside pending again. @returns how many */
+  /** Makes quarantined entries pending again. @returns how many */
   retry(ids: readonly string[] | "all"): Promise<number>;
   /**
-   * Deletes entries that were set aside. By id, it also gives up pending ones whose last attempt has failed, and waits up to 15 seconds
-   * for a server or relay to set them aside.
+   * Deletes quarantined entries. By id, it also gives up pending ones whose last attempt has failed, and waits up to 15 seconds
+   * for a server or relay to quarantine them.
    *
    * @returns how many were deleted. None of them was delivered
    */
@@ -115,7 +115,7 @@ async function install(pool: OutboxPool): Promise<void> {
 const DISCARD_MS = { wait: 15_000, poll: 250 };
 
 /**
- * Asks relays to set pending entries aside, and deletes them only then. An attempt may be under way or have lost its response, and only the
+ * Asks relays to quarantine pending entries, and deletes them only then. An attempt may be under way or have lost its response, and only the
  * relay or server that delivers the entry can rule that out.
  */
 async function discard(pool: OutboxPool, ids: readonly string[]): Promise<number> {

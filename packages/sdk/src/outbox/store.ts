@@ -16,7 +16,7 @@ export interface OutboxEntry {
   readonly kind: "job" | "run" | "signal";
   /** Of the task or the workflow; for a signal, the id of its run. */
   readonly name: string;
-  /** `set_aside`: Baton has not accepted it, and no relay tries again. */
+  /** `set_aside` means quarantined: Baton has not accepted it, and no relay tries again. */
   readonly state: "pending" | "set_aside";
   readonly createdAt: Date;
   readonly attempts: number;
@@ -59,7 +59,7 @@ export interface ClaimedEntry extends StoredEntry {
 export interface Failure {
   readonly code: string;
   readonly message: string;
-  /** Undefined sets the entry aside. */
+  /** Undefined quarantines the entry. */
   readonly retryInMs: number | undefined;
   /** Baton refuses the request id from now on, so the entry needs a new one. */
   readonly isRequestVoid: boolean;
@@ -71,7 +71,7 @@ export const ENTRY_BYTES_MAX: number = Math.max(64 * 1024 * 1024, Math.floor(HEA
 export const OUTLINE_BYTES_MAX: number = 1024 * 1024;
 /** A claim takes up to this many new entries, and as many retries, so that neither kind starves the other. */
 export const CLAIM_ENTRIES_MAX = 100;
-/** The error code of an entry that relays are to set aside. */
+/** The error code of an entry that relays are to quarantine. */
 export const GIVEN_UP = "given_up";
 /** Begins each later error of an entry that has had `order_required`. Otherwise a refusal would erase that fact, and jobs could overtake it. */
 export const REORDERED = "The job got its ordered key at the server. ";
@@ -221,7 +221,7 @@ export function isGivenUp({
   return errorCode === GIVEN_UP && attempts > 1;
 }
 
-/** Asks relays to set aside those of these entries whose last attempt has failed. @returns whether any is still pending */
+/** Asks relays to quarantine those of these entries whose last attempt has failed. @returns whether any is still pending */
 export async function entryGiveUp(pool: OutboxPool, ids: readonly string[]): Promise<boolean> {
   const { rows } = await pool.query(
     `update baton_outbox.entry
@@ -236,7 +236,7 @@ export async function entryGiveUp(pool: OutboxPool, ids: readonly string[]): Pro
 
 const SET_ASIDE = "due_at is null and ($1::uuid[] is null or id = any($1::uuid[]))";
 
-/** @param ids null: all that are set aside. @returns how many */
+/** @param ids null: all that are quarantined. @returns how many */
 export async function entryRetry(pool: OutboxPool, ids: readonly string[] | null): Promise<number> {
   const [row] = await rowsOf<{ readonly count: number }>(
     pool,
@@ -247,7 +247,7 @@ export async function entryRetry(pool: OutboxPool, ids: readonly string[] | null
   return row?.count ?? 0;
 }
 
-/** @param ids null: all that are set aside. @returns how many */
+/** @param ids null: all that are quarantined. @returns how many */
 export async function entryDiscard(
   pool: OutboxPool,
   ids: readonly string[] | null,

@@ -135,7 +135,7 @@ export interface QueueMessage {
 export interface QueueContext {
   /** Aborted when the queue has no handler left, and at shutdown. */
   readonly signal: AbortSignal;
-  /** Resolves when the message is stored or set aside: acknowledge it then. A repeat with the same `id` and body changes nothing. */
+  /** Resolves when the message is stored or quarantined: acknowledge it then. A repeat with the same `id` and body changes nothing. */
   readonly receive: (body: Uint8Array, id?: string) => Promise<void>;
 }
 
@@ -148,7 +148,7 @@ export interface EventListener {
   readonly handleMany?:
     | ((events: readonly BatonEvent[], context: CallContext) => unknown)
     | undefined;
-  /** Calls for one event before it is set aside. With `Infinity`, only `Fatal` sets it aside. @default 3 */
+  /** Calls for one event before it is quarantined. With `Infinity`, only `Fatal` quarantines it. @default 3 */
   readonly maxAttempts?: number | undefined;
   /** Name of the listener's stored position. A new name starts with the events from now on. @default the listener's name */
   readonly cursor?: string | undefined;

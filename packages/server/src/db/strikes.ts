@@ -35,7 +35,7 @@ export class FailureCount {
     this.#now = now;
   }
 
-  /** Counts a failure of an item that was tried alone. @returns whether it is to be set aside now */
+  /** Counts a failure of an item that was tried alone. @returns whether it is to be quarantined now */
   isOut(item: string, haveOthersPassed: boolean): boolean {
     const lastMs = this.#now();
     const known = this.#failures.get(item);
@@ -59,14 +59,14 @@ export class FailureCount {
   }
 
   /**
-   * Like `isolate`, for items that are given up when they are set aside.
+   * Like `isolate`, for items that are given up when they are quarantined.
    *
-   * @throws an outage, and an ambiguous error until its item is out; no item was set aside then
+   * @throws an outage, and an ambiguous error until its item is out; no item was quarantined then
    */
   async isolate<Item, Result>(
     items: readonly Item[],
     work: (some: readonly Item[]) => Promise<readonly Result[]>,
-    /** Undefined for an item that is retried after it was set aside. Such an item is set aside at its first failure. */
+    /** Undefined for an item that is retried after it was quarantined. Such an item is quarantined at its first failure. */
     nameOf: (item: Item) => string | undefined,
     setAside: (item: Item, error: unknown) => Promise<unknown>,
   ): Promise<readonly Result[]> {

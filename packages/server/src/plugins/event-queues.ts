@@ -67,7 +67,7 @@ interface ConsumersOptions {
   readonly onError: (error: unknown) => void;
 }
 
-/** One consumer for each queue with a handler. A queue or a message that fails is set aside, and the others continue. */
+/** One consumer for each queue with a handler. A queue or a message that fails is quarantined, and the others continue. */
 export class QueueConsumers {
   readonly #options: ConsumersOptions;
   readonly #strikes = new FailureCount();

@@ -53,7 +53,7 @@ async function aBench(t: TestContext, prepare?: (db: Database, trap: Trap) => Pr
     },
     are: (ids: readonly string[], state: string) => async () =>
       (await states(ids)).every((one) => one === state),
-    /** Waits until this is the only item that is set aside. */
+    /** Waits until this is the only item that is quarantined. */
     hasSetAside: async (loop: string, item: string, isRetried = true) => {
       await until(async () => (await aside()).length > 0);
       assert.deepEqual(
@@ -103,7 +103,7 @@ describe("one bad item", { concurrency: 3 }, () => {
 
       await until(are(good, "running"));
       await hasSetAside("poll_jobs", bad);
-      assert.match((await operations.jobExplain(bad)).summary, /set aside.*baton doctor/);
+      assert.match((await operations.jobExplain(bad)).summary, /quarantined.*baton doctor/);
       await heals(are([bad], "running"));
       assert.equal((await operations.jobGet(bad)).attempt, 1);
     });
@@ -332,7 +332,7 @@ describe("one bad item", { concurrency: 3 }, () => {
 
     await until(hasSucceeded(good));
     await hasSetAside("timers", bad);
-    assert.match((await operations.runExplain(bad)).summary, /set aside/);
+    assert.match((await operations.runExplain(bad)).summary, /quarantined/);
     await heals(hasSucceeded(bad));
   });
 

@@ -257,7 +257,7 @@ describe("the outbox", () => {
     assert.deepEqual(await site.inputs(mark), [`"${mark} late"`, `"${mark} soon"`]);
   });
 
-  it("does not set aside an accepted entry that is refused when it is sent again", async () => {
+  it("does not quarantine an accepted entry that is refused when it is sent again", async () => {
     const mark = randomUUID();
     await site.client.tasks.put(task({ name: "changes", run: () => 1 }));
     await enqueue(`'job', 'changes', '"${mark}"'`);
@@ -274,7 +274,7 @@ describe("the outbox", () => {
     assert.deepEqual([await errors(), await site.inputs(mark)], [[], [`"${mark}"`]]);
   });
 
-  it("sets aside options of the wrong type and inputs that are too large", async () => {
+  it("quarantines options of the wrong type and inputs that are too large", async () => {
     const wrong = {
       job: [
         '{"slots": 1e12}',
@@ -336,7 +336,7 @@ describe("the outbox", () => {
     const relay = startCli(t, ["outbox", "relay", "--address", site.server.address], { env });
     assert.equal((await runCli(t, ["outbox", "install", "--database-url", empty])).exitCode, 0);
     await enqueue("'job', 'strict', 1");
-    await relay.line(/set aside/);
+    await relay.line(/quarantined/);
 
     await site.pool.query(
       "select pg_terminate_backend(pid) from pg_stat_activity where pid <> pg_backend_pid() and query like '%with due as%' and datname = current_database()",

@@ -98,7 +98,7 @@ export function TroubleNotes({ trouble: { stalled, held, pause } }: { readonly t
         </Note>
       )}
       {pause === undefined && held.length > 0 && (
-        <Note look="warning" title="A pause holds jobs of this task">
+        <Note look="warning" title="Some jobs of this task are paused">
           {held.map((stall) => (
             <StallLine key={stall.queue} stall={stall} />
           ))}

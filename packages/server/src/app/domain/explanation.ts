@@ -135,7 +135,7 @@ export function explainJob(
 
 /** Without the error, which can quote payloads. */
 export function explainSetAside(kind: "job" | "run", name: string): Explanation {
-  const summary = `The ${kind} is set aside: the server fails to process it, and retries. To see the error, run: baton doctor`;
+  const summary = `The ${kind} is quarantined: the server fails to process it, and retries. To see the error, run: baton doctor`;
   return { kind, name, summary, holds: [] };
 }
 

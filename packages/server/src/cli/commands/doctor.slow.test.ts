@@ -11,7 +11,7 @@ import { openDatabase } from "../../db/db.ts";
 
 const cleanup = suiteCleanup();
 
-it("baton doctor names tasks without workers and items set aside, as text", async (t) => {
+it("baton doctor names tasks without workers and quarantined items, as text", async (t) => {
   const { address, databaseUrl } = await aServer(cleanup);
   const client = createClient({ address });
   const connection = { connectionString: databaseUrl };
@@ -35,9 +35,12 @@ it("baton doctor names tasks without workers and items set aside, as text", asyn
   assert.equal(exitCode, 1);
   assert.match(
     stdout,
-    /error \(set aside\): The loop promote_jobs cannot process 1 item\.\n {2}Fix the reason/,
+    /error \(quarantine\): \[Stalled work\] The loop promote_jobs cannot process 1 item\.\n {2}Fix the reason/,
   );
-  assert.match(stdout, /warning \(workers\): Jobs of the task mail wait in the queue default/);
+  assert.match(
+    stdout,
+    /warning \(workers\): \[Stalled work\] Jobs of the task mail wait in the queue default/,
+  );
   assert.match(
     stdout,
     new RegExp(`job ${id} \\(namespace default, .*will be retried\\)\n {4}trapped`),

@@ -133,5 +133,5 @@ function setAsideText([loop, items]: readonly [string, readonly SetAsideItem[]])
       return `  ${printable(`${item} (${facts.join(", ")})`)}\n    ${printableBlock(reason, "    ")}`;
     });
   const more = items.length > ITEMS_SHOWN_MAX ? ["  … --json lists more"] : [];
-  return [paint("bold", `Set aside by ${printable(loop)}:`), ...lines, ...more].join("\n");
+  return [paint("bold", `Quarantined by ${printable(loop)}:`), ...lines, ...more].join("\n");
 }

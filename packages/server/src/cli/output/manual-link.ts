@@ -10,7 +10,7 @@ export const HOLDS_PAGE = "troubleshooting.md#reasons";
 /** By the name of the check, up to a colon. */
 export const FINDING_PAGES: ReadonlyMap<string, string> = new Map([
   ["loops", "troubleshooting.md#background-loops"],
-  ["set aside", "troubleshooting.md#quarantined-items"],
+  ["quarantine", "troubleshooting.md#quarantined-items"],
   ["risk", "troubleshooting.md#work-at-risk"],
   ["workers", "jobs.md#run-workers"],
   ["task names", "python-reference.md#task-names"],

@@ -65,7 +65,10 @@ export function createCommand(): Command {
     .action(relay);
   onDatabase("list", "Lists entries that have not been relayed, oldest first.")
     .addOption(
-      new Option("--state <state>", "only entries in this state").choices(["pending", "set_aside"]),
+      new Option(
+        "--state <state>",
+        "only entries in this state; set_aside means quarantined",
+      ).choices(["pending", "set_aside"]),
     )
     .option("--limit <n>", "maximum number to show, 1 to 10000", parseInteger(1, 10_000), 100)
     .option("--json", "print JSON")

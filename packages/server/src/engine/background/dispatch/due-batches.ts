@@ -191,7 +191,7 @@ export class DueBatches {
     const namespaceId = item.namespace_id ?? undefined;
     const waitMs = await quarantineNote(db, { loop, item: name, namespaceId, error, isRetried });
     if (!this.#quarantined.has(item.id))
-      onError(new Error(`${loop} set ${name} aside`, { cause: error }));
+      onError(new Error(`${loop} has quarantined ${name}`, { cause: error }));
     const retryAtMs = performance.now() + Math.max(waitMs, tookMs * REST_TIMES);
     if (isRetried) this.#quarantined.set(item.id, { item, retryAtMs });
   }

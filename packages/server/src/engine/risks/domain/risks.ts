@@ -531,7 +531,7 @@ const RULES = {
     needs: ["jobs:read"],
     blocks: "These items",
     severity: "error",
-    check: "set aside",
+    check: "quarantine",
   },
   item_given_up: {
     harm: "failures",
@@ -539,7 +539,7 @@ const RULES = {
     remedy:
       "Fix the reason, then retry or resend the item if you still need it. `baton doctor` lists the items.",
     needs: ["jobs:read"],
-    check: "set aside",
+    check: "quarantine",
   },
   loop_stalled: {
     harm: "stalled",
