@@ -1,6 +1,6 @@
 import { join } from "node:path";
 
-import { SignatureKind, type Checker, type Signature, type Type } from "typescript/unstable/sync";
+import { SignatureKind, type Checker, type Type } from "typescript/unstable/sync";
 
 import { present, withChecker } from "../type-checker.ts";
 import { markdownTable } from "./markdown.ts";
@@ -10,7 +10,7 @@ const INDEX = join(ROOT, "packages/sdk/src/index.ts");
 /** Exported types, by the name that the table calls their values. */
 const OBJECTS = { client: "Client", job: "JobHandle", batch: "JobBatch", run: "RunHandle" };
 
-/** Lists the methods of the client and its handles, with the first sentence of their docstrings. */
+/** Lists the methods of the client and its handles, with a row for each object, such as `client.runs`. */
 export function methodTable(): string {
   return withChecker(ROOT, [INDEX], (checker, moduleOf) => {
     const exports = checker.getExportsOfModule(moduleOf(INDEX));
@@ -20,35 +20,34 @@ export function methodTable(): string {
       );
       return rowsOf(checker, checker.getDeclaredTypeOfSymbol(symbol), object);
     });
-    return markdownTable(["method", "returns", "what it does"], rows);
+    return markdownTable(["object", "methods"], rows);
   });
 }
 
+/** The row of an object, and for the client also those of its members. */
 function rowsOf(checker: Checker, owner: Type, path: string): readonly (readonly string[])[] {
-  return checker.getPropertiesOfType(owner).flatMap((property) => {
-    if (property.declarations.some((node) => node.path.includes("/node_modules/"))) return [];
-    const name = `${path}.${property.name}`;
-    const type = present(checker.getTypeOfSymbol(property));
-    const resultOf = (one: Signature): string =>
-      checker.typeToString(present(checker.getReturnTypeOfSignature(one)));
-    // An overload for the outbox can come first.
-    const signatures = checker.getSignaturesOfType(type, SignatureKind.Call);
-    const signature = signatures.find((one) => !resultOf(one).includes("OutboxHandle"));
-    if (signature === undefined) return path === "client" ? rowsOf(checker, type, name) : [];
-    const parameters = signature.getParameters().map((parameter) => parameter.name);
-    // The symbol's docstring begins with that of its first overload.
-    const own = signature === signatures[0] ? "" : docstringOf(signature);
-    const docstring = own || checker.getDocumentationCommentOfSymbol(property);
-    const [summary = ""] = docstring.split(/(?<=\.)\s/);
-    const shortResult = resultOf(signature)
-      .replace(/^Promise<(.*)>$/, "$1")
-      .replaceAll("readonly ", "");
-    return [[`\`${name}(${parameters.join(", ")})\``, `\`${shortResult}\``, summary]];
-  });
-}
-
-/** Up to its first tag; empty without one. */
-function docstringOf({ declaration }: Signature): string {
-  const comment = /^\s*\/\*\*([^]*?)(?:\s@|\*\/)/.exec(declaration?.resolve()?.getFullText() ?? "");
-  return (comment?.[1] ?? "").replaceAll(/^\s*\*/gm, "").trim();
+  const members = checker
+    .getPropertiesOfType(owner)
+    .filter(
+      ({ declarations }) => !declarations.some((node) => node.path.includes("/node_modules/")),
+    )
+    .map((property) => {
+      const type = present(checker.getTypeOfSymbol(property));
+      // An overload for the outbox can come first.
+      const signature = checker.getSignaturesOfType(type, SignatureKind.Call).find((one) => {
+        const result = checker.typeToString(present(checker.getReturnTypeOfSignature(one)));
+        return !result.includes("OutboxHandle");
+      });
+      return { name: property.name, type, parameters: signature?.getParameters() };
+    });
+  const methods = members.flatMap(({ name, parameters }) =>
+    parameters === undefined
+      ? []
+      : [`\`${name}(${parameters.map((one) => one.name).join(", ")})\``],
+  );
+  const nested = members.filter(({ parameters }) => path === "client" && parameters === undefined);
+  return [
+    ...(methods.length > 0 ? [[`\`${path}\``, methods.join(", ")]] : []),
+    ...nested.flatMap(({ name, type }) => rowsOf(checker, type, `${path}.${name}`)),
+  ];
 }
