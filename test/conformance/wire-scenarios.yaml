@@ -1,4 +1,4 @@
-# What every worker must do on the wire: the checklist of docs/protocol.md. README.md explains the steps.
+# What every worker must do on the wire: the rules of docs/protocol.md. README.md explains the steps.
 - name: reports how each handler has ended
   steps:
     - hello:
