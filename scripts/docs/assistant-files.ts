@@ -12,6 +12,7 @@ const SKILL_SECTIONS = [
   "choosing.md#job-function-or-graph",
   "jobs.md#jobs-and-workers",
   "jobs.md#handle-failures",
+  "jobs.md#when-all-retries-of-a-job-have-failed",
   "jobs.md#make-handlers-idempotent",
   "functions.md#durable-functions",
   "functions.md#a-crash-step-by-step",
