@@ -102,7 +102,7 @@ async function choose(
     throw refusal(action, `no worker has connected with that version. ${advice}`);
   }
   await manifests.settle(namespaceId);
-  if (isPromotion || before?.routesWork === true) await workerEndpoint.reroute();
+  if (isPromotion || before?.routesWork === true) await workerEndpoint.rerouter.reroute();
   return { hasWorkers: await hasWorkers(context, release) };
 }
 
@@ -116,7 +116,7 @@ async function unchoose(
   if (!wasSet)
     await requireNoShare(context, source, `unset the current version of ${show(source)}`);
   await manifests.settle(namespaceId);
-  await workerEndpoint.reroute();
+  await workerEndpoint.rerouter.reroute();
   return { wasSet };
 }
 
@@ -137,7 +137,7 @@ async function share(
     await requireNoShare(context, source, action);
     throw refusal(action, "it is the current version.");
   }
-  await workerEndpoint.reroute();
+  await workerEndpoint.rerouter.reroute();
   return { current, hasWorkers: await hasWorkers(context, release) };
 }
 
@@ -173,7 +173,7 @@ async function abort(
   const row = await shareOf(context, source);
   if (row?.aborted.includes(version) !== true)
     throw refusal(`abort ${show(version)} of ${show(source)}`, "it has no share.");
-  await workerEndpoint.reroute();
+  await workerEndpoint.rerouter.reroute();
   return read(reads, () => abortedView(context, row, version));
 }
 

@@ -26,12 +26,7 @@ import { SYSTEM_QUEUE } from "../../jobs/domain/new-job.ts";
 import { surplusWorkers } from "../domain/surplus-workers.ts";
 import type { Namesake } from "../../workers/domain/namesakes.ts";
 import { withCodeVersions } from "../../jobs/domain/code-versions.ts";
-import {
-  OLDER_FORM_LABEL,
-  RELEASE_LABELS,
-  VALUES_LABEL,
-  type Labels,
-} from "../../jobs/domain/worker-selector.ts";
+import { OLDER_FORM_LABEL, VALUES_LABEL } from "../../jobs/domain/worker-selector.ts";
 import {
   checkHello,
   remainingLeaseMs,
@@ -73,6 +68,7 @@ import {
   type Applicant,
   type Registered,
 } from "./register-cohort.ts";
+import { Rerouter } from "./rerouter.ts";
 import { WorkerConnection } from "./worker-connection.ts";
 import { WorkerDeadline } from "../../workers/dispatch/worker-deadline.ts";
 import { WorkerSecrets } from "./worker-secrets.ts";
@@ -129,6 +125,7 @@ export interface WorkerWelcome {
 export type ClosedReason = "server_draining" | "server_shutdown" | "server_lease_lost";
 
 export class WorkerEndpoint {
+  readonly rerouter: Rerouter;
   readonly #options: WorkerEndpointOptions;
   /** The hellos that are being registered. Their rows may exist before their sessions do. */
   readonly #arriving = new Set<WorkerHello>();
@@ -142,14 +139,6 @@ export class WorkerEndpoint {
     const { db } = this.#options;
     await withPatientRetry(db, () => workerDetach(db, keys));
     this.#onDetached();
-    return () => undefined;
-  });
-
-  /** Reloads the routings on this server, and then has the other servers do so. Never rejects: their polls find the change too. */
-  readonly reroute = batchCalls<void, void>("changes of routings", async () => {
-    const { workers, announce, onError } = this.#options;
-    await workers.loadRoutings().catch(onError);
-    announce({ isHoldChanged: true });
     return () => undefined;
   });
 
@@ -167,6 +156,7 @@ export class WorkerEndpoint {
   constructor(options: WorkerEndpointOptions) {
     this.#options = options;
     this.#drainGate = new DrainGate(options);
+    this.rerouter = new Rerouter(options);
   }
 
   /** Whether a drain turns new workers away. */
@@ -247,7 +237,7 @@ export class WorkerEndpoint {
     });
     const { tasks, queues, atMostOnceTasks } = applicant.row;
     const { key, registration, namesakes, secretInputs } = await this.#hellos.add(applicant);
-    await this.#rerouteFor({ namespaceId, labels });
+    await this.rerouter.rerouteFor({ namespaceId, labels });
     const { secretKeys = NO_SECRET_KEYS, owners } = this.#options;
     const secrets = new WorkerSecrets({
       sink,
@@ -337,19 +327,6 @@ export class WorkerEndpoint {
     // A server's own worker ends with the server. It only finishes its jobs, or the server would never become safe to stop.
     if (isSystem && this.isDraining) connection.drain();
     return connection;
-  }
-
-  /** Call it when a worker's row has changed. The first and the last worker of a version change the routes of its application. */
-  async #rerouteFor({
-    namespaceId,
-    labels,
-  }: {
-    readonly namespaceId: number;
-    readonly labels: Labels;
-  }): Promise<void> {
-    const routings = this.#options.lanes.routings(namespaceId);
-    if (routings.some(({ source }) => source === labels[RELEASE_LABELS.source]))
-      await this.reroute();
   }
 
   /** Begins or ends turning new workers away for a drain. Workers of the system queue reconnect, which decides whether they get jobs. */
@@ -524,7 +501,7 @@ export class WorkerEndpoint {
         session.group?.recount();
         // A failed write is ignored, because the session decides whether the worker gets jobs.
         void withRetry(db, () => workerDrain(db, session.id))
-          .then(() => this.#rerouteFor(session))
+          .then(() => this.rerouter.rerouteFor(session))
           .catch(() => undefined);
       },
       onClosed: async (inOrder) => {
@@ -540,7 +517,7 @@ export class WorkerEndpoint {
           await this.#options.prefetcher.emptied(session);
           const released = await withPatientRetry(db, () => releaseWorker(db, owners, session.key));
           announce(released.effects);
-          if (this.isOpen) await this.#rerouteFor(session);
+          if (this.isOpen) await this.rerouter.rerouteFor(session);
           // If this was the last worker of its manifest, programs expect the rollout to have ended when the worker's `drain` returns.
           if (this.isOpen)
             await this.#options.manifests
@@ -548,7 +525,7 @@ export class WorkerEndpoint {
               .catch(this.#options.onError);
         } else {
           await this.#detach(session.key);
-          if (this.isOpen) await this.#rerouteFor(session);
+          if (this.isOpen) await this.rerouter.rerouteFor(session);
         }
       },
     });

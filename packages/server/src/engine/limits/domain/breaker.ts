@@ -9,7 +9,10 @@
  * is a **suspect**, which sits out the next probes, whatever its priority. After any success, a poison job's failures count again.
  */
 import { cutText, storableText } from "../../../base/cut-text.ts";
+import { JOB_LIMIT_MAX, RATE_MS_MAX } from "../../../base/limits.ts";
+import type { SpecProblem } from "../../../base/names.ts";
 import type { JobError } from "../../jobs/domain/job.ts";
+import { checkWhole } from "./check-whole.ts";
 import type { Breaker } from "./limit-view.ts";
 
 /** With these, an outage of an hour sees 17 probes, and work resumes within 5 minutes of its end. */
@@ -19,6 +22,8 @@ const CONCURRENCY_MAX = 64;
 /** The most suspects that one trip stores. When the list is full, a job whose probe fails waits only for its ordinary retry delay. */
 const SUSPECTS_MAX = 10;
 const ERROR_CHARACTERS_MAX = 500;
+/** An unused breaker is forgotten after a day, so its probes must come more often. */
+const PROBE_MS_MAX = 3_600_000;
 
 /** Times are milliseconds since 1970, by the database's clock. Statements read `concurrency`, `trip` and `last` from the stored JSON. */
 export interface BreakerState {
@@ -145,4 +150,19 @@ function probeWaitMs(breaker: Breaker, failedProbeCount: number): number {
 export function longestWaitMs(changes: readonly BreakerChange[]): number | undefined {
   const waits = changes.flatMap(({ excusedWaitMs }) => excusedWaitMs ?? []);
   return waits.length === 0 ? undefined : Math.max(...waits);
+}
+
+/** The first problem of a breaker's settings, or undefined. */
+export function checkBreaker({
+  failures,
+  probeMs,
+  probeMaxMs,
+  giveUpMs,
+}: Breaker): SpecProblem | undefined {
+  return (
+    checkWhole("breaker.failures", failures, JOB_LIMIT_MAX) ??
+    checkWhole("breaker.probeMaxMs", probeMaxMs, PROBE_MS_MAX) ??
+    checkWhole("breaker.probeMs", probeMs, probeMaxMs ?? PROBE_MS_MAX) ??
+    checkWhole("breaker.giveUpMs", giveUpMs, RATE_MS_MAX)
+  );
 }

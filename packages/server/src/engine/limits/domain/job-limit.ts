@@ -33,7 +33,9 @@ import type { FairShare } from "./fair-share.ts";
 import type { JobSpec } from "../../jobs/domain/job-spec.ts";
 import { sharedOrderName } from "../../ordering/domain/shared-order.ts";
 import { RUNNING_QUOTA } from "./running-quota.ts";
-import type { Breaker, JobLimit, JobRate } from "./limit-view.ts";
+import { checkBreaker } from "./breaker.ts";
+import { checkWhole } from "./check-whole.ts";
+import type { JobLimit, JobRate } from "./limit-view.ts";
 import type { Cap } from "./when-full.ts";
 
 /** A limit as it is stored in `baton.job_limit`. */
@@ -144,23 +146,6 @@ function permitsBound({ count, rate }: JobLimit): {
     : { most: rate.burst, setting: "rate.burst" };
 }
 
-/** An unused breaker is forgotten after a day, so its probes must come more often. */
-const PROBE_MS_MAX = 3_600_000;
-
-function checkBreaker({
-  failures,
-  probeMs,
-  probeMaxMs,
-  giveUpMs,
-}: Breaker): SpecProblem | undefined {
-  return (
-    checkWhole("breaker.failures", failures, JOB_LIMIT_MAX) ??
-    checkWhole("breaker.probeMaxMs", probeMaxMs, PROBE_MS_MAX) ??
-    checkWhole("breaker.probeMs", probeMs, probeMaxMs ?? PROBE_MS_MAX) ??
-    checkWhole("breaker.giveUpMs", giveUpMs, RATE_MS_MAX)
-  );
-}
-
 function checkCounts(limit: JobLimit): SpecProblem | undefined {
   const { count, rate, weight } = limit;
   if (!hasPermits(limit) && weight === undefined) {
@@ -201,20 +186,6 @@ function checkWhenFull({ whenFull = "wait", count }: JobLimit): SpecProblem | un
 function checkWeight(weight: number): SpecProblem | undefined {
   if (Number.isNaN(weight)) return undefined;
   return checkWhole("weight", weight, WEIGHT_MAX);
-}
-
-function checkWhole(
-  field: string,
-  value: number | undefined,
-  most: number,
-  hint = "",
-): SpecProblem | undefined {
-  if (value === undefined) return undefined;
-  if (Number.isInteger(value) && value >= 1 && value <= most) return undefined;
-  return {
-    field,
-    message: `${field} must be a whole number from 1 to ${most}, got ${value}${hint}`,
-  };
 }
 
 export function checkLimitTemplate(

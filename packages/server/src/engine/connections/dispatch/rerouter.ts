@@ -1,0 +1,39 @@
+/** Tells all servers that the routes of lanes may have changed. See queues/domain/version-routing.ts. */
+import { batchCalls } from "../../background/dispatch/batch-calls.ts";
+import { RELEASE_LABELS, type Labels } from "../../jobs/domain/worker-selector.ts";
+import type { Effects } from "../../jobs/transactions/effects.ts";
+import type { Lanes } from "../../queues/dispatch/lanes.ts";
+import type { Workers } from "../../workers/dispatch/workers.ts";
+
+interface RerouterOptions {
+  readonly lanes: Lanes;
+  readonly workers: Workers;
+  readonly announce: (effects: Effects) => void;
+  readonly onError: (error: unknown) => void;
+}
+
+export class Rerouter {
+  readonly #options: RerouterOptions;
+
+  /** Reloads the routings on this server, and then has the other servers do so. Never rejects: their polls find the change too. */
+  readonly reroute = batchCalls<void, void>("changes of routings", async () => {
+    const { workers, announce, onError } = this.#options;
+    await workers.loadRoutings().catch(onError);
+    announce({ isHoldChanged: true });
+    return () => undefined;
+  });
+
+  constructor(options: RerouterOptions) {
+    this.#options = options;
+  }
+
+  /** Call it when a worker's row has changed. The first and the last worker of a version change the routes of its application. */
+  async rerouteFor(worker: {
+    readonly namespaceId: number;
+    readonly labels: Labels;
+  }): Promise<void> {
+    const routings = this.#options.lanes.routings(worker.namespaceId);
+    if (routings.some(({ source }) => source === worker.labels[RELEASE_LABELS.source]))
+      await this.reroute();
+  }
+}
