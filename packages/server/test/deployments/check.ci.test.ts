@@ -151,8 +151,8 @@ describe("the check of a deployment", () => {
     assert.equal(await dangers(code("a", "c")), "probable_rename");
     assert.equal(await dangers(code("a", "c"), { prune: true }), "");
     assert.equal(await dangers(code("a", "c"), { source: undefined }), "");
-    for (const names of [["a"], ["c"], ["a", "b", "c"]])
-      assert.equal(await dangers(code(...names)), "");
+    assert.equal(await dangers(code("c")), "probable_rename,probable_rename");
+    for (const names of [["a"], ["a", "b", "c"]]) assert.equal(await dangers(code(...names)), "");
     await deploy([aTask("d").schedule(RARELY)]);
     assert.equal(
       await dangers([aTask("d").schedule({ ...RARELY, name: "other" })]),

@@ -1,6 +1,7 @@
 /** What is recorded when a deployment makes a subscription inactive. See docs/deployment-reference.md#missed-events. */
 import { show } from "../../base/names.ts";
 import { targetOf, targetText } from "../../engine/deployments/domain/manifest.ts";
+import type { Rename } from "../../engine/deployments/domain/renames.ts";
 import type { Subscription } from "./subscription.ts";
 
 export interface Deactivation {
@@ -32,6 +33,17 @@ export function deactivationOf(
   return {
     ...{ id, event, target, appliesWhenFull },
     mayBeRestart: isRollback && heir === undefined,
-    replacement: heir && `${targetText(targetOf(heir))} on ${show(heir.event)}`,
+    replacement: heir && replacementText(targetOf(heir), heir.event),
   };
+}
+
+export type HeldGap = Pick<Deactivation, "id" | "event" | "target" | "replacement">;
+
+/** A subscription that waits for an operator's decision about a rename misses events too. */
+export function heldGapOf({ heir: { name, event = "", target }, old }: Rename): HeldGap {
+  return { id: name, event, target, replacement: replacementText(old.target, event) };
+}
+
+function replacementText(target: string, event: string): string {
+  return `${targetText(target)} on ${show(event)}`;
 }

@@ -19,7 +19,7 @@ import {
 import type { EngineDependencies } from "../../engine/context.ts";
 import { fullLimitWarning } from "../dispatch/full-limit-warning.ts";
 import type { SubscriptionSpec } from "../domain/app-event.ts";
-import { deactivationOf } from "../domain/gap.ts";
+import { deactivationOf, heldGapOf } from "../domain/gap.ts";
 import { gapListInactive } from "../store/gap.ts";
 import {
   hashOf,
@@ -169,6 +169,7 @@ function decide(
   return {
     put: written,
     deactivated: left.map((one) => deactivationOf(one.subscription, activated, one.isRollback)),
+    held: changes.flatMap(({ held }) => held).map(heldGapOf),
     edited,
     problems: foreign.map(({ kind, name, target, definition, old }) => ({
       ...{ kind, name, target },

@@ -6,7 +6,7 @@ import { queryViews, sql, type Db, type Statement } from "../../db/sql.ts";
 import { RESTART_MS_MAX, type Inactive } from "../../engine/deployments/domain/manifest.ts";
 import { FOUND_MAX, type RiskQuery } from "../../engine/risks/domain/risk-list.ts";
 import { isAsked, namespaceName, type RiskRow } from "../../engine/risks/store/risk.ts";
-import type { Deactivation } from "../domain/gap.ts";
+import type { Deactivation, HeldGap } from "../domain/gap.ts";
 
 const LISTED_MAX = 1_000;
 
@@ -38,6 +38,20 @@ export async function gapBegin(
        set began_at = excluded.began_at, ended_at = null, is_replaying = false, applies_when_full = excluded.applies_when_full,
            may_be_restart = excluded.may_be_restart and (gap.is_replaying or not exists (${missed})),
            replacement = coalesce(excluded.replacement, case when exists (${missed}) then gap.replacement end)`);
+}
+
+/** Opens or continues the gaps of waiting subscriptions. The other name gets their events, so they must not be delivered later without a question. */
+export async function gapHold(
+  tx: Db,
+  namespaceId: number,
+  held: readonly HeldGap[],
+): Promise<void> {
+  await tx.query(sql`
+    insert into baton.app_subscription_gap as gap (subscription_id, namespace_id, event, target, applies_when_full, may_be_restart, replacement)
+    select id, ${namespaceId}, event, target, false, false, replacement
+      from json_to_recordset(${JSON.stringify(held)}::json) as given(id uuid, event text, target text, replacement text)
+        on conflict (subscription_id) do update
+       set began_at = excluded.began_at, ended_at = null, is_replaying = false, may_be_restart = false, replacement = excluded.replacement`);
 }
 
 /** For subscriptions that are active again. After a restart, their missed events are delivered. */

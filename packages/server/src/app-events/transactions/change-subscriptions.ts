@@ -6,9 +6,9 @@ import { ruleId, rulesOf, withRules } from "../../workflows/definitions/domain/e
 import { eventNameLock } from "../../workflows/subscriptions/store/missed-event.ts";
 import { workflowFind } from "../../workflows/definitions/store/workflow.ts";
 import { putWorkflow } from "../../workflows/deployments/transactions/put-workflow.ts";
-import type { Deactivation } from "../domain/gap.ts";
+import type { Deactivation, HeldGap } from "../domain/gap.ts";
 import type { Subscription } from "../domain/subscription.ts";
-import { gapBegin, gapDelete, gapEnd } from "../store/gap.ts";
+import { gapBegin, gapDelete, gapEnd, gapHold } from "../store/gap.ts";
 import {
   ruleList,
   subscriptionDelete,
@@ -26,6 +26,7 @@ const LOCK = ["*"];
 export interface SubscriptionChanges {
   readonly put: readonly Subscription[];
   readonly deactivated?: readonly Deactivation[];
+  readonly held?: readonly HeldGap[];
 }
 
 /** In one commit, so an event meets either the old subscriptions or the new ones. @throws AppError resource_exhausted */
@@ -40,7 +41,7 @@ export function changeSubscriptions<Changes extends SubscriptionChanges>(
       subscriptionList(tx, namespaceId),
     ]);
     const changes = decide(stored);
-    const { put: changed, deactivated = [] } = changes;
+    const { put: changed, deactivated = [], held = [] } = changes;
     const events = new Map(
       [...stored, ...changed].map(({ id, definition }) => [id, definition.event]),
     );
@@ -59,6 +60,7 @@ export function changeSubscriptions<Changes extends SubscriptionChanges>(
         `Cannot subscribe: the limit is ${STARTS_MAX} subscriptions to an event, and ${SUBSCRIPTIONS_MAX} in a namespace.`,
       );
     if (deactivated.length > 0) await gapBegin(tx, namespaceId, deactivated);
+    if (held.length > 0) await gapHold(tx, namespaceId, held);
     if (changed.length === 0) return changes;
     await subscriptionPut(tx, namespaceId, changed);
     const added = changed.filter(({ id }) => !stored.some((one) => one.id === id));

@@ -29,11 +29,8 @@ import {
   storedTemplates,
   templatesIn,
 } from "../../../engine/deployments/domain/templates.ts";
-import {
-  electionsWon,
-  isOtherApplication,
-  renames,
-} from "../../../engine/deployments/domain/takeover.ts";
+import { comingRenames, renameText } from "../../../engine/deployments/domain/renames.ts";
+import { electionsWon, isOtherApplication } from "../../../engine/deployments/domain/takeover.ts";
 import { renamedOrders } from "../../../engine/limits/domain/renamed-order.ts";
 import { sharedOrderName } from "../../../engine/ordering/domain/shared-order.ts";
 import { checkHello, type WorkerHello } from "../../../engine/workers/domain/worker-hello.ts";
@@ -76,7 +73,7 @@ export async function checkDeployment(
     await compare(own, elections, () => Promise.resolve(definitions)),
     (one) => (isForeign(own, one) && !forced.has(keyOf(one)) ? "foreign" : "changes"),
   );
-  const renamed = renames(rollout, own);
+  const renamed = comingRenames(rollout, own);
   const harms = [
     ...(await changedOrderKeys(context, hello, changes)),
     ...(await unservedQueues(context, hello)),
@@ -95,7 +92,7 @@ export async function checkDeployment(
     ...(await endingOrders(context, hello, changes)),
     ...renamed
       .filter(({ isProbable }) => isProbable)
-      .map(({ message }): Danger => ({ kind: "probable_rename", message })),
+      .map((one): Danger => ({ kind: "probable_rename", message: renameText(one) })),
     ...harms,
     ...(await workLeft(context, elections, changes)),
     ...(await lackingTemplates(context, checked)),
@@ -103,7 +100,7 @@ export async function checkDeployment(
   ];
   const notices = [
     ...(changes.length > 0 ? olderNotices(rollout, own) : []),
-    ...renamed.filter(({ isProbable }) => !isProbable).map(({ message }) => message),
+    ...renamed.filter(({ isProbable }) => !isProbable).map(renameText),
   ];
   return {
     changes: changes.slice(0, ITEMS_MAX).map(changeView),

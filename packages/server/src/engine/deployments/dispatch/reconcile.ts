@@ -10,7 +10,7 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import type { Scope } from "../../../base/scope.ts";
 import type { Db } from "../../../db/db.ts";
 import { isDatabaseTrouble } from "../../../db/errors.ts";
-import { elect, type Election } from "../domain/elect.ts";
+import { elect } from "../domain/elect.ts";
 import {
   callerOf,
   keyOf,
@@ -21,6 +21,7 @@ import {
   type InForce,
   type ElectionInput,
 } from "../domain/manifest.ts";
+import { heldProblem, holdRenames, type HeldElection } from "../domain/renames.ts";
 import { standingOf, type Standing } from "../domain/standing.ts";
 import { choiceList } from "../store/choice.ts";
 import {
@@ -104,7 +105,8 @@ export async function reconcile(
   for (const section of SECTIONS) {
     const handler = handlers[section];
     if (handler === undefined) continue;
-    const elections = elect(rollout, section).filter(({ target }) => !failed.has(target));
+    const elected = elect(rollout, section).filter(({ target }) => !failed.has(target));
+    const elections = holdRenames(rollout, elected);
     // The signature does not cover overrides. Without the test of `ended`, `baton deployments reset` would leave the operator's value stored.
     const due = elections.filter(
       ({ before, signature, ended }) => before?.signature !== signature || ended.length > 0,
@@ -153,7 +155,7 @@ export async function reconcile(
 /** Adds to each wanted declaration its definition, from the winner or from the manifest that lends it. */
 async function changesOf(
   db: Db,
-  elections: readonly Election[],
+  elections: readonly HeldElection[],
 ): Promise<readonly Change<unknown>[]> {
   const textOf = new Map<Declaration, string | undefined>();
   const writing = elections.filter(({ wanted }) => wanted.length > 0);
@@ -214,14 +216,19 @@ async function writeEach(
 async function record(
   { db, handlers, audit }: ReconcileDependencies,
   scope: Scope,
-  elections: readonly Election[],
+  elections: readonly HeldElection[],
   written: readonly Written[],
 ): Promise<ReadonlySet<string>> {
-  const problems = written.flatMap((one) => one.problems ?? []);
+  const held = elections.flatMap((one) => one.held).map(heldProblem);
+  const problems = [...written.flatMap((one) => one.problems ?? []), ...held];
   const failed = new Set(
     problems.filter(({ code }) => code !== undefined).map(({ target }) => target),
   );
-  const unfinished = failed.union(new Set(written.flatMap((one) => one.unfinished ?? [])));
+  const unfinished = new Set([
+    ...failed,
+    ...written.flatMap((one) => one.unfinished ?? []),
+    ...held.map(({ target }) => target),
+  ]);
   const rows = elections.map(
     ({ part: section, target, manifest, signature, hashes, before }): InForce => ({
       ...{ part: section, target, manifestId: manifest.id },

@@ -18,7 +18,7 @@ import {
   type SentManifest,
 } from "../domain/manifest.ts";
 import { noteText, titleOf, type Note } from "../domain/notes.ts";
-import { renames } from "../domain/takeover.ts";
+import { comingRenames, renameText } from "../domain/renames.ts";
 import { DECLARATION_REFUSED, refusalClear, refusalNote } from "../../cluster/store/refusal.ts";
 import { DEFAULT_QUEUE } from "../../jobs/domain/new-job.ts";
 import type { WorkerHello } from "../../workers/domain/worker-hello.ts";
@@ -201,8 +201,8 @@ export async function unstoredManifest(
 }
 
 /**
- * Refuses new code that has probably renamed a subscriber or a schedule, while the old name would stay active. Each event or tick would
- * start the work under both names. Code that has run before is never refused, so that a restart or a rollback cannot fail here.
+ * Refuses new code that has probably renamed a subscriber or a schedule, so that its rollout stops while the old workers still run. Code
+ * that has run before is never refused, because a restart or a rollback must not fail. Its trigger waits instead: see `holdRenames`.
  */
 async function refuseRename(
   { db, manifests: { handlers } }: RegisterDependencies,
@@ -217,10 +217,10 @@ async function refuseRename(
     // A stored manifest with the same content, under any API key, would have lent its rank.
     if (own.contentRank !== own.id) return undefined;
     const rollout = await readRollout({ db, handlers }, namespaceId);
-    return renames(rollout, own).find(({ isProbable }) => isProbable);
+    return comingRenames(rollout, own).find(({ isProbable }) => isProbable);
   });
   if (rename === undefined) return;
-  const message = `The worker cannot start. ${rename.message}`;
+  const message = `The worker cannot start. ${renameText(rename)}`;
   const refusal = { name: keyOf(rename.heir), code: DECLARATION_REFUSED, message };
   await withRetry(db, () => refusalNote(db, namespaceId, refusal));
   throw new AppError("invalid_argument", message, { field: "prune" });

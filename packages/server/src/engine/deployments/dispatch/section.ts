@@ -3,7 +3,6 @@
  * election decides what must be stored, and the handler only validates and writes it.
  */
 import type { Permission, Scope } from "../../../base/scope.ts";
-import type { Election } from "../domain/elect.ts";
 import {
   UNNAMED,
   type Declaration,
@@ -17,6 +16,7 @@ import {
   type Problem,
   type SentDeclaration,
 } from "../domain/manifest.ts";
+import type { HeldElection } from "../domain/renames.ts";
 import type { Template } from "../domain/templates.ts";
 import type { Db } from "../../../db/db.ts";
 
@@ -28,7 +28,10 @@ export interface Wanted<Definition> extends Declaration {
   readonly isForced: boolean;
 }
 
-export interface Change<Definition, Fields = object> extends Omit<Election, "wanted" | "lasting"> {
+export interface Change<Definition, Fields = object> extends Omit<
+  HeldElection,
+  "wanted" | "lasting"
+> {
   readonly lasting: readonly Override<Fields>[];
   readonly wanted: readonly Wanted<Definition>[];
 }

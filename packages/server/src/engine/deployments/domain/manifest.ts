@@ -125,6 +125,8 @@ export interface Problem extends Named {
   readonly index?: number | undefined;
   /** The field of the declaration that the message is about. */
   readonly field?: string | undefined;
+  /** The name of the active subscription or schedule for which this one waits. See renames.ts. */
+  readonly waitsFor?: string | undefined;
 }
 
 /** What a worker learns of an error. */

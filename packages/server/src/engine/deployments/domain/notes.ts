@@ -55,7 +55,7 @@ export function notesOf(rollout: ElectionInput, namespace: string): readonly Not
   const live = liveByTarget(rollout.manifests);
   return [
     ...overlaps(live),
-    ...problems(rollout).filter(({ target }) => live.has(target)),
+    ...problems(rollout, namespace).filter(({ target }) => live.has(target)),
     ...refusals(rollout),
     ...leftOver(rollout, live),
     ...replacedByPeers(rollout, live),
@@ -86,7 +86,10 @@ export function removal(name: string, operand: string): SuggestedCommand {
   return { summary: "If the running code is current, delete it", name, operands: [operand] };
 }
 
-/** Whether a problem is the warning that a stored subscription or schedule stays, because a person or another application owns it. */
+/**
+ * Whether a problem is the warning that a stored subscription or schedule stays in place of the declared one: a person or another
+ * application owns it, or it may be the former name. A reset writes the declaration anyway.
+ */
 export function isForeign({ kind, code }: Problem): boolean {
   return code === undefined && (kind === "subscription" || kind === "schedule");
 }
@@ -119,16 +122,20 @@ function overlaps(live: Live): readonly Note[] {
   });
 }
 
-function problems({ inForce }: ElectionInput): readonly Note[] {
+function problems({ inForce }: ElectionInput, namespace: string): readonly Note[] {
   return inForce.flatMap(({ target, problems: own }) =>
-    own.map((one): Note => ({
-      kind: one.kind,
-      risk: "declaration_refused",
-      subject: keyOf(one),
-      target,
-      message: one.message,
-      ...(isForeign(one) && { repair: reset(one) }),
-    })),
+    own.map((one): Note => {
+      const { kind, message, waitsFor } = one;
+      const note = { kind, risk: "declaration_refused", subject: keyOf(one), target } as const;
+      if (waitsFor === undefined)
+        return { ...note, message, ...(isForeign(one) && { repair: reset(one) }) };
+      const name = kind === "schedule" ? "schedules delete" : "app-events unsubscribe";
+      return {
+        ...note,
+        message: `${message} If both are meant to run, run \`${commandText(reset(one), namespace)}\`.`,
+        repair: { summary: "If it is a rename, delete the other name", name, operands: [waitsFor] },
+      };
+    }),
   );
 }
 

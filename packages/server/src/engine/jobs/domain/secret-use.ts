@@ -7,24 +7,7 @@ import { AppError } from "../../../base/errors.ts";
 import { show } from "../../../base/names.ts";
 import { isPermitted, type Caller, type Permission } from "../../../base/scope.ts";
 import { mayNameSecrets, secretNames } from "../../../base/secret-text.ts";
-import { STATUS_TASK } from "./check-spec.ts";
-import { EVENT_TASK } from "./new-job.ts";
-
-/** Those of `@baton/tasks`, and those that servers run for Conductor. */
-const BUILT_IN_TASKS: ReadonlySet<string> = new Set([
-  "container",
-  "data_analysis",
-  "echo",
-  "http",
-  "image_processing",
-  "jq",
-  "script",
-  "shell",
-  "test_sleep",
-  "web_scraping",
-  EVENT_TASK,
-  STATUS_TASK,
-]);
+import { BUILT_IN_TASKS } from "./built-in-tasks.ts";
 
 /**
  * Each of these reaches the value anyway: by a step of a workflow, as the task's worker, or by changing the secret's tasks. So a worker
