@@ -242,22 +242,22 @@ describe("a failed run with a copy", () => {
     }
   });
 
-  it("is a failure again if it fails after a rerun", async (t) => {
+  it("is a failure again if it fails after a restart", async (t) => {
     const { operations, play, run, failures } = await aStage(t);
     const copied = await run(DEATH);
     await run(SUCCESS, copied);
 
-    await operations.runRerun(copied, "a", undefined);
+    await operations.runRestart(copied, undefined);
     await play(DEATH);
 
     await until(async () => (await failures()).length === 1);
   });
 
-  it("is not repaired again by the retry of a copy from before its rerun", async (t) => {
+  it("is not repaired again by the retry of a copy from before its restart", async (t) => {
     const { operations, play, run } = await aStage(t);
     const original = await run(DEATH);
     const copy = await run(DEATH, original);
-    await operations.runRerun(original, "a", undefined);
+    await operations.runRestart(original, undefined);
     await play(DEATH);
     await until(async () => (await operations.runGet(original)).state === "failed");
 
@@ -272,12 +272,24 @@ describe("a failed run with a copy", () => {
     );
   });
 
+  it("is not rerun, which would also free the steps that the rerun does not name", async (t) => {
+    const { operations, play, run } = await aStage(t);
+    const original = await run(DEATH);
+    const copy = await run(SUCCESS, original);
+
+    await assert.rejects(operations.runRerun(original, "a", undefined), /has taken over its work/);
+
+    await assert.rejects(operations.runRetry(original), /has taken over its work/);
+    await operations.runRerun(copy, "a", undefined);
+    await play(SUCCESS);
+  });
+
   it("keeps its copy from being retried while it runs again, and after it has succeeded", async (t) => {
     const { operations, play, run } = await aStage(t);
     const original = await run(DEATH);
     const copy = await run(DEATH, original);
 
-    await operations.runRerun(original, "a", undefined);
+    await operations.runRestart(original, undefined);
     await assert.rejects(operations.runRetry(copy), /is unfinished or has succeeded/);
     await play(SUCCESS);
     await until(async () => (await operations.runGet(original)).state === "succeeded");
@@ -356,13 +368,13 @@ describe("a new copy", () => {
     });
   });
 
-  it("of a run is refused after another has succeeded, until the original is rerun", async (t) => {
+  it("of a run is refused after another has succeeded, until the original is restarted", async (t) => {
     const { operations, play, run, startTree } = await aStage(t);
     const original = await run(DEATH);
     await run(SUCCESS, original);
 
     await assert.rejects(startTree(original), REFUSED);
-    await operations.runRerun(original, "a", undefined);
+    await operations.runRestart(original, undefined);
     await play(DEATH);
     await until(async () => (await operations.runGet(original)).state === "failed");
     await run(SUCCESS, original);
@@ -380,13 +392,13 @@ describe("the child of a run with a copy", () => {
     );
   });
 
-  it("is retried in the copy, but in the original only after a rerun of it", async (t) => {
+  it("is retried in the copy, but in the original only after a restart of it", async (t) => {
     const { operations, play, tree } = await aStage(t);
     const original = await tree();
     const copy = await tree(original.id);
 
     await assert.rejects(operations.runRetry(original.childId), REFUSED);
-    await operations.runRerun(original.childId, "a", undefined);
+    await operations.runRestart(original.childId, undefined);
     await play(DEATH);
     await until(async () => (await operations.runGet(original.childId)).state === "failed");
     await operations.runRetry(original.childId);

@@ -76,7 +76,7 @@ function withLine(runId: string): Statement {
 }
 
 /**
- * The latest rival of a run. A child run has the rivals of its top-level run, except the ended copies from before a rerun of the child or of
+ * The latest rival of a run. A child run has the rivals of its top-level run, except the ended copies from before a restart of the child or of
  * a run above it. Call {@link runCopiesLock} first.
  */
 export async function runRival(tx: Db, runId: string): Promise<Rival | undefined> {
@@ -110,7 +110,7 @@ export async function runCopiesLock(tx: Db, runId: string): Promise<void> {
     select from baton.work_copy where original_id = ${top.id} or copy_id = ${top.id} order by original_id, copy_id for update`);
 }
 
-/** For a run that is asked to do its work again. If it fails again, that failure must be listed, whatever its copies have done. */
+/** For a run that is restarted. If it fails again, that failure must be listed, whatever its copies have done. */
 export async function runCopiesForget(tx: Db, runId: string): Promise<void> {
   await runCopiesLock(tx, runId);
   await tx.query(sql`

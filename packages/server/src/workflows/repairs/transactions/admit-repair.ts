@@ -6,7 +6,7 @@ import { AppError } from "../../../base/errors.ts";
 import type { Db } from "../../../db/db.ts";
 import type { Transaction } from "../../../db/transaction.ts";
 import { repairCountRead } from "../../../engine/jobs/store/repair-count.ts";
-import { runCopiesForget, runCopiesLock, runRival } from "../../../engine/jobs/store/work-copy.ts";
+import { runCopiesLock, runRival } from "../../../engine/jobs/store/work-copy.ts";
 import type { Approver } from "../../approvals/domain/approvers.ts";
 import { lockRun, type ChangedRun } from "../../decisions/transactions/change-runs.ts";
 import { deciderOf, isGraph } from "../../decisions/transactions/deciders/choose-decider.ts";
@@ -78,8 +78,7 @@ export async function admitRepair(
       throw new RefusedChange(
         `Run ${runId} is superseded: its parent ${row.parent_id}, or a run above it, has repeated or skipped its work. To do that work again, rerun a step or restart the run.`,
       );
-    if (repair.kind === "rerun") await runCopiesForget(tx, runId);
-    else if (wasOver) await refuseCopied(tx, runId);
+    if (wasOver) await refuseCopied(tx, runId);
     await resumeEventsOrRefuse(tx, dependencies, { row, program });
     await reclaimUniqueKey(tx, row);
     if (wasOver) await requireOwnRoom(tx, dependencies, row);
@@ -89,17 +88,22 @@ export async function admitRepair(
   return { row, program, repair, repairCount, startsAgain, wasOver };
 }
 
-/** A retry of a failed order whose copy has shipped would ship it again. Only a rerun or a restart asks for that. @throws RefusedChange */
+/**
+ * A retry of a failed order whose copy has shipped would ship it again. Only a restart asks for that. A rerun names one step, but it also
+ * repeats undone steps, and would let a later retry run the other failed ones.
+ *
+ * @throws RefusedChange
+ */
 async function refuseCopied(tx: Db, runId: string): Promise<void> {
   await runCopiesLock(tx, runId);
   const rival = await runRival(tx, runId);
   if (rival === undefined) return;
   const reason =
     rival.role === "copy"
-      ? `is repaired: the copy ${rival.id} has taken over its work. If that copy has failed, retry it`
+      ? `is repaired: the copy ${rival.id} has taken over its work. Retry that copy if it has failed, or rerun its steps`
       : `is a copy or a part of one, and the original ${rival.id} is unfinished or has succeeded`;
   throw new RefusedChange(
-    `Run ${runId} ${reason}. To do the work once more, rerun a step or restart the run.`,
+    `Run ${runId} ${reason}. To do all of the work once more, restart the run.`,
   );
 }
 
