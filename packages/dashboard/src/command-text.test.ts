@@ -10,7 +10,7 @@ describe("a copied command", () => {
     const tag = `it's $(echo x) \`y\` "z" *;\n`;
     const text = cliText(
       ["list"],
-      { tag, state: ["dead", "queued"], errorCode: "E", createdAfter: "1h" },
+      { tag, state: ["dead", "queued"], errorCode: "E", version: "2", createdAfter: "1h" },
       ["-1"],
     );
 
@@ -20,7 +20,7 @@ describe("a copied command", () => {
 
     assert.equal(
       words,
-      `list|--tag=${tag}|--state=dead,queued|--error=E|--created-after=1h|--|-1|`,
+      `list|--tag=${tag}|--state=dead,queued|--error=E|--source-version=2|--created-after=1h|--|-1|`,
     );
   });
 });

@@ -1,6 +1,9 @@
 /** What a screen shows, as commands for a shell. */
 import type { Query } from "./api/client.ts";
 
+/** The flags whose names differ from those in the REST API. */
+const FLAGS: Readonly<Record<string, string>> = { errorCode: "error", version: "source-version" };
+
 /** Users' text stays text: no shell expands anything in single quotes. */
 function quoted(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
@@ -19,10 +22,8 @@ export function cliText(
   const flags = Object.entries(filter).flatMap(([name, value]) => {
     if (name === "hasUnresolved" && value === "true") return "--unresolved";
     if (name === "isRetrying" && value !== undefined) return value ? "--retrying" : "--no-retrying";
-    const flag =
-      name === "errorCode"
-        ? "error"
-        : name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+    if (name === "hideRepaired") return value === "true" ? "--hide-repaired" : [];
+    const flag = FLAGS[name] ?? name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
     return value === undefined ? [] : `--${flag}=${[value].flat().join(",")}`;
   });
   const end = operands.some((one) => one.startsWith("-")) ? ["--"] : [];

@@ -26,6 +26,7 @@ const TEXTS = [
   "createdAfter",
   "createdBefore",
   "errorCode",
+  "version",
   "finishedAfter",
   "finishedBefore",
 ] as const;

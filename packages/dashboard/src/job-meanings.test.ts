@@ -11,6 +11,7 @@ describe("meaningsOf", () => {
     ["", []],
     ["MAIL", ["task", "queue", "search", "tag", "error"]],
     ["retry", ["state", "search", "tag", "error"]],
+    ["1.5", ["version", "search", "tag", "error"]],
     ["customer:42", ["tag", "search"]],
     [id, ["id"]],
     [id.slice(0, 8), ["id", "search", "tag", "error"]],

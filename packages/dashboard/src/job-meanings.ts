@@ -2,7 +2,7 @@
 import type { JobFilter } from "./job-filter.ts";
 
 export interface Meaning {
-  readonly kind: "task" | "queue" | "tag" | "error" | "state" | "id" | "search";
+  readonly kind: "task" | "queue" | "tag" | "error" | "state" | "version" | "id" | "search";
   readonly text: string;
   /** The jobs that are meant; undefined for a search, and for the one job or run with this id. */
   readonly filter: JobFilter | undefined;
@@ -18,6 +18,8 @@ const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 const ID_START = /^[0-9a-f]{8}(-[0-9a-f-]*)?$/i;
 /** Codes are names of classes or constants, or fingerprints. */
 const ERROR_CODE = /^[\w.$-]+$/;
+/** Other versions, such as commit hashes, are linked from the comparison of a canary. */
+const VERSION = /^v?\d+(\.\d+)+/;
 
 /** The likeliest meaning first; a tag can be any text. */
 export function meaningsOf(
@@ -43,6 +45,7 @@ export function meaningsOf(
     ...named("task", tasks),
     ...named("queue", queues),
     ...(text.length >= 3 && retrying.text.startsWith(text.toLowerCase()) ? [retrying] : []),
+    ...(VERSION.test(text) ? [{ kind: "version", text, filter: { version: text } } as const] : []),
     // Tags mostly have a colon. Any other text is rather a part of something.
     ...(text.includes(":") ? [tag, search] : [search, tag]),
     ...(ERROR_CODE.test(text) ? [error] : []),

@@ -50,7 +50,9 @@ def test_runs_and_app_events_are_deleted_by_id_and_by_filter(baton):
     client.runs.delete(first.id)
     client.app_events.delete("seen", "a")
 
-    assert client.runs.delete_many({"workflow": "brief"}) == (1, 0)
+    assert client.runs.delete_many({"workflow": "brief", "hide_repaired": True}) == (1, 0)
     assert client.app_events.delete_many({"name": "seen"}) == (1, 0)
     with pytest.raises(BatonError, match=r"condition|filter"):
         client.runs.delete_many({})
+    with pytest.raises(BatonError, match="no condition"):
+        client.runs.delete_many({"hide_repaired": False})

@@ -80,6 +80,7 @@ def test_changes_and_deletes_the_jobs_of_a_filter(baton, client):
     bulk = client.bulk_changes
 
     assert bulk.wait(bulk.change({"is_retrying": True}, delay=0).id).changed_count == 0
+    assert bulk.wait(bulk.change({"version": "9"}, delay=0).id).changed_count == 0
     delayed = {"tag": "user:7", "is_retrying": False}
     assert bulk.wait(bulk.change(delayed, delay=0).id).changed_count == 2
     assert [job.result("1m") for job in jobs] == [4, 5]

@@ -11,7 +11,9 @@ import { isEmpty } from "./present.ts";
 export function checkChangeFilter(filter: object, isDryRun = false): void {
   refuseUnset(filter);
   if (isDryRun) return;
-  if (Object.entries(filter).some(([key, value]) => key !== "all" || value === true)) return;
+  // By itself, `hideRepaired` still matches nearly every run.
+  const conditions = Object.entries(filter).filter(([key]) => key !== "hideRepaired");
+  if (conditions.some(([key, value]) => key !== "all" || value === true)) return;
   const message =
     'filter has no condition. To match everything, pass {"all": true}. An SDK of release 0.5 does not send that field, so upgrade it.';
   throw new AppError("invalid_argument", message, { field: "filter" });

@@ -51,6 +51,8 @@ class JobFilter(TypedDict, total=False):
     """Code of the latest error, or the fingerprint of an error group."""
     is_retrying: bool
     """Whether the job is unfinished and has had a failed or lost attempt."""
+    version: str
+    """The application version on which the job has had an attempt."""
     created_after: datetime
     created_before: datetime
     finished_after: datetime
@@ -101,6 +103,8 @@ class DeletedRuns(TypedDict, total=False):
     tag: str
     correlation_id: str
     finished_before: datetime
+    hide_repaired: bool
+    """Leaves out failed runs whose work a copy or a parent has taken over."""
 
 
 class DeletedEvents(TypedDict, total=False):

@@ -111,7 +111,11 @@ const timeText = (ms: number | null): string => (ms === null ? "" : durationText
 
 const COLUMNS = {
   Task: ({ task }: Figures) => visibleText(task),
-  Version: ({ version }: Figures) => visibleText(version),
+  Version: ({ task, version }: Figures) => (
+    <Link to="/jobs" search={{ task, version }}>
+      {visibleText(version)}
+    </Link>
+  ),
   Attempts: ({ attemptCount }: Figures) => counted(attemptCount, "attempt"),
   Failed: ({ failedCount, attemptCount }: Figures) =>
     `${numberText(failedCount)} failed (${((100 * failedCount) / attemptCount).toFixed(1)}%)`,
@@ -169,7 +173,7 @@ export function AbortedNote({
   return (
     <Note
       look="warning"
-      title={`Version ${visibleText(version)} of ${visibleText(source)} was aborted`}
+      title={`Version ${visibleText(version)} of ${visibleText(source)} gets no new work`}
     >
       {runCount + jobCount === 0 ? (
         <p>It has no work left, so its workers can stop.</p>

@@ -79,6 +79,10 @@ export function VersionButtons({
             Its tasks, limits, subscriptions and schedules apply at once, whichever workers run.
             Later deployments do not apply until you remove this choice.
           </p>
+          <p>
+            If this rolls back a promoted canary, that version keeps the unfinished runs. This page
+            then says when its workers can stop.
+          </p>
           {workerCount === 0 && <p>This version has no worker.</p>}
         </FormDialog>
       )}

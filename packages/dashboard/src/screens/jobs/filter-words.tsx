@@ -11,6 +11,7 @@ const FILTER_WORDS: Readonly<Record<string, string>> = {
   tag: "tag",
   idPrefix: "id",
   errorCode: "error",
+  version: "tried on version",
   isRetrying: "retrying",
   createdAfter: "created after",
   createdBefore: "created before",

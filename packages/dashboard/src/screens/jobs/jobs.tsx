@@ -195,6 +195,7 @@ const PARTS = [
   ["tag", "tag"],
   ["idPrefix", "id"],
   ["errorCode", "error"],
+  ["version", "tried on version"],
   ["createdBefore", "created before"],
   ["finishedAfter", "finished after"],
   ["finishedBefore", "finished before"],

@@ -76,7 +76,7 @@ function FilterBar({ filter }: { readonly filter: RunFilter }) {
     change(filter[name] === value ? unchosen : { ...unchosen, [name]: value });
   const count = (number = 0) =>
     number > 0 && <span className={table.faint}>{numberText(number)}</span>;
-  const { createdAfter, parentId, hasUnresolved, hideRepaired } = filter;
+  const { createdAfter, parentId, hasUnresolved } = filter;
   return (
     <div className={styles.filters}>
       <div className={styles.line}>
@@ -152,7 +152,7 @@ function FilterBar({ filter }: { readonly filter: RunFilter }) {
         <CopyAs
           path="runs"
           query={filter}
-          command={(parentId ?? hideRepaired) === undefined ? ["runs", "list"] : undefined}
+          command={parentId === undefined ? ["runs", "list"] : undefined}
         />
       </div>
     </div>

@@ -39,6 +39,7 @@ export function withRunFilter(command: Command): Command {
     .option("--tag <tag>", "only runs with this tag")
     .option("--error <code>", "only runs with a dead step that has this error code or fingerprint")
     .option("--unresolved", "only runs with unresolved steps")
+    .option("--hide-repaired", "leave out failed runs whose work a copy or a parent has taken over")
     .option(
       "--pinned-version <version>",
       "only unfinished runs that are pinned to this code version",
@@ -64,5 +65,6 @@ export function runFilterOf(flags: RunFilterFlags): RunFilter {
     ...{ workflow, states, correlationId, tag, errorCode, hasUnresolved: flags.unresolved },
     ...{ activity, createdAfter, createdBefore, finishedAfter, finishedBefore },
     pinnedVersion: flags.pinnedVersion,
+    hideRepaired: flags.hideRepaired,
   });
 }
