@@ -933,6 +933,18 @@ begin
       on conflict do nothing;
 end $function$;
 
+CREATE OR REPLACE FUNCTION baton.worker_note_release()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+begin
+  insert into baton.worker_release (worker_id, since, source, version)
+  values (new.id, case when tg_op = 'INSERT' then '-infinity' else baton.clock() end,
+          new.labels ->> 'baton.source', nullif(new.labels ->> 'baton.version', ''))
+      on conflict (worker_id, since) do update set source = excluded.source, version = excluded.version;
+  return null;
+end $function$;
+
 create sequence baton.ticket_mark as bigint increment 1 minvalue 0 maxvalue 9223372036854775807 start 0 cache 1 no cycle;
 
 create table baton.app_delivery (
@@ -1815,6 +1827,7 @@ create table baton.manifest_choice (
   share_percent double precision,
   shared_at timestamp with time zone,
   aborted_versions text[] default '{}'::text[] not null,
+  rollbacks jsonb default '[]'::jsonb not null,
   constraint manifest_choice_pkey PRIMARY KEY (namespace_id, source),
   constraint shares_are_whole CHECK ((share_version IS NULL) = (share_percent IS NULL) AND (share_version IS NULL OR routes_work))
 );
@@ -2795,6 +2808,14 @@ create table baton.worker (
 CREATE INDEX worker_gone ON baton.worker USING btree (gone_at) WHERE (gone_at IS NOT NULL);
 CREATE INDEX worker_present ON baton.worker USING btree (server_id) WHERE (gone_at IS NULL);
 
+create table baton.worker_release (
+  worker_id bigint not null,
+  since timestamp with time zone not null,
+  source text,
+  version text,
+  constraint worker_release_pkey PRIMARY KEY (worker_id, since)
+);
+
 create table baton.workflow (
   namespace_id integer not null,
   name text not null,
@@ -2974,3 +2995,7 @@ CREATE TRIGGER note_copy_done AFTER INSERT ON baton.run_finished FOR EACH ROW WH
 CREATE TRIGGER require_schema BEFORE INSERT OR UPDATE OF renewed_at ON baton.server FOR EACH ROW EXECUTE FUNCTION baton.server_require_schema();
 
 CREATE TRIGGER keep_for_failure_hooks BEFORE UPDATE OF is_abandoned ON baton.stored_value FOR EACH ROW WHEN ((new.is_abandoned AND (NOT old.is_abandoned))) EXECUTE FUNCTION baton.failure_hook_keep_value();
+
+CREATE TRIGGER note_release AFTER INSERT ON baton.worker FOR EACH ROW WHEN (((new.labels ->> 'baton.version'::text) <> ''::text)) EXECUTE FUNCTION baton.worker_note_release();
+
+CREATE TRIGGER note_release_changed AFTER UPDATE OF labels ON baton.worker FOR EACH ROW WHEN ((((old.labels -> 'baton.version'::text) IS DISTINCT FROM (new.labels -> 'baton.version'::text)) OR ((old.labels -> 'baton.source'::text) IS DISTINCT FROM (new.labels -> 'baton.source'::text)))) EXECUTE FUNCTION baton.worker_note_release();

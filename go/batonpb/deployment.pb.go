@@ -1319,7 +1319,9 @@ func (x *SetCurrentVersionRequest) GetVersion() string {
 type SetCurrentVersionResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A worker of that version takes jobs.
-	HasWorkers    bool `protobuf:"varint,1,opt,name=has_workers,json=hasWorkers,proto3" json:"has_workers,omitempty"`
+	HasWorkers bool `protobuf:"varint,1,opt,name=has_workers,json=hasWorkers,proto3" json:"has_workers,omitempty"`
+	// After the rollback of a promoted version: the work that stays with that version.
+	Kept          *AbortedVersion `protobuf:"bytes,2,opt,name=kept,proto3,oneof" json:"kept,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1359,6 +1361,13 @@ func (x *SetCurrentVersionResponse) GetHasWorkers() bool {
 		return x.HasWorkers
 	}
 	return false
+}
+
+func (x *SetCurrentVersionResponse) GetKept() *AbortedVersion {
+	if x != nil {
+		return x.Kept
+	}
+	return nil
 }
 
 type UnsetCurrentVersionRequest struct {
@@ -1924,10 +1933,12 @@ const file_baton_v1_deployment_proto_rawDesc = "" +
 	"is_pending\x18\x01 \x01(\bR\tisPending\"L\n" +
 	"\x18SetCurrentVersionRequest\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\tR\aversion\"<\n" +
+	"\aversion\x18\x02 \x01(\tR\aversion\"x\n" +
 	"\x19SetCurrentVersionResponse\x12\x1f\n" +
 	"\vhas_workers\x18\x01 \x01(\bR\n" +
-	"hasWorkers\"4\n" +
+	"hasWorkers\x121\n" +
+	"\x04kept\x18\x02 \x01(\v2\x18.baton.v1.AbortedVersionH\x00R\x04kept\x88\x01\x01B\a\n" +
+	"\x05_kept\"4\n" +
 	"\x1aUnsetCurrentVersionRequest\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\"6\n" +
 	"\x1bUnsetCurrentVersionResponse\x12\x17\n" +
@@ -2036,31 +2047,32 @@ var file_baton_v1_deployment_proto_depIdxs = []int32{
 	29, // 15: baton.v1.CheckDeploymentRequest.manifest:type_name -> baton.v1.Manifest
 	10, // 16: baton.v1.DeploymentCheck.changes:type_name -> baton.v1.DeclarationChange
 	14, // 17: baton.v1.DeploymentCheck.dangers:type_name -> baton.v1.DeploymentDanger
-	27, // 18: baton.v1.VersionComparison.since:type_name -> google.protobuf.Timestamp
-	26, // 19: baton.v1.VersionComparison.rows:type_name -> baton.v1.VersionFigures
-	0,  // 20: baton.v1.DeploymentService.List:input_type -> baton.v1.ListDeploymentsRequest
-	12, // 21: baton.v1.DeploymentService.Check:input_type -> baton.v1.CheckDeploymentRequest
-	15, // 22: baton.v1.DeploymentService.Reset:input_type -> baton.v1.ResetOverrideRequest
-	17, // 23: baton.v1.DeploymentService.SetCurrent:input_type -> baton.v1.SetCurrentVersionRequest
-	19, // 24: baton.v1.DeploymentService.UnsetCurrent:input_type -> baton.v1.UnsetCurrentVersionRequest
-	21, // 25: baton.v1.DeploymentService.Share:input_type -> baton.v1.SetShareRequest
-	23, // 26: baton.v1.DeploymentService.Promote:input_type -> baton.v1.EndShareRequest
-	23, // 27: baton.v1.DeploymentService.Abort:input_type -> baton.v1.EndShareRequest
-	24, // 28: baton.v1.DeploymentService.Compare:input_type -> baton.v1.CompareVersionsRequest
-	1,  // 29: baton.v1.DeploymentService.List:output_type -> baton.v1.DeploymentList
-	13, // 30: baton.v1.DeploymentService.Check:output_type -> baton.v1.DeploymentCheck
-	16, // 31: baton.v1.DeploymentService.Reset:output_type -> baton.v1.ResetOverrideResponse
-	18, // 32: baton.v1.DeploymentService.SetCurrent:output_type -> baton.v1.SetCurrentVersionResponse
-	20, // 33: baton.v1.DeploymentService.UnsetCurrent:output_type -> baton.v1.UnsetCurrentVersionResponse
-	22, // 34: baton.v1.DeploymentService.Share:output_type -> baton.v1.SetShareResponse
-	18, // 35: baton.v1.DeploymentService.Promote:output_type -> baton.v1.SetCurrentVersionResponse
-	3,  // 36: baton.v1.DeploymentService.Abort:output_type -> baton.v1.AbortedVersion
-	25, // 37: baton.v1.DeploymentService.Compare:output_type -> baton.v1.VersionComparison
-	29, // [29:38] is the sub-list for method output_type
-	20, // [20:29] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	3,  // 18: baton.v1.SetCurrentVersionResponse.kept:type_name -> baton.v1.AbortedVersion
+	27, // 19: baton.v1.VersionComparison.since:type_name -> google.protobuf.Timestamp
+	26, // 20: baton.v1.VersionComparison.rows:type_name -> baton.v1.VersionFigures
+	0,  // 21: baton.v1.DeploymentService.List:input_type -> baton.v1.ListDeploymentsRequest
+	12, // 22: baton.v1.DeploymentService.Check:input_type -> baton.v1.CheckDeploymentRequest
+	15, // 23: baton.v1.DeploymentService.Reset:input_type -> baton.v1.ResetOverrideRequest
+	17, // 24: baton.v1.DeploymentService.SetCurrent:input_type -> baton.v1.SetCurrentVersionRequest
+	19, // 25: baton.v1.DeploymentService.UnsetCurrent:input_type -> baton.v1.UnsetCurrentVersionRequest
+	21, // 26: baton.v1.DeploymentService.Share:input_type -> baton.v1.SetShareRequest
+	23, // 27: baton.v1.DeploymentService.Promote:input_type -> baton.v1.EndShareRequest
+	23, // 28: baton.v1.DeploymentService.Abort:input_type -> baton.v1.EndShareRequest
+	24, // 29: baton.v1.DeploymentService.Compare:input_type -> baton.v1.CompareVersionsRequest
+	1,  // 30: baton.v1.DeploymentService.List:output_type -> baton.v1.DeploymentList
+	13, // 31: baton.v1.DeploymentService.Check:output_type -> baton.v1.DeploymentCheck
+	16, // 32: baton.v1.DeploymentService.Reset:output_type -> baton.v1.ResetOverrideResponse
+	18, // 33: baton.v1.DeploymentService.SetCurrent:output_type -> baton.v1.SetCurrentVersionResponse
+	20, // 34: baton.v1.DeploymentService.UnsetCurrent:output_type -> baton.v1.UnsetCurrentVersionResponse
+	22, // 35: baton.v1.DeploymentService.Share:output_type -> baton.v1.SetShareResponse
+	18, // 36: baton.v1.DeploymentService.Promote:output_type -> baton.v1.SetCurrentVersionResponse
+	3,  // 37: baton.v1.DeploymentService.Abort:output_type -> baton.v1.AbortedVersion
+	25, // 38: baton.v1.DeploymentService.Compare:output_type -> baton.v1.VersionComparison
+	30, // [30:39] is the sub-list for method output_type
+	21, // [21:30] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_baton_v1_deployment_proto_init() }
@@ -2076,6 +2088,7 @@ func file_baton_v1_deployment_proto_init() {
 	file_baton_v1_deployment_proto_msgTypes[11].OneofWrappers = []any{}
 	file_baton_v1_deployment_proto_msgTypes[12].OneofWrappers = []any{}
 	file_baton_v1_deployment_proto_msgTypes[15].OneofWrappers = []any{}
+	file_baton_v1_deployment_proto_msgTypes[18].OneofWrappers = []any{}
 	file_baton_v1_deployment_proto_msgTypes[26].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

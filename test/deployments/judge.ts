@@ -169,11 +169,14 @@ async function release(scene: Scene, { place, percent, end }: Canary): Promise<v
   await business.untilNextOrder();
   assert.equal(await ageInForce(scene), current, "a share leaves the declarations as they are");
   fleet.beginChange([age], true);
-  await baton("deployments", end, "shop", next);
+  await baton("deployments", end === "abort" ? end : "promote", "shop", next);
   if (end === "promote") fleet.chosen = age;
   await business.untilNextOrder();
-  // Later steps may stop any worker, so an aborted version must give up its runs.
-  if (end === "abort") await baton("deployments", "set-current", "shop", old);
+  if (end === "promote") return;
+  await baton("deployments", "set-current", "shop", old);
+  await business.untilNextOrder();
+  // Later steps may stop any worker, so the other version must give up its runs.
+  await baton("deployments", "promote", "shop", old);
 }
 
 async function restart(scene: Scene, place: number): Promise<void> {

@@ -75,7 +75,10 @@ const canary = fc.record({
   percent: fc.constantFrom(5, 50, 100),
 });
 
-/** Plans of a named application that begin, over the backlog, with an aborted and a promoted canary. */
+/** A canary that is rolled back has been promoted first. */
+const ENDS = ["abort", "promote", "rollback"] as const;
+
+/** Plans of a named application that begin, over the backlog, with two canaries that end differently. */
 export function canaryPlans(seed: number, numRuns: number): readonly Plan[] {
   const drawn = fc.sample(canary, { seed, numRuns: 2 * numRuns, unbiased: true });
   return plans(seed, numRuns).map((one, index) => ({
@@ -83,7 +86,7 @@ export function canaryPlans(seed: number, numRuns: number): readonly Plan[] {
     application: one.application === "unnamed" ? "named" : one.application,
     canaries: drawn
       .slice(2 * index, 2 * index + 2)
-      .map((own, at) => ({ ...own, end: (index + at) % 2 === 0 ? "abort" : "promote" })),
+      .map((own, at) => ({ ...own, end: ENDS[(index + at) % ENDS.length] ?? "abort" })),
     steps: one.steps.slice(0, 1),
   }));
 }
@@ -92,7 +95,7 @@ export interface Canary {
   readonly kind: "canary";
   readonly place: number;
   readonly percent: number;
-  readonly end: "promote" | "abort";
+  readonly end: (typeof ENDS)[number];
 }
 
 export type Plan = ReturnType<typeof plans>[number] & { readonly canaries?: readonly Canary[] };

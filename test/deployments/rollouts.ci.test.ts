@@ -36,6 +36,6 @@ describe("generated deployments on two servers", { concurrency: 3 }, () => {
       judge(t, { addresses, start }, plan));
 
   for (const [index, plan] of canaryPlans(SEED, sized({ usual: 2, full: 12 })).entries())
-    it(`keep them through shares, promotions and aborts (${index})`, (t) =>
+    it(`keep them through shares, promotions, aborts and rollbacks (${index})`, (t) =>
       judge(t, { addresses, start }, plan));
 });

@@ -36,12 +36,16 @@ export interface Deployments {
    */
   reset(kind: DeclaredKind, name: string): Promise<{ readonly isPending: boolean }>;
   /**
-   * Puts the declarations of one version of an application in force, whichever workers run, until {@link unsetCurrent}.
+   * Puts the declarations of one version of an application in force, whichever workers run, until {@link unsetCurrent}. After the rollback of
+   * a promoted version, `kept` has the work that stays with that version.
    *
    * @param version a `version` or `codeVersion` with which a worker has connected
    * @throws BatonError change_refused
    */
-  setCurrent(source: string, version: string): Promise<{ readonly hasWorkers: boolean }>;
+  setCurrent(
+    source: string,
+    version: string,
+  ): Promise<{ readonly hasWorkers: boolean; readonly kept?: View<wire.AbortedVersion> }>;
   /** Lets the newest running version apply again. */
   unsetCurrent(source: string): Promise<{ readonly wasSet: boolean }>;
   /**
@@ -57,7 +61,7 @@ export interface Deployments {
     version: string,
     percent: number,
   ): Promise<{ readonly current: string; readonly hasWorkers: boolean }>;
-  /** Makes the version with the share current, and gives it all work. @throws BatonError change_refused */
+  /** Makes the version with the share current, and gives it all work. For the current version, this releases the runs that others keep. @throws BatonError change_refused */
   promote(source: string, version: string): Promise<{ readonly hasWorkers: boolean }>;
   /** Ends a share. Its version keeps its unfinished runs, and gets no other work. @throws BatonError change_refused */
   abort(source: string, version: string): Promise<View<wire.AbortedVersion>>;
@@ -81,10 +85,16 @@ export function makeDeployments({ services: { deployments }, ask }: Calls): Depl
       return toView({ ...check, dangers: [...refused, ...check.dangers] });
     },
     reset: (kind, name) => ask(deployments.reset, { kind, name }),
-    setCurrent: (source, version) => ask(deployments.setCurrent, { source, version }),
+    setCurrent: async (source, version) => {
+      const { hasWorkers, kept } = await ask(deployments.setCurrent, { source, version });
+      return { hasWorkers, ...(kept && { kept: toView(kept) }) };
+    },
     unsetCurrent: (source) => ask(deployments.unsetCurrent, { source }),
     share: (source, version, percent) => ask(deployments.share, { source, version, percent }),
-    promote: (source, version) => ask(deployments.promote, { source, version }),
+    promote: async (source, version) => {
+      const { hasWorkers } = await ask(deployments.promote, { source, version });
+      return { hasWorkers };
+    },
     abort: async (source, version) => toView(await ask(deployments.abort, { source, version })),
     compare: async (source) => toView(await ask(deployments.compare, { source })),
   };

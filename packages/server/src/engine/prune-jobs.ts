@@ -26,6 +26,7 @@ import { workerPausePrune } from "./pauses/store/pause.ts";
 import { serverPrune } from "./cluster/store/server.ts";
 import { undeliveredPrune } from "./background/store/undelivered.ts";
 import { workerPrune } from "./workers/store/worker.ts";
+import { workerReleasePrune } from "./jobs/store/worker-release.ts";
 import { breakerPrune } from "./limits/store/breaker.ts";
 import { forgetUnusedKeys } from "./limits/transactions/wake-keys.ts";
 import { historyDays, untilDone, type Prune } from "./background/dispatch/pruner.ts";
@@ -56,6 +57,7 @@ export const pruneJobs: Prune = (db, retention) => {
     debounce: () => untilDone((limit) => debouncePrune(db, limit)),
     receipt: () => untilDone((limit) => receiptPrune(db, limit)),
     worker: () => untilDone((limit) => workerPrune(db, days, limit)),
+    worker_release: () => untilDone((limit) => workerReleasePrune(db, days, limit)),
     manifest: () => manifestPrune(db),
     pause: () => workerPausePrune(db),
     server: () => untilDone((limit) => serverPrune(db, days, limit)),

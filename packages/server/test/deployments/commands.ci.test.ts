@@ -18,6 +18,7 @@ describe("baton deployments", () => {
     await (await deploy([code("left"), aTask("edited"), aTask("taken")])).drain();
     await client.appEvents.subscribe({ event: "placed", task: "taken", filter: "false" });
     await client.schedules.put({ name: "taken", task: "left", cron: "0 4 29 2 *" });
+    await (await deploy(["left", "edited", "taken"].map(code))).drain();
     await deploy([code("edited"), code("taken")], { version: "2", workflows: [order] });
     await client.tasks.put({ name: "edited", maxAttempts: 7 });
     await client.limits.set({ name: "taken/limit", task: "taken", count: 9 });

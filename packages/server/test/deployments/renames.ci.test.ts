@@ -24,7 +24,10 @@ describe("a probable rename", () => {
         const { id } = await client.emit("placed", {});
         const { deliveries } = await client.appEvents.get("placed", id);
         const jobIds = deliveries.flatMap(({ jobId }) => jobId ?? []);
-        return (await Promise.all(jobIds.map((one) => client.job(one).result()))).sort().join();
+        return (await Promise.all(jobIds.map((one) => client.job(one).result())))
+          .map(String)
+          .sort()
+          .join();
       },
       question: async () =>
         (await client.deployments.list()).notes.find(({ risk }) => risk === "declaration_refused"),

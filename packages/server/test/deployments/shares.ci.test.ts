@@ -221,7 +221,7 @@ describe("a share", () => {
     );
   });
 
-  it("that is aborted gives up its runs when the current version is set again", async (t) => {
+  it("that is aborted gives up its runs when the current version is promoted", async (t) => {
     const { client, deploy, share, begin } = aShop(t);
     await deploy(versionOf("1"));
     await share(100);
@@ -230,9 +230,79 @@ describe("a share", () => {
     await client.deployments.abort("shop", "2");
     await canary.drain();
 
-    await client.deployments.setCurrent("shop", "1");
+    await client.deployments.promote("shop", "1");
 
     assert.equal(await run.finish(), "21111");
+  });
+
+  it("that is rolled back after its promotion keeps the unfinished runs, and names them", async (t) => {
+    const { client, deploy, share, begin, cli } = aShop(t);
+    await deploy(versionOf("1"));
+    const older = await begin();
+    await share(100);
+    await deploy(versionOf("2"));
+    const drawn = await begin();
+    await client.deployments.promote("shop", "2");
+    const later = await begin();
+
+    const first = await cli("deployments set-current shop 1");
+    const after = await begin();
+    const { kept } = await client.deployments.setCurrent("shop", "1");
+
+    assert.match(first, /Version 2 of shop .* Keep its workers: it still has 3 runs/);
+    assert.deepEqual(kept?.runIds, [older.id, drawn.id, later.id]);
+    assert.deepEqual(
+      await Promise.all([
+        probe(client),
+        ...[older, drawn, later, after].map((one) => one.finish()),
+      ]),
+      ["1", "12222", "22222", "22222", "11111"],
+    );
+    assert.match(await cli("deployments"), /Version 2 of shop .* Its workers can stop/);
+  });
+
+  it("leaves each run with the code that it had, through two rollbacks", async (t) => {
+    const { client, deploy, begin } = aShop(t);
+    await deploy(versionOf("1"));
+    for (const version of ["2", "3"]) {
+      await client.deployments.share("shop", version, 0);
+      await deploy(versionOf(version));
+      await client.deployments.promote("shop", version);
+    }
+    const runs = [await begin()];
+
+    for (const version of ["2", "1"]) {
+      await client.deployments.setCurrent("shop", version);
+      runs.push(await begin());
+    }
+
+    const results = await Promise.all(runs.map((one) => one.finish()));
+    assert.deepEqual(results, ["33333", "22222", "11111"]);
+  });
+
+  it("puts the tasks and workflows that only it has in force, but not their triggers", async (t) => {
+    const { client, deploy, share } = aShop(t);
+    const code = (version: string, count: number) => {
+      const own = versionOf(version);
+      const refund = task({ name: "refund", limits: [{ count }], on: "returned", run: () => 1 });
+      const dispute = durable({ name: "dispute", run: () => Promise.resolve(version) });
+      return { ...own, tasks: [...own.tasks, refund], workflows: [...own.workflows, dispute] };
+    };
+    const counts = async () => (await client.limits.list()).map(({ count }) => count);
+    await deploy(versionOf("1", { prune: true }));
+    await client.tasks.put({ name: "refund" });
+    await share(0);
+
+    const canary = await deploy(code("2", 5));
+
+    assert.deepEqual([await counts(), await client.appEvents.subscriptions()], [[5], []]);
+    assert.equal((await client.tasks.get("probe")).maxAttempts, 1);
+    assert.equal(await (await client.runs.start("dispute", null)).result(), "2");
+    await client.deployments.abort("shop", "2");
+    await client.deployments.share("shop", "3", 0);
+    await deploy(code("3", 2));
+    await canary.drain();
+    assert.deepEqual(await counts(), [2]);
   });
 
   it("refuses what would leave open who gets the work", async (t) => {

@@ -1,10 +1,11 @@
 /** Statements about the work of an application's versions. */
 import { jobIdBefore } from "../../base/job-id.ts";
 import { COUNT_MAX } from "../../base/limits.ts";
+import { textArray } from "../../db/array-parameter.ts";
 import { readableJson, sql, type Db, type Statement } from "../../db/sql.ts";
-import { hasVersion } from "../../engine/deployments/store/choice.ts";
-import { RELEASE_LABELS } from "../../engine/jobs/domain/worker-selector.ts";
-import { versionOfWorker } from "../../engine/jobs/store/job-filter.ts";
+import { hasVersion, type ShareRow } from "../../engine/deployments/store/choice.ts";
+import { FUNCTION_TASK_PREFIX } from "../../engine/jobs/domain/job.ts";
+import { releaseOf } from "../../engine/jobs/store/worker-release.ts";
 import type { ComparisonView } from "../domain/deployments/deployment-view.ts";
 
 const RUNS_NAMED_MAX = 20;
@@ -17,12 +18,19 @@ export interface KeptWork {
   readonly jobCount: number;
 }
 
-/** The unfinished runs that were drawn into a version's share, and the unfinished jobs without a run whose task the current version lacks. */
+/**
+ * The unfinished runs that a version keeps, and the unfinished jobs without a run whose task the current version lacks. It must agree with
+ * `versionOfRun`, but leaves out the runs of other applications, which have no mark either.
+ */
 export async function keptWork(
   db: Db,
   namespaceId: number,
-  { source, version, current }: Readonly<Record<"source" | "version" | "current", string>>,
+  { source, current, version: canary, aborted, rollbacks }: ShareRow,
+  version: string,
 ): Promise<KeptWork> {
+  const shared = textArray(canary === undefined ? aborted : [canary, ...aborted]);
+  const left = textArray(rollbacks.map(({ from }) => from));
+  const marks = textArray(rollbacks.map(({ mark }) => mark));
   const targetsOf = (named: string): Statement => sql`
     select json_array_elements_text(outline -> 'targets')
       from baton.manifest
@@ -30,9 +38,13 @@ export async function keptWork(
   const [row] = await db.query<KeptWork>(sql`
     with kept as materialized (
       select id from baton.run
+       -- The search in the text only saves parsing the states of runs without a mark.
+       cross join lateral (select case when strpos(state::text, '"shares"') > 0
+                                       then ${readableJson(sql`state`)} -> 'shares' ->> ${source}::text end as mark offset 0) as drawn
        where namespace_id = ${namespaceId}
-         -- The search in the text only saves parsing the states of other runs.
-         and case when strpos(state::text, '"shares"') > 0 then ${readableJson(sql`state`)} -> 'shares' ->> ${source}::text = ${version} end
+         and case when mark = any(${shared}::text[]) then mark = ${version}
+                  else (${left}::text[])[coalesce(array_position(${marks}::text[], mark), 0) + 1] = ${version}
+                       and ${FUNCTION_TASK_PREFIX}::text || workflow in (${targetsOf(version)}) end
        order by id
        limit ${COUNT_MAX}
     )
@@ -68,26 +80,25 @@ export async function versionFigures(
     readonly jobCount: number;
   }>(sql`
     with job as materialized (
-      (select id, lane_id, worker_id, outcome, started_at, finished_at from baton.job_finished where attempt > 0 ${newest})
+      (select id, lane_id, worker_id, leased_at, outcome, started_at, finished_at from baton.job_finished where attempt > 0 ${newest})
       union all
-      (select id, lane_id, null, null, null, null from baton.job where attempt > 0 ${newest})
+      (select id, lane_id, null, null, null, null, null from baton.job where attempt > 0 ${newest})
       order by id desc
       limit ${COMPARED_JOBS_MAX}
     ), ended as (
-      select lane_id, worker_id, outcome, started_at, finished_at from job where outcome is not null
+      select lane_id, worker_id, leased_at, outcome, started_at, finished_at from job where outcome is not null
       union all
-      select lane_id, earlier.worker_id, earlier.outcome, earlier.started_at, earlier.finished_at
+      select lane_id, earlier.worker_id, earlier.leased_at, earlier.outcome, earlier.started_at, earlier.finished_at
         from job
         join baton.attempt as earlier on earlier.job_id = job.id
     ), figures as (
-      select lane.task, ${versionOfWorker} as version, count(*) as "attemptCount",
+      select lane.task, release.version, count(*) as "attemptCount",
              count(*) filter (where outcome <> 'succeeded') as "failedCount",
              ${percentile(0.5)} as "medianMs", ${percentile(0.95)} as "p95Ms"
         from ended
         join baton.lane on lane.id = lane_id
-        join baton.worker on worker.id = worker_id
-       where outcome not in ('snoozed', 'cancelled') and worker.labels ->> ${RELEASE_LABELS.source}::text = ${source}
-         and ${versionOfWorker} is not null
+       cross join lateral ${releaseOf(sql`ended`)} as release
+       where outcome not in ('snoozed', 'cancelled') and release.source = ${source} and release.version is not null
        group by 1, 2
     )
     select (select count(*) from job) as "jobCount",

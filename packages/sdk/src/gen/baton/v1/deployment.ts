@@ -205,6 +205,8 @@ export interface SetCurrentVersionRequest {
 export interface SetCurrentVersionResponse {
   /** A worker of that version takes jobs. */
   hasWorkers: boolean;
+  /** After the rollback of a promoted version: the work that stays with that version. */
+  kept?: AbortedVersion | undefined;
 }
 
 export interface UnsetCurrentVersionRequest {
@@ -1967,13 +1969,16 @@ export const SetCurrentVersionRequest: MessageFns<SetCurrentVersionRequest> = {
 };
 
 function createBaseSetCurrentVersionResponse(): SetCurrentVersionResponse {
-  return { hasWorkers: false };
+  return { hasWorkers: false, kept: undefined };
 }
 
 export const SetCurrentVersionResponse: MessageFns<SetCurrentVersionResponse> = {
   encode(message: SetCurrentVersionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.hasWorkers !== false) {
       writer.uint32(8).bool(message.hasWorkers);
+    }
+    if (message.kept !== undefined) {
+      AbortedVersion.encode(message.kept, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -1999,6 +2004,14 @@ export const SetCurrentVersionResponse: MessageFns<SetCurrentVersionResponse> = 
             message.hasWorkers = reader.bool();
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.kept = AbortedVersion.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2017,6 +2030,9 @@ export const SetCurrentVersionResponse: MessageFns<SetCurrentVersionResponse> = 
   fromPartial<I extends Exact<DeepPartial<SetCurrentVersionResponse>, I>>(object: I): SetCurrentVersionResponse {
     const message = createBaseSetCurrentVersionResponse();
     message.hasWorkers = object.hasWorkers ?? false;
+    message.kept = (object.kept !== undefined && object.kept !== null)
+      ? AbortedVersion.fromPartial(object.kept)
+      : undefined;
     return message;
   },
 };

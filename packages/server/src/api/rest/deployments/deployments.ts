@@ -50,7 +50,7 @@ export function deploymentRoutes(app: HttpApp): void {
     calls: ["currentVersionSet"],
     summary: "States which version of an application is current",
     description:
-      "Its declarations are in force, whichever workers run. Needs the permissions to change every kind of declaration.",
+      "Its declarations are in force, whichever workers run. After the rollback of a promoted version, `kept` has the work that stays with that version. Needs the permissions to change every kind of declaration.",
     body: Type.Object(
       {
         version: Type.String({
@@ -59,7 +59,10 @@ export function deploymentRoutes(app: HttpApp): void {
       },
       { additionalProperties: false },
     ),
-    response: { 200: Type.Object({ hasWorkers }), ...refusals(400, 404, 409) },
+    response: {
+      200: Type.Object({ hasWorkers, kept: Type.Optional(viewOf(AbortedVersion)) }),
+      ...refusals(400, 404, 409),
+    },
     handler: ({ params, body, operations }) =>
       operations.currentVersionSet(params.source, body.version),
   });

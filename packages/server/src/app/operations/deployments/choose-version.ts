@@ -1,4 +1,5 @@
 /** Operations by which an operator states which version of an application is current, and which one gets a share of its new work. */
+import { compareVersions } from "../../../base/compare-versions.ts";
 import { AppError } from "../../../base/errors.ts";
 import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
 import { checkText, problemAt, show } from "../../../base/names.ts";
@@ -12,9 +13,11 @@ import type { EngineContext } from "../../../engine/context.ts";
 import {
   choiceDelete,
   choicePut,
+  choiceRollBack,
   shareAbort,
   shareList,
   sharePut,
+  versionAge,
   versionList,
   type ShareRow,
 } from "../../../engine/deployments/store/choice.ts";
@@ -41,11 +44,14 @@ const OF_VERSION = {
 } as const;
 
 export const VERSION_CHOICES = {
-  /** Returns when that version is in force. Safe to repeat. @throws AppError invalid_argument, change_refused */
+  /**
+   * Returns when that version is in force. If work is routed by version, an older version gets only the new work. Safe to repeat.
+   *
+   * @throws AppError invalid_argument, change_refused
+   */
   currentVersionSet: operation({
     ...OF_VERSION,
-    run: (context: EngineContext, source: string, version: string) =>
-      choose(context, { source, version }, false),
+    run: setCurrent,
   }),
   /** The newest running version is then in force again. Safe to repeat. @throws AppError change_refused */
   currentVersionUnset: operation({ ...CHANGES_ALL, object: itself, run: unchoose }),
@@ -78,6 +84,37 @@ export const VERSION_CHOICES = {
 interface Release {
   readonly source: string;
   readonly version: string;
+}
+
+async function setCurrent(
+  context: EngineContext,
+  source: string,
+  version: string,
+): Promise<{ readonly hasWorkers: boolean; readonly kept?: AbortedVersionView }> {
+  const { db, reads, namespaceId, caller } = context;
+  const release = checked({ source, version });
+  const before = await shareOf(context, source);
+  if (before?.routesWork === true && (await isOlder(context, release, before.current))) {
+    const choice = { ...release, by: caller.name };
+    await withRetry(db, () => choiceRollBack(db, namespaceId, choice, before.current));
+  }
+  const chosen = await choose(context, release, false);
+  const row = await shareOf(context, source);
+  const from = row?.rollbacks.at(-1)?.from;
+  if (row === undefined || from === undefined) return chosen;
+  return { ...chosen, kept: await read(reads, () => abortedView(context, row, from)) };
+}
+
+async function isOlder(
+  { db, namespaceId }: EngineContext,
+  { source, version }: Release,
+  current: string,
+): Promise<boolean> {
+  const [own, other] = await Array.fromAsync([version, current], (named) =>
+    withRetry(db, () => versionAge(db, namespaceId, source, named)),
+  );
+  if (own === undefined || other === undefined) return false;
+  return (compareVersions(own.version, other.version) || own.codeRank - other.codeRank) < 0;
 }
 
 async function choose(

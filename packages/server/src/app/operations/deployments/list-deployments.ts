@@ -120,10 +120,10 @@ export async function listDeployments(context: ScheduleContext): Promise<Deploym
 
 export async function abortedView(
   { reads, namespaceId, caller }: EngineContext,
-  { source, current }: ShareRow,
+  row: ShareRow,
   version: string,
 ): Promise<AbortedVersionView> {
-  const kept = await keptWork(reads, namespaceId, { source, version, current });
+  const kept = await keptWork(reads, namespaceId, row, version);
   return { version, ...kept, runIds: isPermitted(caller, "runs:read") ? kept.runIds : [] };
 }
 

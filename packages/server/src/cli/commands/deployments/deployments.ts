@@ -69,14 +69,15 @@ function setCurrentCommand(): Command {
     .argument("<source>", "name of the application")
     .argument("<version>", "a version or code version with which a worker has connected")
     .action(async (source: string, version: string, flags: ClientFlags) => {
-      const { hasWorkers } = await useClient(flags, (client) =>
+      const { hasWorkers, kept } = await useClient(flags, (client) =>
         client.deployments.setCurrent(source, version),
       );
-      if (flags.json) return writeJson({ source, version, hasWorkers });
+      if (flags.json) return writeJson({ source, version, hasWorkers, kept });
       const undo = hintText({ name: "deployments unset-current", operands: [source] }, flags);
       note(
         `Version ${printable(version)} of ${printable(source)} is current. Later deployments do not apply until you run: ${undo}`,
       );
+      if (kept !== undefined) await writeLine(abortedText(source, kept));
       if (!hasWorkers) warn("No worker of this version takes jobs. Start one.");
     });
 }

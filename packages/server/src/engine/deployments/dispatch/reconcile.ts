@@ -10,6 +10,7 @@ import { readJson } from "../../../base/json/exact-json.ts";
 import type { Scope } from "../../../base/scope.ts";
 import type { Db } from "../../../db/db.ts";
 import { isDatabaseTrouble } from "../../../db/errors.ts";
+import { withAddedTargets } from "../domain/added-targets.ts";
 import { elect } from "../domain/elect.ts";
 import {
   callerOf,
@@ -105,7 +106,9 @@ export async function reconcile(
   for (const section of SECTIONS) {
     const handler = handlers[section];
     if (handler === undefined) continue;
-    const elected = elect(rollout, section).filter(({ target }) => !failed.has(target));
+    const elected = elect(withAddedTargets(rollout, section), section).filter(
+      ({ target }) => !failed.has(target),
+    );
     const elections = holdRenames(rollout, elected);
     // The signature does not cover overrides. Without the test of `ended`, `baton deployments reset` would leave the operator's value stored.
     const due = elections.filter(

@@ -405,7 +405,7 @@ function workerShortage(
     const [source, version] = [lane.route.source, lane.route.version].map((one) =>
       JSON.stringify(one),
     );
-    const message = `The job belongs to version ${version} of ${source}, which has no connected worker for it. Start one, or see "baton deployments" to give its work to another version.`;
+    const message = `The job belongs to version ${version} of ${source}, which has no connected worker for it. Start one, or give its work to another version with "baton deployments promote".`;
     return { kind: "code_version_missing", message, since };
   }
   if (lane.workerCount === 0 && lane.requires?.[TEMPLATES_LABEL] !== undefined) {

@@ -4,7 +4,7 @@ import { sql, type Statement } from "../../../db/sql.ts";
 import { isFingerprint } from "../domain/error-fingerprint.ts";
 import type { JobFilter } from "../domain/job-filter.ts";
 import { FUNCTION_LANES, hasFingerprint, isInErrorGroup } from "./error-fingerprint.ts";
-import { RELEASE_LABELS } from "../domain/worker-selector.ts";
+import { hasRunOn } from "./worker-release.ts";
 
 /**
  * The condition that a live `job` is retrying. Filters and figures share it, so that a figure leads to the jobs that it counts. The state
@@ -49,14 +49,10 @@ function retryCondition(filter: JobFilter, isLive: boolean): Statement {
   return filter.isRetrying ? sql`and ${condition}` : sql`and not ${condition}`;
 }
 
-/** The version of the code of a row called `worker`. Null if it has none. An attempt records its version through its worker. */
-export const versionOfWorker = sql`nullif(worker.labels ->> ${RELEASE_LABELS.version}::text, '')`;
-
 function versionCondition({ version }: JobFilter): Statement {
   if (version === undefined) return sql``;
-  const workers = sql`(select worker.id from baton.worker where ${versionOfWorker} = ${version})`;
-  return sql`and (job.worker_id in ${workers}
-                  or exists (select from baton.attempt where attempt.job_id = job.id and attempt.worker_id in ${workers}))`;
+  return sql`and (${hasRunOn(sql`job`, version)}
+                  or exists (select from baton.attempt where attempt.job_id = job.id and ${hasRunOn(sql`attempt`, version)}))`;
 }
 
 function errorCondition({ errorCode, includeRepaired }: JobFilter, isLive: boolean): Statement {

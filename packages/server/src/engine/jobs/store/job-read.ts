@@ -18,7 +18,7 @@ import type { AttemptKey } from "./fence.ts";
 import { filterConditions } from "./job-change.ts";
 import { checkpointOfJob } from "./job-checkpoint.ts";
 import { running, runs } from "./lease-batch.ts";
-import { versionOfWorker } from "./job-filter.ts";
+import { releaseOf } from "./worker-release.ts";
 
 interface JobRow {
   readonly id: string;
@@ -319,7 +319,7 @@ export async function attemptList(
 ): Promise<readonly AttemptView[]> {
   const rows = await db.query<AttemptRow>(
     sql`
-    select attempt.*, worker.name as worker, ${versionOfWorker} as version
+    select attempt.*, worker.name as worker, release.version
       from (
         select attempt, outcome, worker_id, leased_at, started_at, finished_at, error
           from baton.attempt
@@ -334,6 +334,7 @@ export async function attemptList(
          where id = ${jobId} and outcome is not null
       ) as attempt
       left join baton.worker on worker.id = attempt.worker_id
+      left join lateral ${releaseOf(sql`attempt`)} as release on true
      where ${isJobOf(namespaceId, jobId)}
      order by attempt.attempt desc
      limit ${limit}`,

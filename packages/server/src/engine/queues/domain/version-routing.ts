@@ -22,12 +22,23 @@ export interface Routing {
   readonly source: string;
   readonly current: string;
   readonly share: { readonly version: string; readonly percent: number } | null;
-  /** The versions whose shares were aborted. They keep their runs, and get no other work. */
+  /** The versions that were aborted or rolled back. They keep their runs, and get no other work. */
   readonly aborted: readonly string[];
+  /** The rollbacks since the latest promotion, the oldest first. */
+  readonly rollbacks: readonly Rollback[];
   /** For each of these versions that has ever connected, its tasks and workflows, named as tasks. */
   readonly targets: ReadonlyMap<string, ReadonlySet<string>>;
   /** The application's workers on all servers, without those that drain or are paused. */
   readonly workers: readonly RoutedWorker[];
+}
+
+/**
+ * The version that was current may have continued any unfinished run, also one that older code had begun, so it keeps them all. Those runs
+ * are not rewritten. Instead, the runs that start after the rollback get a mark.
+ */
+export interface Rollback {
+  readonly from: string;
+  readonly mark: string;
 }
 
 interface RoutedWorker {
@@ -47,12 +58,16 @@ export interface Route {
   readonly allExcept?: readonly string[];
 }
 
-/** Maps each application to the canary version that a run was given to at its start. The run's steps and child runs go to that version too. */
+/**
+ * Maps each application to the mark that a run got at its start: the canary version that it was given to, or the mark of the latest
+ * rollback. The run's steps and child runs follow it.
+ */
 export type RunShares = Labels;
 
 /** The mark of the jobs without a run. It names no version, because lanes are never deleted, and these jobs only follow the present share. */
 const SHARED_JOBS = "jobs";
-const markOfRuns = (version: string): string => `runs of ${version}`;
+/** The mark of the jobs of runs begins with this, and ends with a version or the mark of a rollback. */
+const RUNS_OF = "runs of ";
 
 /** A job with one of these labels waits for particular code. A route could only contradict that. */
 const CODE_LABELS = [SCHEMAS_LABEL, TEMPLATES_LABEL, OLDER_FORM_LABEL];
@@ -85,16 +100,26 @@ export function drawRun(
   random: () => number,
 ): RunShares | undefined {
   const task = FUNCTION_TASK_PREFIX + workflow;
-  const drawn = routings.flatMap(({ source, current, share, workers }) => {
-    if (share === null) return [];
-    // Only the workers of a function can begin its run. A graph needs no worker of its own, so all workers count for it.
-    const ofFunction = workers.filter(({ tasks }) => tasks.includes(task));
-    const able = ofFunction.length > 0 ? ofFunction : workers;
-    if (!able.some((one) => one.isConnected && isOfVersion(one.labels, share.version))) return [];
-    const hasCurrent = able.some(({ labels }) => isOfVersion(labels, current));
-    return !hasCurrent || random() * 100 < share.percent ? [[source, share.version] as const] : [];
+  const drawn = routings.flatMap((routing) => {
+    const mark = canaryOfRun(routing, task, random) ?? routing.rollbacks.at(-1)?.mark;
+    return mark === undefined ? [] : [[routing.source, mark] as const];
   });
   return drawn.length === 0 ? undefined : Object.fromEntries(drawn);
+}
+
+function canaryOfRun(
+  { current, share, workers }: Routing,
+  task: string,
+  random: () => number,
+): string | undefined {
+  if (share === null) return undefined;
+  // Only the workers of a function can begin its run. A graph needs no worker of its own, so all workers count for it.
+  const ofFunction = workers.filter(({ tasks }) => tasks.includes(task));
+  const able = ofFunction.length > 0 ? ofFunction : workers;
+  if (!able.some((one) => one.isConnected && isOfVersion(one.labels, share.version)))
+    return undefined;
+  const hasCurrent = able.some(({ labels }) => isOfVersion(labels, current));
+  return !hasCurrent || random() * 100 < share.percent ? share.version : undefined;
 }
 
 /** The `share` of the lane for a job of a run. */
@@ -104,9 +129,18 @@ export function shareOfStep(
   shares: RunShares = {},
 ): string | undefined {
   const routing = routingOf(routings, task);
-  if (routing === undefined || !Object.hasOwn(shares, routing.source)) return undefined;
-  const version = sharedVersions(routing).find((one) => one === shares[routing.source]);
-  return version === undefined ? undefined : markOfRuns(version);
+  if (routing === undefined) return undefined;
+  const mark = Object.hasOwn(shares, routing.source) ? shares[routing.source] : undefined;
+  // A function's lane has its run's own mark, so that a later rollback can still tell whose run it is.
+  if (task.startsWith(FUNCTION_TASK_PREFIX)) return mark && RUNS_OF + mark;
+  const version = versionOfRun(routing, mark);
+  return version === routing.current ? undefined : RUNS_OF + version;
+}
+
+/** A run that was not drawn into a share belongs to the version that the first rollback after its start has left. */
+function versionOfRun({ current, share, aborted, rollbacks }: Routing, mark?: string): string {
+  if (mark !== undefined && (mark === share?.version || aborted.includes(mark))) return mark;
+  return rollbacks[rollbacks.findIndex((one) => one.mark === mark) + 1]?.from ?? current;
 }
 
 /** @returns undefined if any worker may run the lane's jobs */
@@ -130,13 +164,13 @@ export function routeOf(
     );
   const isAway = (version: string): boolean =>
     has(routing, version, task) && workersOf(version).length === 0;
-  const own =
-    (mark === SHARED_JOBS
-      ? share?.version
-      : sharedVersions(routing).find((one) => markOfRuns(one) === mark)) ?? current;
+  const isFunction = task.startsWith(FUNCTION_TASK_PREFIX);
+  const ofJobs = (mark === SHARED_JOBS ? share?.version : undefined) ?? current;
+  const isOfRuns = isFunction || mark?.startsWith(RUNS_OF) === true;
+  const own = isOfRuns ? versionOfRun(routing, mark?.slice(RUNS_OF.length)) : ofJobs;
   // A function replays its run's history, which other code may not fit. So it waits for its own version, and does not change sides
   // whenever a worker restarts.
-  const mustWait = task.startsWith(FUNCTION_TASK_PREFIX) && (share !== null || own !== current);
+  const mustWait = isFunction && (share !== null || own !== current);
   if (mustWait && isAway(own)) return { source, version: own };
   const version = [own, current, ...(share ? [share.version] : [])].find(canRun);
   if (version !== undefined) return { source, version };
@@ -169,10 +203,6 @@ function routingOf(routings: readonly Routing[], task: string): Routing | undefi
 
 function has({ targets }: Routing, version: string, task: string): boolean {
   return targets.get(version)?.has(task) === true;
-}
-
-function sharedVersions({ share, aborted }: Routing): readonly string[] {
-  return share === null ? aborted : [share.version, ...aborted];
 }
 
 function needsParticularCode(requires: Labels): boolean {
