@@ -26,6 +26,7 @@ const PLATFORM_QUESTION =
  */
 const CONDUCTOR_FILES = [
   "engine/cluster/store/lineage.ts",
+  "engine/jobs/domain/built-in-tasks.ts",
   "engine/jobs/domain/check-spec.ts",
   "engine/jobs/domain/new-job.ts",
   "engine/jobs/domain/secret-use.ts",
