@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 
-import { API, type Checker, type Symbol as TypeSymbol } from "typescript/unstable/sync";
+import { API, type Checker, type Symbol as TypeSymbol } from "typescript/sync";
 
 /** Calls `use` with the type checker for some source files of a tree. */
 export function withChecker<Result>(
@@ -9,17 +9,11 @@ export function withChecker<Result>(
   files: readonly string[],
   use: (checker: Checker, moduleOf: (file: string) => TypeSymbol) => Result,
 ): Result {
-  // Exists only for the compiler: the tree's options, with these files as the only roots.
-  const config = join(root, "tsconfig.contracts.json");
-  const text = JSON.stringify({ extends: "./tsconfig.json", include: files });
-  const api = new API({
-    cwd: root,
-    fs: { readFile: (file) => (file === config ? text : undefined) },
-  });
+  const api = new API({ cwd: root });
   try {
-    const { checker, program } = present(
-      api.updateSnapshot({ openProjects: [config] }).getProject(config),
-    );
+    const { options } = api.parseConfigFile(join(root, "tsconfig.json"));
+    const program = api.createProgram(files, options);
+    const { checker } = program.getProject();
     return use(checker, (file) =>
       present(checker.getSymbolAtLocation(present(program.getSourceFile(file)))),
     );

@@ -2,7 +2,7 @@
  * What the packages export, as the type checker sees it. Exported types are recorded once and referred to by name. All others
  * are written out where they are used, so they can be renamed and moved.
  */
-import { isParameterDeclaration } from "typescript/unstable/ast/is";
+import { isParameterDeclaration } from "typescript/ast/is";
 import {
   NodeBuilderFlags,
   SignatureKind,
@@ -11,7 +11,7 @@ import {
   type Signature,
   type Symbol as TypeSymbol,
   type Type,
-} from "typescript/unstable/sync";
+} from "typescript/sync";
 
 import { entryPointsOf } from "../revisions.ts";
 import { present, withChecker } from "../type-checker.ts";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 
-import { SignatureKind, type Checker, type Type } from "typescript/unstable/sync";
+import { SignatureKind, type Checker, type Type } from "typescript/sync";
 
 import { present, withChecker } from "../type-checker.ts";
 import { markdownTable } from "./markdown.ts";

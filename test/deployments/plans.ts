@@ -65,7 +65,7 @@ const plan = fc.record({
 /** Every second one has versions, so even a short list has both kinds. */
 export const plans = (seed: number, numRuns: number) =>
   fc
-    .sample(plan, { seed, numRuns, unbiased: true })
+    .sample(fc.noBias(plan), { seed, numRuns })
     .map((one, index) => ({ ...one, hasVersions: index % 2 === 0 }));
 
 /** Another version gets a share, and is then promoted or aborted. `place` counts among the versions that are not current. */
@@ -77,7 +77,7 @@ const canary = fc.record({
 
 /** Plans of a named application that begin, over the backlog, with an aborted and a promoted canary. */
 export function canaryPlans(seed: number, numRuns: number): readonly Plan[] {
-  const drawn = fc.sample(canary, { seed, numRuns: 2 * numRuns, unbiased: true });
+  const drawn = fc.sample(fc.noBias(canary), { seed, numRuns: 2 * numRuns });
   return plans(seed, numRuns).map((one, index) => ({
     ...one,
     application: one.application === "unnamed" ? "named" : one.application,

@@ -53,7 +53,9 @@ export const INTERFACES: Scenario = {
     };
     const client = createClient({ address: site.target });
     const worker = createWorker({ address: site.target, tasks: [echo], workflows: [relay] });
-    await using _ = { [Symbol.asyncDispose]: () => worker.stop().finally(() => client.close()) };
+    await using _worker = {
+      [Symbol.asyncDispose]: () => worker.stop().finally(() => client.close()),
+    };
     await worker.start();
     await client.tasks.put({ name: "idle" });
     for (const [size, length] of Object.entries(LINE_COUNTS)) {
@@ -125,16 +127,20 @@ function restCalls(api: string, order: Order, jobId: string): Calls {
     if (!response.ok) throw new Error(`${path}: ${await response.text()}`);
     return response.text();
   };
+  const json = async (path: string, body?: object): Promise<Readonly<Record<string, unknown>>> => {
+    const value: unknown = JSON.parse(await call(path, body));
+    return typeof value === "object" ? { ...value } : {};
+  };
   return {
     "job and result": async () => {
-      const { id } = JSON.parse(await call("/jobs", { task: "echo", input: order }));
-      return JSON.parse(await call(`/jobs/${id}/result?waitMs=60000`));
+      const { id } = await json("/jobs", { task: "echo", input: order });
+      return json(`/jobs/${String(id)}/result?waitMs=60000`);
     },
     "run and result": async () => {
-      const { runId } = JSON.parse(await call("/runs", { workflow: "relay", input: order }));
-      return call(`/runs/${runId}/events`);
+      const { runId } = await json("/runs", { workflow: "relay", input: order });
+      return call(`/runs/${String(runId)}/events`);
     },
-    "read a job": async () => JSON.parse(await call(`/jobs/${jobId}`)),
+    "read a job": () => json(`/jobs/${jobId}`),
     bulk: () => call("/jobs/bulk", { jobs: order.lines.map((input) => ({ task: "idle", input })) }),
     emit: () => call("/app-events", { name: "ordered", payload: order }),
   };

@@ -24,7 +24,8 @@ export async function saveKey(address: string, key: string | undefined): Promise
 async function readSaved(): Promise<Readonly<Record<string, unknown>>> {
   const text = await readFile(fileName(), "utf8").catch(() => "{}");
   try {
-    return { ...JSON.parse(text) };
+    const saved: unknown = JSON.parse(text);
+    return typeof saved === "object" ? { ...saved } : {};
   } catch {
     // It was edited by hand; a login writes it anew.
     return {};
