@@ -61,7 +61,10 @@ export async function listenOnPorts(
     await grpc.listen(`${hostInAddress(host)}:${furtherPort}`);
 
   freeHttpPort?.((request, response) => http.routing(request, response));
-  await http.listen({ host, port: httpPort }).catch((error: unknown) => {
+  // Fastify's own line would say `http://` also for a port that takes only TLS.
+  const listenTextResolver = (url: string): string =>
+    `HTTP API listening at ${url.replace(/^\w+:\/\//, "")}`;
+  await http.listen({ host, port: httpPort, listenTextResolver }).catch((error: unknown) => {
     throw asAddressInUse(error, "HTTP", host, httpPort, "BATON_HTTP_PORT");
   });
   if (platformPort !== undefined && platformPort !== httpPort) {

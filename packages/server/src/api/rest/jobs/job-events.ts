@@ -61,7 +61,7 @@ export function jobEventRoutes(app: HttpApp, options: RouteOptions): void {
 
   route("GET /events", {
     operationId: "watchJobs",
-    summary: "Watches the jobs of a filter",
+    summary: "Streams the state changes of all jobs that match a filter",
     description:
       "Server-sent events named `job`, one for each change of a matching job's state, from now on, " +
       "or after a sequence number given as Last-Event-ID or afterSequence. A stream that fails ends " +
