@@ -1,4 +1,4 @@
-"""Times the calls of the scenario `interfaces`. Its arguments are an order's file and a job's id."""
+"""Times the calls of the scenario `interfaces`. It takes an order's file and a job's id."""
 
 import json
 import sys

@@ -13,7 +13,7 @@ import { END_TO_END } from "./end-to-end.ts";
 import { FIRST_SCREEN } from "./first-screen.ts";
 import { FUNCTIONS } from "./functions.ts";
 import { GO } from "./go.ts";
-import { INTERFACES } from "./interfaces.ts";
+import { INTERFACES } from "./call-times.ts";
 import { HISTORY } from "./history.ts";
 import { IDLE } from "./idle.ts";
 import { IDLE_WORKERS } from "./idle-workers.ts";

@@ -256,7 +256,8 @@ describe("an automatic key", () => {
     });
     await baton.worker({ tasks: [slow] });
 
-    await Promise.all([(await baton.client.enqueue(slow, null)).result(), late.promise]);
+    const submitted = await baton.client.enqueue(slow, null);
+    await Promise.all([submitted.result(), late.promise]);
 
     assert.equal(await count(), 1);
   });

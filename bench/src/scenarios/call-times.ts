@@ -53,9 +53,8 @@ export const INTERFACES: Scenario = {
     };
     const client = createClient({ address: site.target });
     const worker = createWorker({ address: site.target, tasks: [echo], workflows: [relay] });
-    await using _worker = {
-      [Symbol.asyncDispose]: () => worker.stop().finally(() => client.close()),
-    };
+    await using stack = new AsyncDisposableStack();
+    stack.defer(() => worker.stop().finally(() => client.close()));
     await worker.start();
     await client.tasks.put({ name: "idle" });
     for (const [size, length] of Object.entries(LINE_COUNTS)) {
