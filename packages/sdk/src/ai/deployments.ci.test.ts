@@ -10,6 +10,7 @@ import {
   streamText,
   tool,
   type ModelMessage,
+  type ToolApprovalConfiguration,
 } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import { z } from "zod";
@@ -93,7 +94,10 @@ describe("a finished turn", () => {
               },
             });
             const toolApproval =
-              rule && durableApproval<typeof own, unknown>(ctx, { [name]: rule });
+              rule &&
+              durableApproval<ToolApprovalConfiguration<typeof own, unknown>>(ctx, {
+                [name]: rule,
+              });
             for (const messages: ModelMessage[] = []; ;) {
               messages.push({ role: "user", content: await ctx.waitFor<string>("say") });
               const settings = {

@@ -1,5 +1,5 @@
 /** Makes the AI SDK's option `toolApproval` wait. By itself, the AI SDK returns when a tool needs approval, which looks like success. */
-import type { Telemetry, ToolApprovalConfiguration, ToolApprovalStatus, ToolSet } from "ai";
+import type { Telemetry, ToolApprovalStatus } from "ai";
 
 import { trusted } from "../base/trusted.ts";
 import { factsOf } from "../functions/context-facts.ts";
@@ -18,18 +18,21 @@ export interface DurableApprovalOptions extends FunctionApprovalOptions {
   readonly stream?: AgentStream | undefined;
 }
 
-type Rule = ToolApprovalStatus | ((...given: unknown[]) => PromiseLike<ToolApprovalStatus>);
+type RuleFunction = (...given: unknown[]) => PromiseLike<ToolApprovalStatus>;
+type Rule = ToolApprovalStatus | RuleFunction;
 
 /**
  * Wraps the value of `toolApproval`, so that `user-approval` waits for `ctx.approval`. A rejection or a timeout denies the call.
  *
+ * The rules keep their own type, so the call that gets them checks them against its tools.
+ *
  * @example toolApproval: durableApproval(ctx, { refund: "user-approval" }, { timeout: "1d" })
  */
-export function durableApproval<Tools extends ToolSet, Context>(
+export function durableApproval<const Rules extends object>(
   ctx: WorkflowContext,
-  rules: NoInfer<ToolApprovalConfiguration<Tools, Context>>,
+  rules: Rules,
   { stream, ...options }: DurableApprovalOptions = {},
-): ToolApprovalConfiguration<Tools, Context> {
+): Rules {
   async function decide(given: ToolApprovalStatus, call: ToolCall): Promise<ToolApprovalStatus> {
     const { type, reason } = typeof given === "object" ? given : { type: given, reason: undefined };
     // Every call takes a number, even if it needs no approval. Otherwise, with repeated ids, changed rules could give an approval to a
@@ -60,10 +63,12 @@ export function durableApproval<Tools extends ToolSet, Context>(
         input,
       });
 
-  if (typeof rules === "function")
+  if (typeof rules === "function") {
+    const rule: RuleFunction = trusted(rules);
     return trusted(async (call: { readonly toolCall: ToolCall }) =>
-      decide(await rules(trusted(call)), call.toolCall),
+      decide(await rule(call), call.toolCall),
     );
+  }
   const entries = Object.entries<Rule>(trusted(rules));
   return trusted(
     Object.fromEntries(entries.map(([name, rule]) => [name, rule && wrap(name, rule)])),
