@@ -231,7 +231,8 @@ describe("multiplexed calls", () => {
     await aClient(t).enqueue("large");
 
     const jobs = await Promise.all(
-      numbers(100).map(() => client.enqueue("large", "x".repeat(12_000))),
+      // Inputs of this size do not share a group.
+      numbers(100).map(() => client.enqueue("large", "x".repeat(20_000))),
     );
 
     // Ids begin with the time of acceptance.

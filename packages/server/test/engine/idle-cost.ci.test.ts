@@ -15,6 +15,8 @@ import { until } from "../until.ts";
 
 const DAY_MS = 86_400_000;
 const FEW = 20;
+/** For index entries of ended jobs, which an open snapshot keeps from the vacuum. Reading all scheduled jobs takes over 1,000 pages. */
+const SLACK_PAGES = 300;
 
 const key = "${input}";
 const ordered = task({
@@ -48,6 +50,7 @@ it("is idle beside dead jobs, parked keys, sleeping runs and schedules, and read
         .then(() => client.close()),
   };
   await worker.start();
+  await client.tasks.put({ name: "later" });
   const isPending = () =>
     db.transaction(async (tx) => {
       await tx.query(sql`savepoint present`);
@@ -61,7 +64,9 @@ it("is idle beside dead jobs, parked keys, sleeping runs and schedules, and read
   const pagesBeside = async (from: number, to: number) => {
     const keys = Array.from({ length: to - from }, (_key, index) => `key-${from + index}`);
     for (const { name } of [ordered, daily]) await client.enqueueMany(name, [...keys, ...keys]);
-    await client.enqueueMany(daily.name, keys, { delayMs: DAY_MS });
+    await client.enqueueMany("later", Array(50 * keys.length).fill("x".repeat(400)), {
+      delayMs: DAY_MS,
+    });
     await Promise.all(keys.map((name) => client.runs.start(nap, name)));
     const at = [new Date(Date.now() + DAY_MS)];
     for (const name of keys) await client.schedules.put({ name, task: "other", at });
@@ -81,6 +86,6 @@ it("is idle beside dead jobs, parked keys, sleeping runs and schedules, and read
   const many = await pagesBeside(FEW, 10 * FEW);
 
   t.diagnostic(JSON.stringify({ few, many }));
-  assert.ok(many.idle < 2 * few.idle, `${few.idle} pages, then ${many.idle}`);
-  assert.ok(many.queues < 2 * few.queues, `${few.queues} pages, then ${many.queues}`);
+  assert.ok(many.idle < few.idle + SLACK_PAGES, `${few.idle} pages, then ${many.idle}`);
+  assert.ok(many.queues < few.queues + SLACK_PAGES, `${few.queues} pages, then ${many.queues}`);
 });
