@@ -24,7 +24,7 @@ export function CurrentVersionNote({ source, version, by, at, routesWork }: Curr
     <Note look="warning" title={`Version ${visibleText(version)} of ${name} is set as current`}>
       <p>
         Set by {visibleText(by)}, <Time at={at} />. The declarations of its other versions do not
-        apply.{routesWork && " It gets all new work."}
+        replace its own.{routesWork && " It gets all new work."}
       </p>
       <p>
         <Button needs="tasks:change" onClick={() => setAsking(true)}>

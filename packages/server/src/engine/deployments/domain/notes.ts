@@ -308,7 +308,7 @@ export function choiceNote({
   version,
 }: Choice): Pick<Note, "message"> & { readonly repair: SuggestedCommand } {
   return {
-    message: `An operator has made ${show(version)} the current version of ${show(source)}, so the declarations of its other versions do not apply.`,
+    message: `An operator has made ${show(version)} the current version of ${show(source)}, so the declarations of its other versions do not replace its own.`,
     repair: {
       summary: "Let the newest running version apply",
       name: "deployments unset-current",
