@@ -3,6 +3,8 @@ import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import path from "node:path";
 
+import { isJsonObject } from "../base/json/exact-json.ts";
+
 /** The key for a server: BATON_API_KEY, or that of the last login there. */
 export async function apiKeyFor(address: string): Promise<string | undefined> {
   const given = process.env["BATON_API_KEY"];
@@ -25,7 +27,7 @@ async function readSaved(): Promise<Readonly<Record<string, unknown>>> {
   const text = await readFile(fileName(), "utf8").catch(() => "{}");
   try {
     const saved: unknown = JSON.parse(text);
-    return typeof saved === "object" ? { ...saved } : {};
+    return isJsonObject(saved) ? saved : {};
   } catch {
     // It was edited by hand; a login writes it anew.
     return {};
