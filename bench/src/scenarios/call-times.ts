@@ -37,7 +37,7 @@ export const INTERFACES: Scenario = {
   roundsDefault: 1,
   async run(turn) {
     if (turn.system !== BATON_SYSTEM) return turn.say("Skipped: it takes no baseline.");
-    // Not every revision that is measured has these files.
+    // A run with --baseline loads this scenario in an older checkout, which may lack the two files below. Static imports would fail there.
     const { buildGoProgram } = await import("../../../test/go-environment.ts");
     const { pythonEnvironment } = await import("../../../test/python-environment.ts");
     const programs = {

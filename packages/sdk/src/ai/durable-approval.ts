@@ -24,7 +24,7 @@ type Rule = ToolApprovalStatus | RuleFunction;
 /**
  * Wraps the value of `toolApproval`, so that `user-approval` waits for `ctx.approval`. A rejection or a timeout denies the call.
  *
- * The rules keep their own type, so the call that gets them checks them against its tools.
+ * The result has the type of `rules`. So TypeScript checks the rules against the tools of the `streamText` or `generateText` call that uses them.
  *
  * @example toolApproval: durableApproval(ctx, { refund: "user-approval" }, { timeout: "1d" })
  */

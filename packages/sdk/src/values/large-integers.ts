@@ -130,7 +130,10 @@ function mayHaveBigInt(json: string, largeIntegers: LargeIntegers): boolean {
   return false;
 }
 
-/** Looks at the end of each possible run first, and so skips most characters. A regular expression takes as long as parsing the text. */
+/**
+ * Whether the text has `UNSAFE_DIGITS_MIN` digits in a row. It reads each stretch of that length backwards, and continues behind the first
+ * character that is no digit. So it skips most characters, whereas a regular expression would read all characters of every large input.
+ */
 function hasManyDigits(json: string): boolean {
   for (let start = 0; start + UNSAFE_DIGITS_MIN <= json.length;) {
     let at = start + UNSAFE_DIGITS_MIN - 1;

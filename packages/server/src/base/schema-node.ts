@@ -1,4 +1,7 @@
-/** Reads schemas without the library that builds them, which would take a third of the start of a CLI command. */
+/**
+ * The parts of a JSON schema that converters read. They are apart from schema.ts, which imports TypeBox. Every CLI command needs them, and
+ * would otherwise load the hundreds of modules of TypeBox at its start.
+ */
 
 /** Keys for converters. They are symbols, so validators and the OpenAPI document ignore them. */
 export const REFERS_TO = Symbol("refersTo");

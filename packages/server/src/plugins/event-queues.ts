@@ -67,7 +67,10 @@ interface ConsumersOptions {
   readonly onError: (error: unknown) => void;
 }
 
-/** One consumer for each queue with a handler. A queue or a message that fails is quarantined, and the others continue. */
+/**
+ * Runs one consumer for each event queue that an event handler reads. If a queue or one of its messages fails, that queue or message is
+ * quarantined, so that the other queues and messages continue.
+ */
 export class QueueConsumers {
   readonly #options: ConsumersOptions;
   readonly #strikes = new FailureCount();

@@ -11,7 +11,8 @@ import { isEmpty } from "./present.ts";
 export function checkChangeFilter(filter: object, isDryRun = false): void {
   refuseUnset(filter);
   if (isDryRun) return;
-  // By itself, `hideRepaired` still matches nearly every run.
+  // A filter with only `hideRepaired` matches nearly every run. If that counted as a condition, a caller could change all those runs
+  // without asking for `all`.
   const conditions = Object.entries(filter).filter(([key]) => key !== "hideRepaired");
   if (conditions.some(([key, value]) => key !== "all" || value === true)) return;
   const message =

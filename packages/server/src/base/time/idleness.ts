@@ -11,7 +11,10 @@ export const LOOK_AHEAD_MS = 3 * SLOW_POLL_MS;
 /** Idleness ends by itself when the next look is late. */
 const TRUSTED_MS = 1.5 * SLOW_POLL_MS;
 const REST_MS = 120_000;
-/** A pass that reads much rests this many times as long as it took. So an idle server's work does not grow with what is stored. */
+/**
+ * A pass that sweeps many stored rows is slow. Its loop then rests this many times as long as the pass took, if that exceeds `REST_MS`.
+ * With a fixed rest, an idle server's work would grow with what is stored.
+ */
 const REST_TIMES = 2_000;
 
 export interface Activity {

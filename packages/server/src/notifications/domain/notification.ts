@@ -7,7 +7,7 @@ import { escaped, oneLine, printable } from "./message-markup.ts";
 import { asTitle, fillMessageTemplate, type MessageTemplates } from "./message-template.ts";
 import { RISK_EVENT, type NotificationEvent } from "./notification-rule.ts";
 
-/** Its name in metrics and among the quarantined items. */
+/** The name of the background loop for notifications. Metrics and the list of quarantined items show this name. */
 export const NOTIFICATION_LOOP = "notifications";
 
 /** What a rule has collected about one subject for one channel. */

@@ -50,7 +50,7 @@ export interface Effects {
   readonly timerInMs?: number | undefined;
   /** Jobs that clients who watch them should read again. */
   readonly changedJobIds?: readonly string[] | undefined;
-  /** Their watchers get the last view without a pause. */
+  /** Runs that have ended. A client that watches such a run gets its result at once, although a watch normally pauses between two views. */
   readonly endedRunIds?: readonly string[] | undefined;
   /** For waits on any server, see `Watchers.hints`. At most 60 ASCII characters each. */
   readonly hints?: readonly string[] | undefined;

@@ -42,7 +42,10 @@ export interface OwnedJob {
 
 /** How an owner starts its jobs. */
 export interface OwnedWork {
-  /** Inserts jobs in a transaction. They reach their workers with its commit, or with `answersFirst` after the answer to its caller. */
+  /**
+   * Inserts jobs in a transaction. The jobs reach their workers right after the commit. With `answersFirst`, the client that waits for the
+   * commit gets its answer before the jobs are delivered.
+   */
   readonly insertJobs: (
     tx: Transaction,
     jobs: readonly OwnedJob[],

@@ -1,4 +1,7 @@
-/** The states of runs as callers see them. They stand apart from their schemas, whose library would slow the start of the CLI. */
+/**
+ * The states of runs as callers see them. The CLI needs these lists for its options. If they were in run-schemas.ts, `baton runs` would load
+ * TypeBox at each start.
+ */
 
 export const RUN_STATES = ["running", "succeeded", "failed", "cancelled"] as const;
 
