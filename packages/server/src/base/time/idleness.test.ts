@@ -62,4 +62,10 @@ describe("a resting loop", () => {
   it("rests longer after a slow pass", async () => {
     assert.equal((await play(quiet(200), SLOW_POLL_MS, 500)).lastIndexOf(true), 1);
   });
+
+  it("runs again within 45 minutes after a pass that has stalled", async () => {
+    const ran = await play(quiet(3 + (45 * 60_000) / SLOW_POLL_MS), SLOW_POLL_MS, 10_000);
+
+    assert.ok(ran.includes(true, 2));
+  });
 });

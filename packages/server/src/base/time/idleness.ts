@@ -16,6 +16,8 @@ const REST_MS = 120_000;
  * With a fixed rest, an idle server's work would grow with what is stored.
  */
 const REST_TIMES = 2_000;
+/** A pass can also be slow because the database has stalled. Without this bound, its loop would then have no safety net for hours. */
+const REST_MS_MAX = 30 * 60_000;
 
 export interface Activity {
   readonly isPending: boolean;
@@ -72,7 +74,7 @@ export class Idleness {
       last = undefined;
       const startMs = this.#now();
       const result = await pass();
-      const restMs = Math.max(REST_MS, (this.#now() - startMs) * REST_TIMES);
+      const restMs = Math.min(Math.max(REST_MS, (this.#now() - startMs) * REST_TIMES), REST_MS_MAX);
       // With jitter, so that the loops do not all run at once.
       const untilMs = this.#now() + restMs * (0.5 + Math.random());
       if (period && isDone(result)) last = { period, untilMs, result };
