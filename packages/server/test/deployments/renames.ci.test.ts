@@ -97,6 +97,18 @@ describe("a probable rename", () => {
     assert.match(JSON.stringify(refusal), /If that is a rename/);
   });
 
+  for (const source of ["shop", undefined])
+    it(`activates one name if both versions first start together, with the source ${source}`, async (t) => {
+      const { deploy, handlers, schedules, question } = aPlace(t);
+      const code = (name: string) => ({ source, tasks: [scheduled(name), ...subscribers(name)] });
+
+      await Promise.allSettled([deploy(code("mail")), deploy(code("notify"))]);
+
+      assert.match(await handlers(), /^(mail|notify)$/);
+      assert.match(await schedules(), /^(mail|notify)$/);
+      assert.notEqual(await question(), undefined);
+    });
+
   it("is not suspected between programs without a source that share only a built-in task", async (t) => {
     const { deploy, handlers } = aPlace(t);
 

@@ -57,18 +57,44 @@ export function holdRenames(
   rollout: ElectionInput,
   elections: readonly Election[],
 ): readonly HeldElection[] {
-  const probable = [...new Set(elections.map(({ manifest }) => manifest))]
-    .flatMap((own) => renames(rollout, own, elections))
-    .filter(({ isProbable }) => isProbable);
-  return elections.map((election) => {
-    const { target, wanted, lasting, ended } = election;
-    const own = probable.filter(
-      ({ heir }) => heir.target === target && !ended.some((one) => one.isReset && is(one, heir)),
+  const decided: HeldElection[] = [];
+  // Two versions can first start at the same moment, when neither name is active yet. So the earlier manifest's triggers count as active.
+  const byManifest = Map.groupBy(elections, ({ manifest }) => manifest);
+  for (const [own, won] of [...byManifest].sort(([one], [other]) => one.id - other.id)) {
+    const probable = renames(withActivated(rollout, decided), own, elections).filter(
+      ({ isProbable }) => isProbable,
     );
-    const held = [...new Map(own.map((one) => [one.heir, one])).values()];
-    const isFree = (one: Named): boolean => !held.some(({ heir }) => is(one, heir));
-    return { ...election, held, wanted: wanted.filter(isFree), lasting: lasting.filter(isFree) };
+    decided.push(...won.map((election) => withoutHeirs(election, probable)));
+  }
+  // The caller writes them in the order in which it has passed them.
+  const byTarget = new Map(decided.map((one) => [one.target, one]));
+  return elections.flatMap(({ target }) => byTarget.get(target) ?? []);
+}
+
+function withoutHeirs(election: Election, probable: readonly Rename[]): HeldElection {
+  const { target, wanted, lasting, ended } = election;
+  const own = probable.filter(
+    ({ heir }) => heir.target === target && !ended.some((one) => one.isReset && is(one, heir)),
+  );
+  const held = [...new Map(own.map((one) => [one.heir, one])).values()];
+  const isFree = (one: Named): boolean => !held.some(({ heir }) => is(one, heir));
+  return { ...election, held, wanted: wanted.filter(isFree), lasting: lasting.filter(isFree) };
+}
+
+/** Adds the triggers that become active when these elections are written. */
+function withActivated(rollout: ElectionInput, elections: readonly Election[]): ElectionInput {
+  const active = new Set(rollout.owned.map(keyOf));
+  const added = elections.flatMap((election) => {
+    const { part, manifest } = election;
+    return triggersOf(election)
+      .filter((one) => !active.has(keyOf(one)))
+      .map((one) => ({ ...one, part, source: manifest.source, manifestId: manifest.id }));
   });
+  return {
+    ...rollout,
+    owned: [...rollout.owned, ...added],
+    inForce: [...rollout.inForce, ...added.map((one) => ({ ...one, hashes: {}, problems: [] }))],
+  };
 }
 
 function renames(
