@@ -88,6 +88,8 @@ export async function aScheduler(
   const loop = { db, announce, loops: new LoopTally(), onError: () => undefined };
   const [fire, backfill] = [tickPass(loop, dependencies), backfillPass(loop, dependencies)];
   await moveTo(start);
+  // The oldest partition tells a backfill where the history of ticks begins.
+  await db.query(sql`select baton.partition_ensure(0, 'tick')`);
   return {
     operations,
     dispatch,

@@ -5,6 +5,7 @@ import { describe, it, type TestContext } from "node:test";
 import fc from "fast-check";
 
 import { sql } from "../../src/db/sql.ts";
+import { partitionDrop, partitionEnsure } from "../../src/engine/jobs/store/event.ts";
 import type { SchedulePolicy } from "../../src/schedules/domain/rule.ts";
 import { gapsListed, scheduleInactivePrune } from "../../src/schedules/store/inactive-schedule.ts";
 import { declareSchedule } from "../../src/schedules/transactions/declare-schedules.ts";
@@ -147,6 +148,33 @@ describe("the periods of a schedule", () => {
     assert.deepEqual(timesOf(await periods()), ["06:00-07:00"]);
     const started = await operations.scheduleBackfill("report", { ...range, isConfirmed: false });
     assert.deepEqual(started, counts);
+  });
+
+  it("are not repeated by a backfill after their ticks have left the history", async (t) => {
+    const { db, operations, wait, finishAll, periods } = await aBiller(t);
+    await operations.schedulePut(invoices({ cron: "0 9 2 * *" }));
+    await wait(30);
+    await finishAll();
+    await operations.schedulePause("report", { reason: undefined, until: undefined });
+    await wait(15 * 24 * 60);
+    await partitionEnsure(db, 0);
+    await wait(25 * 24 * 60);
+    await partitionDrop(db, "tick", 30);
+    const to = new Date("2026-04-10Z");
+    const backfill = (from: string, isRepeat = false) =>
+      operations.scheduleBackfill("report", {
+        from: new Date(from),
+        to,
+        isConfirmed: false,
+        isRepeat,
+      });
+
+    await assert.rejects(backfill("2026-03-01Z"), /history begins at 2026-03-17.*--repeat/);
+
+    await wait(0);
+    assert.equal((await periods()).length, 1);
+    assert.equal((await backfill("2026-03-03Z")).tickCount, 1);
+    assert.equal((await backfill("2026-03-01Z", true)).tickCount, 2);
   });
 });
 

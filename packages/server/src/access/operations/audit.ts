@@ -10,14 +10,9 @@ import type { Page } from "../../base/page.ts";
 import { checkLimit, page, positionOf, type PageOptions } from "../../base/pages.ts";
 import { read } from "../../db/read.ts";
 import type { EngineContext } from "../../engine/context.ts";
+import { partitionsKeptSince } from "../../engine/jobs/store/event.ts";
 import { linkFault, type AuditRecord } from "../domain/audit.ts";
-import {
-  auditKeptSince,
-  auditLinks,
-  auditList,
-  type AuditFilter,
-  type AuditPosition,
-} from "../store/audit.ts";
+import { auditLinks, auditList, type AuditFilter, type AuditPosition } from "../store/audit.ts";
 
 export interface AuditVerification {
   readonly linkCount: number;
@@ -71,7 +66,7 @@ export const AUDIT = {
       const list = ["audit links"];
       const [chain = START.chain, number = "0"] = positionOf(list, cursor)?.split(" ") ?? [];
       const after = { chain, number: Number(number) };
-      const keptSince = await read(reads, () => auditKeptSince(reads));
+      const keptSince = await read(reads, () => partitionsKeptSince(reads, "audit"));
       // The page begins with the last link of the previous page, whose hash is needed to check the next link.
       const links = await read(reads, () =>
         auditLinks(reads, after, AUDIT_LINKS_PER_CHECK_MAX + 1),

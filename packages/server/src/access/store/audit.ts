@@ -99,13 +99,3 @@ export function auditLinks(
      limit ${limit}`;
   return queryViews(db, statement);
 }
-
-/** The first day whose links have not been dropped. */
-export async function auditKeptSince(db: Db): Promise<Date> {
-  const [row] = await db.query<{ day: Date | null }>(sql`
-    select min(to_date(right(relation.relname, 8), 'YYYYMMDD'))::timestamp at time zone 'UTC' as day
-      from pg_inherits
-      join pg_class as relation on relation.oid = pg_inherits.inhrelid
-     where pg_inherits.inhparent = 'baton.audit'::regclass and relation.relname ~ '_[0-9]{8}$'`);
-  return row?.day ?? new Date(0);
-}

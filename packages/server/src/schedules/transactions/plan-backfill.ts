@@ -2,6 +2,7 @@
 import { AppError } from "../../base/errors.ts";
 import { BACKFILL_TICKS_MAX, BACKFILL_UNCONFIRMED_TICKS_MAX } from "../../base/limits.ts";
 import type { Db } from "../../db/db.ts";
+import { partitionsKeptSince } from "../../engine/jobs/store/event.ts";
 import type { PastTick, RulesInForce } from "../domain/rules-in-force.ts";
 import { backfillCovered } from "../store/backfill.ts";
 import { stateOf, type ScheduleRow } from "../store/schedule.ts";
@@ -24,8 +25,11 @@ export interface BackfillCounts {
   readonly isCountExact: boolean;
 }
 
-interface BackfillPlan {
+interface BackfillPlan extends PlannedTicks {
   readonly counts: BackfillCounts;
+}
+
+interface PlannedTicks {
   readonly rules: RulesInForce;
   /** The ranges whose ticks run, the earliest first. */
   readonly ranges: readonly { readonly fromMs: number; readonly toMs: number }[];
@@ -63,13 +67,30 @@ export async function planBackfill(
     ? []
     : [...buffered, ...(await backfillCovered(db, row.id, fromMs, toMs))];
   const ranges = rules.uncovered({ fromMs, toMs }, covered);
+  const plan = { rules, ranges };
+  if (!isRepeat) await refuseForgotten(db, row, plan);
   const tickCount = ranges.reduce((sum, range) => sum + range.count, 0);
   const skippedCount = Math.max(0, count - tickCount);
-  return { counts: { tickCount, skippedCount, isCountExact: isExact }, rules, ranges };
+  return { counts: { tickCount, skippedCount, isCountExact: isExact }, ...plan };
+}
+
+/** A tick that has left the history looks like one that never ran, and last quarter's invoices would be sent again. */
+async function refuseForgotten(db: Db, row: ScheduleRow, plan: PlannedTicks): Promise<void> {
+  // Read after the covered ticks, so that a partition that is dropped in between counts as dropped.
+  const keptSince = await partitionsKeptSince(db, "tick");
+  const [first] = firstTicksOf(plan, 1);
+  if (row.created_at >= keptSince || first === undefined || first.nominalMs >= keptSince.getTime())
+    return;
+  throw new AppError(
+    "invalid_argument",
+    `The schedule's history begins at ${keptSince.toISOString()}, so Baton cannot tell whether earlier ticks have run. ` +
+      "Start the range there. To run all ticks of a range that you know to be missing, use isRepeat in the API, --repeat in the CLI.",
+    { field: "from" },
+  );
 }
 
 /** The first `limit` ticks that a plan runs. */
-export function firstTicksOf({ rules, ranges }: BackfillPlan, limit: number): readonly PastTick[] {
+export function firstTicksOf({ rules, ranges }: PlannedTicks, limit: number): readonly PastTick[] {
   const ticks: PastTick[] = [];
   for (const { fromMs, toMs } of ranges) {
     if (ticks.length >= limit) break;

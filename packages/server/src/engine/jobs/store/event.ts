@@ -147,6 +147,16 @@ export async function partitionDrop(
   return rows.map((row) => row.name);
 }
 
+/** The start of the first day whose partition has not been dropped. */
+export async function partitionsKeptSince(db: Db, table: Partitioned): Promise<Date> {
+  const [row] = await db.query<{ day: Date | null }>(sql`
+    select min(to_date(right(relation.relname, 8), 'YYYYMMDD'))::timestamp at time zone 'UTC' as day
+      from pg_inherits
+      join pg_class as relation on relation.oid = pg_inherits.inhrelid
+     where pg_inherits.inhparent = ${`baton.${table}`}::regclass and relation.relname ~ '_[0-9]{8}$'`);
+  return row?.day ?? new Date(0);
+}
+
 /** Wakes the other servers. @param payload at most 8,000 bytes, PostgreSQL's bound */
 export async function notify(db: Db, payload: string): Promise<void> {
   await db.query(sql`select pg_notify('baton', ${payload})`);
