@@ -2,40 +2,31 @@ import type { LoopView } from "@baton/sdk";
 
 import { tableText, type Column } from "../output/table.ts";
 
-type Loops = readonly [name: string, onServers: readonly LoopView[]];
-
-/** One row for each background loop, over all servers. */
+/** A line that counts the background loops, and a row for each server on which a loop needs attention. */
 export function loopsText(loops: readonly LoopView[]): string {
-  const byName = [...Map.groupBy(loops, ({ name }) => name)];
-  return tableText(
-    COLUMNS,
-    byName.toSorted(([a], [b]) => a.localeCompare(b)),
-  );
+  const troubled = loops.filter(needsAttention).toSorted((a, b) => a.name.localeCompare(b.name));
+  const healthy = `Background loops: ${nameCount(loops) - nameCount(troubled)} healthy`;
+  if (troubled.length === 0) return `${healthy}.`;
+  return `${healthy}, ${nameCount(troubled)} failing or stalled.\n\n${tableText(COLUMNS, troubled)}`;
 }
 
-const COLUMNS: readonly Column<Loops>[] = [
-  { head: "LOOP", cell: ([name]) => name },
-  { head: "PASSES", cell: (row) => String(sum(row, (loop) => loop.passCount)), align: "right" },
-  { head: "FAILED", cell: (row) => String(sum(row, (loop) => loop.failedCount)), align: "right" },
-  { head: "MEAN", cell: (row) => `${meanMs(row).toFixed(1)} ms`, align: "right" },
+/** `failedCount` counts since the start of the server, so a loop that has failed and has no lag has recovered. */
+function needsAttention({ isStalled, failedCount, lagMs }: LoopView): boolean {
+  return isStalled || (failedCount > 0 && lagMs > 0);
+}
+
+function nameCount(loops: readonly LoopView[]): number {
+  return new Set(loops.map(({ name }) => name)).size;
+}
+
+const COLUMNS: readonly Column<LoopView>[] = [
+  { head: "LOOP", cell: ({ name }) => name },
+  { head: "SERVER", cell: ({ server }) => server },
+  { head: "FAILED", cell: ({ failedCount }) => String(failedCount), align: "right" },
   {
     head: "LAG",
-    cell: ([, loops]) => `${(Math.max(...loops.map(({ lagMs }) => lagMs)) / 1_000).toFixed(1)} s`,
-    style: ([, loops]) => (loops.some(({ isStalled }) => isStalled) ? "red" : undefined),
+    cell: ({ lagMs }) => `${(lagMs / 1_000).toFixed(1)} s`,
+    style: ({ isStalled }) => (isStalled ? "red" : undefined),
     align: "right",
   },
 ];
-
-function meanMs(row: Loops): number {
-  return (
-    sum(row, (loop) => loop.durationMs * loop.passCount) /
-    Math.max(
-      1,
-      sum(row, (loop) => loop.passCount),
-    )
-  );
-}
-
-function sum([, loops]: Loops, figure: (loop: LoopView) => number): number {
-  return loops.reduce((total, loop) => total + figure(loop), 0);
-}

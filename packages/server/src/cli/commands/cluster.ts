@@ -62,7 +62,7 @@ export function createCommand(): Command {
 function statusCommand(): Command {
   return clientCommand(
     "status",
-    "Shows the servers, the leader, the background loops and any warnings.",
+    "Shows the servers, the leader, failing or stalled background loops, and any warnings.",
   ).action(async (flags: ClientFlags) => {
     const [servers, workers, refusals, loops] = await useClient(flags, (client) =>
       Promise.all([client.servers(), client.workers(), client.refusals(), client.loops()]),
@@ -74,7 +74,7 @@ function statusCommand(): Command {
     const text = [...counts].map(([health, { length }]) => `${length} ${health}`).join(", ");
     await writeLine(`Workers: ${text === "" ? "none" : text}.`);
     for (const server of alive) if (server.isDraining) await writeLine(drainText(server));
-    if (loops.length > 0) await writeLine(`\n${loopsText(loops)}`);
+    if (loops.length > 0) await writeLine(loopsText(loops));
     if (refusals.length > 0) {
       await writeLine("\nRejected in the last day:");
       await writeLine(tableText(REFUSAL_COLUMNS, refusals));

@@ -69,11 +69,10 @@ it("baton doctor checks the database by itself when no server answers", async (t
   assert.doesNotMatch(missing.stdout, /hunter2/);
 });
 
-it("baton cluster status shows each loop with its figures", async (t) => {
+it("baton cluster status shows the servers, and one line for the healthy loops", async (t) => {
   const { address } = await aServer(cleanup);
 
   const { stdout } = await runCli(t, ["cluster", "status", "--address", address]);
 
-  assert.match(stdout, /LOOP +PASSES +FAILED +MEAN +LAG/);
-  assert.match(stdout, /\ntimers +[1-9]\d* +0 +\d+\.\d ms +\d+\.\d s\n/);
+  assert.match(stdout, /^SERVER.*\n.*\nWorkers: .*\nBackground loops: \d+ healthy\.\n$/);
 });
