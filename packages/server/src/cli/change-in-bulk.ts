@@ -7,6 +7,7 @@ import { confirmedCount, requireScope, type ManyFlags } from "./change-many.ts";
 import type { ClientFlags } from "./client.ts";
 import { filterOf, isFiltered, type FilterFlags } from "./input/filter-options.ts";
 import { note, writeJson, writeLine } from "./output/output.ts";
+import { quarantineText } from "./output/quarantine-text.ts";
 import { printable } from "./output/terminal.ts";
 
 export interface BulkFlags extends ClientFlags, FilterFlags, Omit<ManyFlags, "limit"> {
@@ -77,5 +78,5 @@ async function print(
 
 /** Example: `event user.created 7: shared`. */
 export function skippedText({ kind, name, jobId, reason }: BulkChange["skipped"][number]): string {
-  return printable(`${[kind, name, jobId].filter(Boolean).join(" ")}: ${reason}`);
+  return printable(`${[kind, name, jobId].filter(Boolean).join(" ")}: ${quarantineText(reason)}`);
 }

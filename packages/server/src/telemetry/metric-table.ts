@@ -357,7 +357,7 @@ export const METRICS: readonly Metric[] = [
   cluster(
     "set_aside_items",
     ["loop", "state"],
-    "Items that a loop cannot process: `retried`, or `given_up` during the last day.",
+    "Quarantined items, which a loop cannot process: `retried`, or `given_up` during the last day.",
     ({ risks }) => setAsideSamples(risks),
   ),
 

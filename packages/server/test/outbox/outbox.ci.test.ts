@@ -347,9 +347,9 @@ describe("the outbox", () => {
 
     assert.equal((await relay.ended).exitCode, 0);
     assert.equal((await site.inputs(mark)).length, 1);
-    assert.match(
-      (await runCli(t, ["outbox", "list"], { env })).stdout,
-      /strict +set_aside.*invalid_input/,
-    );
+    const list = async (...flags: string[]) =>
+      (await runCli(t, ["outbox", "list", ...flags], { env })).stdout;
+    assert.match(await list("--state", "quarantined"), /strict +quarantined.*invalid_input/);
+    assert.match(await list("--state", "set_aside", "--json"), /"state": ?"set_aside"/);
   });
 });

@@ -5,7 +5,7 @@ import { before, describe, it } from "node:test";
 import { aesCodec, createClient, OUTBOX_SQL } from "@baton/sdk";
 
 import { aPool } from "../a-pool.ts";
-import { aServer } from "../cli.ts";
+import { aServer, runCli } from "../cli.ts";
 import { aDebianPostgres, lacksDebianPostgres } from "../debian-postgres.ts";
 import { suiteCleanup, testCleanup } from "../suite.ts";
 import { until } from "../until.ts";
@@ -73,7 +73,7 @@ describe("an outbox in the server's database", () => {
     await assert.rejects(handle.result(), { code: "job_not_found", message: /rolled back/ });
   });
 
-  it("reports a refused entry to its handle and to doctor", async () => {
+  it("reports a refused entry to its handle and to doctor", async (t) => {
     const handle = await site.inTransaction((tx) => site.client.enqueue("strict", "d", { tx }));
 
     await assert.rejects(handle.result(), { code: "outbox_set_aside", message: /invalid_input/ });
@@ -81,6 +81,8 @@ describe("an outbox in the server's database", () => {
     assert.ok(
       findings.find(({ check }) => check === "risk: outbox_set_aside")?.message.includes(handle.id),
     );
+    const { stdout } = await runCli(t, ["doctor", "--address", site.reach.address]);
+    assert.match(stdout, /\(quarantine\): .*Outbox entries/);
   });
 
   it("gives a new id to an entry whose own is used, old or in the future", async () => {

@@ -161,7 +161,7 @@ const SKIP_WORDS: Readonly<Record<BulkChangeWithJobs["skipped"][number]["reason"
   event_needed: "A delivery, or work that has not succeeded, still needs the event",
   starter_kept: "The job or run that has started it can still run again, and would start it twice",
   needs_erasure: "Only an erasure of the tag deletes it",
-  set_aside: "Changing the job failed, and baton doctor shows the error",
+  set_aside: "The change failed, and was quarantined. baton doctor shows the error",
 };
 
 function Skipped({ change }: { readonly change: BulkChangeWithJobs }) {

@@ -1,5 +1,5 @@
 import { BatonError, createOutbox, OUTBOX_SQL, type Outbox, type OutboxEntry } from "@baton/sdk";
-import { Command, Option } from "commander";
+import { Command, InvalidArgumentError, Option } from "commander";
 
 import { reasonOf } from "../../../base/error-reason.ts";
 import { AppError } from "../../../base/errors.ts";
@@ -11,6 +11,7 @@ import { openPlainPool, type PlainPool } from "../../../db/plain-pool.ts";
 import { networkOf, withConnectionOptions, type ConnectionFlags } from "../../client.ts";
 import { parseDuration, parseInteger } from "../../input/option-values.ts";
 import { note, writeJson, writeLine, writeRawLine, writeView } from "../../output/output.ts";
+import { quarantineText } from "../../output/quarantine-text.ts";
 import { tableText, type Column } from "../../output/table.ts";
 import { agoText } from "../../output/time-text.ts";
 import { openLifetime } from "../../run/lifetime.ts";
@@ -28,6 +29,8 @@ interface ListFlags extends Flags {
   readonly state?: OutboxEntry["state"];
   readonly limit: number;
 }
+
+const STATES = ["pending", "set_aside"] as const satisfies readonly OutboxEntry["state"][];
 
 /** Not DATABASE_URL, which names Baton's own database. */
 const URL_VARIABLE = "BATON_OUTBOX_DATABASE_URL";
@@ -59,17 +62,12 @@ export function createCommand(): Command {
   )
     .option(
       "--poll-interval-ms <duration>",
-      "pause while the outbox is empty (default: 100ms)",
+      "interval between polls while the outbox is empty (default: 100ms)",
       parseDuration,
     )
     .action(relay);
   onDatabase("list", "Lists entries that have not been relayed, oldest first.")
-    .addOption(
-      new Option(
-        "--state <state>",
-        "only entries in this state; set_aside means quarantined",
-      ).choices(["pending", "set_aside"]),
-    )
+    .addOption(stateOption())
     .option("--limit <n>", "maximum number to show, 1 to 10000", parseInteger(1, 10_000), 100)
     .option("--json", "print JSON")
     .action(async ({ state, limit, ...flags }: ListFlags) => {
@@ -110,6 +108,18 @@ export function createCommand(): Command {
       await (flags.json ? writeJson({ count }) : writeLine(`Pruned: ${count}`));
     });
   return outbox;
+}
+
+/** Help shows the words of the table. The option also takes the states as JSON has them. */
+function stateOption(): Option {
+  const words = STATES.map(quarantineText);
+  return new Option("--state <state>", "only entries in this state")
+    .choices(words)
+    .argParser((text) => {
+      const state = STATES.find((one) => [one, quarantineText(one)].includes(text.toLowerCase()));
+      if (state !== undefined) return state;
+      throw new InvalidArgumentError(`Allowed choices are ${words.join(", ")}.`);
+    });
 }
 
 async function relay(
@@ -184,7 +194,7 @@ const COLUMNS: readonly Column<OutboxEntry>[] = [
   { head: "NAMESPACE", cell: ({ namespace }) => namespace },
   { head: "KIND", cell: ({ kind }) => kind },
   { head: "NAME", cell: ({ name }) => name },
-  { head: "STATE", cell: ({ state }) => state },
+  { head: "STATE", cell: ({ state }) => quarantineText(state) },
   { head: "CREATED", cell: ({ createdAt }) => agoText(createdAt) },
   {
     head: "ERROR",
