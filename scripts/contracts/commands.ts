@@ -20,12 +20,7 @@ export async function commandSurface(root: string): Promise<Surface> {
 function describeCommand(surface: Surface, command: Command, name: string): void {
   // Commander has no getter for it.
   const fallback: unknown = Reflect.get(command, "_defaultCommandName");
-  const item = surface
-    .item(name)
-    .add(
-      ...command.aliases().map((alias) => `alias ${alias}`),
-      typeof fallback === "string" && `default ${fallback}`,
-    );
+  const item = surface.item(name).add(typeof fallback === "string" && `default ${fallback}`);
   for (const [index, argument] of command.registeredArguments.entries()) {
     describeValue(item.item(`(${index + 1})`).add(argument.required && REQUIRED), argument);
   }
@@ -41,7 +36,9 @@ function describeCommand(surface: Surface, command: Command, name: string): void
       );
     describeValue(flag, option);
   }
-  for (const child of command.commands) describeCommand(surface, child, `${name} ${child.name()}`);
+  for (const child of command.commands)
+    for (const word of [child.name(), ...child.aliases()])
+      describeCommand(surface, child, `${name} ${word}`);
 }
 
 function describeValue(item: Surface, value: Argument | Option): void {

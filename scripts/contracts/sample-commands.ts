@@ -92,6 +92,7 @@ limits list
 limits reset few
 limits delete few
 pause task fail --reason test --until 1h
+pauses
 holds
 resume task fail
 

@@ -77,7 +77,7 @@ dlq errors
 explain $QUEUED
 explain idle
 queues list
-holds
+pauses
 tasks
 tasks copy
 workers list

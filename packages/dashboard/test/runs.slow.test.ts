@@ -354,7 +354,7 @@ describe("runs in the dashboard", { skip: whyNoBrowser() }, () => {
 
     const page = await visit(test, `/ui/runs/${id}`);
 
-    await page.getByText("A delay holds the run.").waitFor();
+    await page.getByText("The run is delayed.").waitFor();
   });
 
   it("pauses a run, sends it a signal, resumes it, and restarts it", async (test) => {

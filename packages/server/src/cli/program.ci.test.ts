@@ -21,6 +21,15 @@ describe("the baton command", () => {
     assert.match((await runInProcess(["jobs", "cancel", "--help"], {})).stdout, /--reason/);
   });
 
+  it("shows one word for pauses, and one for quarantine, in its help", async () => {
+    for (const words of ["--help", "help", "pauses --help", "outbox list --help"]) {
+      const { stdout } = await runInProcess(words.split(" "), {});
+
+      assert.match(stdout, /pauses|quarantined/);
+      assert.doesNotMatch(stdout, /holds|aside/);
+    }
+  });
+
   it("names every argument that is an id so that it takes short ones", async () => {
     const namesIn = ({ registeredArguments, commands }: Command): string[] => [
       ...registeredArguments

@@ -44,7 +44,7 @@ describe("a delayed run", () => {
       `http://127.0.0.1:${baton.server.httpPort}/api/v1/runs/${id}/explanation`,
     );
 
-    assert.match(await response.text(), /A delay holds the run until 2100-01-01/);
+    assert.match(await response.text(), /The run is delayed until 2100-01-01/);
   });
 
   it("has its delay in its idempotency key's request", async () => {

@@ -325,7 +325,7 @@ export function explainRun(
     });
   }
   if (run.startsAt !== undefined) {
-    const message = `A delay holds the run until ${run.startsAt.toISOString()}.`;
+    const message = `The run is delayed until ${run.startsAt.toISOString()}.`;
     holds.push({ kind: "time_awaited", message, since: run.startedAt, until: run.startsAt });
   }
   const active = run.steps.filter(({ state }) => state === "running");

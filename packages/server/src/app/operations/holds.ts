@@ -184,7 +184,7 @@ function checkKeyName(limit: JobLimit, name: string): SpecProblem | undefined {
 function notPaused({ kind, name }: Pausable, namespace: string): AppError {
   return new AppError(
     "not_paused",
-    `The ${kind} ${JSON.stringify(cutText(name, 200))} is not paused. "${commandText({ name: "holds" }, namespace)}" lists all pauses.`,
+    `The ${kind} ${JSON.stringify(cutText(name, 200))} is not paused. "${commandText({ name: "pauses" }, namespace)}" lists all pauses.`,
     { kind, name },
   );
 }

@@ -85,4 +85,4 @@ export function withCommandName(message: string): string {
 }
 
 const COMMAND =
-  /(?<!npx )\bbaton (?=(?:app-events|emit|audit|bulk-changes|calendars|cancel|certs|channels|cluster|completion|config|deployments|dev|dlq|doctor|erase|explain|holds|homes|import|init|jobs|keys|limits|list|login|logs|mcp|migrate|namespaces|outbox|pause|plugins|queues|quota|resume|risks|roles|runs|schedules|search|secrets|servers?|sessions|standalone|status|streams|submit|tasks|test-server|embed|tokens|torture|undelivered|watch|webhooks|workers?|workflows)\b)/g;
+  /(?<!npx )\bbaton (?=(?:app-events|emit|audit|bulk-changes|calendars|cancel|certs|channels|cluster|completion|config|deployments|dev|dlq|doctor|erase|explain|homes|import|init|jobs|keys|limits|list|login|logs|mcp|migrate|namespaces|outbox|pauses?|plugins|queues|quota|resume|risks|roles|runs|schedules|search|secrets|servers?|sessions|standalone|status|streams|submit|tasks|test-server|embed|tokens|torture|undelivered|watch|webhooks|workers?|workflows)\b)/g;

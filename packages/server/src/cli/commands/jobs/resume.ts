@@ -8,7 +8,7 @@ import { printable } from "../../output/terminal.ts";
 
 /** `baton resume` */
 export function createCommand(): Command {
-  return clientCommand("resume", 'Resumes a paused resource. "baton holds" lists all pauses.')
+  return clientCommand("resume", 'Resumes a paused resource. "baton pauses" lists all pauses.')
     .addArgument(kindArgument())
     .argument(
       "[name]",

@@ -31,7 +31,7 @@ export function beginPause(
     if ((await store.pauseCount(tx, namespaceId)) >= PAUSES_MAX) {
       throw new AppError(
         "resource_exhausted",
-        `Cannot pause more: the limit is ${PAUSES_MAX} pauses. "baton holds" lists them.`,
+        `Cannot pause more: the limit is ${PAUSES_MAX} pauses. "baton pauses" lists them.`,
       );
     }
     const begun = await store.pausePut(tx, namespaceId, pause);

@@ -8,7 +8,7 @@ import { aCliWorker } from "../../../../test/cli-worker.ts";
 import { aServer, runCli, type CliResult } from "../../../../test/cli.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
 
-describe("commands about holds", () => {
+describe("commands about pauses", () => {
   const cleanup = suiteCleanup();
   let address = "";
   let client: Client;
@@ -24,17 +24,19 @@ describe("commands about holds", () => {
 
   it("pause anything, list it and resume it", async () => {
     const paused = await baton("pause", "queue", "night", "--reason", "too loud", "--until", "2h");
-    const listed = await baton("holds");
+    const listed = await baton("pauses");
+    const byAlias = await baton("holds");
     const resumed = await baton("resume", "queue", "night");
     const again = await baton("resume", "queue", "night");
 
     assert.match(paused.stdout, /^The queue night is paused until .*baton resume queue night\n$/);
     assert.match(listed.stdout, /queue +night .* in 1 h 59 m .*too loud/);
+    assert.match(byAlias.stdout, /queue +night/);
     assert.equal(resumed.stdout, "The queue night is resumed.\n");
     assert.equal(again.exitCode, 7);
   });
 
-  it("explain a job, a run and a queue, with the command that ends each hold", async () => {
+  it("explain a job, a run and a queue, with the command that ends each wait", async () => {
     await client.holds.pause("queue", "held", { reason: "a look" });
     const job = await client.enqueue("echo", 1, { queue: "held" });
     const definition = { name: "w", steps: { go: { wait: { signal: "go" } } } };
@@ -64,7 +66,7 @@ describe("commands about holds", () => {
 
     assert.match(drained.stdout, /has finished its jobs, and is given no new ones\./);
     assert.equal(paused.find((one) => one.id === id)?.state, "paused");
-    assert.match(ended.stdout, /has ended\.\n$/);
+    assert.match(ended.stdout, /has ended\./);
     assert.deepEqual(
       (await client.holds.list()).filter(({ kind }) => kind === "worker"),
       [],
