@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { createWorker, durable, task } from "@baton/sdk";
+import { createWorker, durable, task, type WorkflowContext } from "@baton/sdk";
 
 import { suiteCleanup } from "../../server/test/suite.ts";
 import { until } from "../../server/test/until.ts";
@@ -162,6 +162,38 @@ describe("deployments in the dashboard", { skip: whyNoBrowser() }, () => {
     await page.reload();
     await confirm("Promote");
     assert.equal(await quote(), "2");
+  });
+
+  it("moves the runs that a rolled back version has kept to the current version", async (test) => {
+    const { client, address, apiKey } = site;
+    const start = async (version: string) => {
+      const run = (_: unknown, ctx: WorkflowContext) => ctx.waitFor("go").then(() => version);
+      const workflows = [durable({ name: "trip", run })];
+      const worker = createWorker({ address, apiKey, source: "travel", version, workflows });
+      cleanup.after(() => worker.stop());
+      await worker.start();
+      return worker;
+    };
+    await start("1");
+    await client.deployments.share("travel", "2", 100);
+    const newer = await start("2");
+    await client.deployments.promote("travel", "2");
+    const run = await client.runs.start("trip", null);
+    await client.deployments.setCurrent("travel", "1");
+    await newer.stop();
+    await client.runs.signal(run.id, { name: "go" });
+
+    const page = await site.visit(test, "deployments");
+    const dialog = page.getByRole("dialog");
+    await page.getByRole("button", { name: "Move the runs to version 1" }).waitFor();
+    await checkScreen(page, "rolled-back");
+    await page.getByRole("button", { name: "Move the runs to version 1" }).click();
+    await dialog.getByText("A run that this code cannot continue pauses").waitFor();
+    await checkScreen(page, "move-kept-runs");
+    await dialog.getByRole("button", { name: "Move the runs" }).click();
+
+    await page.getByText("Version 2 of travel gets no new work").waitFor({ state: "detached" });
+    assert.equal((await client.runs.wait(run.id)).output, "1");
   });
 
   it("marks overrides where the things themselves are shown", async (test) => {

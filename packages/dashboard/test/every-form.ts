@@ -89,7 +89,7 @@ export const ENTRIES: readonly Entry[] = [
     source: "jobs/job.tsx",
     page: "jobs/ID",
     arrange: (own) => own.aDeadJob(),
-    button: "Try again",
+    button: "Redrive",
     effect: ["jobs/ID/attempts", /"startedAt"/g, 2],
   },
   {
@@ -670,6 +670,21 @@ export const ENTRIES: readonly Entry[] = [
     opens: ["Abort"],
     button: "Abort",
     effect: ["deployments", /"aborted":\[\{/g, 1],
+  },
+  {
+    name: "the move of the runs of an aborted version",
+    source: "deployments/canary.tsx",
+    page: "deployments",
+    arrange: async (own) => {
+      await own.deploy("1");
+      await own.client.deployments.share("shop", "2", 100);
+      await own.deploy("2");
+      await own.aPinnedRun();
+      await own.client.deployments.abort("shop", "2");
+    },
+    opens: ["Move the runs to version 1"],
+    button: "Move the runs",
+    effect: ["deployments", /"aborted":\[\{/g, 0],
   },
   {
     name: "the reset of an override",

@@ -164,12 +164,13 @@ function EndButton({
 }
 
 export function AbortedNote({
-  source,
+  current,
   version,
   runCount,
   runIds,
   jobCount,
-}: CurrentVersion["aborted"][number] & { readonly source: string }) {
+}: CurrentVersion["aborted"][number] & { readonly current: CurrentVersion }) {
+  const { source, shareVersion } = current;
   return (
     <Note
       look="warning"
@@ -191,6 +192,42 @@ export function AbortedNote({
           </Link>
         </p>
       ))}
+      {runCount > 0 && shareVersion === null && <MoveKeptRunsButton {...current} />}
     </Note>
+  );
+}
+
+/** Promotes the current version. The server refuses that while another version has a share. */
+function MoveKeptRunsButton({ source, version, aborted }: CurrentVersion) {
+  const [isAsking, setAsking] = useState(false);
+  const name = visibleText(version);
+  const others = aborted.map((one) => `version ${visibleText(one.version)}`).join(" and ");
+  return (
+    <>
+      <p>
+        <Button needs="tasks:change" onClick={() => setAsking(true)}>
+          Move the runs to version {name}
+        </Button>
+      </p>
+      {isAsking && (
+        <FormDialog
+          title={`Move the runs of ${visibleText(source)} to version ${name}?`}
+          action="Move the runs"
+          isDanger
+          onSubmit={(send) => endShare(send, source, version, "promote")}
+          onClose={() => setAsking(false)}
+        >
+          <p>
+            This promotes version {name}. The unfinished runs of {others} continue on version {name}
+            . Pinned runs stay on their code version.
+          </p>
+          <p>
+            A run that this code cannot continue pauses. To find such runs first, run{" "}
+            <code>baton workflows check</code> with the files of version {name}.
+          </p>
+          <p>Stop the workers of {others} before you move the runs.</p>
+        </FormDialog>
+      )}
+    </>
   );
 }

@@ -36,8 +36,8 @@ export function Deployments() {
   if (data === undefined) return <Unread title="Deployments" error={error} />;
   const { manifests, functions, notes, overrides, currentVersions, inactive } = data;
   const settled = currentVersions.filter(({ shareVersion }) => shareVersion === null);
-  const aborted = currentVersions.flatMap(({ source, aborted: own }) =>
-    own.map((one) => ({ source, ...one })),
+  const aborted = currentVersions.flatMap((current) =>
+    current.aborted.map((one) => ({ current, ...one })),
   );
   return (
     <Page title="Deployments">
@@ -47,7 +47,7 @@ export function Deployments() {
             <CurrentVersionNote key={one.source} {...one} />
           ))}
           {aborted.map((one) => (
-            <AbortedNote key={JSON.stringify([one.source, one.version])} {...one} />
+            <AbortedNote key={JSON.stringify([one.current.source, one.version])} {...one} />
           ))}
           {notes.map(({ message, command }) => (
             <Note key={message} look="warning" title={visibleText(message)}>
