@@ -114,8 +114,8 @@ describe("app events and ordered limits in the dashboard", { skip: whyNoBrowser(
     await page.goto(`${site.origin}/ui/limits`);
     await blocked("A").getByTitle(deadA.id).waitFor();
     await checkScreen(page, "blocked-keys");
-    await click(blocked("A"), "Try again");
-    await confirm(page, "Try again");
+    await click(blocked("A"), "Redrive");
+    await confirm(page, "Redrive");
     await nextA.result();
     await click(blocked("B"), "Skip");
     await confirm(page, "Skip");

@@ -233,12 +233,12 @@ describe("a day with troubles", { skip: whyNoBrowser() }, () => {
     test.after(() => site.client.holds.resume("task", "send-invoice"));
     const page = await site.visit(test, "errors");
 
-    await page.getByRole("button", { name: /^Try again: all send-invoice jobs/ }).click();
+    await page.getByRole("button", { name: /^Redrive all send-invoice jobs/ }).click();
     const dialog = page.getByRole("dialog");
     await dialog.getByText("This will redrive 30 jobs.").waitFor();
     await dialog.getByText("1 job. A job that belongs to a run").waitFor();
     await checkScreen(page, "redrive");
-    await dialog.getByRole("button", { name: "Try again" }).click();
+    await dialog.getByRole("button", { name: "Redrive" }).click();
 
     await page.getByText("30 back in their queues · 1 skipped").waitFor();
   });

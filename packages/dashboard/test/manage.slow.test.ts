@@ -307,7 +307,7 @@ describe("managing in the dashboard", { skip: whyNoBrowser() }, () => {
       .getByRole("button")
       .click();
     await page.getByText("This will redrive 2 jobs").waitFor();
-    await confirm(page, "Try again");
+    await confirm(page, "Redrive");
     await page.getByText("2 back in their queues").waitFor();
     await Promise.all(jobs.slice(0, 2).map(({ id }) => site.client.job(id).result()));
     assert.deepEqual(await states(), ["succeeded", "succeeded", "dead"]);
@@ -340,14 +340,14 @@ describe("managing in the dashboard", { skip: whyNoBrowser() }, () => {
     assert.deepEqual(await states(), ["cancelled", "cancelled", "running"]);
   });
 
-  it("goes on with a run when its dead step is tried again", async (test) => {
+  it("goes on with a run when its dead step is redriven", async (test) => {
     const steps = { pay: { task: "flaky", input: "Busy" }, ship: { task: "echo", needs: "pay" } };
     const { id } = await site.client.runs.start({ definition: { name: "pay", steps } }, null);
     await site.client.runs.wait(id);
     const page = await site.visit(test, `runs/${id}?step=pay`);
 
     await page.getByRole("link", { name: "Open the job" }).click();
-    await click(page, "Try again");
+    await click(page, "Redrive");
     await page.getByRole("link", { name: "Open its run" }).click();
 
     await untilRow(page, /Redrove step pay ada/);

@@ -163,8 +163,8 @@ describe("a night shift in the dashboard", { skip: whyNoBrowser() }, () => {
     await repair(
       test,
       link("ACME of book/accounts"),
-      (page) => page.getByRole("group", { name: "ACME is blocked" }).getByText("Try again"),
-      inDialog("Try again"),
+      (page) => page.getByRole("group", { name: "ACME is blocked" }).getByText("Redrive"),
+      inDialog("Redrive"),
     );
 
     await until(() => effects.length === 2);

@@ -70,15 +70,15 @@ describe("work that a copy has repaired", { skip: whyNoBrowser() }, () => {
 
     await go(page, `jobs/${slow}`);
     await page.getByText("Repaired by a copy").waitFor();
-    assert.equal(await page.getByRole("button", { name: "Try again" }).count(), 0);
+    assert.equal(await page.getByRole("button", { name: "Redrive" }).count(), 0);
     await checkScreen(page, "repaired");
     await go(page, "");
     await page.getByRole("list", { name: "Failures" }).getByText("2 jobs").waitFor();
-    await page.getByRole("button", { name: /^Try again: all mail jobs/ }).click();
+    await page.getByRole("button", { name: /^Redrive all mail jobs/ }).click();
     await dialog.getByText("This will redrive 2 jobs").waitFor();
     await dialog.getByText("2 jobs. A copy has taken over the work").waitFor();
     await checkScreen(page, "redrive");
-    await dialog.getByRole("button", { name: "Try again" }).click();
+    await dialog.getByRole("button", { name: "Redrive" }).click();
     await page.getByText("A copy has taken over the job's work").nth(1).waitFor();
     await until(() => sent.length === 4);
     slowMail.resolve();
@@ -88,18 +88,18 @@ describe("work that a copy has repaired", { skip: whyNoBrowser() }, () => {
     await page.getByText("Nothing needs your attention").waitFor();
     assert.equal(await page.getByRole("heading", { name: "What failed" }).count(), 0);
     await go(page, "jobs?state=dead");
-    await press(page, "Try all dead ones again");
+    await press(page, "Redrive all dead ones");
     await dialog.getByText("None of these jobs can be redriven here.").waitFor();
   });
 
   it("is skipped if the copy was made while the dialog was open", async (test) => {
     const [copied] = await deadJobs(["copied", "other"], ["late"]);
     const page = await site.visit(test, "jobs?tag=late");
-    await press(page, "Try all dead ones again");
+    await press(page, "Redrive all dead ones");
     await page.getByText("This will redrive 2 jobs").waitFor();
 
     await (await site.client.enqueue(mail, "copied", { tags: [`copy-of:${copied}`] })).result();
-    await press(page, "Try again");
+    await press(page, "Redrive");
 
     await page.getByText("A copy has taken over the job's work").waitFor();
     await until(() => sent.length === 2);
@@ -114,7 +114,7 @@ describe("work that a copy has repaired", { skip: whyNoBrowser() }, () => {
     isDown = true;
     await site.client.redrive(id);
 
-    await page.getByText("The original has been tried again since").waitFor();
+    await page.getByText("The original has been redriven since").waitFor();
   });
 
   it("is copied once if two tabs submit at the same moment, and again only on purpose", async (test) => {

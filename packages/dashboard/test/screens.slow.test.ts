@@ -303,10 +303,10 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     const id = await submit('{"task":"mail","input":{"to":"nobody"}}');
     const page = await visit(test, "/ui/errors");
 
-    await page.getByRole("button", { name: /Try again: all mail jobs with .*nobody/ }).click();
+    await page.getByRole("button", { name: /Redrive all mail jobs with .*nobody/ }).click();
     await page.getByText(/This will redrive \d+ job/).waitFor();
-    await page.getByRole("dialog").getByRole("button", { name: "Try again" }).click();
-    await page.getByRole("heading", { name: "Try jobs again" }).waitFor();
+    await page.getByRole("dialog").getByRole("button", { name: "Redrive" }).click();
+    await page.getByRole("heading", { name: "Redrive jobs" }).waitFor();
     await page.getByText("done", { exact: true }).waitFor();
     await page.getByText(/\d+ back in their queues/).waitFor();
     await page.goto(`${baton.url}/ui/jobs/${id}`);
@@ -319,14 +319,14 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     await baton.client.queues.pause("back", "Not yet");
     const page = await visit(test, "/ui/jobs?queue=back&state=dead");
     await page.getByRole("link", { name: "refund" }).waitFor();
-    const ask = page.getByRole("button", { name: "Try all dead ones again" });
+    const ask = page.getByRole("button", { name: "Redrive all dead ones" });
 
     // A question that was closed can be asked again.
     await ask.click();
     await page.getByText("This will redrive 1 job").waitFor();
     await page.keyboard.press("Escape");
     await ask.click();
-    await page.getByRole("dialog").getByRole("button", { name: "Try again" }).click();
+    await page.getByRole("dialog").getByRole("button", { name: "Redrive" }).click();
     await page.getByText("done", { exact: true }).waitFor();
     await page.goBack();
 
@@ -334,13 +334,13 @@ describe("the dashboard", { skip: whyNoBrowser() }, () => {
     assert.equal((await baton.client.getJob(id)).state, "queued");
   });
 
-  it("shows, on the way back from a job, that it was tried again", async (test) => {
+  it("shows, on the way back from a job, that it was redriven", async (test) => {
     await submit('{"task":"refund","queue":"single"}');
     await baton.client.queues.pause("single", "Not yet");
     const page = await visit(test, "/ui/jobs?queue=single");
     await page.getByRole("link", { name: "refund" }).click();
 
-    await page.getByRole("button", { name: "Try again" }).click();
+    await page.getByRole("button", { name: "Redrive" }).click();
     await page.getByText("queued", { exact: true }).first().waitFor();
     await page.goBack();
 

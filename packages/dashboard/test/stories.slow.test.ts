@@ -93,7 +93,7 @@ describe("stories", { skip: whyNoBrowser() }, () => {
     await page.getByText("No job died in the last 24 hours").waitFor();
     await page.goto(url);
     await page.getByText("Repaired by ada").waitFor();
-    assert.equal(await page.getByRole("button", { name: "Try again" }).count(), 0);
+    assert.equal(await page.getByRole("button", { name: "Redrive" }).count(), 0);
   });
 
   it("leads from the dead step of a child workflow to the repair of its parent", async (test) => {
@@ -113,7 +113,7 @@ describe("stories", { skip: whyNoBrowser() }, () => {
     await page.goto(`${site.origin}/ui/jobs/${job?.id}`);
 
     await page.getByText("If you rerun or restart this run, the work may be done twice.").waitFor();
-    assert.equal(await page.getByRole("button", { name: "Try again" }).count(), 0);
+    assert.equal(await page.getByRole("button", { name: "Redrive" }).count(), 0);
   });
 
   it("leads from an order number to the cause", async (test) => {

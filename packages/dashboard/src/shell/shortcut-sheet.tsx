@@ -11,7 +11,7 @@ const SHORTCUTS = [
   ["/", "search jobs"],
   ...PLACES.map(({ key, name }) => [`g ${key}`, name] as const),
   ["n", "new job, new schedule"],
-  ["a", "try a dead job again"],
+  ["a", "redrive a dead job"],
   ["r", "run a copy of a job; run a schedule now"],
   ["c", "cancel a job"],
   ["d", "compare a failed job with the last success"],

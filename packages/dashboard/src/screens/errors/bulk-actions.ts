@@ -6,8 +6,8 @@ export const BULK_ACTIONS = [
     kind: "redrive",
     needs: "jobs:redrive",
     Icon: RotateCw,
-    ofChosen: "Try again",
-    ofAll: "Try all dead ones again",
+    ofChosen: "Redrive",
+    ofAll: "Redrive all dead ones",
   },
   {
     kind: "change",

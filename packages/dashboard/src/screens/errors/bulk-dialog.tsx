@@ -23,8 +23,8 @@ import { FilterWords } from "../jobs/filter-words.tsx";
 
 const WORDS = {
   redrive: {
-    title: "Try these jobs again?",
-    action: "Try again",
+    title: "Redrive these jobs?",
+    action: "Redrive",
     none: "No dead job matches.",
     effect: "Each job goes back to its queue, and gets its full number of attempts again.",
   },

@@ -5,7 +5,7 @@ type Kind = BulkChange["kind"];
 
 export const BULK_TITLES: Readonly<Record<Kind, string>> = {
   cancel: "Cancel jobs",
-  redrive: "Try jobs again",
+  redrive: "Redrive jobs",
   change: "Change jobs",
   delete: "Delete jobs",
   erase: "Erase a tag",

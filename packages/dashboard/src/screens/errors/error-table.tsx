@@ -40,7 +40,7 @@ export function ErrorTable({ groups, finishedAfter }: ErrorTableProps) {
         { name: "24 hours", className: styles.last },
         { name: "Count", className: `${styles.count} ${table.number}` },
         { name: "Last seen", className: styles.last },
-        { name: "Try again", className: styles.action, isHidden: true },
+        { name: "Redrive", className: styles.action, isHidden: true },
       ]}
     >
       {groups.map((group) => (
@@ -135,10 +135,10 @@ export function RepeatGroup({ group, look }: RepeatGroupProps) {
               filter: { task, errorCode, finishedAfter: firstAt, finishedBefore },
             })
           }
-          aria-label={`Try again: all ${task} jobs with ${titleOf(group)}`}
+          aria-label={`Redrive all ${task} jobs with ${titleOf(group)}`}
         >
           <RotateCw size={14} aria-hidden="true" />
-          Try again
+          Redrive
         </Button>
       )}
       {stepCount > 0 && (

@@ -54,13 +54,13 @@ export function useCopyTags(original: Original | undefined, kept: readonly strin
             checked={isReplacing}
             onChange={({ target }) => setReplacing(target.checked)}
           />
-          This copy replaces the original, which then counts as repaired and is not tried again.
-          Clear this box to do the work once more.
+          This copy replaces the original, which then counts as repaired and is not redriven. Clear
+          this box to do the work once more.
         </label>
         {isReplacing && isFull && <LeftOutTag tags={own} value={leftOut} onChange={setLeftOut} />}
         {isReplacing && hasFailedAgain && (
           <Consent
-            warning="The original has been tried again since you opened this form."
+            warning="The original has been redriven since you opened this form."
             consent="Run the copy too, although the work may be done twice"
           />
         )}

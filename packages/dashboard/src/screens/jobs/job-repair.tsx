@@ -86,7 +86,7 @@ export function RepairNote({
       {isCopied && (
         <Note look="plain" title="Repaired by a copy">
           <p>
-            A copy has taken over the work of this job, so the job cannot be tried again. To do the
+            A copy has taken over the work of this job, so the job cannot be redriven. To do the
             work once more, run another copy.
           </p>
         </Note>

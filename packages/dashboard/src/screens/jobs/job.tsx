@@ -174,7 +174,7 @@ function Actions({ job, repair }: { readonly job: JobWithAttempts; readonly repa
           disabled={redrive.isBusy}
         >
           <RotateCw size={16} aria-hidden="true" />
-          Try again
+          Redrive
         </Button>
       )}
       {runId === null ? (

@@ -14,9 +14,9 @@ import styles from "./limits.module.css";
 
 const REPAIRS = [
   {
-    action: "Try again",
+    action: "Redrive",
     needs: "jobs:redrive",
-    question: "Run the dead job again?",
+    question: "Redrive the dead job?",
     consequence:
       "The dead job runs again before the later jobs of its key. If you have submitted a copy, skip the job instead, or the work is done twice.",
     isDanger: false,
