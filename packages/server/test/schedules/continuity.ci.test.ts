@@ -150,6 +150,44 @@ describe("the periods of a schedule", () => {
     assert.deepEqual(started, counts);
   });
 
+  it("are left to the schedule by a backfill during the catch-up after an outage", async (t) => {
+    const { operations, wait, finishAll, periods } = await aBiller(t);
+    await operations.schedulePut(invoices({ cron: "0 * * * *" }));
+    await wait(180);
+
+    const [from, to] = [new Date(START_MS), new Date(START_MS + 180 * MINUTE_MS)];
+    await operations.scheduleBackfill("report", { from, to, isConfirmed: false });
+    for (const minutes of [0, 2, 2, 2]) await wait(minutes);
+    await finishAll();
+
+    assert.deepEqual(timesOf(await periods()), ["08:00-09:00", "09:00-10:00", "10:00-11:00"]);
+  });
+
+  for (const isPaused of [false, true])
+    it(`are left to the schedule by a backfill while a spread delays them (paused: ${isPaused})`, async (t) => {
+      const { operations, wait, finishAll, periods } = await aBiller(t);
+      await operations.schedulePut(invoices({ cron: "0 9 * * *", spreadMs: 60 * MINUTE_MS }));
+      if (isPaused) await operations.schedulePause("report", { reason: "", until: undefined });
+      await wait(30 + 1 / MINUTE_MS);
+
+      const [from, to] = [new Date(START_MS), new Date(START_MS + 30 * MINUTE_MS + 1)];
+      await operations.scheduleBackfill("report", { from, to, isConfirmed: false });
+      await operations.scheduleResume("report");
+      await wait(60);
+      await finishAll();
+
+      assert.equal((await periods()).length, 1);
+    });
+
+  it("have no gap after an outage of days, if the schedule asks to catch up on all", async (t) => {
+    const { operations, wait, periods } = await aBiller(t);
+    await operations.schedulePut(invoices({ cron: "0 9 * * *" }));
+
+    await wait(3 * 24 * 60);
+
+    assert.equal((await periods())[0]?.[1]?.slice(0, 10), "2026-03-02");
+  });
+
   it("are not repeated by a backfill after their ticks have left the history", async (t) => {
     const { db, operations, wait, finishAll, periods } = await aBiller(t);
     await operations.schedulePut(invoices({ cron: "0 9 2 * *" }));

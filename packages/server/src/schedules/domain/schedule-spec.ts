@@ -85,9 +85,9 @@ function coveringPeriods(policy: SchedulePolicy, { input }: JobTarget): Schedule
   const { overlap = "buffer_all" } = policy;
   // The other choices drop ticks on purpose. With them, catching up could run the oldest missed tick, and skip the latest.
   if (overlap !== "buffer_all" && overlap !== "allow") return policy;
-  if (policy.catchUp !== undefined) return { ...policy, overlap };
-  const { catchUpWindowMs = CATCH_UP_WINDOW_MS_MAX } = policy;
-  return { ...policy, overlap, catchUp: "all", catchUpWindowMs };
+  const { catchUp = "all", catchUpWindowMs = CATCH_UP_WINDOW_MS_MAX } = policy;
+  if (catchUp !== "all") return { ...policy, overlap };
+  return { ...policy, overlap, catchUp, catchUpWindowMs };
 }
 
 /** Names the field as the request does. */

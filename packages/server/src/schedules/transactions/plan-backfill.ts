@@ -62,16 +62,26 @@ export async function planBackfill(
       { field: "isConfirmed", tickCount: count },
     );
   }
-  const buffered = stateOf(row).buffered.map((ms) => ({ fromMs: ms, toMs: ms + 1 }));
   const covered = isRepeat
     ? []
-    : [...buffered, ...(await backfillCovered(db, row.id, fromMs, toMs))];
+    : [...stillToFire(row), ...(await backfillCovered(db, row.id, fromMs, toMs))];
   const ranges = rules.uncovered({ fromMs, toMs }, covered);
   const plan = { rules, ranges };
   if (!isRepeat) await refuseForgotten(db, row, plan);
   const tickCount = ranges.reduce((sum, range) => sum + range.count, 0);
   const skippedCount = Math.max(0, count - tickCount);
   return { counts: { tickCount, skippedCount, isCountExact: isExact }, ...plan };
+}
+
+/** The ticks that the schedule may still start itself: buffered ones, and those that a catch-up or a spread has not reached yet. */
+function stillToFire(row: ScheduleRow): PlannedTicks["ranges"] {
+  const { buffered, handledMs } = stateOf(row);
+  // A pause skips what is due, but records that only when it ends.
+  const skippedUntilMs = row.paused_ms === null ? 0 : row.now_ms - (row.rule.spreadMs ?? 0);
+  return [
+    ...buffered.map((ms) => ({ fromMs: ms, toMs: ms + 1 })),
+    { fromMs: Math.max(handledMs, skippedUntilMs) + 1, toMs: Infinity },
+  ];
 }
 
 /** A tick that has left the history looks like one that never ran, and last quarter's invoices would be sent again. */
