@@ -24,7 +24,7 @@ export interface BuiltInTasksOptions {
   readonly shell?: ShellOptions | undefined;
   /** Absent: the worker has no task `container`. */
   readonly container?: ContainerOptions | undefined;
-  /** False lets running jobs continue through an outage of the database. See the task option of this name. @default true */
+  /** Sets the task option of this name for all built-in tasks. @default false */
   readonly abortOnLeaseExpiry?: boolean | undefined;
 }
 

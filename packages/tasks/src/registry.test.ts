@@ -25,10 +25,10 @@ describe("builtInTasks", () => {
     assert.deepEqual(names(), ALWAYS);
   });
 
-  it("lets the environment keep all tasks running when the lease expires", () => {
-    const options = optionsFromEnvironment({ BATON_TASKS_ABORT_ON_LEASE_EXPIRY: "false" });
+  it("lets the environment abort all tasks when the lease expires", () => {
+    const options = optionsFromEnvironment({ BATON_TASKS_ABORT_ON_LEASE_EXPIRY: "true" });
 
-    const tasks = builtInTasks(options).filter((one) => one.abortOnLeaseExpiry === false);
+    const tasks = builtInTasks(options).filter((one) => one.abortOnLeaseExpiry);
 
     assert.deepEqual(
       tasks.map(({ name }) => name),
