@@ -191,7 +191,7 @@ describe("links and times in the dashboard", { skip: whyNoBrowser() }, () => {
     await row(page, /2024-01-01 09:00:00 GMT\+1 backfill succeeded/).waitFor();
     await backfill("2022-06-01T00:00");
 
-    await page.getByText("Left out as succeeded or unfinished: 1.").waitFor();
+    await page.getByText("Left out as not missing: 1.").waitFor();
     assert.deepEqual(await ticks.allInnerTexts(), ["Sun 2023-01-01 09:00:00 GMT+1"]);
     await checkScreen(page, "backfill");
     const { items } = await site.api<{ items: object[] }>("GET", "schedules/closing/ticks");

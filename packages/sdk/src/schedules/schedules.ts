@@ -65,7 +65,7 @@ export interface Schedules {
   run(name: string): Promise<JobHandle>;
   /**
    * Runs the ticks of a past range, each by the rule that was in force then. More than 1,000 must be confirmed.
-   * Ticks that have succeeded or are unfinished run again only with `isRepeat`. Otherwise `skippedCount` counts them.
+   * Without `isRepeat`, only the missing ticks run, and `skippedCount` counts the others.
    *
    * @throws BatonError schedule_not_found, invalid_argument
    */

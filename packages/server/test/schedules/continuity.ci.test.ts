@@ -179,6 +179,52 @@ describe("the periods of a schedule", () => {
       assert.equal((await periods()).length, 1);
     });
 
+  it("are not repeated by a backfill after a calendar has lost a holiday", async (t) => {
+    const { operations, wait, finishAll, periods } = await aBiller(t);
+    await operations.calendarPut({ name: "lunch", hours: [10] });
+    await operations.schedulePut(
+      invoices({ cron: "0 * * * *", calendars: { leaveOut: ["lunch"] } }),
+    );
+    for (const minutes of [30, 120]) await wait(minutes);
+    await operations.calendarPut({ name: "lunch", hours: [13] });
+
+    const [from, to] = [new Date(START_MS), new Date(START_MS + 150 * MINUTE_MS)];
+    await operations.scheduleBackfill("report", { from, to, isConfirmed: false });
+    await wait(0);
+    await finishAll();
+
+    assert.deepEqual(timesOf(await periods()), ["08:00-09:00", "09:00-11:00"]);
+  });
+
+  it("are not repeated by a backfill after an edit has joined them during a catch-up", async (t) => {
+    const { operations, wait, finishAll, periods } = await aBiller(t);
+    await operations.schedulePut(invoices({ cron: "0 * * * *" }));
+    await wait(160);
+    await operations.schedulePut(invoices({ cron: "30 * * * *" }));
+
+    const [from, to] = [new Date(START_MS), new Date(START_MS + 160 * MINUTE_MS)];
+    await operations.scheduleBackfill("report", { from, to, isConfirmed: false });
+    await wait(20);
+    await finishAll();
+
+    assert.deepEqual(timesOf(await periods()), ["08:00-09:00", "09:00-11:30"]);
+  });
+
+  it("are each caught up on, although a calendar is saved meanwhile", async (t) => {
+    const { operations, wait, finishAll, periods } = await aBiller(t);
+    await operations.calendarPut({ name: "night", hours: [1] });
+    await operations.schedulePut(
+      invoices({ cron: "0 * * * *", calendars: { leaveOut: ["night"] } }),
+    );
+    await wait(160);
+
+    await operations.calendarPut({ name: "night", hours: [1, 2] });
+    for (const minutes of [2, 2, 2]) await wait(minutes);
+    await finishAll();
+
+    assert.deepEqual(timesOf(await periods()), ["08:00-09:00", "09:00-10:00", "10:00-11:00"]);
+  });
+
   it("have no gap after an outage of days, if the schedule asks to catch up on all", async (t) => {
     const { operations, wait, periods } = await aBiller(t);
     await operations.schedulePut(invoices({ cron: "0 9 * * *" }));

@@ -259,7 +259,7 @@ describe("a schedule", () => {
     );
   });
 
-  it("backfills a tick that has succeeded or is unfinished only on request", async (t) => {
+  it("backfills a tick that has started before only on request, even if it has failed", async (t) => {
     const { db, operations, at, join, end } = await start(t);
     const worker = await join();
     await operations.schedulePut(
@@ -280,12 +280,12 @@ describe("a schedule", () => {
       return [counts.tickCount, counts.skippedCount];
     };
 
-    assert.deepEqual(await backfill(), [2, 1]);
+    assert.deepEqual(await backfill(), [1, 2]);
     assert.deepEqual(await backfill(), [0, 3]);
     await at("2026-03-02T10:31:00Z");
     await at("2026-03-02T10:32:00Z");
 
-    assert.equal(await jobCount(db), 4);
+    assert.equal(await jobCount(db), 3);
     assert.deepEqual(await backfill(), [0, 3]);
     assert.deepEqual(await backfill(true), [3, 0]);
   });

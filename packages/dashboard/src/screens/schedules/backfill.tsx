@@ -90,7 +90,10 @@ function BackfillDialog({ schedule, onStarted, onClose }: BackfillDialogProps) {
       onSubmit={start}
       onClose={onClose}
     >
-      <p>Each tick in this range starts a job, unless it has succeeded or is unfinished.</p>
+      <p>
+        Each tick in this range that was skipped, or that precedes the schedule, starts a job.
+        Redrive or retry a failed tick instead.
+      </p>
       <Field
         type="datetime-local"
         isRequired
@@ -112,7 +115,7 @@ function BackfillDialog({ schedule, onStarted, onClose }: BackfillDialogProps) {
           checked={isRepeat}
           onChange={(event) => setRepeat(event.target.checked)}
         />{" "}
-        Repeat succeeded and unfinished ticks
+        Run all ticks, also those that have run
       </label>
       {error !== null && <Fault error={error} title="The ticks could not be listed" />}
       {preview !== undefined && <Ticks preview={preview} zone={zone} />}
@@ -132,7 +135,7 @@ function Ticks({ preview, zone }: { readonly preview: Preview; readonly zone: st
     <>
       <p>
         <strong>{counted(tickCount, "tick", !isCountExact)} will run.</strong>
-        {skippedCount > 0 && ` Left out as succeeded or unfinished: ${numberText(skippedCount)}.`}
+        {skippedCount > 0 && ` Left out as not missing: ${numberText(skippedCount)}.`}
       </p>
       {ticks.length > 0 && (
         <ol className={styles.preview} tabIndex={0} aria-label="Ticks that will run">

@@ -310,7 +310,10 @@ function backfillCommand(): Command {
     )
     .option("--to <instant>", "end of the range, exclusive (default: now)", parseInstantOrAge)
     .option("--yes", "allow more than 1,000 ticks")
-    .option("--repeat", "also run the ticks that have succeeded or are unfinished")
+    .option(
+      "--repeat",
+      "run all ticks, and not only those that were skipped or precede the schedule",
+    )
     .action(async (name: string, flags: BackfillFlags) => {
       const { from, yes = false } = flags;
       // The server's clock may be a little behind.
@@ -325,7 +328,7 @@ function backfillCommand(): Command {
       );
       if (backfill.skippedCount === 0) return;
       await writeLine(
-        `Skipped ${countText(backfill.skippedCount, "tick")}: succeeded or unfinished. To run the whole range again, add --repeat.`,
+        `Left out ${countText(backfill.skippedCount, "tick")}: not missing. Redrive or retry a failed tick. To run the whole range again, add --repeat.`,
       );
     });
 }

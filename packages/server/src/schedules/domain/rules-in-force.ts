@@ -14,7 +14,7 @@ export interface PastTick extends Tick {
   readonly intervalStartMs: number | undefined;
 }
 
-interface TimeRange {
+export interface TimeRange {
   readonly fromMs: number;
   /** Exclusive. */
   readonly toMs: number;
@@ -59,20 +59,10 @@ export class RulesInForce {
   }
 
   /** The parts of a range that have ticks, and lie outside all `covered` ranges. */
-  uncovered(
-    { fromMs, toMs }: TimeRange,
-    covered: readonly TimeRange[],
-  ): readonly (TimeRange & TickCount)[] {
-    const parts: (TimeRange & TickCount)[] = [];
-    let startMs = fromMs;
-    const sorted = covered.toSorted((one, other) => one.fromMs - other.fromMs);
-    for (const range of [...sorted, { fromMs: toMs, toMs }]) {
-      const endMs = Math.min(range.fromMs, toMs);
-      if (startMs < endMs)
-        parts.push({ fromMs: startMs, toMs: endMs, ...this.count(startMs, endMs) });
-      startMs = Math.max(startMs, range.toMs);
-    }
-    return parts.filter(({ count }) => count > 0);
+  uncovered(range: TimeRange, covered: readonly TimeRange[]): readonly (TimeRange & TickCount)[] {
+    return outside(range, covered)
+      .map((part) => ({ ...part, ...this.count(part.fromMs, part.toMs) }))
+      .filter(({ count }) => count > 0);
   }
 
   #previousMs(beforeMs: number): number | undefined {
@@ -92,4 +82,20 @@ export class RulesInForce {
       return [{ ...part, compiled: this.#compile(rule) }];
     });
   }
+}
+
+/** The parts of a range that lie outside all `others`, the earliest first. */
+export function outside(
+  { fromMs, toMs }: TimeRange,
+  others: readonly TimeRange[],
+): readonly TimeRange[] {
+  const parts: TimeRange[] = [];
+  let startMs = fromMs;
+  const sorted = others.toSorted((one, other) => one.fromMs - other.fromMs);
+  for (const range of [...sorted, { fromMs: toMs, toMs }]) {
+    const endMs = Math.min(range.fromMs, toMs);
+    if (startMs < endMs) parts.push({ fromMs: startMs, toMs: endMs });
+    startMs = Math.max(startMs, range.toMs);
+  }
+  return parts;
 }

@@ -2,7 +2,8 @@
 import { isAmong, type Among, type DueItem } from "../../db/among.ts";
 import { bigintArray, uuidArray } from "../../db/array-parameter.ts";
 import { sql, type Db } from "../../db/sql.ts";
-import { instant, ms, ofSchedule } from "./columns.ts";
+import type { TimeRange } from "../domain/rules-in-force.ts";
+import { hasPeriods, instant, ms, ofSchedule } from "./columns.ts";
 
 export interface BackfillRow {
   readonly id: string;
@@ -45,32 +46,40 @@ export async function backfillInsertMany(
 }
 
 /**
- * The times around a range whose ticks have succeeded, are unfinished, or belong to another backfill. A tick whose job is no longer
- * retained counts as succeeded. One statement reads all three, because a running backfill moves its ticks from one table to the next.
+ * The times around a range whose ticks have started, or belong to another backfill. One statement reads all three tables, because a
+ * running backfill moves its ticks from one to the next.
  */
-export function backfillCovered(
+export function backfillStarted(
   db: Db,
   scheduleId: string,
-  fromMs: number,
-  toMs: number,
-): Promise<readonly Pick<NewBackfill, "fromMs" | "toMs">[]> {
-  const isInRange = sql`nominal_at >= ${instant(sql`${fromMs}::bigint`)} and nominal_at < ${instant(sql`${toMs}::bigint`)}`;
+  { fromMs, toMs }: TimeRange,
+): Promise<readonly TimeRange[]> {
+  const isOwn = sql`schedule_id = ${scheduleId}::uuid and cause <> 'run_now'
+    and nominal_at >= ${instant(sql`${fromMs}::bigint`)} and nominal_at < ${instant(sql`${toMs}::bigint`)}`;
   return db.query(sql`
     select ${ms(sql`nominal_at`)} as "fromMs", ${ms(sql`nominal_at`)} + 1 as "toMs"
-      from (select nominal_at
-              from baton.tick
-             where schedule_id = ${scheduleId}::uuid and outcome = 'fired' and cause <> 'run_now' and ${isInRange}
-               and coalesce((select true from baton.job where id = tick.job_id),
-                            (select true from baton.run where id = tick.job_id),
-                            (select bool_or(state = 'succeeded') from baton.job_finished where id = tick.job_id),
-                            (select bool_or(run_finished.outcome = 'succeeded') from baton.run_finished where id = tick.job_id),
-                            true)
+      from (select nominal_at from baton.tick where outcome = 'fired' and ${isOwn}
             union
-            select nominal_at
-              from baton.pending_tick
-             where schedule_id = ${scheduleId}::uuid and cause <> 'run_now' and ${isInRange}) as started
+            select nominal_at from baton.pending_tick where ${isOwn}) as started
     union all
     select ${ms(sql`from_at`)}, ${ms(sql`to_at`)} from baton.schedule_backfill where schedule_id = ${scheduleId}::uuid`);
+}
+
+/**
+ * The times around a range whose ticks the history lists as skipped. It leaves out those that an edit has skipped if the schedule has
+ * periods, because the period of the next tick has taken them in.
+ */
+export function backfillSkipped(
+  db: Db,
+  scheduleId: string,
+  { fromMs, toMs }: TimeRange,
+): Promise<readonly TimeRange[]> {
+  return db.query(sql`
+    select ${ms(sql`nominal_at`)} as "fromMs", ${ms(sql`last_nominal_at`)} + 1 as "toMs"
+      from baton.tick
+     where schedule_id = ${scheduleId}::uuid and outcome = 'skipped' and cause <> 'run_now'
+       and last_nominal_at >= ${instant(sql`${fromMs}::bigint`)} and nominal_at < ${instant(sql`${toMs}::bigint`)}
+       and (reason <> 'edited' or not (select ${hasPeriods} from baton.schedule where id = ${scheduleId}::uuid))`);
 }
 
 export interface DueBackfill extends DueItem {

@@ -2,6 +2,7 @@
 import { sql, type Db, type Statement } from "../../db/sql.ts";
 import { isActiveSchedule } from "../../engine/pauses/store/pause.ts";
 import type { Calendar } from "../domain/rule.ts";
+import { hasPeriods } from "./columns.ts";
 
 /** Calendars of a namespace, by name. */
 export async function calendarList(
@@ -63,10 +64,12 @@ export function scheduleOfCalendar(
     readonly name: string;
     readonly isActive: boolean;
     readonly hasPeriods: boolean;
+    readonly catchesUp: boolean;
   }[]
 > {
   return db.query(sql`
-    select id, name, ${isActiveSchedule} as "isActive", target::text like '%intervalStart%' as "hasPeriods"
+    select id, name, ${isActiveSchedule} as "isActive", ${hasPeriods} as "hasPeriods",
+           policy->>'catchUp' is not distinct from 'all' as "catchesUp"
       from baton.schedule
      where namespace_id = ${namespaceId}
        and ${namesCalendar(name)}

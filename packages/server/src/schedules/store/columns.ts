@@ -11,3 +11,6 @@ export const instant = (column: Statement): Statement =>
 /** The name and the namespace of the schedule that a row names by `schedule_id`. */
 export const ofSchedule = sql`(select name from baton.schedule where schedule.id = schedule_id) as name,
            (select namespace_id from baton.schedule where schedule.id = schedule_id) as namespace_id`;
+
+/** For a row of `baton.schedule`: whether its input refers to the start of a tick's period. */
+export const hasPeriods: Statement = sql`(target::text like '%intervalStart%')`;

@@ -5,6 +5,7 @@ import { readShape } from "../../base/shape/read-shape.ts";
 import type { Database } from "../../db/db.ts";
 import { namespaceLock, resourceLock } from "../../engine/jobs/store/namespace.ts";
 import type { Effects } from "../../engine/jobs/transactions/effects.ts";
+import { orRuleFailure } from "../domain/custom-ticks.ts";
 import { Calendar } from "../domain/rule.ts";
 import {
   calendarDelete,
@@ -13,7 +14,7 @@ import {
   scheduleOfCalendar,
 } from "../store/calendar.ts";
 import * as store from "../store/schedule.ts";
-import { DUE_NOW, withRules } from "./advance-schedules.ts";
+import { DUE_NOW, withRules, type LockedSchedule } from "./advance-schedules.ts";
 import { badSchedule, type ScheduleScope } from "./check-requests.ts";
 import { recordRuleChange } from "./write-schedule.ts";
 
@@ -37,17 +38,29 @@ export function putCalendar(
     const users = await scheduleOfCalendar(tx, namespaceId, calendar.name);
     const ids = users.map(({ id }) => id);
     const periodIds = users.flatMap(({ id, hasPeriods }) => (hasPeriods ? id : []));
+    // Only an optimisation: the rows of the other schedules need not be read.
+    const readIds = users.flatMap(({ id, hasPeriods, catchesUp }) =>
+      hasPeriods || catchesUp ? id : [],
+    );
     await store.scheduleLock(tx, ids);
-    const before = await withRules(tx, scope, await store.scheduleRead(tx, periodIds));
+    const before = await withRules(tx, scope, await store.scheduleRead(tx, readIds));
     await calendarPut(tx, namespaceId, calendar);
-    await store.scheduleRecheck(tx, ids);
+    // A recheck begins anew, and would drop the ticks that a catch-up has not reached yet.
+    const behindIds = new Set(before.filter(isBehind).map(({ row }) => row.id));
+    await store.scheduleRecheck(tx, [...new Set(ids).difference(behindIds)]);
     const after = new Map((await store.scheduleRead(tx, periodIds)).map((row) => [row.id, row]));
     for (const locked of before) {
-      const { handled_ms: afterMs } = after.get(locked.row.id) ?? locked.row;
-      await recordRuleChange(tx, locked, store.stateOf(locked.row), afterMs);
+      const afterMs = after.get(locked.row.id)?.handled_ms;
+      if (afterMs !== undefined)
+        await recordRuleChange(tx, locked, store.stateOf(locked.row), afterMs);
     }
     return { calendar, effects: DUE_NOW };
   });
+}
+
+function isBehind({ row, compiled }: LockedSchedule): boolean {
+  const next = orRuleFailure(() => compiled.next(row.handled_ms));
+  return !(next instanceof AppError) && next !== undefined && next.dueMs <= row.now_ms;
 }
 
 /** Inactive schedules that name the calendar go with it, because their rules could not be read. @throws AppError calendar_not_found, calendar_in_use */

@@ -3,9 +3,14 @@ import { AppError } from "../../base/errors.ts";
 import { BACKFILL_TICKS_MAX, BACKFILL_UNCONFIRMED_TICKS_MAX } from "../../base/limits.ts";
 import type { Db } from "../../db/db.ts";
 import { partitionsKeptSince } from "../../engine/jobs/store/event.ts";
-import type { PastTick, RulesInForce } from "../domain/rules-in-force.ts";
-import { backfillCovered } from "../store/backfill.ts";
-import { stateOf, type ScheduleRow } from "../store/schedule.ts";
+import {
+  outside,
+  type PastTick,
+  type RulesInForce,
+  type TimeRange,
+} from "../domain/rules-in-force.ts";
+import { backfillSkipped, backfillStarted } from "../store/backfill.ts";
+import type { ScheduleRow } from "../store/schedule.ts";
 import type { ScheduleParts } from "./advance-schedules.ts";
 import { rulesInForce } from "./backfill.ts";
 
@@ -14,7 +19,7 @@ export interface BackfillRequest {
   readonly to: Date;
   /** Whether more than BACKFILL_UNCONFIRMED_TICKS_MAX ticks are meant. */
   readonly isConfirmed: boolean;
-  /** Also runs the ticks that have succeeded or are unfinished. @default false */
+  /** Runs all ticks, and not only the missing ones. @default false */
   readonly isRepeat?: boolean | undefined;
 }
 
@@ -25,18 +30,16 @@ export interface BackfillCounts {
   readonly isCountExact: boolean;
 }
 
-interface BackfillPlan extends PlannedTicks {
+interface BackfillPlan {
   readonly counts: BackfillCounts;
-}
-
-interface PlannedTicks {
   readonly rules: RulesInForce;
   /** The ranges whose ticks run, the earliest first. */
-  readonly ranges: readonly { readonly fromMs: number; readonly toMs: number }[];
+  readonly ranges: readonly TimeRange[];
 }
 
 /**
- * Leaves out the ticks that have succeeded or are unfinished, because their work would be done twice.
+ * Chooses the ticks that have never started. A failed tick may have had an effect, so it is for a redrive or a retry, which keep its
+ * idempotency keys and ask about work in doubt.
  *
  * @throws AppError invalid_argument
  */
@@ -62,35 +65,41 @@ export async function planBackfill(
       { field: "isConfirmed", tickCount: count },
     );
   }
-  const covered = isRepeat
-    ? []
-    : [...stillToFire(row), ...(await backfillCovered(db, row.id, fromMs, toMs))];
-  const ranges = rules.uncovered({ fromMs, toMs }, covered);
-  const plan = { rules, ranges };
-  if (!isRepeat) await refuseForgotten(db, row, plan);
-  const tickCount = ranges.reduce((sum, range) => sum + range.count, 0);
+  const range = { fromMs, toMs };
+  const ranges = rules.uncovered(range, isRepeat ? [] : await leftOut(db, row, range));
+  // This comes after the reads of the history, so that a partition that is dropped in between counts as dropped.
+  if (!isRepeat) await refuseForgotten(db, row, rules, range);
+  const tickCount = ranges.reduce((sum, one) => sum + one.count, 0);
   const skippedCount = Math.max(0, count - tickCount);
-  return { counts: { tickCount, skippedCount, isCountExact: isExact }, ...plan };
+  return { counts: { tickCount, skippedCount, isCountExact: isExact }, rules, ranges };
 }
 
-/** The ticks that the schedule may still start itself: buffered ones, and those that a catch-up or a spread has not reached yet. */
-function stillToFire(row: ScheduleRow): PlannedTicks["ranges"] {
-  const { buffered, handledMs } = stateOf(row);
-  // A pause skips what is due, but records that only when it ends.
-  const skippedUntilMs = row.paused_ms === null ? 0 : row.now_ms - (row.rule.spreadMs ?? 0);
+/**
+ * Everything but the ticks that are known to be missing. A tick without an entry in the history is not known to be: a catch-up may still
+ * start it, or an earlier version of a calendar has left it out, and another tick has done its work.
+ */
+async function leftOut(db: Db, row: ScheduleRow, range: TimeRange): Promise<readonly TimeRange[]> {
+  const missing = [{ fromMs: range.fromMs, toMs: row.created_at.getTime() + 1 }];
+  // A pause records its ticks only when it ends. Those that a spread still delays can run after it.
+  if (row.paused_ms !== null)
+    missing.push({ fromMs: row.handled_ms + 1, toMs: row.now_ms - (row.rule.spreadMs ?? 0) + 1 });
+  const skipped = await backfillSkipped(db, row.id, range);
   return [
-    ...buffered.map((ms) => ({ fromMs: ms, toMs: ms + 1 })),
-    { fromMs: Math.max(handledMs, skippedUntilMs) + 1, toMs: Infinity },
+    ...outside(range, [...missing, ...skipped]),
+    ...(await backfillStarted(db, row.id, range)),
   ];
 }
 
-/** A tick that has left the history looks like one that never ran, and last quarter's invoices would be sent again. */
-async function refuseForgotten(db: Db, row: ScheduleRow, plan: PlannedTicks): Promise<void> {
-  // Read after the covered ticks, so that a partition that is dropped in between counts as dropped.
+/** Before the history begins, a tick that was skipped looks like one that has run, or that an earlier backfill has run. */
+async function refuseForgotten(
+  db: Db,
+  row: ScheduleRow,
+  rules: RulesInForce,
+  { fromMs, toMs }: TimeRange,
+): Promise<void> {
   const keptSince = await partitionsKeptSince(db, "tick");
-  const [first] = firstTicksOf(plan, 1);
-  if (row.created_at >= keptSince || first === undefined || first.nominalMs >= keptSince.getTime())
-    return;
+  const endMs = Math.min(toMs, keptSince.getTime());
+  if (row.created_at >= keptSince || rules.between(fromMs, endMs, 1).length === 0) return;
   throw new AppError(
     "invalid_argument",
     `The schedule's history begins at ${keptSince.toISOString()}, so Baton cannot tell whether earlier ticks have run. ` +
@@ -100,7 +109,7 @@ async function refuseForgotten(db: Db, row: ScheduleRow, plan: PlannedTicks): Pr
 }
 
 /** The first `limit` ticks that a plan runs. */
-export function firstTicksOf({ rules, ranges }: PlannedTicks, limit: number): readonly PastTick[] {
+export function firstTicksOf({ rules, ranges }: BackfillPlan, limit: number): readonly PastTick[] {
   const ticks: PastTick[] = [];
   for (const { fromMs, toMs } of ranges) {
     if (ticks.length >= limit) break;

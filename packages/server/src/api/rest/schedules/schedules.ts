@@ -158,12 +158,14 @@ export function scheduleRoutes(app: HttpApp): void {
     from: Type.String({ format: "date-time", description: "RFC 3339 with an offset." }),
     to: Type.String({ format: "date-time", description: "Exclusive." }),
     isRepeat: optional(
-      Type.Boolean({ description: "Also runs the ticks that have succeeded or are unfinished." }),
+      Type.Boolean({ description: "Runs all ticks, and not only the missing ones." }),
     ),
   };
   const backfillCounts = {
     tickCount: Type.Integer(),
-    skippedCount: Type.Integer({ description: "Ticks that have succeeded or are unfinished." }),
+    skippedCount: Type.Integer({
+      description: "Ticks that do not run, because they are not missing.",
+    }),
     isCountExact: Type.Boolean(),
   };
 
