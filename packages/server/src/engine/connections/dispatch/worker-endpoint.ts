@@ -246,10 +246,10 @@ export class WorkerEndpoint {
       fillLinks: (runId, input) =>
         withPatientRetry(db, async () => owners.run?.links?.fill(db, runId, input)),
       admits: (job) => admits(this.#options, session, job),
-      onFailed: ({ jobId, attempt }, error) => {
+      onUnstarted: ({ jobId, attempt }, end) => {
         const leased = session.find(jobId, attempt);
         if (leased !== undefined)
-          this.#options.outcomes.end(session, leased, { kind: "retry", error, isUnstarted: true });
+          this.#options.outcomes.end(session, leased, { ...end, isUnstarted: true });
       },
     });
     // A job passes from the session through `inputs` and then `secrets` to the stream. Secrets are filled in last, because `inputs` can

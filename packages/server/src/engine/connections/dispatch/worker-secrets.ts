@@ -15,6 +15,7 @@ import {
   type GivenSecret,
   type SecretValue,
 } from "../../../base/secret-text.ts";
+import { isOutage } from "../../../db/errors.ts";
 import type { AttemptRef, JobError, NewLogLine } from "../../jobs/domain/job.ts";
 import type { FilledLinks, OwnerLinks } from "../../jobs/transactions/job-owner.ts";
 import type { AttemptOutcome } from "../../outcomes/dispatch/outcomes.ts";
@@ -31,8 +32,10 @@ export interface WorkerSecretsOptions {
   /** Whether a job may be sent. If not, the callback ends the job's attempt itself. */
   readonly admits?: (job: JobDelivery) => boolean;
   /** Called for an attempt that cannot start, because its secrets are missing, forbidden or unreadable. */
-  readonly onFailed: (ref: AttemptRef, error: JobError) => void;
+  readonly onUnstarted: (ref: AttemptRef, end: UnstartedEnd) => void;
 }
+
+type UnstartedEnd = Pick<AttemptOutcome, "kind" | "error">;
 
 interface Given {
   readonly attempt: number;
@@ -101,13 +104,8 @@ export class WorkerSecrets implements WorkerSink {
    * present values. So if a secret was replaced or deleted since the delivery, the value that the handler has is not redacted here.
    */
   async resume(leased: readonly (AttemptRef & { readonly input: string })[]): Promise<void> {
-    const names = new Set(leased.flatMap(({ input }) => secretNames(input)));
-    const values = await this.#options.read([...names]).catch((error: unknown) => {
-      // This server cannot decrypt a secret. Refusing the worker would cost it all its running jobs, so they continue, and the values of
-      // their secrets are not redacted.
-      if (error instanceof AppError && error.code === "secret_key_missing") return NO_VALUES;
-      throw error;
-    });
+    // A secret that this server cannot decrypt is not redacted. Refusing the worker would cost it all its running jobs.
+    const values = await this.#read(leased, new Map());
     for (const { jobId, attempt, input } of leased) {
       const secrets = secretNames(input).flatMap((name) => {
         const value = values.get(name)?.value;
@@ -195,14 +193,36 @@ export class WorkerSecrets implements WorkerSink {
     return { attempt, secrets, redactor: new Redactor(secrets) };
   }
 
+  /** @param unreadable gets the errors of the secrets that this server cannot decrypt, by name. They do not keep the others from being read. */
+  async #read(
+    jobs: readonly { readonly input: string }[],
+    unreadable: Map<string, JobError>,
+  ): Promise<ReadonlyMap<string, SecretValue>> {
+    const names = new Set(jobs.flatMap(({ input }) => secretNames(input)));
+    for (;;) {
+      try {
+        return await this.#options.read([...names]);
+      } catch (error) {
+        if (!(error instanceof AppError) || error.code !== "secret_key_missing") throw error;
+        const { name } = error.details;
+        // Without a name, the server has no usable key at all.
+        for (const one of typeof name === "string" && names.has(name) ? [name] : [...names]) {
+          names.delete(one);
+          unreadable.set(one, { code: error.code, message: error.message });
+        }
+        if (names.size === 0) return new Map();
+      }
+    }
+  }
+
   /** Reads the secrets of these jobs, and sends the filled jobs in one message. A job whose secrets cannot be filled in is not sent. */
   async #fill(jobs: readonly JobDelivery[]): Promise<void> {
-    const { sink, read, fillLinks, onFailed } = this.#options;
-    const names = new Set(jobs.flatMap(({ input }) => secretNames(input)));
+    const { sink, fillLinks, onUnstarted } = this.#options;
+    const unreadable = new Map<string, JobError>();
     let values: ReadonlyMap<string, SecretValue>;
     const linked = new Map<string, FilledLinks | undefined>();
     try {
-      values = await read([...names]);
+      values = await this.#read(jobs, unreadable);
       for (const { id, owner, input } of jobs.filter(needsFilling)) {
         if (owner?.kind === "run") linked.set(id, await fillLinks(owner.id, input));
       }
@@ -210,8 +230,10 @@ export class WorkerSecrets implements WorkerSink {
       const known = error instanceof AppError;
       const code = known ? error.code : "internal";
       const message = known ? error.message : "The secrets could not be read.";
+      // An outage says nothing about the job. As a failure, it would leave a job with one attempt dead, although it never ran.
+      const kind = isOutage(error) ? "snoozed" : "retry";
       for (const { id, attempt } of jobs.filter(needsFilling))
-        onFailed({ jobId: id, attempt }, { code, message });
+        onUnstarted({ jobId: id, attempt }, { kind, error: { code, message } });
       const plain = jobs.filter((job) => !needsFilling(job));
       if (plain.length > 0) sink.jobs(plain);
       return;
@@ -223,6 +245,11 @@ export class WorkerSecrets implements WorkerSink {
         continue;
       }
       const { id: jobId, attempt } = job;
+      const [error] = secretNames(job.input).flatMap((name) => unreadable.get(name) ?? []);
+      if (error !== undefined) {
+        onUnstarted({ jobId, attempt }, { kind: "retry", error });
+        continue;
+      }
       const { input, secrets } = linked.get(jobId) ?? { input: job.input, secrets: [] };
       const filled = fillSecrets(input, values, { task: job.lane.task });
       switch (filled.kind) {
@@ -231,7 +258,7 @@ export class WorkerSecrets implements WorkerSink {
           ready.push({ ...job, input: filled.input, secrets: [...filled.given, ...secrets] });
           break;
         case "refused":
-          onFailed({ jobId, attempt }, filled.error);
+          onUnstarted({ jobId, attempt }, { kind: "retry", error: filled.error });
           break;
       }
     }
@@ -245,5 +272,3 @@ export class WorkerSecrets implements WorkerSink {
 function needsFilling({ input, owner }: JobDelivery): boolean {
   return mayNameSecrets(input) || (owner?.kind === "run" && input.includes(LINK_PLACEHOLDER_BEGIN));
 }
-
-const NO_VALUES: ReadonlyMap<string, SecretValue> = new Map();
