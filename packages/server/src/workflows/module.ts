@@ -124,6 +124,8 @@ export async function workflowModule(
     },
     drawShares: ({ namespaceId, workflow }) =>
       drawRun(engine.lanes.routings(namespaceId), workflow, Math.random),
+    hasOtherVersions: (namespaceId) =>
+      engine.lanes.routings(namespaceId).some(({ share, aborted }) => share || aborted.length > 0),
     knownTask: (namespaceId, name) => engine.lanes.task(namespaceId, name),
     ensureLane: (...name) => engine.lanes.ensure(...name),
     mapInput: async (on, { kind, from }, template) =>

@@ -4,6 +4,7 @@ import { describe, it } from "node:test";
 
 import { durable, Fatal, task } from "@baton/sdk";
 
+import { present } from "../engine/a-job.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
 import { until } from "../until.ts";
 import { aNamespace } from "./a-namespace.ts";
@@ -86,6 +87,92 @@ describe("event rules across deployments", () => {
     await client.emit("cancelled", { id: 1 });
     await client.emit("paid", { id: 1 });
     assert.deepEqual((await client.runs.wait(id)).output, { id: 1 });
+  });
+
+  const shop = (version: string, options: object = {}) => ({
+    ...code(version, options),
+    source: "shop",
+    version,
+  });
+
+  it("of a canary reach its runs, and no others", async (t) => {
+    const { client, deploy, start } = aNamespace(baton, t);
+    await deploy(shop("1"));
+    await start("placed", { id: 1 });
+    await client.deployments.share("shop", "2", 100);
+    await deploy(shop("2", { signalOn, cancelOn }));
+    const [paid, cancelled] = [await start("placed", { id: 1 }), await start("placed", { id: 2 })];
+
+    assert.equal((await client.emit("paid", { id: 1 })).subscriberCount, 1);
+    await client.deployments.abort("shop", "2");
+    assert.equal((await client.emit("cancelled", { id: 2 })).subscriberCount, 1);
+
+    assert.equal((await client.runs.wait(paid)).state, "succeeded");
+    assert.equal((await client.runs.wait(cancelled)).state, "cancelled");
+  });
+
+  it("of a canary end for the runs that are moved to the current version", async (t) => {
+    const { client, deploy, start } = aNamespace(baton, t);
+    await deploy(shop("1"));
+    await client.deployments.share("shop", "2", 100);
+    await deploy(shop("2", { cancelOn }));
+    for (const id of [1, 2]) await start("placed", { id });
+    await client.deployments.abort("shop", "2");
+    assert.equal((await client.emit("cancelled", { id: 1 })).subscriberCount, 1);
+
+    await client.deployments.promote("shop", "1");
+
+    assert.equal((await client.emit("cancelled", { id: 2 })).subscriberCount, 0);
+  });
+
+  it("that a canary removes still reach its runs", async (t) => {
+    const { client, deploy, start } = aNamespace(baton, t);
+    await deploy(shop("1", { cancelOn }));
+    await client.deployments.share("shop", "2", 100);
+    await deploy(shop("2", { signalOn }));
+    await start("placed", { id: 1 });
+
+    assert.equal((await client.emit("cancelled", { id: 1 })).subscriberCount, 1);
+  });
+
+  it("stay with the runs that a rolled-back version keeps, while it has no worker", async (t) => {
+    const { client, deploy, start } = aNamespace(baton, t);
+    await deploy(shop("1"));
+    await client.deployments.share("shop", "2", 0);
+    const newer = await deploy(shop("2", { signalOn }));
+    await client.deployments.promote("shop", "2");
+    const kept = await start("placed", { id: 1 });
+    await client.deployments.setCurrent("shop", "1");
+    await start("placed", { id: 1 });
+
+    await newer.drain();
+    await until(async () => (await client.appEvents.subscriptions()).length === 1);
+    await spread();
+
+    assert.equal((await client.emit("paid", { id: 1 })).subscriberCount, 1);
+    await deploy(shop("2", { signalOn }));
+    assert.equal((await client.runs.wait(kept)).state, "succeeded");
+  });
+
+  it("of a canary reach the children of its runs", async (t) => {
+    const { client, deploy } = aNamespace(baton, t);
+    const family = (version: string, options?: object) => {
+      const own = shop(version, options);
+      const parent = durable({
+        name: "parent",
+        run: (_: unknown, ctx) => ctx.call("child", present(own.workflows[0]), { id: 1 }),
+      });
+      return { ...own, workflows: [...own.workflows, parent] };
+    };
+    await deploy(family("1"));
+    await client.deployments.share("shop", "2", 100);
+    await deploy(family("2", { signalOn }));
+    const run = await client.runs.start("parent", null);
+    const children = () => baton.pool.query("select from baton.run where parent_id = $1", [run.id]);
+    await until(async () => (await children()).rowCount === 1);
+
+    assert.equal((await client.emit("paid", { id: 1 })).subscriberCount, 1);
+    assert.deepEqual(await run.result(), { id: 1 });
   });
 
   it("give a retried run what it has missed", async (t) => {

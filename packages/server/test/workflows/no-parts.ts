@@ -19,6 +19,7 @@ export const NO_PARTS: RunDependencies = {
   awaitedReplies: new Map(),
   knownTask: () => undefined,
   drawShares: () => undefined,
+  hasOtherVersions: () => false,
   ensureLane: () => Promise.resolve({ id: 0 }),
   readEnvironment: () => Promise.resolve([]),
   ...CONDUCTOR_TRANSLATIONS,

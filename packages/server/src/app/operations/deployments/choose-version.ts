@@ -22,6 +22,8 @@ import {
   type ShareRow,
 } from "../../../engine/deployments/store/choice.ts";
 import { manifestList } from "../../../engine/deployments/store/manifest.ts";
+import type { WorkflowContext } from "../../../workflows/context.ts";
+import { sweepRules } from "../../../workflows/deployments/operations/workflow-section.ts";
 import type {
   AbortedVersionView,
   ComparisonView,
@@ -65,7 +67,7 @@ export const VERSION_CHOICES = {
   /** Makes the version with the share current, and gives it all work. Safe to repeat. @throws AppError invalid_argument, change_refused */
   sharePromote: operation({
     ...OF_VERSION,
-    run: (context: EngineContext, source: string, version: string) =>
+    run: (context: WorkflowContext, source: string, version: string) =>
       choose(context, { source, version }, true),
   }),
   /** The version keeps its runs, and gets no other work. Safe to repeat. @throws AppError invalid_argument, change_refused */
@@ -87,7 +89,7 @@ interface Release {
 }
 
 async function setCurrent(
-  context: EngineContext,
+  context: WorkflowContext,
   source: string,
   version: string,
 ): Promise<{ readonly hasWorkers: boolean; readonly kept?: AbortedVersionView }> {
@@ -118,7 +120,7 @@ async function isOlder(
 }
 
 async function choose(
-  context: EngineContext,
+  context: WorkflowContext,
   release: Release,
   isPromotion: boolean,
 ): Promise<{ readonly hasWorkers: boolean }> {
@@ -140,11 +142,12 @@ async function choose(
   }
   await manifests.settle(namespaceId);
   if (isPromotion || before?.routesWork === true) await workerEndpoint.rerouter.reroute();
+  await sweepRules(context);
   return { hasWorkers: await hasWorkers(context, release) };
 }
 
 async function unchoose(
-  context: EngineContext,
+  context: WorkflowContext,
   source: string,
 ): Promise<{ readonly wasSet: boolean }> {
   const { db, namespaceId, manifests, workerEndpoint } = context;
@@ -154,11 +157,12 @@ async function unchoose(
     await requireNoShare(context, source, `unset the current version of ${show(source)}`);
   await manifests.settle(namespaceId);
   await workerEndpoint.rerouter.reroute();
+  await sweepRules(context);
   return { wasSet };
 }
 
 async function share(
-  context: EngineContext,
+  context: WorkflowContext,
   source: string,
   version: string,
   percent: number,
@@ -180,7 +184,7 @@ async function share(
 
 /** Makes the only other running version current. With none or several, only the operator knows which one must get the other work. */
 async function chooseRunning(
-  context: EngineContext,
+  context: WorkflowContext,
   release: Release,
   action: string,
 ): Promise<string> {

@@ -2,6 +2,7 @@
 import { sql, type Db, type Statement } from "../../../db/sql.ts";
 import type { Section } from "../domain/manifest.ts";
 import type { Labels } from "../../jobs/domain/worker-selector.ts";
+import { hasVersion } from "./choice.ts";
 
 interface Subject {
   readonly namespaceId: number;
@@ -24,6 +25,22 @@ export async function declaredIn(
   const [row] = await db.query<{ definitions: string[] }>(
     sql`select ${definitionsOf(subject)} as definitions from baton.manifest where id = ${manifestId}`,
   );
+  return row?.definitions ?? [];
+}
+
+/** The definitions of the manifest that a version has last sent with the target, whether or not its workers still run. */
+export async function declaredByVersion(
+  db: Db,
+  subject: Subject,
+  { source, version }: { readonly source: string; readonly version: string },
+): Promise<readonly string[]> {
+  const [row] = await db.query<{ definitions: string[] }>(sql`
+    select ${definitionsOf(subject)} as definitions
+      from baton.manifest
+     where namespace_id = ${subject.namespaceId} and ${hasVersion(sql`${source}::text`, sql`${version}::text`)}
+       and (outline -> 'targets')::jsonb ? ${subject.target}
+     order by seen_at desc, id desc
+     limit 1`);
   return row?.definitions ?? [];
 }
 

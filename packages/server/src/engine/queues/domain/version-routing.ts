@@ -130,15 +130,29 @@ export function shareOfStep(
 ): string | undefined {
   const routing = routingOf(routings, task);
   if (routing === undefined) return undefined;
-  const mark = Object.hasOwn(shares, routing.source) ? shares[routing.source] : undefined;
+  const mark = markOf(shares, routing.source);
   // A function's lane has its run's own mark, so that a later rollback can still tell whose run it is.
   if (task.startsWith(FUNCTION_TASK_PREFIX)) return mark && RUNS_OF + mark;
   const version = versionOfRun(routing, mark);
   return version === routing.current ? undefined : RUNS_OF + version;
 }
 
+export function markOf(shares: RunShares, source: string): string | undefined {
+  return Object.hasOwn(shares, source) ? shares[source] : undefined;
+}
+
 /** A run that was not drawn into a share belongs to the version that the first rollback after its start has left. */
-function versionOfRun({ current, share, aborted, rollbacks }: Routing, mark?: string): string {
+export function versionOfRun(
+  {
+    current,
+    share,
+    aborted,
+    rollbacks,
+  }: Pick<Routing, "current" | "aborted" | "rollbacks"> & {
+    readonly share: { readonly version?: string | undefined } | null;
+  },
+  mark?: string,
+): string {
   if (mark !== undefined && (mark === share?.version || aborted.includes(mark))) return mark;
   return rollbacks[rollbacks.findIndex((one) => one.mark === mark) + 1]?.from ?? current;
 }

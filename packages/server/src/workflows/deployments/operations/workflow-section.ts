@@ -38,7 +38,9 @@ import {
 } from "../../subscriptions/transactions/take-rules.ts";
 import {
   lastEventNumber,
+  ruledFunctions,
   rulesDisplace,
+  ruleSweepQueue,
   type FunctionName,
 } from "../../subscriptions/store/rule-change.ts";
 import {
@@ -181,6 +183,18 @@ async function templatesOf(
       await declaredIn(db, { namespaceId, kind, target: targetOf({ workflow }) }, id),
     );
   return templates;
+}
+
+/**
+ * Gives live runs the rules of their code after an operator has chosen a version. That can move runs to the current version although no
+ * definition changes, and they would keep the rules of the version that they have left.
+ */
+export async function sweepRules(context: WorkflowContext): Promise<void> {
+  const { db, namespaceId } = context;
+  for (const name of await withRetry(db, () => ruledFunctions(db, namespaceId))) {
+    await withRetry(db, () => ruleSweepQueue(db, name));
+    await spreadFirst(context, name);
+  }
 }
 
 /** Gives the first batches of live runs their new rules, and wakes the loop for the rest. */

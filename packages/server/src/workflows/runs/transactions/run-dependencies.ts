@@ -49,6 +49,8 @@ export interface RunDependencies extends Translations {
   readonly knownTask: (namespaceId: number, name: string) => TaskDefinition | undefined;
   /** Draws a new root run into the shares of versions. */
   readonly drawShares: (start: RunStart) => RunState["shares"];
+  /** Whether a run of the namespace can belong to a version that is not current, as far as this server knows. */
+  readonly hasOtherVersions: (namespaceId: number) => boolean;
   /** Finds or makes a lane, outside of the caller's transaction. @throws AppError resource_exhausted, unavailable */
   readonly ensureLane: (
     namespaceId: number,

@@ -51,7 +51,7 @@ export async function ruleEvents(db: Db, name: FunctionName): Promise<readonly s
   return rows.map(({ event }) => event);
 }
 
-/** Stores a rule unless it exists. A run can be pinned to code whose definition was never saved, and an emit finds only stored rules. */
+/** Stores a rule unless it exists. The definition of a canary or of a pinned run's code may never have been saved, and an emit finds only stored rules. */
 export async function ruleEnsure(
   tx: Db,
   { namespaceId, workflow }: FunctionName,
@@ -130,6 +130,24 @@ export async function codeRulesPut(
       select ${namespaceId}, ${workflow}, ${BEFORE_ALL} where ${isChange}
     )
     select pg_advisory_xact_lock(hashtextextended('*rules ' || ${workflow}, ${namespaceId})) where ${isChange}`);
+}
+
+/** The functions whose runs can have rules: those with published rules, and those with a rule from {@link ruleEnsure}. */
+export function ruledFunctions(db: Db, namespaceId: number): Promise<readonly FunctionName[]> {
+  return db.query(sql`
+    select namespace_id as "namespaceId", workflow from baton.function_rules where namespace_id = ${namespaceId}
+     union
+    select namespace_id, workflow from baton.run_rule where namespace_id = ${namespaceId} and program_ids = '{}'`);
+}
+
+/** Queues a sweep over the live runs of a function. It takes the lock of {@link codeRulesPut}, so the sweep finds a run that is just starting. */
+export async function ruleSweepQueue(
+  db: Db,
+  { namespaceId, workflow }: FunctionName,
+): Promise<void> {
+  await db.query(sql`
+    with noted as (insert into baton.rule_change (namespace_id, workflow, after_id) values (${namespaceId}, ${workflow}, ${BEFORE_ALL}))
+    select pg_advisory_xact_lock(hashtextextended('*rules ' || ${workflow}, ${namespaceId}))`);
 }
 
 export function ruleChangeNext(

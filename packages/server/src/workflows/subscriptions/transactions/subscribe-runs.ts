@@ -3,8 +3,11 @@
  * these functions, or `resumeEvents` of missed-events.ts, in the same transaction. Otherwise a cancel would miss the run, or reach it under
  * the key of its earlier input.
  */
+import assert from "node:assert/strict";
+
 import type { Transaction } from "../../../db/transaction.ts";
 import { ruleId, keysOfRun, rulesOfRun } from "../../definitions/domain/event-rules.ts";
+import type { EventRule } from "../../definitions/domain/program.ts";
 import { eventNameLock, passedEventsQueue } from "../store/missed-event.ts";
 import * as store from "../store/run-subscription.ts";
 import { programOf } from "../../definitions/transactions/programs.ts";
@@ -14,8 +17,14 @@ import type {
   RunStart,
 } from "../../runs/transactions/run-dependencies.ts";
 import type { RunState } from "../../runs/domain/run-state.ts";
+import { takeRules } from "./take-rules.ts";
 
-/** Subscribes runs to the events of their rules. Runs without rules cost no statement. @param runs that this transaction has written */
+/**
+ * Subscribes runs to the events of their rules. Runs without rules cost no statement, unless they can belong to a version that is not
+ * current.
+ *
+ * @param runs that this transaction has written
+ */
 export async function subscribeRuns(
   tx: Transaction,
   dependencies: RunDependencies,
@@ -25,9 +34,30 @@ export async function subscribeRuns(
     tx,
     runs.map(({ programId }) => programId),
   );
-  const own = runs.filter(
-    (run) => rulesOfRun("taken" in run ? run : {}, programOf(programs, run.programId)).length > 0,
+  // A new run has the program of the current version. If a canary continues it, it takes the canary's rules in this transaction. An emit
+  // stores no key for a rule that no run has, so a later sweep could not find the events in between.
+  const routed = runs.flatMap((run) =>
+    "input" in run &&
+    !("taken" in run) &&
+    programOf(programs, run.programId).isFunction === true &&
+    dependencies.hasOtherVersions(run.namespaceId)
+      ? run
+      : [],
   );
+  const states = new Map<string, Pick<RunState, "taken">>();
+  for (const some of Map.groupBy(routed, (run) => `${run.namespaceId} ${run.workflow}`).values()) {
+    const { namespaceId, workflow } = some[0] ?? assert.fail("a group has a member");
+    const changes = some.map(({ id }) => ({ runId: id, afterNumber: 0 }));
+    const name = { namespaceId, workflow };
+    const { changed } = await takeRules(tx, dependencies, name, changes, { isStart: true });
+    for (const { id, state } of changed) states.set(id, state);
+  }
+  const rulesOf = (run: (typeof runs)[number]): readonly EventRule[] =>
+    rulesOfRun(
+      states.get(run.id) ?? ("taken" in run ? run : {}),
+      programOf(programs, run.programId),
+    );
+  const own = runs.filter((run) => rulesOf(run).length > 0);
   if (own.length > 0)
     await resubscribeRuns(
       tx,
@@ -40,7 +70,7 @@ export async function subscribeRuns(
     "input" in run && run.eventsAfterMs !== undefined ? run : [],
   );
   for (const [namespaceId, some] of Map.groupBy(overtaken, (run) => run.namespaceId)) {
-    const rules = some.flatMap(({ programId }) => programOf(programs, programId).eventRules ?? []);
+    const rules = some.flatMap(rulesOf);
     // An emit takes this lock in shared mode. So it either commits before the search below, or finds the new run itself.
     await eventNameLock(tx, namespaceId, [...new Set(rules.map(({ event }) => event))]);
     for (const { id, eventsAfterMs = Infinity } of some)

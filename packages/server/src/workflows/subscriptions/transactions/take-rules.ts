@@ -1,7 +1,7 @@
 /**
  * Gives the live runs of a function the event rules of newly deployed code. That code continues the runs, so it may wait for a signal that
  * only its own `signalOn` sends. With their old rules, the runs would wait for ever. A run also takes rules here when it was moved to
- * another pinned version, or goes on after its end. The runs of graphs keep the rules of their programs.
+ * another pinned version, goes on after its end, or starts on a version that is not current. The runs of graphs keep the rules of their programs.
  *
  * `publishRules` records the rules and queues a sweep. `spreadRules` then changes the runs in batches, without waking them. An event
  * between the two is not lost: it stores a delivery with its key for each rule in use, and the run's batch finds that.
@@ -12,8 +12,14 @@ import type { Transaction } from "../../../db/transaction.ts";
 import { targetOf } from "../../../engine/deployments/domain/manifest.ts";
 import type { Labels } from "../../../engine/jobs/domain/worker-selector.ts";
 import { withCodeVersions } from "../../../engine/jobs/domain/code-versions.ts";
-import { declaredByWorkers } from "../../../engine/deployments/store/declared.ts";
+import { shareList, type ShareRow } from "../../../engine/deployments/store/choice.ts";
 import {
+  declaredByVersion,
+  declaredByWorkers,
+} from "../../../engine/deployments/store/declared.ts";
+import { markOf, versionOfRun } from "../../../engine/queues/domain/version-routing.ts";
+import {
+  lingeringRules,
   ruleId,
   rulesOf,
   rulesOfRun,
@@ -90,7 +96,11 @@ export async function rulesOfWorkers(
     { namespaceId, kind: "workflow", target: targetOf({ workflow }) },
     labels,
   );
-  return texts.flatMap((text) => {
+  return rulesIn(texts);
+}
+
+function rulesIn(declarations: readonly string[]): readonly (readonly EventRule[])[] {
+  return declarations.flatMap((text) => {
     const given: unknown = Reflect.get(Object(readJson(text)), "definition");
     return given === undefined ? [] : [rulesOf(readDefinition(given).definition)];
   });
@@ -121,21 +131,43 @@ interface Taken {
   readonly missed: ReadonlyMap<string, readonly string[]>;
 }
 
-/** Locks runs, and gives each the rules of the code that continues it: the code version of its pin, or else the current code. */
+/** Without `version`, no rules were ever published for the function. */
+type Code = Omit<store.CodeRules, "version"> & { readonly version?: number };
+
+/**
+ * Locks runs, and gives each the rules of the code that continues it: the code version of its pin, or else the version to which it is
+ * routed, or else the current code.
+ *
+ * @param options `isStart`: the runs are new, so those of the current code keep the rules of their programs
+ */
 export async function takeRules(
   tx: Transaction,
   dependencies: RunDependencies,
   name: store.FunctionName,
   changes: readonly store.RuleChange[],
+  { isStart = false } = {},
 ): Promise<Taken> {
   const movedAfter = new Map(changes.map(({ runId, afterNumber }) => [runId, afterNumber]));
   const rows = await runLock(tx, [...movedAfter.keys()]);
   const changed: Pick<RunRow, "id" | "state">[] = [];
   const keys = [];
-  for (const [pin, some] of Map.groupBy(rows, ({ state }) => state.function?.pin?.version)) {
-    const code = await (pin === undefined
-      ? store.codeRulesFind(tx, name)
-      : pinnedRules(tx, name, pin));
+  // The choices come from the database. With a stale cache, the sweep of a rollback would take the rules away from the runs that are kept.
+  const choices = await shareList(tx, name.namespaceId);
+  const current = (await store.codeRulesFind(tx, name)) ?? { rules: [], templates: {} };
+  const codeOf = async ({ state }: RunRow): Promise<Code | undefined> => {
+    const pin = state.function?.pin?.version;
+    if (pin !== undefined) return pinnedRules(tx, name, pin, current);
+    for (const choice of choices) {
+      const code = await routedRules(tx, name, { choice, shares: state.shares }, current);
+      if (code !== undefined) return code;
+    }
+    return isStart ? undefined : current;
+  };
+  const alike = Map.groupBy(rows, ({ state }) =>
+    JSON.stringify([state.function?.pin?.version, state.shares]),
+  );
+  for (const some of alike.values()) {
+    const code = some[0] && (await codeOf(some[0]));
     for (const row of some) {
       const { id: runId, state } = row;
       const next = code && (await rulesFor(tx, dependencies, row, code));
@@ -165,13 +197,16 @@ export async function takeRules(
 }
 
 /** The rules and keys that one run gets from this code. @returns undefined if the run keeps what it has */
-async function rulesFor(tx: Db, dependencies: RunDependencies, row: RunRow, code: store.CodeRules) {
+async function rulesFor(tx: Db, dependencies: RunDependencies, row: RunRow, code: Code) {
   const name = { namespaceId: row.namespace_id, workflow: row.workflow };
   const program = await dependencies.programs.get(tx, row.program_id);
   // A run on a later version than the code's has a definition that an operator has saved. Without this test, the code's rules would replace
   // that one's, and a `cancelOn` that the operator has added would not cancel the run.
-  if (program.isFunction !== true || (row.workflow_version ?? Infinity) > code.version)
-    return undefined;
+  const isEdited =
+    code.version === undefined
+      ? rulesOfRun({}, program).length > 0
+      : (row.workflow_version ?? Infinity) > code.version;
+  if (program.isFunction !== true || isEdited) return undefined;
   const hadIds = rulesOfRun(row.state, program).map((rule) => idOf(name, rule));
   if (
     hadIds.length === code.rules.length &&
@@ -211,20 +246,55 @@ async function pinnedRules(
   tx: Db,
   name: store.FunctionName,
   codeVersion: string,
-): Promise<store.CodeRules | undefined> {
+  current: Code,
+): Promise<Code | undefined> {
   const labels = withCodeVersions({}, { [name.workflow]: codeVersion });
   const lists = await rulesOfWorkers(tx, name, labels);
   const [rules] = lists;
   if (rules === undefined || new Set(lists.map((one) => JSON.stringify(one))).size > 1)
     return undefined;
   for (const rule of rules) await store.ruleEnsure(tx, name, rule);
-  const { version = 0 } = (await store.codeRulesFind(tx, name)) ?? {};
   const templates: Templates = {};
   for (const kind of TRIGGER_KINDS)
     templates[kind] = storedTemplates(
       await declaredByWorkers(tx, { ...name, kind, target: targetOf(name) }, labels),
     );
-  return { version, templates, rules: rules.map((rule) => ({ rule, afterNumber: 0 })) };
+  return { ...current, templates, rules: rules.map((rule) => ({ rule, afterNumber: 0 })) };
+}
+
+/**
+ * The rules of a run that belongs to a canary, or to a version that was aborted or rolled back. They come from the stored manifest, so a
+ * restart of that version's workers does not change them.
+ *
+ * @returns undefined if the run belongs to the application's current version, or if its version lacks the function
+ */
+async function routedRules(
+  tx: Db,
+  name: store.FunctionName,
+  { choice, shares = {} }: { readonly choice: ShareRow; readonly shares: Labels | undefined },
+  current: Code,
+): Promise<Code | undefined> {
+  const { source } = choice;
+  const version = versionOfRun({ ...choice, share: choice }, markOf(shares, source));
+  if (version === choice.current) return undefined;
+  const declared = (kind: "workflow" | (typeof TRIGGER_KINDS)[number]) =>
+    declaredByVersion(tx, { ...name, kind, target: targetOf(name) }, { source, version });
+  const [own] = rulesIn(await declared("workflow"));
+  if (own === undefined) return undefined;
+  for (const rule of own) await store.ruleEnsure(tx, name, rule);
+  const templates: Templates = {};
+  for (const kind of TRIGGER_KINDS) templates[kind] = storedTemplates(await declared(kind));
+  // A rule that this version only omits applies too, as in any rollout. Otherwise the run would get it as a lingering rule at the
+  // promotion, and be cancelled by an event from days before.
+  const inForce = current.rules.map(({ rule }) => rule);
+  const rules = [...own, ...lingeringRules(inForce, own, [inForce])].map(
+    (rule) =>
+      current.rules.find((one) => idOf(name, one.rule) === idOf(name, rule)) ?? {
+        rule,
+        afterNumber: 0,
+      },
+  );
+  return { ...current, templates, rules };
 }
 
 function idOf({ namespaceId, workflow }: store.FunctionName, rule: EventRule): string {
