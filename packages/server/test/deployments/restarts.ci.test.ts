@@ -4,6 +4,8 @@ import { describe, it, type TestContext } from "node:test";
 
 import { durable, task, type Client } from "@baton/sdk";
 
+import { eventPrune } from "../../src/app-events/store/app-event.ts";
+import type { Db } from "../../src/db/sql.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
 import { until } from "../until.ts";
 import { aNamespace } from "./a-namespace.ts";
@@ -200,6 +202,115 @@ describe("deployments", () => {
       assert.deepEqual(await missedOf(client), []);
     });
 
+    const lengthenGaps = () =>
+      baton.pool.query(
+        "update baton.app_subscription_gap set began_at = began_at - interval '1 hour'",
+      );
+
+    describe("of a task with two subscriptions", () => {
+      /** Version 1 is in force, and its ledger has only `oldEvents`. Even numbers are deposits. */
+      async function anAccount(t: TestContext, oldEvents: string[] = []) {
+        const { client, deploy } = aNamespace(baton, t);
+        const booked: number[] = [];
+        const run = (n: number) => void booked.push(n);
+        const code = (version: number, on: string[]) =>
+          versionOf(version, {
+            prune: true,
+            tasks: [
+              aTask("a"),
+              ...(on.length > 0 ? [aTask("ledger", { on, run, limits: [ORDER] })] : []),
+            ],
+          });
+        const start = () => deploy(code(2, ["deposit", "withdrawal"]));
+        await deploy(code(1, oldEvents));
+        await (await start()).drain();
+        const emit = async (...numbers: number[]) => {
+          for (const n of numbers) await client.emit(n % 2 === 0 ? "deposit" : "withdrawal", n);
+        };
+        const idOf = async (name: string) =>
+          (await client.appEvents.subscriptions()).find(({ event }) => event === name)?.id ?? "";
+        const untilBooked = async (count: number) => (
+          await until(() => booked.length >= count),
+          booked
+        );
+        return { client, start, emit, idOf, untilBooked };
+      }
+
+      /** Keeps a replay from delivering the stored events until `act` has returned. */
+      async function withSlowReplay(act: () => Promise<void>) {
+        const connection = await baton.pool.connect();
+        try {
+          await connection.query("begin; select from baton.app_event for update");
+          await act();
+        } finally {
+          await connection.query("rollback");
+          connection.release();
+        }
+      }
+
+      it("deliver them in the order of the events after a restart", async (t) => {
+        const { start, emit, untilBooked } = await anAccount(t);
+        const numbers = Array.from({ length: 50 }, (_, n) => n);
+        await emit(...numbers);
+
+        await start();
+
+        assert.deepEqual(await untilBooked(50), numbers);
+      });
+
+      for (const [other, oldEvents] of [
+        ["has missed nothing", []],
+        ["was never inactive", ["deposit"]],
+      ] as const)
+        it(`deliver them before new events of a subscription that ${other}`, async (t) => {
+          const { client, start, emit, untilBooked } = await anAccount(t, [...oldEvents]);
+          await emit(1, 3);
+
+          await withSlowReplay(async () => {
+            await start();
+            await emit(4, 5, 6);
+          });
+
+          assert.deepEqual(await untilBooked(5), [1, 3, 4, 5, 6]);
+          assert.deepEqual(await missedOf(client), []);
+        });
+
+      for (const [decision, expected] of [
+        ["replayMissed", [0, 1, 2, 3, 4, 5, 6]],
+        ["dismissMissed", [0, 2, 4, 5, 6]],
+      ] as const)
+        it(`start a requested replay after ${decision} of the other subscription`, async (t) => {
+          const { client, start, emit, idOf, untilBooked } = await anAccount(t);
+          await emit(0, 1, 2, 3);
+          await lengthenGaps();
+          await start();
+
+          await client.appEvents.replayMissed(await idOf("deposit"));
+          const listed = await missedOf(client);
+          await withSlowReplay(async () => {
+            await client.appEvents[decision](await idOf("withdrawal"));
+            await emit(4, 5, 6);
+          });
+
+          assert.deepEqual(await untilBooked(expected.length), expected);
+          assert.match(listed.map(({ detail }) => detail).join(), /Its replay starts when/);
+          assert.deepEqual(await missedOf(client), []);
+        });
+
+      it("deliver them after a restart while the other subscription's stay listed", async (t) => {
+        const { client, start, emit, untilBooked } = await anAccount(t);
+        await emit(1);
+        await lengthenGaps();
+        await (await start()).drain();
+        await emit(2);
+
+        await start();
+
+        assert.deepEqual(await untilBooked(1), [2]);
+        assert.equal((await missedOf(client)).length, 1);
+      });
+    });
+
     it("start a function for each, and apply the cancel that came after its event", async (t) => {
       const { client, deploy } = aNamespace(baton, t);
       const cancelOn = { event: "cancelled", key: "${payload}", runKey: "${input}" };
@@ -223,6 +334,56 @@ describe("deployments", () => {
           .toSorted()
           .join();
       await until(async () => (await states()) === "cancelled,succeeded");
+    });
+
+    describe("with a later cancel", () => {
+      const db: Db = {
+        query: async (statement) => {
+          const { text, values } = statement.compile();
+          return (await baton.pool.query(text, [...values])).rows;
+        },
+      };
+
+      /** An order is placed and cancelled during a long gap. */
+      async function aCancelledOrder(t: TestContext) {
+        const { client, deploy } = aNamespace(baton, t);
+        const cancelOn = { event: "cancelled", key: "${payload}", runKey: "${input}" };
+        const run = (n: number) => Promise.resolve(n);
+        const workflows = [durable({ name: "ship", on: "placed", cancelOn, run })];
+        const start = () => deploy(versionOf(2, { prune: true, workflows }));
+        await deploy(versionOf(1, { prune: true }));
+        await (await start()).drain();
+        await client.emit("placed", 1);
+        const cancel = await client.emit("cancelled", 1);
+        await lengthenGaps();
+        return { client, start, cancel };
+      }
+
+      it("apply the cancel in a replay after the retention", async (t) => {
+        const { client, start } = await aCancelledOrder(t);
+        await start();
+        const [{ id = "" } = {}] = await missedOf(client);
+        await eventPrune(db, 0, 1_000);
+
+        await client.appEvents.replayMissed(id);
+
+        const runs = () => Array.fromAsync(client.runs.list());
+        await until(async () => (await runs()).length > 0);
+        const [run] = await runs();
+        assert.equal((await client.runs.wait(run?.id ?? "")).state, "cancelled");
+      });
+
+      it("keep the cancel from deletion until they are dismissed", async (t) => {
+        const { client, start, cancel } = await aCancelledOrder(t);
+        const deleteCancel = () => client.appEvents.delete("cancelled", cancel.id);
+        await assert.rejects(deleteCancel(), { code: "change_refused" });
+        await start();
+        const [{ id = "" } = {}] = await missedOf(client);
+
+        await client.appEvents.dismissMissed(id);
+
+        await deleteCancel();
+      });
     });
 
     it("cancel and signal the live runs whose rules a restart has displaced", async (t) => {
@@ -261,9 +422,7 @@ describe("deployments", () => {
       const { client, first, start, untilBooked } = await aLedger(t);
       await first.drain();
       await client.emit("placed", 1);
-      await baton.pool.query(
-        "update baton.app_subscription_gap set began_at = began_at - interval '1 hour'",
-      );
+      await lengthenGaps();
       await start();
       await client.emit("placed", 2);
       await untilBooked(1);

@@ -160,7 +160,7 @@ export class Emits {
 
   #subscribersOf({ namespaceId, name }: NamedEvent): Promise<Subscribers> {
     const { db, lanes } = this.#parts;
-    // While an ordered task gets the events that it has missed, a new event must queue behind those.
+    // While an ordered task gets the events that any of its subscriptions has missed, a new event must queue behind those.
     const mustWait = ({
       isCatchingUp,
       definition,

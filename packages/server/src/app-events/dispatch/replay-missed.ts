@@ -1,4 +1,4 @@
-/** Delivers the events that a subscription has missed while it was inactive, the oldest first. */
+/** Delivers the events that the subscriptions of a task or workflow have missed while they were inactive, the oldest first. */
 import type { Database } from "../../db/db.ts";
 import type { DueWork } from "../../engine/background/dispatch/due-batches.ts";
 import { NO_EFFECTS } from "../../engine/jobs/transactions/effects.ts";
@@ -7,7 +7,7 @@ import { gapNextReplays, missedFirst } from "../store/gap.ts";
 import { subscribersOf } from "../store/subscription.ts";
 import { deliverMissed } from "../transactions/retry.ts";
 import type { EmitParts } from "./emits.ts";
-import { withStartsOfAll } from "./plan-starts.ts";
+import { withStartsOfAll, type Plan } from "./plan-starts.ts";
 
 /** How many missed events one transaction delivers. The transaction holds all their payloads in memory. */
 const EVENTS_MAX = 20;
@@ -32,16 +32,25 @@ async function replayFirst(
   namespaceId: number,
   id: string,
 ): Promise<void> {
-  const first = await missedFirst(db, id, EVENTS_MAX);
-  if (first === undefined) return;
-  const { numbers } = first;
-  const subscribers = await subscribersOf(db, namespaceId, first.event);
-  const subscriptions = subscribers.subscriptions.filter((one) => one.id === id);
-  if (subscriptions.length === 0) return;
-  const events = await eventRead(db, numbers);
-  const plans = events.map((event) => ({ event, subscriptions, isLate: true }));
+  const missed = await missedFirst(db, id, EVENTS_MAX);
+  const events = await eventRead(
+    db,
+    missed.map(({ number }) => number),
+  );
+  const byName = new Map<string, Plan["subscriptions"]>();
+  for (const name of new Set(events.map((event) => event.name))) {
+    const { subscriptions } = await subscribersOf(db, namespaceId, name);
+    const own = subscriptions.filter((one) => missed.some((row) => row.subscriptionId === one.id));
+    if (own.length === 0) return;
+    byName.set(name, own);
+  }
+  const plans = events.map((event) => ({
+    event,
+    subscriptions: byName.get(event.name) ?? [],
+    isLate: true,
+  }));
   await withStartsOfAll(parts, plans, (planned) => {
     const late = events.map((event, index) => ({ event, starts: planned[index] ?? [] }));
-    return db.transaction((tx) => deliverMissed(tx, parts, { id, numbers }, late));
+    return db.transaction((tx) => deliverMissed(tx, parts, missed, late));
   });
 }

@@ -38,7 +38,7 @@ export const EVENT_DELETIONS = {
         db.transaction((tx) => deleteEvents(tx, [event.uuid], address)),
       );
       if (kept.length === 0) return;
-      const message = `Cannot delete the app event ${show(name)} with the id ${show(id)}: a delivery, or work that has not succeeded, still needs it. Retry or dismiss its deliveries, and delete that work first.`;
+      const message = `Cannot delete the app event ${show(name)} with the id ${show(id)}: a delivery, a replay of missed events, or work that has not succeeded, still needs it. Retry or dismiss its deliveries, replay or dismiss the missed events, and delete that work first.`;
       throw new AppError("change_refused", message, { reason: "event_needed" });
     },
   }),

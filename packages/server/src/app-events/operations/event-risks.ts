@@ -1,6 +1,6 @@
 /** The sources of risks about app events. */
 import { COUNT_MAX } from "../../base/limits.ts";
-import { workflowOfTarget } from "../../engine/deployments/domain/manifest.ts";
+import { targetText, workflowOfTarget } from "../../engine/deployments/domain/manifest.ts";
 import { gapsUndecided } from "../store/gap.ts";
 import type { RiskSource } from "../../engine/risks/dispatch/risk-reader.ts";
 import { rowSource } from "../../engine/risks/dispatch/row-source.ts";
@@ -28,24 +28,31 @@ export const EVENT_RISKS: readonly RiskSource[] = [
     ...row,
     repairs: [removal("app-events unsubscribe", row.id)],
   })),
-  rowSource("app_events_missed", gapsUndecided, ({ target, count, replacement, ...row }) => ({
-    ...row,
-    name: `${workflowOfTarget(target) ?? target} on ${row.event}`,
-    detail:
-      `It has missed ${count >= COUNT_MAX ? "at least " : ""}${count} ${count === 1 ? "event" : "events"}.` +
-      (replacement === null
-        ? ""
-        : ` The ${replacement} was active in its place, and may have done the same work.`),
-    repairs: [
-      { summary: "Deliver the missed events", name: "app-events replay", operands: [row.id] },
-      {
-        summary: "Give them up",
-        name: "app-events replay",
-        operands: [row.id],
-        flags: { dismiss: true },
-      },
-    ],
-  })),
+  rowSource(
+    "app_events_missed",
+    gapsUndecided,
+    ({ target, count, replacement, isRequested, ...row }) => ({
+      ...row,
+      name: `${workflowOfTarget(target) ?? target} on ${row.event}`,
+      detail:
+        `It has missed ${count >= COUNT_MAX ? "at least " : ""}${count} ${count === 1 ? "event" : "events"}.` +
+        (replacement === null
+          ? ""
+          : ` The ${replacement} was active in its place, and may have done the same work.`) +
+        (isRequested
+          ? ` Its replay starts when you have replayed or dismissed the missed events of the other subscriptions of ${targetText(target)}.`
+          : ""),
+      repairs: [
+        { summary: "Deliver the missed events", name: "app-events replay", operands: [row.id] },
+        {
+          summary: "Give them up",
+          name: "app-events replay",
+          operands: [row.id],
+          flags: { dismiss: true },
+        },
+      ],
+    }),
+  ),
   {
     kinds: ["run_unsubscribed"],
     explains: ["run"],

@@ -5,7 +5,7 @@ import { IN_NAMESPACE, itself, operation } from "../../base/operation.ts";
 import { withRetry } from "../../db/retry.ts";
 import type { EngineContext } from "../../engine/context.ts";
 import type { DeliveryParts } from "../transactions/deliver.ts";
-import { gapSettle } from "../store/gap.ts";
+import { settleGap } from "../transactions/change-subscriptions.ts";
 import { subscriptionList } from "../store/subscription.ts";
 
 type Context = EngineContext & Pick<DeliveryParts, "runs">;
@@ -19,7 +19,7 @@ const OF_SUBSCRIPTION = {
 } as const;
 
 export const MISSED_EVENTS = {
-  /** Delivers them in the background, the oldest first. */
+  /** Delivers them in the background, the oldest first, once no other subscription of the target has listed events. */
   appSubscriptionReplay: operation({
     ...OF_SUBSCRIPTION,
     run: (context: Context, id: string) => settle(context, id, "replay"),
@@ -41,7 +41,7 @@ async function settle(
       "subscription_not_found",
       `Subscription ${show(id)} not found. If it is inactive, first deploy code that declares it.`,
     );
-  const eventCount = await withRetry(db, () => gapSettle(db, namespaceId, id, action));
+  const eventCount = await withRetry(db, () => settleGap(db, namespaceId, id, action));
   runs.wakeDeliveries();
   return { eventCount };
 }

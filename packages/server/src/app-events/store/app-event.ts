@@ -3,7 +3,7 @@ import { BatchColumns, nameFor } from "../../db/batch-columns.ts";
 import { queryViews, sql, type Db } from "../../db/sql.ts";
 import type { AppEventFilter, AppEventView } from "../domain/app-event.ts";
 import type { NamedEvent, StoredEvent } from "../domain/delivery.ts";
-import { isMissed } from "./gap.ts";
+import { isMissed, neededByReplays } from "./gap.ts";
 
 const columns = sql`number, uuid, namespace_id as "namespaceId", name, id, emitted_by as "emittedBy", trace_parent as "traceParent", payload, tags, started_by as "startedBy"`;
 
@@ -169,17 +169,22 @@ const mayBeMappedAgain = sql`exists (
                select state::text from baton.run_finished where id = sent.run_id and outcome <> 'succeeded') as work(marks)
    where strpos(marks, old.uuid::text) > 0)`;
 
-/** A common table expression for {@link isUnneeded}. */
+/**
+ * A common table expression for {@link isUnneeded}. A run whose start is quarantined or missed can start much later. If the events that
+ * cancel or signal it had expired by then, it would ship a cancelled order.
+ */
 export const needed = sql`needed as materialized (
-      select rule.namespace_id, rule.event, min(event_number) as after_number
-        from baton.app_delivery as delivery
-        join baton.app_event on app_event.number = event_number
-        join baton.run_rule as rule on rule.namespace_id = app_event.namespace_id and rule.workflow = delivery.workflow
-       where state = 'quarantined' and action = 'start'
-       group by rule.namespace_id, rule.event
+      select namespace_id, event, min(event_number) as after_number
+        from (select rule.namespace_id, rule.event, event_number
+                from baton.app_delivery as delivery
+                join baton.app_event on app_event.number = event_number
+                join baton.run_rule as rule on rule.namespace_id = app_event.namespace_id and rule.workflow = delivery.workflow
+               where state = 'quarantined' and action = 'start'
+               union all ${neededByReplays}) as late
+       group by namespace_id, event
     )`;
 
-/** Of the event `old`. Events with open deliveries are needed, those whose work may need its input made again, and those that the retry of an earlier start or run needs. */
+/** Of the event `old`. Events with open deliveries are needed, those whose work may need its input made again, and those that the retry or replay of an earlier start or run needs. */
 export const isUnneeded = sql`not exists (select from baton.app_delivery where event_number = old.number and state in ('pending', 'quarantined'))
                   and not exists (select from baton.app_delivery as sent
                                    where event_number = old.number and state = 'delivered' and action = 'start' and ${mayBeMappedAgain})

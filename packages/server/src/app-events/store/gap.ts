@@ -4,17 +4,45 @@ import { isAmong, type Among, type DueItem } from "../../db/among.ts";
 import { bigintArray, uuidArray } from "../../db/array-parameter.ts";
 import { queryViews, sql, type Db, type Statement } from "../../db/sql.ts";
 import { RESTART_MS_MAX, type Inactive } from "../../engine/deployments/domain/manifest.ts";
+import { FUNCTION_TASK_PREFIX } from "../../engine/jobs/domain/job.ts";
 import { FOUND_MAX, type RiskQuery } from "../../engine/risks/domain/risk-list.ts";
 import { isAsked, namespaceName, type RiskRow } from "../../engine/risks/store/risk.ts";
 import type { Deactivation, HeldGap } from "../domain/gap.ts";
 
 const LISTED_MAX = 1_000;
 
-// The next three are about a row of `app_subscription_gap as gap`.
+// The next seven are about a row of `app_subscription_gap as gap`.
 export const isInactive: Statement = sql`not exists (select from baton.app_subscription as active where active.id = gap.subscription_id)`;
 /** The `event_number` of each missed event that is neither delivered nor dismissed. */
 const missed = sql`select event_number from baton.app_missed where subscription_id = gap.subscription_id and event_number > gap.dismissed_up_to`;
-export const isCatchingUp: Statement = sql`(gap.is_replaying and not (${isInactive}) and exists (${missed}))`;
+const hasMissed = sql`(not (${isInactive}) and exists (${missed}))`;
+/**
+ * A replay that an operator has asked for waits while another subscription of the target has listed events. Starting at once would put
+ * every deposit before the first withdrawal, and including the withdrawals would deliver events that the operator may want to dismiss.
+ */
+const mayReplay = sql`(gap.is_replaying and (gap.may_be_restart or not ${anyOfTarget(sql`not gap.is_replaying and ${hasMissed}`)}))`;
+export const isCatchingUp: Statement = sql`(${mayReplay} and ${hasMissed})`;
+const isTargetCatchingUp = anyOfTarget(isCatchingUp);
+/** A new event that is recorded as missed would be delivered in its order by a replay in progress. See {@link gapJoinReplays}. */
+export const isInReplay: Statement = sql`(${mayReplay} and ${isTargetCatchingUp})`;
+
+/** The condition that `gap`, or another gap of its task or workflow, meets `condition`. */
+function anyOfTarget(condition: Statement): Statement {
+  return sql`exists (
+    select from (values (gap.namespace_id, gap.target)) as outer_gap(namespace_id, target)
+      join baton.app_subscription_gap as gap using (namespace_id, target)
+     where ${condition})`;
+}
+
+/**
+ * Selects `namespace_id`, `event` and `event_number`: the events after that number could cancel or signal a run that a replay starts.
+ * An inactive subscription does not keep its own events. They would keep each other, and expire only one at a time.
+ */
+export const neededByReplays: Statement = sql`
+    select rule.namespace_id, rule.event, (${missed} order by event_number limit 1) as event_number
+      from baton.app_subscription_gap as gap
+      join baton.run_rule as rule on rule.namespace_id = gap.namespace_id and ${FUNCTION_TASK_PREFIX}::text || rule.workflow = gap.target
+     where rule.event <> gap.event or not (${isInactive})`;
 
 /** The condition that an active subscription has missed this event, and has neither received nor dismissed it. */
 export function isMissed(eventNumber: Statement): Statement {
@@ -67,6 +95,22 @@ export async function gapEnd(tx: Db, ids: readonly string[]): Promise<void> {
     update baton.app_subscription set applies_when_full = ended.applies_when_full from ended where id = subscription_id`);
 }
 
+/**
+ * While a task catches up on one subscription, new events of its other subscriptions may have to wait too. They wait as missed events,
+ * which only a replaying gap delivers, so this gives each of those subscriptions one. It leaves out a subscription with listed events,
+ * because a replay would deliver those too. The new gaps count as restarts, which wait for no operator.
+ */
+export async function gapJoinReplays(tx: Db, namespaceId: number): Promise<void> {
+  await tx.query(sql`
+    insert into baton.app_subscription_gap (subscription_id, namespace_id, event, target, applies_when_full, may_be_restart, is_replaying, ended_at)
+    select id, namespace_id, event, definition ->> 'task', applies_when_full, true, true, baton.clock()
+      from baton.app_subscription as own
+     where namespace_id = ${namespaceId}
+       and definition ->> 'task' in (select target from baton.app_subscription_gap as gap where namespace_id = ${namespaceId} and ${isCatchingUp})
+       and not exists (select from baton.app_subscription_gap as gap where subscription_id = own.id and exists (${missed}))
+        on conflict (subscription_id) do update set may_be_restart = true, is_replaying = true, ended_at = excluded.ended_at`);
+}
+
 /** With its missed events. @returns whether it existed */
 export async function gapDelete(tx: Db, namespaceId: number, id: string): Promise<boolean> {
   const rows = await tx.query(sql`
@@ -98,7 +142,7 @@ export async function gapSettle(
 ): Promise<number> {
   const change =
     action === "replay"
-      ? sql`is_replaying = true`
+      ? sql`is_replaying = true, may_be_restart = may_be_restart and is_replaying`
       : sql`is_replaying = false, dismissed_up_to = coalesce((select max(event_number) from (${missed}) as own), dismissed_up_to)`;
   const [row] = await db.query<{ readonly count: number }>(sql`
     with settled as (
@@ -137,30 +181,39 @@ export function gapNextReplays(
      limit ${limit}`);
 }
 
-/** The oldest events that a subscription has missed and still waits for. */
-export async function missedFirst(
-  db: Db,
-  id: string,
-  limit: number,
-): Promise<{ readonly event: string; readonly numbers: readonly number[] } | undefined> {
-  const [row] = await db.query<{ readonly event: string; readonly numbers: number[] }>(sql`
-    select event, to_json(array(${missed} order by event_number limit ${limit})) as numbers
-      from baton.app_subscription_gap as gap
-     where subscription_id = ${id}`);
-  return row;
+export interface MissedEvent {
+  readonly subscriptionId: string;
+  readonly number: number;
 }
 
-/** Locks the gap, so that servers deliver its events one after the other. @returns those of the numbers that this transaction must deliver */
+/** The oldest events that are being replayed to the task or workflow of a subscription, across all its subscriptions. */
+export function missedFirst(db: Db, id: string, limit: number): Promise<readonly MissedEvent[]> {
+  return db.query(sql`
+    select subscription_id as "subscriptionId", event_number as number
+      from baton.app_subscription_gap as gap, lateral (${missed} order by event_number limit ${limit}) as own
+     where (namespace_id, target) = (select namespace_id, target from baton.app_subscription_gap where subscription_id = ${id})
+       and ${isCatchingUp}
+     order by event_number
+     limit ${limit}`);
+}
+
+/** Locks the gaps, so that servers deliver their events one after the other. @returns the numbers of the events that this transaction must deliver */
 export async function missedTake(
   tx: Db,
-  id: string,
-  numbers: readonly number[],
+  events: readonly MissedEvent[],
 ): Promise<readonly number[]> {
+  const ids = uuidArray(events.map((one) => one.subscriptionId));
   const rows = await tx.query<{ readonly number: number }>(sql`
+    with gap as materialized (
+      select subscription_id, dismissed_up_to from baton.app_subscription_gap
+       where subscription_id = any(${ids}::uuid[]) and is_replaying
+       order by subscription_id
+         for update
+    )
     delete from baton.app_missed
-     where event_number = any(${bigintArray(numbers)}::bigint[])
-       and subscription_id = (select subscription_id from baton.app_subscription_gap where subscription_id = ${id} and is_replaying for update)
-    returning event_number as number`);
+     using gap join unnest(${ids}::uuid[], ${bigintArray(events.map((one) => one.number))}::bigint[]) as given(id, number) on id = gap.subscription_id
+     where app_missed.subscription_id = id and event_number = number and number > dismissed_up_to
+    returning number`);
   return rows.map(({ number }) => number);
 }
 
@@ -182,13 +235,15 @@ export function gapsUndecided(
   readonly (RiskRow<"id" | "event" | "target"> & {
     readonly count: number;
     readonly replacement: string | null;
+    /** Its replay was asked for, and waits for the decision about another subscription. */
+    readonly isRequested: boolean;
   })[]
 > {
   return db.query(sql`
-    select ${namespaceName}, subscription_id as id, event, target, replacement, began_at as since,
+    select ${namespaceName}, subscription_id as id, event, target, replacement, began_at as since, is_replaying as "isRequested",
            (select count(*) from (${missed} limit ${COUNT_MAX}) as own) as count
       from baton.app_subscription_gap as gap
-     where not is_replaying and not (${isInactive}) and exists (${missed}) and ${isAsked(query)}
+     where not ${mayReplay} and ${hasMissed} and ${isAsked(query)}
      limit ${FOUND_MAX}`);
 }
 
@@ -196,7 +251,8 @@ export function gapsUndecided(
 export async function gapPrune(db: Db, limit: number): Promise<number> {
   // An emit that began during the gap can record its event a little after the end, so an ended gap stays for a day.
   const isOver = sql`case when ${isInactive} then began_at < baton.clock() - ${INACTIVE_DAYS}::integer * interval '24 hours'
-                          else coalesce(ended_at, began_at) < baton.clock() - interval '24 hours' and not exists (${missed}) end`;
+                          else coalesce(ended_at, began_at) < baton.clock() - interval '24 hours' and not exists (${missed})
+                               and not ${isTargetCatchingUp} end`;
   const rows = await db.query(sql`
     with expired as (select subscription_id from baton.app_subscription_gap as gap where ${isOver}),
     events as (

@@ -5,7 +5,7 @@ import { queryViews, sql, type Db } from "../../db/sql.ts";
 import { isDisplaced } from "../../workflows/subscriptions/store/rule-change.ts";
 import type { RuleRow } from "../../workflows/subscriptions/store/run-subscription.ts";
 import { type Subscription, declaredTemplate } from "../domain/subscription.ts";
-import { isCatchingUp, isInactive } from "./gap.ts";
+import { isInactive, isInReplay } from "./gap.ts";
 
 /** Whether a row of `run_rule` belongs to the latest version of its workflow. */
 export const isLatestRule = sql`(
@@ -39,7 +39,7 @@ interface Subscriber extends Pick<
   readonly workflowVersion: number | null;
   /** See {@link declaredTemplate}. */
   readonly template?: string | undefined;
-  /** The events that it has missed are being delivered. */
+  /** Missed events are being delivered to its task or workflow, and its new events can queue behind them. */
   readonly isCatchingUp: boolean;
 }
 
@@ -60,7 +60,7 @@ export async function subscribersOf(
   const version = sql`coalesce(bound_version, (
     select max(version) from baton.workflow
      where workflow.namespace_id = app_subscription.namespace_id and name = app_subscription.definition ->> 'workflow'))`;
-  const catchesUp = sql`exists (select from baton.app_subscription_gap as gap where subscription_id = app_subscription.id and ${isCatchingUp})`;
+  const catchesUp = sql`exists (select from baton.app_subscription_gap as gap where subscription_id = app_subscription.id and ${isInReplay})`;
   const [row] = await db.query<Subscribers>(
     sql`
     select coalesce(json_agg(json_build_object('id', id, 'definition', definition, 'hashes', source_hashes,

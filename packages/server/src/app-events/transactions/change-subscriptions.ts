@@ -8,7 +8,7 @@ import { workflowFind } from "../../workflows/definitions/store/workflow.ts";
 import { putWorkflow } from "../../workflows/deployments/transactions/put-workflow.ts";
 import type { Deactivation, HeldGap } from "../domain/gap.ts";
 import type { Subscription } from "../domain/subscription.ts";
-import { gapBegin, gapDelete, gapEnd, gapHold } from "../store/gap.ts";
+import { gapBegin, gapDelete, gapEnd, gapHold, gapJoinReplays, gapSettle } from "../store/gap.ts";
 import {
   ruleList,
   subscriptionDelete,
@@ -61,15 +61,30 @@ export function changeSubscriptions<Changes extends SubscriptionChanges>(
       );
     if (deactivated.length > 0) await gapBegin(tx, namespaceId, deactivated);
     if (held.length > 0) await gapHold(tx, namespaceId, held);
-    if (changed.length === 0) return changes;
-    await subscriptionPut(tx, namespaceId, changed);
+    if (changed.length > 0) await subscriptionPut(tx, namespaceId, changed);
     const added = changed.filter(({ id }) => !stored.some((one) => one.id === id));
     if (added.length > 0)
       await gapEnd(
         tx,
         added.map(({ id }) => id),
       );
+    if (added.length + deactivated.length > 0) await gapJoinReplays(tx, namespaceId);
     return changes;
+  });
+}
+
+/** Replays or dismisses the missed events of a subscription. Either can start a replay that has waited for this decision. @returns how many events */
+export function settleGap(
+  db: Database,
+  namespaceId: number,
+  id: string,
+  action: "replay" | "dismiss",
+): Promise<number> {
+  return db.transaction(async (tx) => {
+    await eventNameLock(tx, namespaceId, LOCK);
+    const eventCount = await gapSettle(tx, namespaceId, id, action);
+    await gapJoinReplays(tx, namespaceId);
+    return eventCount;
   });
 }
 
@@ -87,7 +102,9 @@ export async function deleteSubscription(db: Database, scope: Scope, id: string)
     return db.transaction(async (tx) => {
       await eventNameLock(tx, namespaceId, LOCK);
       const hadGap = await gapDelete(tx, namespaceId, id);
-      return (await subscriptionDelete(tx, namespaceId, id)) || hadGap;
+      const wasActive = await subscriptionDelete(tx, namespaceId, id);
+      await gapJoinReplays(tx, namespaceId);
+      return wasActive || hadGap;
     });
   const { name, version, definition } = latest;
   const others = rulesOf(definition).filter((one) => ruleId(namespaceId, name, one) !== id);

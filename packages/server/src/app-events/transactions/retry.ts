@@ -23,7 +23,7 @@ import {
   eventLockUntaken,
 } from "../store/app-event.ts";
 import * as store from "../store/delivery.ts";
-import { missedDelete, missedTake } from "../store/gap.ts";
+import { missedDelete, missedTake, type MissedEvent } from "../store/gap.ts";
 import { startEach, type Start, type StartParts, holdTurn } from "./deliver-starts.ts";
 import { deliverPending, INLINE_RUNS_MAX, type DeliveryParts } from "./deliver.ts";
 import { ruleListInUse } from "../store/subscription.ts";
@@ -92,19 +92,22 @@ export async function replayEvent<Job>(
 }
 
 /**
- * Delivers events that one subscription has missed. Safe to repeat, also on several servers at once.
+ * Delivers events that one task or workflow has missed. Safe to repeat, also on several servers at once.
  *
- * @param gap the id of the subscription, and the numbers of its events. An event that has expired has no entry in `late`
+ * @param late has no entry for an event that has expired
  */
 export async function deliverMissed<Job>(
   tx: Transaction,
   parts: StartParts<Job>,
-  gap: { readonly id: string; readonly numbers: readonly number[] },
+  missed: readonly MissedEvent[],
   late: readonly { readonly event: StoredEvent; readonly starts: readonly Start<Job>[] }[],
 ): Promise<void> {
   // First, as in `replayEvent`. Both would otherwise deliver an event that nothing has taken, or deadlock.
-  await eventLock(tx, gap.numbers);
-  const taken = await missedTake(tx, gap.id, gap.numbers);
+  await eventLock(
+    tx,
+    missed.map(({ number }) => number),
+  );
+  const taken = await missedTake(tx, missed);
   for (const { event, starts } of late)
     if (taken.includes(event.number)) await deliverLate(tx, parts, event, starts);
 }
