@@ -193,13 +193,45 @@ describe("the keys of jobs", () => {
     assert.deepEqual([firstsOf(jobs), await countOf(task)], [[0, 0], 1]);
   });
 
-  it("frees the idempotency key of a job that a unique key of its bulk has kept out", async () => {
-    const task = await baton.aTask();
-    const options = { uniqueKey: "freed", idempotencyKey: "second" };
-    const [first] = await bulk(task, [{ uniqueKey: "freed" }, options, options], () => 1);
-    await first?.cancel();
+  for (const isInBulk of [false, true])
+    it(`answers a repeated submit with the job that its unique key found (in one bulk: ${isInBulk})`, async () => {
+      const task = await baton.aTask();
+      const options = { uniqueKey: "found", idempotencyKey: task.name };
+      const [first] = await bulk(
+        task,
+        [{ uniqueKey: "found" }, ...(isInBulk ? [options] : [])],
+        () => 1,
+      );
+      await baton.client.enqueue(task, 1, options);
+      await first?.cancel();
 
-    assert.equal((await baton.client.enqueue(task, 1, options)).isDuplicate, false);
+      const again = await baton.client.enqueue(task, 1, options);
+
+      assert.deepEqual([again.id, again.isDuplicate, await countOf(task)], [first?.id, true, 1]);
+    });
+
+  it("refuses a submit whose unique key belongs to a job that is being cancelled", async () => {
+    const [started, stopped] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const task = defineTask({
+      name: "slow-to-stop",
+      run: async (_input: number, ctx) => {
+        started.resolve();
+        await stopped.promise;
+        ctx.signal.throwIfAborted();
+      },
+    });
+    const worker = await baton.worker({ tasks: [task] });
+    const wrong = await baton.client.enqueue(task, 1, { uniqueKey: "order" });
+    await started.promise;
+    await wrong.cancel();
+    const replace = () => baton.client.enqueue(task, 2, { uniqueKey: "order" });
+
+    const refusal = await replace().catch(String).finally(stopped.resolve);
+
+    assert.match(JSON.stringify(refusal), /is being cancelled/);
+    await wrong.result().catch(String);
+    assert.equal((await replace()).isDuplicate, false);
+    await worker.stop();
   });
 
   it("gives a debounced job the last input of its bulk, also when a commit is lost", async () => {

@@ -63,7 +63,10 @@ function refusal(job: CheckedJob, result: AdmissionRefusal): AppError {
         ))
     : new AppError(
         "unique_conflict",
-        `The unique key ${JSON.stringify(job.keyed?.uniqueKey)} is held by ${jobId === undefined ? holder : `unfinished ${holder}`}.`,
+        `The unique key ${JSON.stringify(job.keyed?.uniqueKey)} is held by ${jobId === undefined ? holder : `unfinished ${holder}`}.` +
+          (result.isStopping === true
+            ? " That job is being cancelled. Submit again when it has ended."
+            : ""),
         details,
       );
 }

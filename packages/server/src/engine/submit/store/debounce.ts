@@ -172,7 +172,7 @@ export function jobReplace(
 }
 
 /**
- * Points idempotency keys that this transaction has claimed at the holders that their calls have replaced. Otherwise a repeated call
+ * Points idempotency keys that this transaction has claimed at the jobs that their calls have found. Otherwise a repeated call
  * would get the id of a job that was never inserted.
  */
 export async function idempotencyRedirect(

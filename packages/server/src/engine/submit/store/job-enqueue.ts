@@ -51,12 +51,15 @@ export interface UniqueHolder extends PresentJob {
   readonly unique_key: string;
   readonly unique_task: string;
   readonly is_unique_in_namespace: boolean;
+  readonly is_stopping: boolean;
 }
 
 /** The live jobs that have taken these unique keys. A key has at most one for each task, and at most one for the whole namespace. */
 export function jobByUniqueKey(db: Db, keys: readonly string[]): Promise<readonly UniqueHolder[]> {
   return db.query(sql`
-    select id, state, unique_key, unique_task, is_unique_in_namespace from baton.job where unique_key = any(${keys}::text[])`);
+    select id, state, unique_key, unique_task, is_unique_in_namespace, cancel_requested_at is not null as is_stopping
+      from baton.job
+     where unique_key = any(${keys}::text[])`);
 }
 
 export interface IdempotencyClaim extends Fingerprints, GivenKey {

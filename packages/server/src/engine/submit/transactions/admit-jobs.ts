@@ -27,7 +27,7 @@ import {
   claimKeys,
   describeHolders,
   insertUnlessTaken,
-  releaseKeys,
+  settleKeys,
   type KeyOptions,
 } from "./job-keys.ts";
 import { acceptPresent, refuseOvertaken, untilNotOvertaken } from "./repeats.ts";
@@ -36,7 +36,6 @@ import {
   followIdempotent,
   followRivals,
   NO_FOLLOWERS,
-  redirectFollowers,
   refuseBehindCancelled,
   type Followers,
 } from "./repeated-keys.ts";
@@ -235,14 +234,11 @@ async function insertContested(
   if (isRepeat === true) await refuseOvertaken(tx, candidates, verdicts);
 
   const isAccepted = ({ job }: Candidate): boolean => verdicts.get(job.id)?.kind === "accepted";
-  await releaseKeys(tx, namespaceId, [
-    ...unreplaced.filter((one) => !isAccepted(one)),
-    ...followers.keys().filter(({ debounce }) => debounce === undefined),
-  ]);
   // The leader of a copy can itself be a follower, so followers come first.
   answerFollowers(followers, verdicts);
   answerFollowers(copies, verdicts);
-  await redirectFollowers(tx, namespaceId, followers, verdicts);
+  const keptOut = [...unreplaced.filter((one) => !isAccepted(one)), ...followers.keys()];
+  await settleKeys(tx, namespaceId, keptOut, verdicts);
   const accepted = fresh.filter(isAccepted);
   const cappedIds = accepted.flatMap(({ job }) => (job.extra?.caps === undefined ? [] : job.id));
   const { endedIds, effects } = await settleCapped(tx, caps, new Set(cappedIds));

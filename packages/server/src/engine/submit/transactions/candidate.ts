@@ -17,7 +17,11 @@ export interface Candidate<Job extends NewJob = NewJob> extends Submitter {
 /** Why admission has not accepted a new job. */
 export type AdmissionRefusal =
   /** Without an id when the holder is unknown, or not for the caller to see. */
-  | { readonly kind: "idempotency_conflict" | "unique_conflict"; readonly jobId?: string }
+  | {
+      readonly kind: "idempotency_conflict" | "unique_conflict";
+      readonly jobId?: string;
+      readonly isStopping?: boolean;
+    }
   | { readonly kind: "limit_reached"; readonly message: string };
 
 export type AdmissionVerdict =

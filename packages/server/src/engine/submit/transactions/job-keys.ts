@@ -4,6 +4,7 @@
  */
 import type { Db } from "../../../db/db.ts";
 import { requireReplicated } from "../../../db/replication.ts";
+import { idempotencyRedirect } from "../store/debounce.ts";
 import * as store from "../store/job-enqueue.ts";
 import {
   jobsOf,
@@ -53,16 +54,23 @@ export async function claimKeys(
 }
 
 /**
- * Frees the idempotency keys of jobs that a later stage has kept out. Otherwise a repeated submit would be answered with the id of a job
- * that never existed.
+ * Settles the idempotency keys of jobs that a later stage has kept out, so that no key names a job that never existed. A refused job's key
+ * is freed. A duplicate's key names the job that has taken its place. If it were freed, a repeat after that job's end would do the work again.
  */
-export async function releaseKeys(
+export async function settleKeys(
   tx: Db,
   namespaceId: number,
   keptOut: readonly Candidate[],
+  verdicts: Verdicts,
 ): Promise<void> {
   const claims = claimsOf(keptOut);
-  if (claims.length > 0) await store.idempotencyRelease(tx, namespaceId, claims);
+  const refused = claims.filter(({ jobId }) => verdicts.get(jobId)?.kind !== "duplicate");
+  const redirected = claims.flatMap((claim) => {
+    const verdict = verdicts.get(claim.jobId);
+    return verdict?.kind === "duplicate" ? { ...claim, jobId: verdict.jobId } : [];
+  });
+  if (refused.length > 0) await store.idempotencyRelease(tx, namespaceId, refused);
+  if (redirected.length > 0) await idempotencyRedirect(tx, namespaceId, redirected);
 }
 
 function claimsOf(candidates: readonly Candidate[]): store.IdempotencyClaim[] {
@@ -113,11 +121,12 @@ async function findUniqueHolders(
       all.find((one) => one.unique_task === task) ??
       all.find((one) => isShared && one.is_unique_in_namespace);
     if (holder === undefined) continue;
-    const { id: jobId, state } = holder;
+    const { id: jobId, state, is_stopping: isStopping } = holder;
+    // A job that is being cancelled will not do the work. As its duplicate, a corrected replacement would never run.
     verdicts.set(
       job.id,
-      onConflict === "reject"
-        ? { kind: "unique_conflict", jobId }
+      onConflict === "reject" || isStopping
+        ? { kind: "unique_conflict", jobId, ...(isStopping && { isStopping }) }
         : { kind: "duplicate", jobId, state },
     );
   }

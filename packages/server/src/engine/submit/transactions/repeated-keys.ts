@@ -4,8 +4,6 @@
  *
  * Followers are taken out before the caps decide. Otherwise each would use up room in a full limit, and another job would be dropped.
  */
-import type { Db } from "../../../db/db.ts";
-import { idempotencyRedirect } from "../store/debounce.ts";
 import type { AdmissionVerdict, Candidate, Verdicts } from "./candidate.ts";
 
 /** The leader of each follower. */
@@ -94,20 +92,4 @@ export function refuseBehindCancelled(verdicts: Verdicts, cancelledIds: Readonly
     if (verdict.kind === "duplicate" && cancelledIds.has(verdict.jobId))
       verdicts.set(id, { kind: "limit_reached", message });
   }
-}
-
-/** Points the idempotency keys of debounced followers at the jobs that have taken their place, as after a replacement. */
-export async function redirectFollowers(
-  tx: Db,
-  namespaceId: number,
-  followers: Followers,
-  verdicts: Verdicts,
-): Promise<void> {
-  const claims = [...followers.keys()].flatMap(({ job, debounce, idempotency }) => {
-    const verdict = verdicts.get(job.id);
-    return debounce && idempotency && verdict?.kind === "duplicate"
-      ? { ...idempotency, jobId: verdict.jobId }
-      : [];
-  });
-  if (claims.length > 0) await idempotencyRedirect(tx, namespaceId, claims);
 }
