@@ -1828,6 +1828,7 @@ create table baton.manifest_choice (
   shared_at timestamp with time zone,
   aborted_versions text[] default '{}'::text[] not null,
   rollbacks jsonb default '[]'::jsonb not null,
+  share_mark text default 'jobs 0'::text not null,
   constraint manifest_choice_pkey PRIMARY KEY (namespace_id, source),
   constraint shares_are_whole CHECK ((share_version IS NULL) = (share_percent IS NULL) AND (share_version IS NULL OR routes_work))
 );

@@ -113,7 +113,12 @@ export function shareList(db: Db, namespaceId: number): Promise<readonly ShareRo
   );
 }
 
-/** @returns false if the application has no current version, if this is that version, or if another version has the share */
+/**
+ * A new share gets a mark that no unfinished job has, or it would run the delayed and retrying jobs of an earlier canary. Nor does it get
+ * the mark of the last share, which a server with an old cache may still use. Other marks are reused, because lanes are never deleted.
+ *
+ * @returns false if the application has no current version, if this is that version, or if another version has the share
+ */
 export async function sharePut(
   db: Db,
   namespaceId: number,
@@ -124,8 +129,17 @@ export async function sharePut(
   }: { readonly source: string; readonly version: string; readonly percent: number },
 ): Promise<boolean> {
   const rows = await db.query(sql`
+    with used as materialized (
+      select distinct substring(wants from '"share":"(jobs \\d+)"') as mark
+        from baton.lane
+       where namespace_id = ${namespaceId} and strpos(wants, '"share":"jobs ') > 0 and exists (select from baton.job where lane_id = lane.id)
+    )
     update baton.manifest_choice
        set routes_work = true, share_version = ${version}, share_percent = ${percent},
+           share_mark = case when share_version is not null then share_mark else (
+             select 'jobs ' || min(number)
+               from generate_series(0, (select count(*) + 1 from used)) as number
+              where 'jobs ' || number <> share_mark and not exists (select from used where mark = 'jobs ' || number)) end,
            shared_at = case when share_version is null then baton.clock() else shared_at end,
            aborted_versions = array_remove(aborted_versions, ${version}::text)
      where namespace_id = ${namespaceId} and source = ${source} and version <> ${version} and coalesce(share_version = ${version}, true)

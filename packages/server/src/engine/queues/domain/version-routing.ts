@@ -21,7 +21,12 @@ import {
 export interface Routing {
   readonly source: string;
   readonly current: string;
-  readonly share: { readonly version: string; readonly percent: number } | null;
+  /** `mark` is that of the lanes of its jobs without a run. No unfinished job of an earlier share has it. */
+  readonly share: {
+    readonly version: string;
+    readonly percent: number;
+    readonly mark: string;
+  } | null;
   /** The versions that were aborted or rolled back. They keep their runs, and get no other work. */
   readonly aborted: readonly string[];
   /** The rollbacks since the latest promotion, the oldest first. */
@@ -64,9 +69,7 @@ export interface Route {
  */
 export type RunShares = Labels;
 
-/** The mark of the jobs without a run. It names no version, because lanes are never deleted, and these jobs only follow the present share. */
-const SHARED_JOBS = "jobs";
-/** The mark of the jobs of runs begins with this, and ends with a version or the mark of a rollback. */
+/** The mark of the jobs of a run begins with this, and ends with the run's own mark, if it has one. */
 const RUNS_OF = "runs of ";
 
 /** A job with one of these labels waits for particular code. A route could only contradict that. */
@@ -86,8 +89,8 @@ export function drawJob(
 ): string | undefined {
   const routing = routingOf(routings, task);
   if (!routing?.share || debounce !== undefined) return undefined;
-  const { version, percent } = routing.share;
-  return has(routing, version, task) && random() * 100 < percent ? SHARED_JOBS : undefined;
+  const { version, percent, mark } = routing.share;
+  return has(routing, version, task) && random() * 100 < percent ? mark : undefined;
 }
 
 /**
@@ -122,19 +125,17 @@ function canaryOfRun(
   return !hasCurrent || random() * 100 < share.percent ? share.version : undefined;
 }
 
-/** The `share` of the lane for a job of a run. */
+/**
+ * The `share` of the lane for a job of a run. It names the run's mark and not its present version. Otherwise a job that waits during a
+ * rollback would go to the older version, while its run stays with the newer one.
+ */
 export function shareOfStep(
   routings: readonly Routing[],
   task: string,
   shares: RunShares = {},
 ): string | undefined {
   const routing = routingOf(routings, task);
-  if (routing === undefined) return undefined;
-  const mark = markOf(shares, routing.source);
-  // A function's lane has its run's own mark, so that a later rollback can still tell whose run it is.
-  if (task.startsWith(FUNCTION_TASK_PREFIX)) return mark && RUNS_OF + mark;
-  const version = versionOfRun(routing, mark);
-  return version === routing.current ? undefined : RUNS_OF + version;
+  return routing && RUNS_OF + (markOf(shares, routing.source) ?? "");
 }
 
 export function markOf(shares: RunShares, source: string): string | undefined {
@@ -179,7 +180,7 @@ export function routeOf(
   const isAway = (version: string): boolean =>
     has(routing, version, task) && workersOf(version).length === 0;
   const isFunction = task.startsWith(FUNCTION_TASK_PREFIX);
-  const ofJobs = (mark === SHARED_JOBS ? share?.version : undefined) ?? current;
+  const ofJobs = share !== null && mark === share.mark ? share.version : current;
   const isOfRuns = isFunction || mark?.startsWith(RUNS_OF) === true;
   const own = isOfRuns ? versionOfRun(routing, mark?.slice(RUNS_OF.length)) : ofJobs;
   // A function replays its run's history, which other code may not fit. So it waits for its own version, and does not change sides

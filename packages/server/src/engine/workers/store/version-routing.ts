@@ -33,7 +33,7 @@ export async function routingList(
   const isNew = sql`stamp <> all(${textArray(known.map(({ stamp }) => stamp))}::text[])`;
   const rows = await db.query<RoutingRow>(sql`
     select namespace_id as "namespaceId", source, version as current, aborted_versions as aborted, rollbacks, stamp,
-           case when share_version is not null then json_build_object('version', share_version, 'percent', share_percent) end as share,
+           case when share_version is not null then json_build_object('version', share_version, 'percent', share_percent, 'mark', share_mark) end as share,
            case when ${isNew} then (
              select json_agg(json_build_array(named, array(
                       select distinct json_array_elements_text(outline -> 'targets')

@@ -203,6 +203,7 @@ export class LockedRunHost implements RunHost {
       id,
       namespaceId: this.#row.namespace_id,
       owner: address && { kind: "run", id: this.run.id, ...this.#packed(address) },
+      shares: this.state.shares,
       spec: { ...job, delayMs, traceParent: this.state.traceParent },
     });
     return id;
