@@ -431,7 +431,7 @@ export type DeploymentList = {
       readonly runCount: number;
       /** The oldest 20. Empty without `runs:read`. */
       readonly runIds: readonly (string)[];
-      /** Other unfinished jobs, of tasks that the current version lacks. Up to 10,000. Its workers can stop when both counts are 0. */
+      /** The unfinished jobs, also of runs, whose tasks the current version lacks. Up to 10,000. Its workers can stop when both counts are 0. */
       readonly jobCount: number;
     })[];
   })[];
@@ -790,6 +790,8 @@ export type JobCounts = {
     readonly firstRunAt: string | null;
     readonly lastRunAt: string | null;
   })[] | null;
+  /** With includeKinds: when the count began. As a filter's createdBefore or finishedBefore, it keeps later jobs out of a change. */
+  readonly countedAt: string | null;
 };
 
 /** A change of a job's state. */

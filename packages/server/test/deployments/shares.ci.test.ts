@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 
-import { createClient, durable, task, type Client } from "@baton/sdk";
+import { createClient, durable, task, workflow, type Client } from "@baton/sdk";
+import { z } from "zod";
 
 import { aServer, runCli } from "../cli.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
@@ -304,6 +305,134 @@ describe("a share", () => {
     await canary.drain();
     assert.deepEqual(await counts(), [2]);
   });
+
+  it("gets none of the waiting jobs of earlier shares", async (t) => {
+    const { client, deploy } = aShop(t);
+    await deploy(versionOf("1"));
+    await client.queues.pause("default");
+    const queued = [];
+    for (const version of ["2", "3", "4"]) {
+      await client.deployments.share("shop", version, 100);
+      await deploy(versionOf(version));
+      queued.push(await client.enqueue("probe", null));
+      if (version === "2") await client.deployments.promote("shop", version);
+      if (version === "3") await client.deployments.abort("shop", version);
+    }
+    await client.deployments.share("shop", "4", 1);
+
+    await client.queues.resume("default");
+
+    assert.deepEqual(await Promise.all(queued.map((job) => job.result())), ["2", "2", "4"]);
+  });
+
+  it("reuses the lanes of earlier shares whose jobs have finished", async (t) => {
+    const { client, deploy, share } = aShop(t);
+    await deploy(versionOf("1"));
+    await share(100);
+    await deploy(versionOf("2"));
+    const ids = [];
+
+    for (let count = 0; count < 5; count += 1) {
+      await share(100);
+      const job = await client.enqueue("probe", null);
+      assert.equal(await job.result(), "2");
+      ids.push(job.id);
+      await client.deployments.abort("shop", "2");
+    }
+
+    const lanes = await baton.pool.query(
+      "select distinct lane_id from baton.job_finished where id = any($1)",
+      [ids],
+    );
+    assert.ok(lanes.rows.length <= 2, `${lanes.rows.length} lanes`);
+  });
+
+  it("that is rolled back keeps the waiting steps of its runs", async (t) => {
+    const { client, deploy, share, begin } = aShop(t);
+    await deploy(versionOf("1"));
+    const older = await begin();
+    await share(100);
+    await deploy(versionOf("2"));
+    const drawn = await begin();
+    await client.deployments.promote("shop", "2");
+    const runs = [older, drawn, await begin()];
+    await client.holds.pause("task", "probe");
+    const results = Promise.all(runs.map((one) => one.finish()));
+    await until(async () => (await client.countJobs({ task: "probe" })).counts.queued === 3);
+
+    await client.deployments.setCurrent("shop", "1");
+    await client.holds.resume("task", "probe");
+
+    assert.deepEqual(await results, ["12222", "22222", "22222"]);
+  });
+
+  it("that is rolled back gets no task of a new Conductor execution", async (t) => {
+    const { client, deploy, share, namespace } = aShop(t);
+    const ran: string[] = [];
+    const code = (version: string) => {
+      const tasks = [task({ name: "note", run: () => ({ count: ran.push(version) }) })];
+      return { source: "shop", version, tasks };
+    };
+    await deploy(code("1"));
+    await share(0);
+    await deploy(code("2"));
+    await client.deployments.promote("shop", "2");
+    await client.deployments.setCurrent("shop", "1");
+    const workflowDef = { name: "one", tasks: [{ name: "note", taskReferenceName: "a" }] };
+
+    const response = await fetch(`http://127.0.0.1:${baton.server.httpPort}/api/workflow`, {
+      method: "POST",
+      headers: { "content-type": "application/json", "baton-namespace": namespace },
+      body: JSON.stringify({ name: "one", workflowDef }),
+    });
+
+    await client.runs.wait(await response.text());
+    assert.deepEqual(ran, ["1"]);
+  });
+
+  it("that is aborted counts the runs and steps that only its code can finish", async (t) => {
+    const { client, deploy, share } = aShop(t);
+    const refund = task({ name: "refund", run: () => null });
+    const workflows = [
+      workflow({ name: "return", steps: (flow) => flow.task("refund", refund, undefined).output }),
+      durable({ name: "dispute", run: (_input: unknown, ctx) => ctx.waitFor("go") }),
+    ];
+    await deploy(versionOf("1"));
+    await share(0);
+    await deploy(versionOf("2", { tasks: [refund], workflows }));
+    await client.holds.pause("task", "refund");
+    const graph = await client.runs.start("return", null);
+    await client.deployments.abort("shop", "2");
+    const later = await client.runs.start("dispute", null);
+    await until(async () => JSON.stringify(await client.runs.get(later.id)).includes("signal:go"));
+
+    const { runIds, jobCount } = await client.deployments.abort("shop", "2");
+
+    assert.deepEqual([runIds, jobCount], [[graph.id, later.id], 1]);
+  });
+
+  for (const [what, input] of [
+    ["validator", z.number().refine((n) => n > 0)],
+    ["schema", z.number().min(1)],
+  ] as const)
+    it(`is compared with the inputs that its ${what} refuses as failures`, async (t) => {
+      const { client, deploy, share } = aShop(t);
+      const code = (version: string, schema: z.ZodNumber) => {
+        const tasks = [task({ name: "pay", input: schema, run: () => version })];
+        return { source: "shop", version, tasks };
+      };
+      await deploy(code("1", z.number()));
+      await share(100);
+      await deploy(code("2", input));
+      for (const n of [0, 1]) await (await client.enqueue("pay", n)).result();
+
+      const { rows } = await client.deployments.compare("shop");
+
+      assert.deepEqual(
+        rows.map((one) => `${one.version} ${one.failedCount}/${one.attemptCount}`),
+        ["1 0/1", "2 1/2"],
+      );
+    });
 
   it("refuses what would leave open who gets the work", async (t) => {
     const { client, deploy, share } = aShop(t);

@@ -82,7 +82,7 @@ export const AbortedVersion = resource({
   runIds: Type.Array(Type.String(), { description: "The oldest 20. Empty without `runs:read`." }),
   jobCount: Type.Integer({
     description:
-      "Other unfinished jobs, of tasks that the current version lacks. Up to 10,000. Its workers can stop when both counts are 0.",
+      "The unfinished jobs, also of runs, whose tasks the current version lacks. Up to 10,000. Its workers can stop when both counts are 0.",
   }),
 });
 export type AbortedVersionView = View<typeof AbortedVersion>;
