@@ -1364,7 +1364,7 @@ type BackfillScheduleRequest struct {
 	To *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
 	// Needed for more than 1,000 ticks.
 	IsConfirmed bool `protobuf:"varint,4,opt,name=is_confirmed,json=isConfirmed,proto3" json:"is_confirmed,omitempty"`
-	// Also runs the ticks that have succeeded or are unfinished.
+	// Runs all ticks of the range, and not only the missing ones.
 	IsRepeat      bool `protobuf:"varint,5,opt,name=is_repeat,json=isRepeat,proto3" json:"is_repeat,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1440,7 +1440,7 @@ type BackfillScheduleResponse struct {
 	TickCount int64                  `protobuf:"varint,1,opt,name=tick_count,json=tickCount,proto3" json:"tick_count,omitempty"`
 	// Otherwise there are more.
 	IsCountExact bool `protobuf:"varint,2,opt,name=is_count_exact,json=isCountExact,proto3" json:"is_count_exact,omitempty"`
-	// Ticks of the range that do not run, because they have succeeded or are unfinished.
+	// Ticks of the range that do not run, because they are not missing.
 	SkippedCount  int64 `protobuf:"varint,3,opt,name=skipped_count,json=skippedCount,proto3" json:"skipped_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -220,7 +220,7 @@ export interface BackfillScheduleRequest {
     | undefined;
   /** Needed for more than 1,000 ticks. */
   isConfirmed: boolean;
-  /** Also runs the ticks that have succeeded or are unfinished. */
+  /** Runs all ticks of the range, and not only the missing ones. */
   isRepeat: boolean;
 }
 
@@ -228,7 +228,7 @@ export interface BackfillScheduleResponse {
   tickCount: number;
   /** Otherwise there are more. */
   isCountExact: boolean;
-  /** Ticks of the range that do not run, because they have succeeded or are unfinished. */
+  /** Ticks of the range that do not run, because they are not missing. */
   skippedCount: number;
 }
 
