@@ -105,13 +105,19 @@ export function toHold(hold: wire.Hold): Hold {
 }
 
 /** Counts by state. */
-export function toJobCounts({ counts, isPartial, kinds }: wire.CountJobsResponse): JobCounts {
+export function toJobCounts({
+  counts,
+  isPartial,
+  kinds,
+  countedAt,
+}: wire.CountJobsResponse): JobCounts {
   const byState = { ...NO_JOBS };
   for (const { state, count } of counts) byState[toJobState(state)] = count;
   return {
     counts: byState,
     isPartial,
     ...(kinds.length > 0 && { kinds: kinds.map((one) => toView(one)) }),
+    ...(countedAt && { countedAt }),
   };
 }
 

@@ -91,6 +91,8 @@ export interface JobCounts {
   readonly isPartial: boolean;
   /** With `includeKinds`: the same jobs by kind and task. */
   readonly kinds?: readonly JobKindCount[];
+  /** With `includeKinds`: when the count began, by the database's clock. */
+  readonly countedAt?: Date;
 }
 
 /** The jobs of one kind and task among those that were counted. */

@@ -1,7 +1,7 @@
 /** Cancel and redrive of many jobs by filter: how many, really, and then in bounded steps with progress. */
 import { createInterface } from "node:readline/promises";
 
-import type { Client, JobFilter, JobKindCount } from "@baton/sdk";
+import type { Client, JobCounts, JobFilter, JobKindCount } from "@baton/sdk";
 import type { Command } from "commander";
 
 import { filterText, isFiltered, type FilterFlags } from "./input/filter-options.ts";
@@ -50,8 +50,11 @@ export interface ManyChange {
   /** Example: `redriven`, for `12 of 40 jobs redriven`. */
   readonly done: string;
   readonly filter: JobFilter;
+  /** The bound of the filter that keeps out the jobs which come to match after the count. */
+  readonly cutOff: "createdBefore" | "finishedBefore";
   /** Changes some jobs, at most so many. */
   readonly step: (
+    filter: JobFilter,
     jobsMax: number,
   ) => Promise<{ readonly changedCount: number; readonly hasMore: boolean }>;
 }
@@ -64,8 +67,8 @@ export interface ManyResult {
 }
 
 /**
- * Counts, asks, and changes jobs step by step. Never changes more jobs than there were at the beginning, so that jobs
- * that come to match meanwhile do not keep it going for ever.
+ * Counts, asks, and changes the counted jobs step by step. A job that comes to match meanwhile is left alone. Otherwise a redriven job that
+ * dies again would be redriven twice, in place of one that was counted.
  *
  * @returns undefined when the answer was no
  */
@@ -75,8 +78,12 @@ export async function changeMany(
   change: ManyChange,
 ): Promise<ManyResult | undefined> {
   requireScope(flags, change.verb, "the id of a job, a filter");
-  const counted = await confirmedCount(client, flags, change);
+  const counts = await client.countJobs(change.filter, { includeKinds: true });
+  const counted = await confirmed(flags, change, counts);
   if (counted === undefined) return undefined;
+  const [given, { countedAt }] = [change.filter[change.cutOff], counts];
+  const isEarlier = given !== undefined && countedAt !== undefined && given < countedAt;
+  const filter = { ...change.filter, [change.cutOff]: isEarlier ? given : (countedAt ?? given) };
   if (counted === 0) return { changedCount: 0, hasMore: false };
   const most = counted < COUNT_MAX ? Math.min(flags.limit, counted) : flags.limit;
   const progress = openProgress({
@@ -88,7 +95,7 @@ export async function changeMany(
   let hasMore = true;
   try {
     while (hasMore && changedCount < most) {
-      const step = await change.step(most - changedCount);
+      const step = await change.step(filter, most - changedCount);
       changedCount += step.changedCount;
       hasMore = step.hasMore;
       progress.update(changedCount);
@@ -105,9 +112,18 @@ export async function confirmedCount(
   flags: FilterFlags & ManyFlags,
   change: Question,
 ): Promise<number | undefined> {
-  const { counts, kinds = [] } = await client.countJobs(change.filter, {
-    includeKinds: !flags.yes,
-  });
+  return confirmed(
+    flags,
+    change,
+    await client.countJobs(change.filter, { includeKinds: !flags.yes }),
+  );
+}
+
+async function confirmed(
+  flags: FilterFlags & ManyFlags,
+  change: Question,
+  { counts, kinds = [] }: JobCounts,
+): Promise<number | undefined> {
   const counted = Object.values(counts).reduce((sum, count) => sum + count, 0);
   return counted === 0 || (await isConfirmed(flags, change, { counted, kinds }))
     ? counted

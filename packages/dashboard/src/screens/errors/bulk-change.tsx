@@ -158,7 +158,7 @@ const SKIP_WORDS: Readonly<Record<BulkChangeWithJobs["skipped"][number]["reason"
   unresolved:
     "It has unresolved steps, or a message or signal that was not read. Handle that, and dismiss it",
   shared: "It also serves others. Check it, then use its own page",
-  event_needed: "A delivery, or work that has not succeeded, still needs the event",
+  event_needed: "A delivery, a replay, or work that has not succeeded still needs the event",
   starter_kept: "The job or run that has started it can still run again, and would start it twice",
   needs_erasure: "Only an erasure of the tag deletes it",
   set_aside: "The change failed, and was quarantined. baton doctor shows the error",

@@ -525,6 +525,8 @@ export interface CountJobsResponse {
   isPartial: boolean;
   /** With include_kinds: the same jobs by kind and task. */
   kinds: JobKindCount[];
+  /** With include_kinds: when the count began, by the database's clock. */
+  countedAt: Date | undefined;
 }
 
 export interface JobKindCount {
@@ -4489,7 +4491,7 @@ export const CountJobsRequest: MessageFns<CountJobsRequest> = {
 };
 
 function createBaseCountJobsResponse(): CountJobsResponse {
-  return { counts: [], isPartial: false, kinds: [] };
+  return { counts: [], isPartial: false, kinds: [], countedAt: undefined };
 }
 
 export const CountJobsResponse: MessageFns<CountJobsResponse> = {
@@ -4502,6 +4504,9 @@ export const CountJobsResponse: MessageFns<CountJobsResponse> = {
     }
     for (const v of message.kinds ?? []) {
       JobKindCount.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.countedAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.countedAt), writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -4543,6 +4548,14 @@ export const CountJobsResponse: MessageFns<CountJobsResponse> = {
             message.kinds.push(JobKindCount.decode(reader, reader.uint32()));
             continue;
           }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.countedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4563,6 +4576,7 @@ export const CountJobsResponse: MessageFns<CountJobsResponse> = {
     message.counts = object.counts?.map((e) => StateCount.fromPartial(e)) || [];
     message.isPartial = object.isPartial ?? false;
     message.kinds = object.kinds?.map((e) => JobKindCount.fromPartial(e)) || [];
+    message.countedAt = object.countedAt ?? undefined;
     return message;
   },
 };

@@ -114,9 +114,10 @@ export function jobMethods(context: MethodContext, payloadBytesMax: number): rea
           counts,
           isPartial,
           kinds = [],
+          countedAt,
         } = await forDisplay(operations).jobCount(jobFilterFromMessage(filter), { includeKinds });
         const states = Object.entries(counts).map(([state, count]) => ({ state, count }));
-        return { counts: states.filter(({ count }) => count > 0), isPartial, kinds };
+        return { counts: states.filter(({ count }) => count > 0), isPartial, kinds, countedAt };
       },
       listErrors: ({ filter, limit }, operations) =>
         forDisplay(operations).errorList(jobFilterFromMessage(filter), limit),

@@ -1,4 +1,4 @@
-import type { Client, JobState } from "@baton/sdk";
+import type { Client, JobFilter } from "@baton/sdk";
 import { Command } from "commander";
 
 import { changeMany, STEP_JOBS, withManyOptions, type ManyFlags } from "../../change-many.ts";
@@ -52,8 +52,7 @@ async function cancelOne(client: Client, id: string, flags: Flags): Promise<void
 async function cancelMany(client: Client, flags: Flags): Promise<void> {
   const states = flags.state ?? UNFINISHED;
   const told = { cancelledCount: 0, requestedCount: 0, hasMore: false };
-  const cancel = async (chosen: readonly JobState[], limit: number) => {
-    const filter = { ...filterOf(flags), states: chosen };
+  const cancel = async (filter: JobFilter, limit: number) => {
     const step = await client.cancelMany(filter, { limit, reason: flags.reason });
     told.cancelledCount += step.cancelledCount;
     told.requestedCount += step.requestedCount;
@@ -66,14 +65,18 @@ async function cancelMany(client: Client, flags: Flags): Promise<void> {
     kind: "unfinished",
     done: "cancelled",
     filter: { ...filterOf(flags), states },
-    step: async (jobsMax) => {
+    cutOff: "createdBefore",
+    step: async (filter, jobsMax) => {
       if (isPendingLeft) {
-        const step = await cancel(pending, Math.min(STEP_JOBS, jobsMax));
+        const step = await cancel({ ...filter, states: pending }, Math.min(STEP_JOBS, jobsMax));
         isPendingLeft = step.hasMore;
         return { ...step, hasMore: step.hasMore || states.includes("running") };
       }
       // Running jobs get a single call. They match the filter until they have stopped, so a further call would find them again.
-      const step = await cancel(["running"], Math.min(CALL_JOBS_MAX, jobsMax));
+      const step = await cancel(
+        { ...filter, states: ["running"] },
+        Math.min(CALL_JOBS_MAX, jobsMax),
+      );
       told.hasMore = step.hasMore;
       return { ...step, hasMore: false };
     },

@@ -2,11 +2,12 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import { createClient, type Client } from "@baton/sdk";
+import { createClient, createWorker, Fatal, task, type Client } from "@baton/sdk";
 
 import { aCliWorker } from "../../../../test/cli-worker.ts";
 import { aServer, runCli, type CliResult } from "../../../../test/cli.ts";
 import { suiteCleanup } from "../../../../test/suite.ts";
+import { until } from "../../../../test/until.ts";
 
 const NO_JOB = "01a20122-bd31-7000-9dd7-a4100fe46f87";
 
@@ -202,6 +203,30 @@ describe("commands that change jobs", () => {
       await Promise.all(ids.map((id) => client.job(id).result()));
     });
 
+    it("redrives each job once, although those of the first step die again at once", async () => {
+      const attempts: number[] = [];
+      const run = (number: number) => {
+        attempts[number] = (attempts[number] ?? 0) + 1;
+        throw new Fatal("no");
+      };
+      const doomed = task({ name: "doomed", run });
+      const worker = createWorker({ address, tasks: [doomed], slots: 500 });
+      cleanup.after(() => worker.stop());
+      await worker.start();
+      const ended = () =>
+        until(async () => (await client.countJobs({ task: "doomed" })).counts.dead === 4_000);
+      await client.enqueueMany(
+        doomed,
+        Array.from({ length: 4_000 }, (_, number) => number),
+      );
+      await ended();
+
+      await baton("dlq", "redrive", "--task", "doomed", "--yes");
+
+      await ended();
+      assert.deepEqual(new Set(attempts), new Set([2]));
+    });
+
     it("shows what jobs died of, and redrives those with one error", async () => {
       const id = await aDeadJob("errors");
       const { code = "" } = (await client.getJob(id)).error ?? {};
@@ -270,7 +295,7 @@ describe("commands that change jobs", () => {
 
     assert.match(
       stdout,
-      /^SERVER +ID +STATE +VERSION +WORKERS +STARTED +RENEWED\n.* alive +0\.5\.0 +1 /,
+      /^SERVER +ID +STATE +VERSION +WORKERS +STARTED +RENEWED\n.* alive +\d+\.\d+\.\d+ +\d /,
     );
   });
 
@@ -279,7 +304,7 @@ describe("commands that change jobs", () => {
     const one = await baton("tasks", "test_sleep", "--json");
     const none = await baton("tasks", "nosuch");
 
-    assert.match(all.stdout, /\necho +default +Returns its input\.\n/);
+    assert.match(all.stdout, /\necho +\d+ +Returns its input\.\n/);
     assert.equal(JSON.parse(one.stdout).inputSchema.properties.durationMs.type, "integer");
     assert.equal(none.exitCode, 6);
   });

@@ -134,15 +134,15 @@ async function redriveOne(client: Client, id: string, flags: RedriveFlags): Prom
 }
 
 async function redriveMany(client: Client, flags: RedriveFlags): Promise<void> {
-  const filter = { ...filterOf(flags), states: ["dead"] } as const;
   let inDoubtCount = 0;
   let repairedCount = 0;
   const result = await changeMany(client, flags, {
     verb: "redrive",
     kind: "dead",
     done: "redriven",
-    filter,
-    step: async (jobsMax) => {
+    filter: { ...filterOf(flags), states: ["dead"] },
+    cutOff: "finishedBefore",
+    step: async (filter, jobsMax) => {
       const limit = Math.min(STEP_JOBS, jobsMax);
       const step = await client.redriveMany(filter, { limit });
       inDoubtCount = step.inDoubtCount ?? 0;

@@ -36,6 +36,11 @@ export const JobCountsSchema = resource(
           "With includeKinds: the same jobs by kind and task, with the range of their start times.",
       }),
     ),
+    countedAt: optional(
+      instant(
+        "With includeKinds: when the count began. As a filter's createdBefore or finishedBefore, it keeps later jobs out of a change.",
+      ),
+    ),
   },
   { $id: "JobCounts" },
 );

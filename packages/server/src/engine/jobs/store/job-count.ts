@@ -2,6 +2,7 @@
  * Statements that count jobs. `most` bounds the matches, not the rows that are read, so a filter that few jobs match can still read a whole
  * table. `latest` prevents that for the finished jobs, of which there can be millions. Without it, a quick count could take seconds.
  */
+import { clockMs } from "../../../db/clock.ts";
 import type { Db } from "../../../db/db.ts";
 import { sql, type Statement } from "../../../db/sql.ts";
 import { LIVE_STATES, type JobState } from "../domain/job.ts";
@@ -57,6 +58,8 @@ export async function jobCount(
     ...(includesAny(["dead"]) ? [rowsOf(sql`baton.job_dead`, false)] : []),
   ];
   const all = tables.reduce((one, other) => sql`${one} union all ${other}`);
+  // The next whole millisecond, because a filter's bounds are exclusive.
+  const countedAt = includeKinds && new Date((await clockMs(db)) + 1);
   const rows = await db.query<StateRow>(
     includeKinds
       ? byKind(all)
@@ -72,7 +75,7 @@ export async function jobCount(
     counts.dead,
   ];
   const isPartial = tableCounts.some((count) => count >= most);
-  return { counts, isPartial, ...(includeKinds && { kinds: rows.flatMap(toKind) }) };
+  return { counts, isPartial, ...(countedAt && { kinds: rows.flatMap(toKind), countedAt }) };
 }
 
 /** A row counts the jobs of a state, or those of a kind and a task. */
