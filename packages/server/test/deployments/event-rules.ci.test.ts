@@ -3,6 +3,13 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { durable, Fatal, task } from "@baton/sdk";
+import {
+  AppEventServiceService,
+  EmitRequest,
+  RunServiceService,
+  StartRunRequest,
+} from "@baton/sdk/contract";
+import { Client, credentials, Metadata, type MethodDefinition } from "@grpc/grpc-js";
 
 import { present } from "../engine/a-job.ts";
 import { TestedBaton } from "../functions/a-baton.ts";
@@ -109,6 +116,55 @@ describe("event rules across deployments", () => {
 
     assert.equal((await client.runs.wait(paid)).state, "succeeded");
     assert.equal((await client.runs.wait(cancelled)).state, "cancelled");
+  });
+
+  it("that a canary adds under the same version reach its live runs", async (t) => {
+    const { client, deploy, start } = aNamespace(baton, t);
+    await deploy(shop("1"));
+    await client.deployments.share("shop", "2", 100);
+    const first = await deploy(shop("2"));
+    await start("placed", { id: 1 });
+    await first.drain();
+
+    await deploy(shop("2", { cancelOn }));
+
+    assert.equal((await client.emit("cancelled", { id: 1 })).subscriberCount, 1);
+  });
+
+  it("of a canary reach its first run, whose start an event has overtaken in an outbox", async (t) => {
+    const { namespace, client, deploy } = aNamespace(baton, t);
+    await deploy(shop("1"));
+    await client.deployments.share("shop", "2", 100);
+    await deploy(shop("2", { signalOn }));
+    const relay = new Client(baton.server.address, credentials.createInsecure());
+    t.after(() => relay.close());
+    const metadata = new Metadata();
+    metadata.set("baton-namespace", namespace);
+    const send = <Request, Answer>(method: MethodDefinition<Request, Answer>, request: Request) =>
+      new Promise<Answer>((resolve, reject) => {
+        const { path, requestSerialize, responseDeserialize } = method;
+        relay.makeUnaryRequest(
+          path,
+          requestSerialize,
+          responseDeserialize,
+          request,
+          metadata,
+          (error, answer) => (answer ? resolve(answer) : reject(error)),
+        );
+      });
+    const [json, nowMs] = ['{"id":1}', Date.now()];
+    const event = EmitRequest.create({ name: "paid", id: "1", payload: json, writtenAtMs: nowMs });
+    const start = StartRunRequest.create({
+      workflow: "order",
+      input: json,
+      eventsAfterMs: nowMs - 1,
+    });
+
+    await send(AppEventServiceService.emit, event);
+    const { runId } = await send(RunServiceService.start, start);
+
+    assert.equal((await client.appEvents.get("paid", "1")).subscriberCount, 1);
+    assert.equal((await client.runs.wait(runId)).state, "succeeded");
   });
 
   it("of a canary end for the runs that are moved to the current version", async (t) => {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 
 import { queryViews, sql, type Db } from "../../db/sql.ts";
-import { isDisplaced } from "../../workflows/subscriptions/store/rule-change.ts";
+import { isDisplaced, mayBeOfCanary } from "../../workflows/subscriptions/store/rule-change.ts";
 import type { RuleRow } from "../../workflows/subscriptions/store/run-subscription.ts";
 import { type Subscription, declaredTemplate } from "../domain/subscription.ts";
 import { isInactive, isInReplay } from "./gap.ts";
@@ -17,7 +17,7 @@ export const isLatestRule = sql`(
 const byTarget = sql`order by definition ->> 'workflow', definition ->> 'task'`;
 /** Of a row of `run_rule`: new runs get it, or a run still has it. */
 const isInUse = sql`(${isLatestRule} or (select true from baton.run_subscription where rule_id = id order by key limit 1))`;
-const getsEvents = sql`(${isInUse} or ${isDisplaced})`;
+const getsEvents = sql`(${isInUse} or ${isDisplaced} or ${mayBeOfCanary})`;
 
 export function subscriptionList(db: Db, namespaceId: number): Promise<readonly Subscription[]> {
   return queryViews(

@@ -39,6 +39,7 @@ import {
 import {
   lastEventNumber,
   ruledFunctions,
+  ruleEnsure,
   rulesDisplace,
   ruleSweepQueue,
   type FunctionName,
@@ -48,6 +49,7 @@ import {
   type Templates,
   TRIGGER_KINDS,
 } from "../../../engine/deployments/domain/templates.ts";
+import { shareList } from "../../../engine/deployments/store/choice.ts";
 import { declaredIn } from "../../../engine/deployments/store/declared.ts";
 
 /** How many batches of live runs get their new rules while the worker waits for its welcome. A loop updates the other runs. */
@@ -84,7 +86,8 @@ export function workflowSection(
     },
     connected: async (scope, declared) => {
       const { namespaceId } = scope;
-      const { name, function: code } = readShape(declared.definition).definition;
+      const { definition } = readShape(declared.definition);
+      const { name, function: code } = definition;
       // An operator has deleted all versions. That does not last like an override, because this worker would have no workflow to run. So
       // what was in force is forgotten, and the election saves the definition again.
       if ((await withRetry(db, () => workflowFind(db, namespaceId, name))) === undefined) {
@@ -94,6 +97,7 @@ export function workflowSection(
         await dependencies.manifests.settle(namespaceId);
       }
       if (code === undefined) return;
+      await addUnsavedRules({ ...dependencies, ...scope }, name, rulesOf(definition));
       const rollout = { namespaceId, workflow: name, removedSteps: declared.removedSteps ?? [] };
       announce(await withRetry(db, () => wakeForNewCode(db, rollout)));
     },
@@ -195,6 +199,27 @@ export async function sweepRules(context: WorkflowContext): Promise<void> {
     await withRetry(db, () => ruleSweepQueue(db, name));
     await spreadFirst(context, name);
   }
+}
+
+/** No election saves a canary's definition, so nothing else would give the rules that its new code adds to the runs that it already has. */
+async function addUnsavedRules(
+  context: WorkflowContext,
+  workflow: string,
+  rules: readonly EventRule[],
+): Promise<void> {
+  const { db, namespaceId } = context;
+  const name = { namespaceId, workflow };
+  // Only an optimisation: without a chosen version, the election saves the newest code.
+  if (rules.length === 0 || (await withRetry(db, () => shareList(db, namespaceId))).length === 0)
+    return;
+  const isNew = await withRetry(db, () =>
+    db.transaction(async (tx) => {
+      const added = await Array.fromAsync(rules, (rule) => ruleEnsure(tx, name, rule));
+      if (added.includes(true)) await ruleSweepQueue(tx, name);
+      return added.includes(true);
+    }),
+  );
+  if (isNew) await spreadFirst(context, name);
 }
 
 /** Gives the first batches of live runs their new rules, and wakes the loop for the rest. */

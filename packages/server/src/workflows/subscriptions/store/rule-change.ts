@@ -51,17 +51,29 @@ export async function ruleEvents(db: Db, name: FunctionName): Promise<readonly s
   return rows.map(({ event }) => event);
 }
 
-/** Stores a rule unless it exists. The definition of a canary or of a pinned run's code may never have been saved, and an emit finds only stored rules. */
+/**
+ * Stores a rule unless it exists. The definition of a canary or of a pinned run's code may never have been saved, and an emit finds only
+ * stored rules. @returns whether the rule is new
+ */
 export async function ruleEnsure(
   tx: Db,
   { namespaceId, workflow }: FunctionName,
   rule: EventRule,
-): Promise<void> {
-  await tx.query(sql`
+): Promise<boolean> {
+  const rows = await tx.query(sql`
     insert into baton.run_rule (id, namespace_id, event, workflow, definition, program_ids)
     values (${ruleId(namespaceId, workflow, rule)}, ${namespaceId}, ${rule.event}, ${workflow}, ${JSON.stringify(rule)}, '{}')
-        on conflict do nothing`);
+        on conflict do nothing
+    returning id`);
+  return rows.length > 0;
 }
+
+/**
+ * The condition that a row of `baton.run_rule` may be a canary's. Events store their keys for it although no run has it yet. Otherwise the
+ * canary's first run would miss a cancel that has overtaken its start in an outbox.
+ */
+export const mayBeOfCanary: Statement = sql`(program_ids = '{}' and exists (
+  select from baton.manifest_choice as choice where choice.namespace_id = run_rule.namespace_id and share_version is not null))`;
 
 /**
  * The condition that a row of `baton.run_rule` is displaced: older code without the rule has recently come into force. The newer worker

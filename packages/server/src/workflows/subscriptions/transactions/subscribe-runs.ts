@@ -40,7 +40,8 @@ export async function subscribeRuns(
     "input" in run &&
     !("taken" in run) &&
     programOf(programs, run.programId).isFunction === true &&
-    dependencies.hasOtherVersions(run.namespaceId)
+    // A child has its parent's mark, also on a server that has not heard of the share yet.
+    (run.shares !== undefined || dependencies.hasOtherVersions(run.namespaceId))
       ? run
       : [],
   );
