@@ -8,6 +8,7 @@ import {
   valueKey,
   type Decided,
   type RunEvent,
+  type StartedChild,
   type StartedJob,
   type TimerKind,
 } from "../../runs/domain/decision.ts";
@@ -22,7 +23,10 @@ type JobResult = { readonly fails: string } | { readonly gives: unknown };
 /** Runs a workflow in memory: each job ends at once, as its task says. */
 class Rehearsal {
   readonly ran: string[] = [];
-  readonly program: Program;
+  program: Program;
+  /** The child runs that were started. None of them runs by itself. */
+  readonly children: StartedChild[] = [];
+  readonly #parts: ReadonlyMap<string, Program>;
   readonly #tasks: Readonly<Record<string, (input: unknown) => unknown>>;
   readonly #rows = new Map<string, unknown>();
   #state: RunState;
@@ -43,6 +47,7 @@ class Rehearsal {
     assert.equal(compiled.kind, "program", JSON.stringify(compiled));
     assert(compiled.kind === "program");
     this.program = compiled.program;
+    this.#parts = compiled.parts;
     this.#tasks = tasks;
     this.#state = initialState(compiled.program);
   }
@@ -79,12 +84,22 @@ class Rehearsal {
     }
     this.timers.push(...decided.timers);
     this.#waiting.push(...decided.jobs);
+    this.children.push(...decided.runs);
     this.end = decided.end;
     return this;
   }
 
   start(input?: unknown): this {
     return this.tell({ kind: "started" }, input).work(input);
+  }
+
+  /** Leaves this run, and runs the `steps` of its first item instead. */
+  enterItem(): this {
+    const [{ workflow, input } = assert.fail()] = this.children.splice(0);
+    assert("programHash" in workflow);
+    this.program = this.#parts.get(workflow.programHash) ?? assert.fail();
+    this.#state = initialState(this.program);
+    return this.start(JSON.parse(input));
   }
 
   /** Runs jobs until none is left. */
@@ -512,6 +527,58 @@ describe("a missing field", () => {
     };
 
     assert.equal(new Rehearsal({ steps }).start().end?.state, "succeeded");
+  });
+
+  describe("in the steps of an each", () => {
+    const ask = { if: "lookup.output.needsApproval", task: "approve" };
+    const each = (steps: StepDefinitions, item: unknown = {}, lookup: object = {}) => ({
+      steps: { lookup: task("lookup", lookup), all: { each: [item], steps } },
+    });
+
+    for (const output of [{}, null, "ok"])
+      it(`fails a condition, after the output ${JSON.stringify(output)}`, () => {
+        const run = new Rehearsal(each({ ask }), { lookup: () => output }).start().enterItem();
+
+        assert.match(JSON.stringify(run.end), /lookup.output.needsApproval is missing/);
+      });
+
+    for (const item of [{ account_id: 7 }, 7])
+      it(`fails a string, with the item ${JSON.stringify(item)}`, () => {
+        const steps = { pay: { task: "pay", input: "accounts/${item.account}" } };
+
+        const run = new Rehearsal(each(steps, item)).start().enterItem();
+
+        assert.match(JSON.stringify(run.end), /item.account is missing/);
+      });
+
+    it("fails a condition, in a run without an input", () => {
+      const run = new Rehearsal(each({ approve })).start().enterItem();
+
+      assert.match(JSON.stringify(run.end), /input.needsApproval is missing/);
+    });
+
+    it("fails a condition, if the whole output is read too", () => {
+      const run = new Rehearsal(each({ ask: { ...ask, input: "${lookup.output}" } })).start();
+
+      assert.match(JSON.stringify(run.enterItem().end), /needsApproval is missing/);
+    });
+
+    it("fails a condition inside a second each", () => {
+      const run = new Rehearsal(each({ inner: { each: [1], steps: { ask } } })).start();
+
+      assert.match(JSON.stringify(run.enterItem().enterItem().end), /needsApproval is missing/);
+    });
+
+    it("is null after a skipped step, if it is optional, or in a program of release 0.5", () => {
+      const inputSchema = { properties: { needsApproval: { type: "boolean" } } };
+      const stored = new Rehearsal(each({ ask }));
+      Object.assign(stored.program, { rules: 200 });
+      const skipped = new Rehearsal(each({ ask }, {}, { if: "false" }));
+      const optional = new Rehearsal({ inputSchema, ...each({ approve }) });
+
+      for (const run of [skipped, optional, stored])
+        assert.equal(run.start().enterItem().end?.state, "succeeded");
+    });
   });
 
   it("is null in a program that release 0.5 has stored", () => {

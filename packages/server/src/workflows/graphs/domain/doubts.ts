@@ -160,7 +160,7 @@ function saveRedo(run: RunDraft, address: StepAddress, branch?: number): number 
       withNames(values.contextOf(address.step), item),
       state.inputs[address.step],
     );
-    const names = asRecord(values.fill(template, withNames(values.contextOf(step), item)));
+    const names = asRecord(values.fillPartInput(template, withNames(values.contextOf(step), item)));
     const entry = {
       step,
       place: address,

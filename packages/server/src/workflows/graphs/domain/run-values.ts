@@ -23,6 +23,7 @@ import {
   type ValueRef,
 } from "../../runs/domain/decision.ts";
 import type { DialectFacts } from "../../definitions/domain/dialect.ts";
+import { fitPartInput } from "../../definitions/domain/part-input.ts";
 import { shownState, type ProgramGraph } from "../../runs/domain/program-graph.ts";
 import {
   approvalOf,
@@ -137,6 +138,11 @@ export class RunValues {
   /** Like {@link fill}, but a missing field also fails a text that is one reference. @throws StepProblem */
   fillRequired(template: unknown, context: ExpressionContext): unknown {
     return this.#fill(template, context, { isPlainData: true, isWholeRequired: true });
+  }
+
+  /** Like {@link fill}, for a template that `partInput` has made. @throws StepProblem */
+  fillPartInput(template: unknown, context: ExpressionContext): unknown {
+    return this.fill(this.#requireField() ? fitPartInput(template, context) : template, context);
   }
 
   #fill(template: unknown, context: ExpressionContext, given: TemplateOptions): unknown {

@@ -94,7 +94,11 @@ export function fillWork(
   const fill = (template: unknown): unknown => values.fill(template, context);
   if (action.kind === "run") {
     const { workflow, isDetached, queues } = action;
-    const text = values.write(fill(input === undefined ? action.input : input));
+    const isPart = "programHash" in workflow && workflow.name === undefined;
+    const own = input === undefined ? action.input : input;
+    const text = values.write(
+      isPart && input === undefined ? values.fillPartInput(own, context) : fill(own),
+    );
     return { workflow: workflowFrom(workflow, fill), isDetached, queues, input: text };
   }
   const template = input === undefined ? action.job.input : JSON.stringify(input);
