@@ -67,6 +67,7 @@ export function sourceCalls(
           workflow,
           input: escapeOpaque(JSON.stringify(input ?? null)),
           idempotencyKey: message.key,
+          mayLackLimitKey: true,
         };
         return (await operations.runStart(request)).runId;
       }),

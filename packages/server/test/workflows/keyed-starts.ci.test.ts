@@ -122,6 +122,54 @@ describe("concurrent starts of runs", () => {
     assert.equal(new Set((await stored(mark)).map(({ transaction }) => transaction)).size, 1);
   });
 
+  describe("whose input lacks the field of the limit's key", () => {
+    const input = '{"account_id":7}';
+    const refusal = { code: "invalid_argument", message: /no value for the key.*"\?"/ };
+    const aWorkflow = async (key = "${input.account}") => {
+      const name = randomUUID();
+      await on(0).workflowPut({ name, limit: { count: 1, key }, steps: { only: WORKFLOWS.waits } });
+      return name;
+    };
+    const message = (workflow: string, key = randomUUID()) => ({
+      to: { workflow, key, start: { input } },
+      name: "go",
+      payload: "null",
+    });
+
+    it("are refused, also if a message asks for them", async () => {
+      const workflow = await aWorkflow();
+
+      await assert.rejects(on(0).runStart({ workflow, input }), refusal);
+      await assert.rejects(on(0).runStartMany([{ workflow, input }]), refusal);
+      await assert.rejects(on(0).messageSend(message(workflow)), refusal);
+    });
+
+    it("are accepted if the reference is optional, which still limits the other runs", async () => {
+      const workflow = await aWorkflow("${input.account?}");
+
+      const started = [
+        await on(0).runStart({ workflow, input }),
+        await on(0).runStart({ workflow, input: '{"account":7}' }),
+      ];
+
+      const rows = await database.query<{ limit_key: string | null }>(sql`
+        select limit_key from baton.run where workflow = ${workflow} order by limit_key nulls first`);
+      assert.equal(started.length, rows.length);
+      assert.deepEqual(
+        rows.map((row) => row.limit_key),
+        [null, `${workflow} 7`],
+      );
+    });
+
+    it("are accepted with a limit of their own, or from an outbox", async () => {
+      const workflow = await aWorkflow();
+
+      await on(0).runStart({ workflow, input, limit: { key: workflow, count: 1 } });
+      await on(0).runStart({ workflow, input, waitedMs: 0 });
+      await on(0).messageSend(message(workflow), `ffffffff${randomUUID().slice(8)}`);
+    });
+  });
+
   it("find their run after a deployment, unless they ask for another version", async () => {
     const [name, idempotencyKey] = [randomUUID(), randomUUID()];
     const deploy = (forMs: number) =>

@@ -147,7 +147,10 @@ export async function callTarget(
       }
       assert(workflow !== undefined, "a webhook has a target");
       const request = { workflow, input, correlationId, idempotencyKey, uniqueKey, ...tagged };
-      const { runId, isDuplicate } = await operations.runStart(request, requestId);
+      const { runId, isDuplicate } = await operations.runStart(
+        { ...request, mayLackLimitKey: true },
+        requestId,
+      );
       return { outcome: "accepted", runId, isStart: !isDuplicate };
     } catch (error) {
       // Two events for one change differ in their ids. After an error the sender would retry until the key has expired.
@@ -170,7 +173,14 @@ export async function callTarget(
       await operations.runSignal(to, { name: signal, payload: input }, requestId);
       return { outcome: "accepted", runId: to };
     }
-    const message = { to, name: signal, payload: input, id: requestId, isIdDerived: true };
+    const message = {
+      to,
+      name: signal,
+      payload: input,
+      id: requestId,
+      isIdDerived: true,
+      mayLackLimitKey: true,
+    };
     const { runId } = await (replyTimeoutMs === undefined
       ? operations.messageSend(message, requestId)
       : operations.messageAsk(message, { waitMs: 0, requestId }));

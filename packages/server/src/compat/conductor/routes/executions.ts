@@ -149,6 +149,7 @@ export async function startExecution(
     ...(jobDefaults && { jobDefaults }),
     ...(typeof idempotencyKey === "string" && idempotencyKey !== "" && { idempotencyKey }),
     isKeyFreedAtEnd: idempotencyStrategy === "FAIL_ON_RUNNING",
+    mayLackLimitKey: true,
   });
   if (!isDuplicate || idempotencyStrategy === "RETURN_EXISTING") return runId;
   const message = `Workflow ${runId} was started with the idempotency key ${idempotencyKey}.`;

@@ -82,12 +82,12 @@ export function checkJobLimit(limit: JobLimit): SpecProblem | undefined {
 const OPTIONAL_REFERENCE = /(\$\{[^{}]*)\?\}/g;
 
 /** A key as an ordinary template, without the marks of optional references. */
-function plainKey(key: string): string {
+export function plainKey(key: string): string {
   return key.replaceAll(OPTIONAL_REFERENCE, "$1}");
 }
 
-/** A key without its optional references: what a job must have values for. */
-function requiredKey(key: string): string {
+/** A key without its optional references: what a job or run must have values for. */
+export function requiredKey(key: string): string {
   return key.replaceAll(OPTIONAL_REFERENCE, "");
 }
 
@@ -436,11 +436,15 @@ function checkKeyPresent(
   const { name, task, queue, key } = limit;
   if ((task ?? queue) === undefined || !hasPermits(limit)) return undefined;
   if (textOf(required, context) !== undefined) return undefined;
-  const advice =
-    'If the limit is only for jobs that have it, end the reference with "?", as in ${input.customer?}';
+  return missingKeyProblem("job", name, key);
+}
+
+/** The refusal of a job or run that has no value for the key of the limit `name`. */
+export function missingKeyProblem(kind: "job" | "run", name: string, key = ""): SpecProblem {
+  const advice = `If the limit is only for ${kind}s that have it, end the reference with "?", as in \${input.customer?}`;
   return {
     field: "input",
-    message: `limit ${JSON.stringify(name)}: this job has no value for the key ${key}. ${advice}`,
+    message: `limit ${JSON.stringify(name)}: this ${kind} has no value for the key ${key}. ${advice}`,
   };
 }
 

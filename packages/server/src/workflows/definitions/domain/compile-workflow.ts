@@ -23,6 +23,7 @@ import {
 import { readJson } from "../../../base/json/exact-json.ts";
 import { RUN_VARIABLES_CHARACTERS_MAX, STEP_NUMBERS } from "../../../base/limits.ts";
 import type { SpecProblem } from "../../../base/names.ts";
+import { plainKey } from "../../../engine/limits/domain/job-limit.ts";
 import { nearestName } from "../../../base/nearest-name.ts";
 import { orderProblems } from "./check-order.ts";
 import type { StepDefinition, StepDefinitions, WorkflowDefinition } from "./definition.ts";
@@ -155,7 +156,7 @@ class Compiler {
       const list = kind === "warning" ? this.warnings : this.problems;
       this.#problem(`${this.#located[step]?.field}${field}`, problem, list);
     }
-    const limitProblem = checkTemplate(definition.limit?.key ?? "", ["input"]);
+    const limitProblem = checkTemplate(plainKey(definition.limit?.key ?? ""), ["input"]);
     if (limitProblem !== undefined) {
       this.#problem("limit.key", limitProblem.message.replace(/^input\S* /, ""));
     }

@@ -6,10 +6,15 @@ import { cutText } from "../../../base/cut-text.ts";
 import { hashText } from "../../../base/hash-text.ts";
 import { readJson } from "../../../base/json/exact-json.ts";
 import { KEY_CHARACTERS_MAX } from "../../../base/limits.ts";
-import { checkName, checkText } from "../../../base/names.ts";
-import { textOf } from "../../../engine/limits/domain/job-limit.ts";
+import { checkName, checkText, type SpecProblem } from "../../../base/names.ts";
+import {
+  missingKeyProblem,
+  plainKey,
+  requiredKey,
+  textOf,
+} from "../../../engine/limits/domain/job-limit.ts";
 import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";
-import type { Program } from "./program.ts";
+import { requiresFields, type Program } from "./program.ts";
 
 export interface LimitOfRun {
   readonly limit: { readonly key: string; readonly count: number };
@@ -29,13 +34,31 @@ export function limitOfRun(
 ): LimitOfRun | undefined {
   if (limit === undefined) return undefined;
   const { count, key = "", whenFull = "wait" } = limit;
-  const value = key === "" ? "" : textOf(key, { input: readJson(input) });
+  const value = key === "" ? "" : textOf(plainKey(key), { input: readJson(input) });
   if (value === undefined) return undefined;
   // A space separates name and value, so a name that may contain spaces is quoted. Otherwise the workflow `a b` without a value would
   // share its limit with the workflow `a` and the value `b`.
   const name = checkName("name", workflow) === undefined ? workflow : JSON.stringify(workflow);
   const text = value === "" ? name : `${name} ${value}`;
   return { limit: { key: storableKey(text), count }, whenFull };
+}
+
+/**
+ * The problem of an input that has no value for the key of the workflow's limit. With a misspelt field, two payouts of one account would
+ * otherwise run at once. Programs that were stored up to release 0.5, and those of Conductor, accept such an input.
+ *
+ * @param input JSON text
+ */
+export function checkLimitKey(
+  program: Program,
+  workflow: string,
+  input: string,
+): SpecProblem | undefined {
+  const key = program.limit?.key;
+  if (key === undefined || !requiresFields(program) || program.dialect !== undefined)
+    return undefined;
+  if (textOf(requiredKey(key), { input: readJson(input) }) !== undefined) return undefined;
+  return missingKeyProblem("run", workflow, key);
 }
 
 /**

@@ -5,12 +5,13 @@
 import { AppError } from "../../../base/errors.ts";
 import { newJobId } from "../../../base/job-id.ts";
 import { show } from "../../../base/names.ts";
+import { refuse } from "../../../base/pages.ts";
 import { validTraceParent } from "../../../base/trace-parent.ts";
 import type { Db } from "../../../db/sql.ts";
 import type { WhenFull } from "../../../engine/limits/domain/when-full.ts";
 import { keyHashOf, type KeyAddress, type KeyedStart } from "../../runs/domain/message.ts";
 import { inputRefusal } from "../../runs/domain/input-refusal.ts";
-import { limitOfRun } from "../../definitions/domain/run-limit.ts";
+import { checkLimitKey, limitOfRun } from "../../definitions/domain/run-limit.ts";
 import { keyClaim, keyPass, keyRunsAhead, runIdFind } from "../store/run-key.ts";
 import { runLock, type RunRow } from "../../runs/store/run.ts";
 import { workflowProgram } from "../../definitions/store/workflow.ts";
@@ -117,13 +118,15 @@ export async function reclaimUniqueKey(tx: Db, row: RunRow): Promise<void> {
 /**
  * Builds the run that a message's `start` describes, with its input checked and its limit chosen. It writes nothing.
  *
- * @throws AppError workflow_not_found, opaque_value, and those of `checkInputs`
+ * @param needsLimitKey refuses an input that lacks the key of the workflow's limit
+ * @throws AppError workflow_not_found, opaque_value, invalid_argument, and those of `checkInputs`
  */
 export async function prepareStart(
   tx: Db,
   dependencies: RunDependencies,
   { namespaceId, workflow, key }: KeyAddress & { readonly namespaceId: number },
   given: KeyedStart,
+  { needsLimitKey }: { readonly needsLimitKey?: boolean | undefined } = {},
 ): Promise<{ readonly start: RunStart; readonly whenFull: WhenFull }> {
   const { version, correlationId, tags, delayMs, runAt } = given;
   const found = await workflowProgram(tx, namespaceId, workflow, version);
@@ -142,6 +145,7 @@ export async function prepareStart(
   // A limit in the message's `start` replaces that of the definition as a whole. Otherwise the definition's `whenFull`, such as `replace`,
   // would apply to the caller's key, and could cancel runs that the caller only meant to wait for.
   const own = given.limit ? undefined : limitOfRun(program, workflow, input);
+  if (needsLimitKey === true && !given.limit) refuse(checkLimitKey(program, workflow, input));
   const { limit = own?.limit, whenFull = own?.whenFull ?? "wait" } = given;
   const start = {
     ...{ id: newJobId(Date.now()), namespaceId, workflow, uniqueKey: key, input, limit },

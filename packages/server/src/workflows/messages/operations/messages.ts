@@ -15,7 +15,7 @@ import { IN_NAMESPACE, operation } from "../../../base/operation.ts";
 import { refuse } from "../../../base/pages.ts";
 import type { Permission } from "../../../base/scope.ts";
 import { withRetry } from "../../../db/retry.ts";
-import { receiptInsert } from "../../../engine/jobs/store/receipt.ts";
+import { isDeferred, receiptInsert } from "../../../engine/jobs/store/receipt.ts";
 import { withRequestId } from "../../../engine/submit/transactions/request-ids.ts";
 import { requireValues } from "../../../engine/jobs/dispatch/require-values.ts";
 import { replyHint } from "../../functions/domain/mailbox.ts";
@@ -154,10 +154,11 @@ async function send(
   const { namespaceId, to, payload } = delivery;
   const payloads = [payload, startOf(to)?.input ?? ""];
   const address = typeof to === "string" ? `${namespaceId} ${to}` : keyHashOf(namespaceId, to);
+  const { mayLackLimitKey = requestId !== undefined && isDeferred(requestId) } = delivery;
   const write = async (isRepeat: boolean): Promise<MessageRow> => {
     await requireValues(db, context, payloads);
     const { message, effects } = await atAddress(db, async (tx) => {
-      const sent = await sendMessage(tx, runs, delivery);
+      const sent = await sendMessage(tx, runs, { ...delivery, needsLimitKey: !mayLackLimitKey });
       const items = [{ id: sent.message.run_id }];
       if (requestId !== undefined)
         await receiptInsert(tx, [{ namespaceId, requestId, items }], isRepeat);

@@ -51,6 +51,8 @@ export interface Delivery extends Message, OfEvent {
   readonly namespaceId: number;
   /** Refuses a run that cannot reply. */
   readonly isAsk: boolean;
+  /** A caller waits for the answer, so a start that lacks the key of its workflow's limit is refused. */
+  readonly needsLimitKey?: boolean | undefined;
 }
 
 interface Delivered {
@@ -122,7 +124,7 @@ export async function sendMessage(
     if (runId === undefined || outcome === undefined) throw addressNotFound(to);
     throw outcome === "running" ? new AddressChanged() : runFinished(runId, outcome);
   }
-  const run = await prepareStart(tx, dependencies, { ...to, namespaceId }, to.start);
+  const run = await prepareStart(tx, dependencies, { ...to, namespaceId }, to.start, delivery);
   const holders = await claimUniqueKeys(tx, [run.start]);
   // While this transaction waited for the key, another one may have started a run. That run may even have got this message and ended,
   // which only the second search shows.

@@ -50,6 +50,8 @@ export interface Message extends Started {
    * `idempotency_conflict`.
    */
   readonly isIdDerived?: boolean | undefined;
+  /** For the run that the message starts: see `RunRequest`. */
+  readonly mayLackLimitKey?: boolean | undefined;
 }
 
 /**

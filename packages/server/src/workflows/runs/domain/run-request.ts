@@ -21,6 +21,8 @@ interface RunStart extends OptionValues<typeof RUN_OPTIONS> {
   readonly entryId?: string | undefined;
   /** Time spent in an outbox, which is taken off the delay. */
   readonly waitedMs?: number | undefined;
+  /** Starts the run without its workflow's limit if the input lacks the limit's key, because no caller could handle a refusal. @default whether it comes from an outbox */
+  readonly mayLackLimitKey?: boolean | undefined;
   /** When the start was written to its outbox. Set if app events that were written later may have overtaken it; the run then gets those. */
   readonly eventsAfterMs?: number | undefined;
   /** The caller's span, as the header `traceparent` names it. */

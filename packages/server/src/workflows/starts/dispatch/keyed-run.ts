@@ -12,7 +12,7 @@ import { delayLeftMs } from "../../../engine/jobs/domain/new-job.ts";
 import { inputRefusal } from "../../runs/domain/input-refusal.ts";
 import { impliedSchemaOf, type Program } from "../../definitions/domain/program.ts";
 import { runFingerprints } from "../../runs/domain/run-fingerprints.ts";
-import { limitOfRun } from "../../definitions/domain/run-limit.ts";
+import { checkLimitKey, limitOfRun } from "../../definitions/domain/run-limit.ts";
 import type { RunRequest } from "../../runs/domain/run-request.ts";
 import type { RunDependencies, RunStart } from "../../runs/transactions/run-dependencies.ts";
 import type { KeyedRun } from "../transactions/start-keyed-runs.ts";
@@ -49,6 +49,9 @@ export function keyedRun(
   }
   // A limit in the request replaces the limit of the workflow.
   const own = request.limit ? undefined : compiled && limitOfRun(compiled, program.workflow, input);
+  const { mayLackLimitKey = request.waitedMs !== undefined } = request;
+  if (compiled && !request.limit && !own && !mayLackLimitKey)
+    refuse(checkLimitKey(compiled, program.workflow, input));
   const { limit = own?.limit, whenFull = own?.whenFull ?? "wait" } = request;
   const { traceParent, jobDefaults, depth } = request;
   const inherited = {
@@ -121,7 +124,7 @@ export async function subscribedRun(
   if (checked instanceof AppError) throw checked;
   const { start, keys } = keyedRun(
     { namespaceId, idempotencyMs },
-    { request, program, compiled },
+    { request: { ...request, mayLackLimitKey: true }, program, compiled },
     checked,
   );
   return { keys, start: { ...start, mapping: runMapping(subscribed.mapping, checked) } };
