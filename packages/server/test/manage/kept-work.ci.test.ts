@@ -227,6 +227,27 @@ describe("the log lines of a tagged job", () => {
   });
 });
 
+describe("the unique key of a live run", () => {
+  it("outlasts the retention of a cancelled run that has waited behind it", async (t) => {
+    const baton = await aServer(t);
+    const { runs, workflows } = baton.client;
+    await workflows.put({ name: "w", steps: { a: { wait: { signal: "go" } } } });
+    const holder = await runs.start("w", 1, { uniqueKey: "k" });
+    const queued = await runs.start("w", 2, { uniqueKey: "k", onConflict: "start_after" });
+    await queued.cancel();
+    await runs.wait(queued.id);
+
+    await baton.passDays(32);
+    await baton.passDays(32);
+
+    assert.equal((await runs.start("w", 1, { uniqueKey: "k" })).id, holder.id);
+    await holder.cancel();
+    await runs.wait(holder.id);
+    await baton.passDays(32);
+    assert.deepEqual(await baton.stored({ holder, queued }), []);
+  });
+});
+
 describe("an idempotency key", () => {
   it("lasts while its work is unfinished or dead, and for a day after its end", async (t) => {
     const baton = await aServer(t);

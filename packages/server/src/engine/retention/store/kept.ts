@@ -80,7 +80,18 @@ export const DAILY_SOURCES: readonly Source[] = [
 /** A retry of a parent continues a child that has not succeeded, and a compensation undoes an item of a saga. */
 const isNeededByParent = sql`(outcome <> 'succeeded' or program_id in (select id from baton.program where program::text like '%"isInSaga":true%'))`;
 
-/** The work without which something else would be stuck or wrong: unresolved runs, blockers of ordered keys, and children of kept runs. */
+/**
+ * A run that was cancelled while it waited behind a live run (`start_after`). The unique key still names the cancelled run, and leads to
+ * the live one only through its row. Without that row, a second run could start beside the live one. The `strpos` saves parsing other states.
+ */
+const isBehindLiveRun = sql`case when outcome <> 'succeeded' and strpos(state::text, '"afterIds"') > 0 then exists (
+  select from baton.run
+   where id = any(array(select json_array_elements_text(${readableJson(sql`ended.state`)} #> '{delay,afterIds}')::uuid))) end`;
+
+/**
+ * The work without which something else would be stuck or wrong: unresolved runs, blockers of ordered keys, children of kept runs, and
+ * runs that lead to the holder of a unique key.
+ */
 export function neededSources(daysKept: number): readonly Source[] {
   return [
     { rows: sql`select run_id as id from baton.run_unresolved` },
@@ -92,6 +103,9 @@ export function neededSources(daysKept: number): readonly Source[] {
       rows: sql`select id, parent_id from baton.run_finished where finished_at < ${expiryOf(daysKept)} and parent_id is not null and ${isNeededByParent}`,
       neededOn: sql`coalesce((select ${today} from baton.run where id = job.parent_id),
                              (select ${dayOf(sql`finished_at`)} from baton.run_finished where id = job.parent_id limit 1))`,
+    },
+    {
+      rows: sql`select id from baton.run_finished as ended where finished_at < ${expiryOf(daysKept)} and ${isBehindLiveRun}`,
     },
   ];
 }
