@@ -81,3 +81,40 @@ def test_the_ordinary_next_step_is_not_listed(runs):
     assert [(one.step, one.reason) for one in end.unresolved] == [("destroy", "not_run")]
     assert [one.state for one in end.steps if one.name == "busy"] == ["succeeded"]
     assert "ctx.cleanup" in end.warnings[0] and "destroy" in end.warnings[0]
+
+
+def test_a_finally_step_after_a_step_that_ignores_the_cancel_is_named_in_a_warning(runs):
+    async def charge():
+        with suppress(asyncio.CancelledError):
+            await asyncio.Event().wait()
+
+    async def pay(ctx):
+        try:
+            await ctx.step("charge", charge, idempotent=False)
+        finally:
+            await ctx.step("unlock", int)
+
+    run = runs.start(pay)
+    runs.until(run, lambda view: any(one.name == "charge" for one in view.steps))
+    run.cancel()
+    end = runs.end(run)
+
+    assert not end.unresolved
+    assert any("unlock" in one and "ctx.cleanup" in one for one in end.warnings)
+
+
+def test_a_finally_block_around_continue_as_new_starts_no_step():
+    effects = []
+
+    @durable
+    async def loop(ctx, is_last: bool = False):
+        if is_last:
+            return
+        try:
+            await ctx.continue_as_new(True)
+        finally:
+            await ctx.cleanup(lambda: ctx.step("unlock", lambda: effects.append("unlock")))
+
+    run = MemoryRun(loop.prepare())
+
+    assert (run.state, effects) == ("succeeded", [])

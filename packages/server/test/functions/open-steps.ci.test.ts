@@ -48,6 +48,35 @@ describe("a step in a plain finally block of a cancelled function", () => {
     assert.deepEqual((await baton.client.runs.get(id)).unresolved, []);
   });
 
+  it("is named in a warning if the step before it has succeeded in spite of the cancel", async () => {
+    const charging = Promise.withResolvers<void>();
+    const pay = durable({
+      name: randomUUID(),
+      async run(_: unknown, ctx) {
+        try {
+          await ctx.step("charge", async ({ signal }) => {
+            charging.resolve();
+            await once(signal, "abort");
+          });
+        } finally {
+          await ctx.step("unlock", () => 0);
+        }
+      },
+    });
+    const { runs } = baton.client;
+    await baton.worker({ workflows: [pay] });
+    const { id } = await runs.start(pay, null);
+    await charging.promise;
+
+    await runs.cancel(id);
+
+    const { state, unresolved, warnings } = await runs.wait(id);
+    assert.deepEqual([state, unresolved], ["cancelled", []]);
+    assert.match(String(warnings), /unlock.*ctx\.cleanup/);
+    await runs.retry(id);
+    assert.deepEqual((await runs.wait(id)).warnings, []);
+  });
+
   it("runs after a retry, also if it was dismissed", async () => {
     const { id, destroyed } = await cancelled();
     const { runs } = baton.client;

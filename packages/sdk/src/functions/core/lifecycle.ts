@@ -88,6 +88,11 @@ export class Lifecycle<Own extends Step> {
   readonly #unwinding = new WeakSet<Step>();
   /** The steps that could not start because the code was unwinding after a stop. The key is the step's name in the code. */
   readonly #notRun = new Map<string, string>();
+  /**
+   * The first step that a stop has refused before the code was unwinding. It is the ordinary next step, or a step in a `finally` block
+   * behind a step that has succeeded in spite of the stop. The two look the same, so the server only warns of it.
+   */
+  #refusedNext: string | undefined;
   #hasStarted = false;
   #ending: Ending | undefined;
   /** The first failure that the code cannot catch, such as a misuse of `ctx`. It fails the function even if that returns. */
@@ -157,6 +162,8 @@ export class Lifecycle<Own extends Step> {
     const obstacle = this.isAdopting ? obstacleAt(history, step) : undefined;
     if (obstacle !== undefined) return this.replay.reject(obstacle);
     if (this.#isUnwinding) this.#askedWhileUnwinding(step);
+    else if (step.cancellation === "stop" && !history.steps.has(step.name))
+      this.#refusedNext ??= step.name;
     if (undo !== undefined) this.#undoable.set(step.name, step);
     this.#moved(step);
     const doubt = kind === "signal" ? this.#signals.doubt(name) : undefined;
@@ -473,6 +480,7 @@ export class Lifecycle<Own extends Step> {
       error: own ? { code: own.code, message: own.message } : null,
       unread: this.#signals.unread,
       ...(this.#notRun.size > 0 && { notRun: [...this.#notRun.values()] }),
+      ...(this.#refusedNext !== undefined && { refusedNext: this.#refusedNext }),
     };
     return this.#close(end, { isKept: false }, { target: causes[0] ?? last, summary });
   }

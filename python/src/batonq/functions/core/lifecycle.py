@@ -121,6 +121,10 @@ class Lifecycle(Generic[Own]):
         #: The steps that could not start because the code was unwinding after a stop. The key is
         #: the step's name in the code.
         self._not_run: dict[str, str] = {}
+        #: The first step that a stop has refused before the code was unwinding. It is the ordinary
+        #: next step, or a step in a `finally` block behind a step that has succeeded in spite of
+        #: the stop. The two look the same, so the server only warns of it.
+        self._refused_next: str | None = None
         #: The history is of the older form, and the code has yet to reach its end. Nothing may be
         #: recorded meanwhile, see adoption.py.
         self.is_adopting = is_older
@@ -188,6 +192,8 @@ class Lifecycle(Generic[Own]):
             return replay.reject(obstacle)
         if self._is_unwinding:
             self._asked_while_unwinding(step)
+        elif step.cancellation == "stop" and step.name not in self._history.steps:
+            self._refused_next = self._refused_next or step.name
         if step.spec.undo:
             self._undoable[step.name] = step
         self._moved(step)
@@ -551,6 +557,7 @@ class Lifecycle(Generic[Own]):
             "error": error and {"code": error.code, "message": error.message},
             "unread": list(self._signals.unread),
             **({"notRun": list(self._not_run.values())} if self._not_run else {}),
+            **({"refusedNext": self._refused_next} if self._refused_next else {}),
         }
         spec = Spec("failure", Request(to_json("error", summary)), target=(*causes, last)[0])
         return self._close(Closing(error or {"kind": "stopped"}, PlanRequest(), spec))

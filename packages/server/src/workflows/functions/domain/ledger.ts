@@ -58,6 +58,7 @@ export function listUnresolved(run: FunctionDraft, stored: readonly StepRecord[]
   const isDurable = records.some(({ rules }) => rules === "durable");
   const unresolved = unresolvedIn(run, records, steps, { isKept: closing.isKept, isDurable });
   unresolved.push(...notRunIn(run, steps, unresolved));
+  warnOfRefusedNext(run, steps);
   if (!isDurable) warnOfLateRequests(run, steps);
   if (closing.isKept) warnOfBypassed(run, records, steps);
   const unread = (closing.unread ?? []).flatMap((name) => steps.get(name) ?? []);
@@ -230,6 +231,18 @@ function notRunIn(
   warn(state, text, NOT_RUN);
   const taken = new Set([...listed.map(({ step }) => step), ...(own.dismissed ?? [])]);
   return entries.filter(({ step }) => !taken.has(step));
+}
+
+/** Names the step that a stop has refused first. It is usually the ordinary next step, so it is not listed as work for a person. */
+function warnOfRefusedNext(
+  { state }: FunctionDraft,
+  steps: ReadonlyMap<string, RecordedStep>,
+): void {
+  const summary = readJson(steps.get(FAILURE)?.output ?? "null");
+  const name = isJsonObject(summary) ? summary["refusedNext"] : undefined;
+  if (typeof name !== "string") return;
+  const text = `The run was stopped, so the step ${shortened(name)} and those after it did not run. ${CLEANUP_ADVICE}`;
+  warn(state, text, NOT_RUN);
 }
 
 function hasRun(step: StepRecord | undefined): boolean {
