@@ -193,6 +193,32 @@ describe("after a cancel, the steps that a function asks for while it unwinds", 
     });
 });
 
+describe("a finally block around continueAsNew", () => {
+  for (const [form, isCleanUp, expected] of [
+    ["return", true, ["finally", "unlock", "log"]],
+    ["return", false, ["finally"]],
+    ["await", true, []],
+  ] as const)
+    it(`does [${expected.join()}] after ${form}, ${isCleanUp ? "with" : "without"} ctx.cleanup`, async () => {
+      const effects = new Set<string>();
+      const run = await start(async (ctx) => {
+        if (ctx.run.generation > 1) return "done";
+        const release = async () => {
+          for (const name of ["unlock", "log"]) await ctx.step(name, () => void effects.add(name));
+        };
+        try {
+          // oxlint-disable-next-line typescript/return-await -- The test is about the form without await.
+          return form === "await" ? await ctx.continueAsNew(null) : ctx.continueAsNew(null);
+        } finally {
+          effects.add("finally");
+          await (isCleanUp ? ctx.cleanup(release) : release());
+        }
+      });
+
+      assert.deepEqual([await run.result(), [...effects]], ["done", expected]);
+    });
+});
+
 describe("a form that could lose a message or a failure", () => {
   const fail = (ctx: WorkflowContext) => ctx.step("mail", () => Promise.reject(new Fatal("no")));
   const forms: Record<string, [Code, RegExp]> = {

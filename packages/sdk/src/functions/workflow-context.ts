@@ -142,7 +142,7 @@ export interface WorkflowContext<Input = never> extends Omittable<{
 
   /**
    * Starts the function again with this input and an empty history, in the same run. Unread signals stay. It never resolves, so
-   * `finally` blocks do not run.
+   * `finally` blocks do not run if it is awaited. If it is only returned, they run at once, and start only the steps in `cleanup`.
    */
   readonly continueAsNew: (input: Input) => Promise<never>;
 }
