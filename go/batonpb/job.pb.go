@@ -2701,7 +2701,9 @@ type CountJobsResponse struct {
 	// True when more than 1,000,000 jobs match; counting stops there.
 	IsPartial bool `protobuf:"varint,2,opt,name=is_partial,json=isPartial,proto3" json:"is_partial,omitempty"`
 	// With include_kinds: the same jobs by kind and task.
-	Kinds         []*JobKindCount `protobuf:"bytes,3,rep,name=kinds,proto3" json:"kinds,omitempty"`
+	Kinds []*JobKindCount `protobuf:"bytes,3,rep,name=kinds,proto3" json:"kinds,omitempty"`
+	// With include_kinds: when the count began, by the database's clock.
+	CountedAt     *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=counted_at,json=countedAt,proto3" json:"counted_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2753,6 +2755,13 @@ func (x *CountJobsResponse) GetIsPartial() bool {
 func (x *CountJobsResponse) GetKinds() []*JobKindCount {
 	if x != nil {
 		return x.Kinds
+	}
+	return nil
+}
+
+func (x *CountJobsResponse) GetCountedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.CountedAt
 	}
 	return nil
 }
@@ -4560,12 +4569,14 @@ const file_baton_v1_job_proto_rawDesc = "" +
 	"\x10CountJobsRequest\x12+\n" +
 	"\x06filter\x18\x01 \x01(\v2\x13.baton.v1.JobFilterR\x06filter\x12(\n" +
 	"\rinclude_kinds\x18\x02 \x01(\bH\x00R\fincludeKinds\x88\x01\x01B\x10\n" +
-	"\x0e_include_kinds\"\x8e\x01\n" +
+	"\x0e_include_kinds\"\xc9\x01\n" +
 	"\x11CountJobsResponse\x12,\n" +
 	"\x06counts\x18\x01 \x03(\v2\x14.baton.v1.StateCountR\x06counts\x12\x1d\n" +
 	"\n" +
 	"is_partial\x18\x02 \x01(\bR\tisPartial\x12,\n" +
-	"\x05kinds\x18\x03 \x03(\v2\x16.baton.v1.JobKindCountR\x05kinds\"\xd4\x01\n" +
+	"\x05kinds\x18\x03 \x03(\v2\x16.baton.v1.JobKindCountR\x05kinds\x129\n" +
+	"\n" +
+	"counted_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\tcountedAt\"\xd4\x01\n" +
 	"\fJobKindCount\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x17\n" +
 	"\x04task\x18\x02 \x01(\tH\x00R\x04task\x88\x01\x01\x12\x14\n" +
@@ -4855,72 +4866,73 @@ var file_baton_v1_job_proto_depIdxs = []int32{
 	33, // 36: baton.v1.CountJobsRequest.filter:type_name -> baton.v1.JobFilter
 	37, // 37: baton.v1.CountJobsResponse.counts:type_name -> baton.v1.StateCount
 	36, // 38: baton.v1.CountJobsResponse.kinds:type_name -> baton.v1.JobKindCount
-	58, // 39: baton.v1.JobKindCount.first_run_at:type_name -> google.protobuf.Timestamp
-	58, // 40: baton.v1.JobKindCount.last_run_at:type_name -> google.protobuf.Timestamp
-	33, // 41: baton.v1.ListErrorsRequest.filter:type_name -> baton.v1.JobFilter
-	40, // 42: baton.v1.ListErrorsResponse.groups:type_name -> baton.v1.ErrorGroup
-	58, // 43: baton.v1.ErrorGroup.first_at:type_name -> google.protobuf.Timestamp
-	58, // 44: baton.v1.ErrorGroup.last_at:type_name -> google.protobuf.Timestamp
-	41, // 45: baton.v1.ErrorGroup.known:type_name -> baton.v1.KnownError
-	58, // 46: baton.v1.KnownError.at:type_name -> google.protobuf.Timestamp
-	44, // 47: baton.v1.SearchResponse.items:type_name -> baton.v1.SearchHit
-	58, // 48: baton.v1.SearchResponse.searched_back_to:type_name -> google.protobuf.Timestamp
-	58, // 49: baton.v1.SearchHit.created_at:type_name -> google.protobuf.Timestamp
-	33, // 50: baton.v1.ListJobsRequest.filter:type_name -> baton.v1.JobFilter
-	18, // 51: baton.v1.ListJobsResponse.jobs:type_name -> baton.v1.Job
-	58, // 52: baton.v1.ListJobsResponse.searched_back_to:type_name -> google.protobuf.Timestamp
-	33, // 53: baton.v1.CancelRequest.filter:type_name -> baton.v1.JobFilter
-	33, // 54: baton.v1.RedriveRequest.filter:type_name -> baton.v1.JobFilter
-	33, // 55: baton.v1.WatchRequest.filter:type_name -> baton.v1.JobFilter
-	58, // 56: baton.v1.WatchResponse.at:type_name -> google.protobuf.Timestamp
-	18, // 57: baton.v1.WatchResponse.job:type_name -> baton.v1.Job
-	55, // 58: baton.v1.ListLogsResponse.lines:type_name -> baton.v1.LogLine
-	58, // 59: baton.v1.LogLine.at:type_name -> google.protobuf.Timestamp
-	0,  // 60: baton.v1.JobService.Submit:input_type -> baton.v1.JobSpec
-	5,  // 61: baton.v1.JobService.SubmitMany:input_type -> baton.v1.SubmitManyRequest
-	5,  // 62: baton.v1.JobService.SubmitGroup:input_type -> baton.v1.SubmitManyRequest
-	5,  // 63: baton.v1.JobService.SubmitStream:input_type -> baton.v1.SubmitManyRequest
-	7,  // 64: baton.v1.JobService.Recover:input_type -> baton.v1.RecoverRequest
-	8,  // 65: baton.v1.JobService.ReleaseReceipts:input_type -> baton.v1.ReleaseReceiptsRequest
-	10, // 66: baton.v1.JobService.GetOrderKeys:input_type -> baton.v1.GetOrderKeysRequest
-	25, // 67: baton.v1.JobService.Get:input_type -> baton.v1.GetJobRequest
-	26, // 68: baton.v1.JobService.Find:input_type -> baton.v1.FindJobRequest
-	45, // 69: baton.v1.JobService.List:input_type -> baton.v1.ListJobsRequest
-	34, // 70: baton.v1.JobService.Count:input_type -> baton.v1.CountJobsRequest
-	38, // 71: baton.v1.JobService.ListErrors:input_type -> baton.v1.ListErrorsRequest
-	42, // 72: baton.v1.JobService.Search:input_type -> baton.v1.SearchRequest
-	47, // 73: baton.v1.JobService.Cancel:input_type -> baton.v1.CancelRequest
-	29, // 74: baton.v1.JobService.Change:input_type -> baton.v1.ChangeJobRequest
-	31, // 75: baton.v1.JobService.Delete:input_type -> baton.v1.DeleteJobRequest
-	49, // 76: baton.v1.JobService.Redrive:input_type -> baton.v1.RedriveRequest
-	49, // 77: baton.v1.JobService.RedriveChecked:input_type -> baton.v1.RedriveRequest
-	51, // 78: baton.v1.JobService.Watch:input_type -> baton.v1.WatchRequest
-	53, // 79: baton.v1.JobService.ListLogs:input_type -> baton.v1.ListLogsRequest
-	4,  // 80: baton.v1.JobService.Submit:output_type -> baton.v1.SubmitResponse
-	6,  // 81: baton.v1.JobService.SubmitMany:output_type -> baton.v1.SubmitManyResponse
-	6,  // 82: baton.v1.JobService.SubmitGroup:output_type -> baton.v1.SubmitManyResponse
-	16, // 83: baton.v1.JobService.SubmitStream:output_type -> baton.v1.SubmitStreamResponse
-	6,  // 84: baton.v1.JobService.Recover:output_type -> baton.v1.SubmitManyResponse
-	9,  // 85: baton.v1.JobService.ReleaseReceipts:output_type -> baton.v1.ReleaseReceiptsResponse
-	12, // 86: baton.v1.JobService.GetOrderKeys:output_type -> baton.v1.GetOrderKeysResponse
-	18, // 87: baton.v1.JobService.Get:output_type -> baton.v1.Job
-	27, // 88: baton.v1.JobService.Find:output_type -> baton.v1.FindJobResponse
-	46, // 89: baton.v1.JobService.List:output_type -> baton.v1.ListJobsResponse
-	35, // 90: baton.v1.JobService.Count:output_type -> baton.v1.CountJobsResponse
-	39, // 91: baton.v1.JobService.ListErrors:output_type -> baton.v1.ListErrorsResponse
-	43, // 92: baton.v1.JobService.Search:output_type -> baton.v1.SearchResponse
-	48, // 93: baton.v1.JobService.Cancel:output_type -> baton.v1.CancelResponse
-	30, // 94: baton.v1.JobService.Change:output_type -> baton.v1.ChangeJobResponse
-	32, // 95: baton.v1.JobService.Delete:output_type -> baton.v1.DeleteJobResponse
-	50, // 96: baton.v1.JobService.Redrive:output_type -> baton.v1.RedriveResponse
-	50, // 97: baton.v1.JobService.RedriveChecked:output_type -> baton.v1.RedriveResponse
-	52, // 98: baton.v1.JobService.Watch:output_type -> baton.v1.WatchResponse
-	54, // 99: baton.v1.JobService.ListLogs:output_type -> baton.v1.ListLogsResponse
-	80, // [80:100] is the sub-list for method output_type
-	60, // [60:80] is the sub-list for method input_type
-	60, // [60:60] is the sub-list for extension type_name
-	60, // [60:60] is the sub-list for extension extendee
-	0,  // [0:60] is the sub-list for field type_name
+	58, // 39: baton.v1.CountJobsResponse.counted_at:type_name -> google.protobuf.Timestamp
+	58, // 40: baton.v1.JobKindCount.first_run_at:type_name -> google.protobuf.Timestamp
+	58, // 41: baton.v1.JobKindCount.last_run_at:type_name -> google.protobuf.Timestamp
+	33, // 42: baton.v1.ListErrorsRequest.filter:type_name -> baton.v1.JobFilter
+	40, // 43: baton.v1.ListErrorsResponse.groups:type_name -> baton.v1.ErrorGroup
+	58, // 44: baton.v1.ErrorGroup.first_at:type_name -> google.protobuf.Timestamp
+	58, // 45: baton.v1.ErrorGroup.last_at:type_name -> google.protobuf.Timestamp
+	41, // 46: baton.v1.ErrorGroup.known:type_name -> baton.v1.KnownError
+	58, // 47: baton.v1.KnownError.at:type_name -> google.protobuf.Timestamp
+	44, // 48: baton.v1.SearchResponse.items:type_name -> baton.v1.SearchHit
+	58, // 49: baton.v1.SearchResponse.searched_back_to:type_name -> google.protobuf.Timestamp
+	58, // 50: baton.v1.SearchHit.created_at:type_name -> google.protobuf.Timestamp
+	33, // 51: baton.v1.ListJobsRequest.filter:type_name -> baton.v1.JobFilter
+	18, // 52: baton.v1.ListJobsResponse.jobs:type_name -> baton.v1.Job
+	58, // 53: baton.v1.ListJobsResponse.searched_back_to:type_name -> google.protobuf.Timestamp
+	33, // 54: baton.v1.CancelRequest.filter:type_name -> baton.v1.JobFilter
+	33, // 55: baton.v1.RedriveRequest.filter:type_name -> baton.v1.JobFilter
+	33, // 56: baton.v1.WatchRequest.filter:type_name -> baton.v1.JobFilter
+	58, // 57: baton.v1.WatchResponse.at:type_name -> google.protobuf.Timestamp
+	18, // 58: baton.v1.WatchResponse.job:type_name -> baton.v1.Job
+	55, // 59: baton.v1.ListLogsResponse.lines:type_name -> baton.v1.LogLine
+	58, // 60: baton.v1.LogLine.at:type_name -> google.protobuf.Timestamp
+	0,  // 61: baton.v1.JobService.Submit:input_type -> baton.v1.JobSpec
+	5,  // 62: baton.v1.JobService.SubmitMany:input_type -> baton.v1.SubmitManyRequest
+	5,  // 63: baton.v1.JobService.SubmitGroup:input_type -> baton.v1.SubmitManyRequest
+	5,  // 64: baton.v1.JobService.SubmitStream:input_type -> baton.v1.SubmitManyRequest
+	7,  // 65: baton.v1.JobService.Recover:input_type -> baton.v1.RecoverRequest
+	8,  // 66: baton.v1.JobService.ReleaseReceipts:input_type -> baton.v1.ReleaseReceiptsRequest
+	10, // 67: baton.v1.JobService.GetOrderKeys:input_type -> baton.v1.GetOrderKeysRequest
+	25, // 68: baton.v1.JobService.Get:input_type -> baton.v1.GetJobRequest
+	26, // 69: baton.v1.JobService.Find:input_type -> baton.v1.FindJobRequest
+	45, // 70: baton.v1.JobService.List:input_type -> baton.v1.ListJobsRequest
+	34, // 71: baton.v1.JobService.Count:input_type -> baton.v1.CountJobsRequest
+	38, // 72: baton.v1.JobService.ListErrors:input_type -> baton.v1.ListErrorsRequest
+	42, // 73: baton.v1.JobService.Search:input_type -> baton.v1.SearchRequest
+	47, // 74: baton.v1.JobService.Cancel:input_type -> baton.v1.CancelRequest
+	29, // 75: baton.v1.JobService.Change:input_type -> baton.v1.ChangeJobRequest
+	31, // 76: baton.v1.JobService.Delete:input_type -> baton.v1.DeleteJobRequest
+	49, // 77: baton.v1.JobService.Redrive:input_type -> baton.v1.RedriveRequest
+	49, // 78: baton.v1.JobService.RedriveChecked:input_type -> baton.v1.RedriveRequest
+	51, // 79: baton.v1.JobService.Watch:input_type -> baton.v1.WatchRequest
+	53, // 80: baton.v1.JobService.ListLogs:input_type -> baton.v1.ListLogsRequest
+	4,  // 81: baton.v1.JobService.Submit:output_type -> baton.v1.SubmitResponse
+	6,  // 82: baton.v1.JobService.SubmitMany:output_type -> baton.v1.SubmitManyResponse
+	6,  // 83: baton.v1.JobService.SubmitGroup:output_type -> baton.v1.SubmitManyResponse
+	16, // 84: baton.v1.JobService.SubmitStream:output_type -> baton.v1.SubmitStreamResponse
+	6,  // 85: baton.v1.JobService.Recover:output_type -> baton.v1.SubmitManyResponse
+	9,  // 86: baton.v1.JobService.ReleaseReceipts:output_type -> baton.v1.ReleaseReceiptsResponse
+	12, // 87: baton.v1.JobService.GetOrderKeys:output_type -> baton.v1.GetOrderKeysResponse
+	18, // 88: baton.v1.JobService.Get:output_type -> baton.v1.Job
+	27, // 89: baton.v1.JobService.Find:output_type -> baton.v1.FindJobResponse
+	46, // 90: baton.v1.JobService.List:output_type -> baton.v1.ListJobsResponse
+	35, // 91: baton.v1.JobService.Count:output_type -> baton.v1.CountJobsResponse
+	39, // 92: baton.v1.JobService.ListErrors:output_type -> baton.v1.ListErrorsResponse
+	43, // 93: baton.v1.JobService.Search:output_type -> baton.v1.SearchResponse
+	48, // 94: baton.v1.JobService.Cancel:output_type -> baton.v1.CancelResponse
+	30, // 95: baton.v1.JobService.Change:output_type -> baton.v1.ChangeJobResponse
+	32, // 96: baton.v1.JobService.Delete:output_type -> baton.v1.DeleteJobResponse
+	50, // 97: baton.v1.JobService.Redrive:output_type -> baton.v1.RedriveResponse
+	50, // 98: baton.v1.JobService.RedriveChecked:output_type -> baton.v1.RedriveResponse
+	52, // 99: baton.v1.JobService.Watch:output_type -> baton.v1.WatchResponse
+	54, // 100: baton.v1.JobService.ListLogs:output_type -> baton.v1.ListLogsResponse
+	81, // [81:101] is the sub-list for method output_type
+	61, // [61:81] is the sub-list for method input_type
+	61, // [61:61] is the sub-list for extension type_name
+	61, // [61:61] is the sub-list for extension extendee
+	0,  // [0:61] is the sub-list for field type_name
 }
 
 func init() { file_baton_v1_job_proto_init() }

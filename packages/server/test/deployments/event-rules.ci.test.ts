@@ -153,7 +153,12 @@ describe("event rules across deployments", () => {
         );
       });
     const [json, nowMs] = ['{"id":1}', Date.now()];
-    const event = EmitRequest.create({ name: "paid", id: "1", payload: json, writtenAtMs: nowMs });
+    const event = EmitRequest.create({
+      event: "paid",
+      id: "1",
+      payload: Buffer.from(json),
+      writtenAtMs: nowMs,
+    });
     const start = StartRunRequest.create({
       workflow: "order",
       input: json,
