@@ -236,11 +236,20 @@ export async function entryGiveUp(pool: OutboxPool, ids: readonly string[]): Pro
 
 const SET_ASIDE = "due_at is null and ($1::uuid[] is null or id = any($1::uuid[]))";
 
+/**
+ * An entry's options with another debounce key. Later entries have passed a quarantined one, so under its own key its old input would
+ * replace theirs. Entries that had one key and are retried together still have one.
+ */
+const DEBOUNCED_APART = `case when jsonb_typeof(options #> '{debounce,key}') = 'string'
+  then jsonb_set(options, '{debounce,key}', to_jsonb('retried:' || encode(sha256(convert_to(options #>> '{debounce,key}', 'utf8')), 'hex')))
+  else options end`;
+
 /** @param ids null: all that are quarantined. @returns how many */
 export async function entryRetry(pool: OutboxPool, ids: readonly string[] | null): Promise<number> {
   const [row] = await rowsOf<{ readonly count: number }>(
     pool,
-    `with changed as (update baton_outbox.entry set due_at = now(), attempts = 0 where ${SET_ASIDE} returning id)
+    `with changed as (
+       update baton_outbox.entry set due_at = now(), attempts = 0, options = ${DEBOUNCED_APART} where ${SET_ASIDE} returning id)
      select count(*)::integer as count from changed`,
     [ids],
   );

@@ -64,6 +64,27 @@ describe("competing entries of one transaction", () => {
       assert.deepEqual([input, state === "cancelled"], ["latest", false]);
     });
 
+  it("do not debounce a later job when they are retried after a quarantine", async () => {
+    const { client, outbox, pool } = site;
+    const debounce = { key: "retried", delay: "1h" } as const;
+    await site.inTransaction(async (tx) => {
+      for (const input of ["older", "old"])
+        await client.enqueue("echo", input, { debounce, tags: ["retried"], tx });
+      await tx.query("update baton_outbox.entry set due_at = null, error_code = 'invalid_input'");
+    });
+    await site.inTransaction((tx) =>
+      client.enqueue("echo", "latest", { debounce, tags: ["retried"], tx }),
+    );
+    await until(async () => (await pool.query("select from baton_outbox.entry")).rowCount === 2);
+
+    await outbox.retry("all");
+
+    await taken();
+    const { jobs } = await client.listJobs({ tag: "retried" });
+    const inputs = await Array.fromAsync(jobs, async ({ id }) => (await client.getJob(id)).input);
+    assert.deepEqual(new Set(inputs), new Set(["latest", "old"]));
+  });
+
   for (const way of ["debounce", "replace"])
     it(`do not ${way} a run that is started after the commit`, async () => {
       const { client } = site;
