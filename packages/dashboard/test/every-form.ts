@@ -469,7 +469,7 @@ export const ENTRIES: readonly Entry[] = [
     arrange: (own) => own.aSchedule(),
     opens: ["Backfill"],
     types: { From: "2023-06-01T00:00", To: "2024-06-01T00:00" },
-    prepare: (page) => page.getByLabel("Repeat succeeded").check(),
+    prepare: (page) => page.getByLabel("Run all ticks").check(),
     button: "Run the ticks",
     effect: ONE_JOB,
   },

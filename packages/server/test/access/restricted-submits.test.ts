@@ -48,6 +48,15 @@ describe("a caller that is restricted to some tasks", () => {
     });
   });
 
+  it("does not use up the idempotency key of a submit that its unique key has kept out", async () => {
+    const holder = await submit(restricted, "thumb", { uniqueKey: "h" });
+    const refund = () => submit(administrator, "refund", { uniqueKey: "h", idempotencyKey: "h" });
+    await assert.rejects(refund(), { code: "unique_conflict" });
+    await administrator.cancel(holder.jobId);
+
+    assert.equal((await refund()).isDuplicate, false);
+  });
+
   for (const [options, code] of [
     [{ uniqueKey: "b" }, "unique_conflict"],
     [{ uniqueKey: "c", onConflict: "reject" }, "unique_conflict"],

@@ -149,7 +149,7 @@ describe("event rules across deployments", () => {
           responseDeserialize,
           request,
           metadata,
-          (error, answer) => (answer ? resolve(answer) : reject(error)),
+          (error, answer) => (answer ? resolve(answer) : reject(present(error ?? undefined))),
         );
       });
     const [json, nowMs] = ['{"id":1}', Date.now()];

@@ -58,7 +58,11 @@ export interface ModelWorker {
 export type KeyedAnswer =
   | { readonly kind: "accepted"; readonly state: JobState }
   | { readonly kind: "duplicate"; readonly jobId: string; readonly state: JobState }
-  | { readonly kind: "idempotency_conflict" | "unique_conflict"; readonly jobId: string };
+  | {
+      readonly kind: "idempotency_conflict" | "unique_conflict";
+      readonly jobId: string;
+      readonly isStopping?: true;
+    };
 
 const isLive = (job: ModelJob): boolean =>
   job.state === "scheduled" || job.state === "queued" || job.state === "running";
@@ -141,6 +145,15 @@ export class JobModel {
     const isRefused = answers.some((answer) => answer?.kind.endsWith("conflict"));
     // The answers say how it would have gone.
     const kept = isAllOrNone && isRefused ? this.#copy() : this;
+    for (const [index, { idempotency }] of wishes.entries()) {
+      const answer = answers[index];
+      if (answer?.kind === "duplicate" && idempotency && !kept.#keys.has(idempotency.key))
+        kept.#keys.set(idempotency.key, {
+          fingerprint: idempotency.fingerprint,
+          jobId: answer.jobId,
+          keepMs,
+        });
+    }
     for (const wish of accepted) {
       kept.submit(wish);
       if (wish.idempotency !== undefined) {
@@ -292,6 +305,8 @@ export class JobModel {
     // A key that expired goes to the next job that asks for it, also when a unique key then keeps its job out.
     if (holder !== undefined && idempotency !== undefined) this.#keys.delete(idempotency.key);
     if (holder === undefined) return undefined;
+    if (holder.isCancelRequested)
+      return { kind: "unique_conflict", jobId: holder.id, isStopping: true };
     return onConflict === "reject"
       ? { kind: "unique_conflict", jobId: holder.id }
       : { kind: "duplicate", jobId: holder.id, state: holder.state };

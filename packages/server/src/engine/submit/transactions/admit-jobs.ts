@@ -238,6 +238,9 @@ async function insertContested(
   answerFollowers(followers, verdicts);
   answerFollowers(copies, verdicts);
   const keptOut = [...unreplaced.filter((one) => !isAccepted(one)), ...followers.keys()];
+  // A duplicate can still become a refusal, whose idempotency key must be freed.
+  if (keptOut.some(({ idempotency }) => idempotency !== undefined))
+    await describeHolders(tx, keptOut, verdicts);
   await settleKeys(tx, namespaceId, keptOut, verdicts);
   const accepted = fresh.filter(isAccepted);
   const cappedIds = accepted.flatMap(({ job }) => (job.extra?.caps === undefined ? [] : job.id));
