@@ -38,6 +38,11 @@ export interface Identified {
   }[];
   /** From this file, but no longer in it. */
   readonly left: readonly Present[];
+  /**
+   * Schedules of other files that no line matches, although they have the command of a new line, or their file has this file's name.
+   * The other file may be this one, imported from another machine or directory.
+   */
+  readonly doubtful: readonly Present[];
 }
 
 export interface Origin {
@@ -88,11 +93,25 @@ export function identify(
     const name = stored?.name ?? freeName(line.name, taken);
     return { entry: { ...line, name, job: { ...line.job, tags } }, stored };
   });
-  // Standard input is one file for each prefix. Otherwise an import with the prefix `web` would prune the schedules of `web2`.
   const isOfPrefix = ({ name, description = "" }: Present): boolean =>
-    fileTag !== STDIN_TAG || isNamed(name, `${prefix}${nameOf(description)}`);
-  const left = [...free.values()].flat().filter((one) => filesOf(one).includes(fileTag));
-  return { entries, left: left.filter(isOfPrefix) };
+    isNamed(name, `${prefix}${nameOf(description)}`);
+  const unmatched = [...free.values()].flat();
+  // Standard input is one file for each prefix. Otherwise an import with the prefix `web` would prune the schedules of `web2`.
+  const left = unmatched.filter(
+    (one) => filesOf(one).includes(fileTag) && (fileTag !== STDIN_TAG || isOfPrefix(one)),
+  );
+  const newCommands = new Set(lines.flatMap((line) => (found.has(line) ? [] : [line.description])));
+  const isDoubtful = (one: Present): boolean =>
+    filesOf(one).some(
+      (tag) =>
+        tag !== fileTag &&
+        (newCommands.has(one.description) || withoutHash(tag) === withoutHash(fileTag)),
+    );
+  return { entries, left, doubtful: unmatched.filter(isOfPrefix).filter(isDoubtful) };
+}
+
+function withoutHash(fileTag: string): string {
+  return fileTag.slice(0, fileTag.lastIndexOf(":"));
 }
 
 export function filesOf({ job }: Present): readonly string[] {

@@ -47,7 +47,7 @@ export async function importCrontab(file: string, flags: CrontabFlags): Promise<
   if (lines.length === 0) note(`${file} has no lines to import.`);
   const fileTag = fileTagOf(file === STDIN ? file : `${hostname()}:${absolute}`);
   const plan = (present: readonly Present[]): Plan => {
-    const { entries, left } = identify(
+    const { entries, left, doubtful } = identify(
       lines.map(({ entry }) => entry),
       present,
       { source, fileTag, prefix, timeZone: flags.timeZone ?? localZone() },
@@ -56,6 +56,7 @@ export async function importCrontab(file: string, flags: CrontabFlags): Promise<
       entries: entries.map(({ entry, stored }) => withZone(entry, stored, flags)),
       created: entries.flatMap(({ entry, stored }) => (stored === undefined ? entry.name : [])),
       left,
+      doubtful,
     };
   };
   const check = ({ entries }: Plan): void =>
@@ -81,6 +82,7 @@ export async function importCrontab(file: string, flags: CrontabFlags): Promise<
   });
   const planned = plan(present);
   check(planned);
+  checkOtherFiles(planned, flags);
   if (flags.prune === undefined) refuseDoubles(planned);
   const pruned = chooseToPrune(planned.left, flags);
   if (flags.dryRun)
@@ -95,6 +97,25 @@ interface Plan {
   readonly created: readonly string[];
   /** The schedules on the server that an earlier import of this file has made, and whose lines are gone. */
   readonly left: readonly Present[];
+  /** The schedules without a line that may stem from this file, imported from another machine or directory. */
+  readonly doubtful: readonly Present[];
+}
+
+/** An edited file on a fresh CI runner looks like the crontab of a second machine. `--prune` spares that machine's schedules, so both versions would run. */
+function checkOtherFiles({ created, doubtful }: Plan, { prune }: CrontabFlags): void {
+  if (doubtful.length === 0) return;
+  const names = doubtful.map(({ name }) => name).join(", ");
+  if (created.length > 0 && prune !== false)
+    throw usageError(
+      `The import would create ${created.join(", ")}, and leave ${names} running, imported from another machine or path. ` +
+        "If that was this crontab, both versions would run, so nothing was changed. " +
+        "Delete the old schedules and import again, or set --time-zone if only this machine's time zone differs. " +
+        "If it was another crontab, use --no-prune to run both.",
+    );
+  warn(
+    `These schedules have no line in this file, but still run, because they were imported from another machine or path: ${names}. ` +
+      "If that was this crontab, delete them.",
+  );
 }
 
 /** A line whose command was edited looks like one new and one removed line. Both commands would run, so the user must choose. */
