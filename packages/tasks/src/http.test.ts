@@ -169,6 +169,29 @@ describe("http, response", () => {
     );
   });
 
+  it("does not send a POST again whose answer is not the promised JSON", async () => {
+    await assert.rejects(
+      ask(answer(200, { "content-type": "application/json" }, "OK"), { method: "POST" }),
+      endsForGood("result_unreadable", /^The server has accepted the POST/),
+    );
+  });
+
+  it("does not send a POST again whose page of results fails", async () => {
+    const listener: RequestListener = (request, response) =>
+      answer(request.method === "POST" ? 303 : 503, { location: "/done" })(request, response);
+
+    await assert.rejects(
+      ask(listener, { method: "POST" }),
+      endsForGood("result_unreadable", /^The server has accepted the POST.*503/),
+    );
+  });
+
+  it("reads JSON that begins with a byte order mark", async () => {
+    const listener = answer(200, { "content-type": "application/json" }, "\uFEFF[1]");
+
+    assert.partialDeepStrictEqual(await ask(listener, {}), { body: [1] });
+  });
+
   it("gives up on a response that is larger than the job allows", async () => {
     await assert.rejects(
       ask(answer(200, {}, "x".repeat(101)), { responseBytesMax: 100 }),

@@ -5,8 +5,10 @@ import { stringifyValue } from "@baton/sdk/internal";
 import { z } from "zod";
 
 import { exactInput, PASSES_ALL_DIGITS, resultReader, type ReadJson } from "./all-digits.ts";
+import { fatal } from "./faults.ts";
 import {
   joined,
+  reasonOf,
   shown,
   URL_CHARACTERS_MAX,
   USER_AGENT,
@@ -168,39 +170,66 @@ export function httpTask(network: Network) {
     description: "Makes an HTTP request and returns the response.",
     input,
     async run(request, ctx) {
-      const startedAtMs = performance.now();
-      const response = await network.request({
-        url: request.url,
-        method: request.method,
-        headers: requestHeaders(request, ctx),
-        body: requestBody(request, ctx),
-        timeoutMs: request.timeoutMs,
-        readTimeoutMs: request.readTimeoutMs,
-        responseBytesMax: request.responseBytesMax,
-        redirectsMax: request.redirectsMax,
-        redirectPostAsGet: request.redirectPostAsGet || request.lenient,
-        signal: ctx.signal,
-      });
-      if (!isExpected(response.status, request.expectedStatuses)) {
-        const error = errorOfStatus(response);
-        throw request.lenient ? new Error(error.message, { cause: error }) : error;
+      let isAccepted = false;
+      try {
+        return await exchange(network, request, ctx, () => (isAccepted = true));
+      } catch (cause) {
+        if (!isAccepted || isIdempotent(request) || request.lenient || ctx.signal.aborted)
+          throw cause;
+        // A retry would send the request again, and only some servers know the header `idempotency-key`.
+        const message = `The server has accepted the ${request.method}, but its answer could not be read. ${reasonOf(cause)}`;
+        throw fatal("result_unreadable", message, { cause });
       }
-      const read = resultReader(ctx, "http");
-      return {
-        status: response.status,
-        url: response.url.href,
-        redirectCount: response.redirectCount,
-        ...(request.headerLists
-          ? { statusText: STATUS_CODES[response.status], headers: headerLists(response.headers) }
-          : { headers: response.headers }),
-        ...(request.lenient && request.responseType === "auto"
-          ? jsonOrText(response, read)
-          : responseBody(response, request.responseType, read)),
-        bodyBytes: response.body.length,
-        durationMs: Math.round(performance.now() - startedAtMs),
-      };
     },
   });
+}
+
+function isIdempotent({ method }: Input): boolean {
+  return method !== "POST" && method !== "PATCH";
+}
+
+/** @param onAccepted called when the server has answered with success, or has named a page with the result */
+async function exchange(
+  network: Network,
+  request: Input,
+  ctx: TaskContext,
+  onAccepted: () => void,
+) {
+  const startedAtMs = performance.now();
+  const response = await network.request({
+    url: request.url,
+    method: request.method,
+    headers: requestHeaders(request, ctx),
+    body: requestBody(request, ctx),
+    timeoutMs: request.timeoutMs,
+    readTimeoutMs: request.readTimeoutMs,
+    responseBytesMax: request.responseBytesMax,
+    redirectsMax: request.redirectsMax,
+    redirectPostAsGet: request.redirectPostAsGet || request.lenient,
+    signal: ctx.signal,
+    beforeHop: (_url, method) => {
+      if (method !== request.method) onAccepted();
+    },
+  });
+  if (!isExpected(response.status, request.expectedStatuses)) {
+    const error = errorOfStatus(response);
+    throw request.lenient ? new Error(error.message, { cause: error }) : error;
+  }
+  if (response.status < 300) onAccepted();
+  const read = resultReader(ctx, "http");
+  return {
+    status: response.status,
+    url: response.url.href,
+    redirectCount: response.redirectCount,
+    ...(request.headerLists
+      ? { statusText: STATUS_CODES[response.status], headers: headerLists(response.headers) }
+      : { headers: response.headers }),
+    ...(request.lenient && request.responseType === "auto"
+      ? jsonOrText(response, read)
+      : responseBody(response, request.responseType, read)),
+    bodyBytes: response.body.length,
+    durationMs: Math.round(performance.now() - startedAtMs),
+  };
 }
 
 /** `{ "content-type": "a" }` as `{ "Content-Type": ["a"] }`. */
@@ -223,12 +252,11 @@ function requestHeaders(request: Input, ctx: TaskContext): Headers {
         typeof value === "number" ? JSON.stringify(exactInput(ctx, value, "headers", name)) : value;
       return [name.toLowerCase(), Array.isArray(exact) ? exact : String(exact)] as const;
     });
-  const isIdempotent = request.method !== "POST" && request.method !== "PATCH";
   return {
     "user-agent": USER_AGENT,
     accept: "*/*",
     // A job may run more than once; a server that knows this header does the work only once.
-    ...(!isIdempotent && { "idempotency-key": ctx.idempotencyKey ?? ctx.job.id }),
+    ...(!isIdempotent(request) && { "idempotency-key": ctx.idempotencyKey ?? ctx.job.id }),
     ...(request.body !== undefined && {
       "content-type":
         typeof request.body === "string" ? "text/plain; charset=utf-8" : "application/json",
@@ -302,7 +330,7 @@ function jsonOrText(response: BoundedResponse, read: ReadJson): ResponseBody {
 
 function jsonBody(response: BoundedResponse, read: ReadJson): ResponseBody {
   try {
-    const body = read(response.body.toString("utf8"));
+    const body = read(new TextDecoder().decode(response.body));
     return { bodyType: "json", body };
   } catch (cause) {
     // This is retried, because the body may be a proxy's error page during an outage.

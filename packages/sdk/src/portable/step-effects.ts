@@ -31,6 +31,8 @@ export const LOST_RESULTS: ReadonlySet<string> = new Set([
   "outcome_missing",
   "result_undeliverable",
   "payload_too_large",
+  // The built-in tasks have these, as when a container has exited with 0 and written no result.
+  ...["result_missing", "result_unreadable", "result_too_large", "response_too_large"],
 ]);
 
 export function compensationOf(name: string): string {

@@ -143,7 +143,7 @@ describe("the list of risks", () => {
     assert.deepEqual(await kinds(), ["key_blocked"]);
   });
 
-  for (const code of ["in_doubt", "invalid_result", "outcome_missing"])
+  for (const code of ["in_doubt", "invalid_result", "outcome_missing", "result_missing"])
     it(`offers no redrive without a check after ${code}`, async () => {
       await aBlockedKey(code);
 

@@ -66,7 +66,7 @@ export interface BoundedRequest {
   readonly redirectPostAsGet?: boolean | undefined;
   readonly signal: AbortSignal;
   /** Called before each request, the first one and each redirect. What it throws ends the request. */
-  readonly beforeHop?: ((url: URL) => Promise<void>) | undefined;
+  readonly beforeHop?: ((url: URL, method: string) => Promise<void> | void) | undefined;
 }
 
 export interface BoundedResponse {
@@ -163,7 +163,7 @@ async function requestBounded(
     body: request.body,
   };
   for (let redirectCount = 0; ; redirectCount += 1) {
-    await request.beforeHop?.(hop.url);
+    await request.beforeHop?.(hop.url, hop.method);
     const answer = await sendHop(dispatcher, request, hop, deadline);
     if ("status" in answer) return { ...answer, redirectCount };
     if (redirectCount >= request.redirectsMax) {
@@ -318,7 +318,7 @@ function explain(
 }
 
 /** Connects to several addresses fail with an AggregateError whose own message is empty. */
-function reasonOf(error: unknown): string {
+export function reasonOf(error: unknown): string {
   if (error instanceof AggregateError) {
     return error.errors.map((each: unknown) => reasonOf(each)).join("; ");
   }

@@ -14,7 +14,10 @@ OVERDUE_S_MAX = 3_600
 LEASE_EXPIRED = "no server has confirmed the worker's lease in time"
 
 #: After fatal errors with these codes, a handler has done its work, and only its result is lost.
-LOST_RESULTS = ("invalid_result", "outcome_missing", "result_undeliverable", "payload_too_large")
+LOST_RESULTS = (
+    *("invalid_result", "outcome_missing", "result_undeliverable", "payload_too_large"),
+    *("result_missing", "result_unreadable", "result_too_large", "response_too_large"),
+)
 
 
 class Ended(Exception):
