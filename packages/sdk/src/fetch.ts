@@ -19,6 +19,7 @@ import { readCodec, type Codec } from "./values/codec.ts";
 import { VALUES_HEADER } from "./values/opaque.ts";
 import { enqueue, findJob, jobHandle, type FetchJobHandle } from "./web/fetch-jobs.ts";
 import { makeFetchRuns, pathOf, type FetchRuns } from "./web/fetch-runs.ts";
+import { withFollowUpKey } from "./web/follow-up-key.ts";
 import { httpCodec } from "./web/http-codec.ts";
 import { Http, type HttpOptions } from "./web/http.ts";
 import type { Named } from "./web/named.ts";
@@ -115,11 +116,14 @@ export function createFetchClient(given: FetchClientOptions): FetchClient {
     ) => enqueue<Output>(http, { task, input }, own),
     emit: async (name, value, own = {}) => {
       const { id, payload, tags, retentionMs } = encodeEvent(name, value, own);
-      const call = {
-        body: bodyOf({ name, id, tags, retentionMs }, { payload }),
-        isCompared: own.id !== undefined,
-      };
-      return asEmitted(await http.call("POST", "/app-events", call), own);
+      const content = () => bodyOf({ name, tags, retentionMs }, { payload });
+      return withFollowUpKey("event", own.id, content, async (key) => {
+        const call = {
+          body: bodyOf({ name, id: key ?? id, tags, retentionMs }, { payload }),
+          isCompared: key !== undefined,
+        };
+        return asEmitted(await http.call("POST", "/app-events", call), { ...own, id: key });
+      });
     },
     job,
     findJob: <Output>(task: Task | Named<unknown> | string, key: JobKey) =>

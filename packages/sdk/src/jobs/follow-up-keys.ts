@@ -3,7 +3,7 @@ import { BatonError } from "../base/errors.ts";
 import { EmitRequest } from "../gen/baton/v1/app_event.ts";
 import { JobSpec } from "../gen/baton/v1/job.ts";
 import { SendMessageRequest, SignalRunRequest, StartRunRequest } from "../gen/baton/v1/workflow.ts";
-import { callingFollowUps } from "../transport/outage-wait.ts";
+import { callingFollowUps } from "../portable/calling-handler.ts";
 import { withoutGivenSecrets } from "./given-secrets.ts";
 
 interface Kind<Request> {

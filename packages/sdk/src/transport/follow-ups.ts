@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 
 import { refuse } from "../base/errors.ts";
+import type { KeySource, TakenKey } from "../portable/calling-handler.ts";
 
 /** Numbers the calls that have the same content. `free` has the numbers of failed calls for reuse, in ascending order. */
 interface CallNumbers {
@@ -20,13 +21,7 @@ interface Owner {
   readonly position?: string | undefined;
 }
 
-export interface TakenKey {
-  readonly key: string;
-  /** Lets the next equal call have this key. */
-  readonly giveBack: () => void;
-}
-
-export class FollowUps {
+export class FollowUps implements KeySource {
   readonly #ownKey: string;
   readonly #owner: Owner | undefined;
   #endedAtMs: number | undefined;

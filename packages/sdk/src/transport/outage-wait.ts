@@ -7,6 +7,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import type { BatonError } from "../base/errors.ts";
 import { RECOVERY_MS_MAX } from "../base/limits.ts";
 import type { Warnings } from "../base/warnings.ts";
+import { CALLING, type CallingHandler } from "../portable/calling-handler.ts";
 import type { FollowUps } from "./follow-ups.ts";
 
 /** Asked when a call would give up with this error. True gives the call another full timeout. */
@@ -22,18 +23,14 @@ export interface CallingAttempt {
   readonly followUps?: FollowUps | undefined;
 }
 
-interface Calling {
+interface Calling extends CallingHandler {
   readonly attempt?: CallingAttempt;
   readonly startedBy?: () => string | undefined;
   readonly followUps?: FollowUps | undefined;
-  /** The caller has named the job, as `ctx.enqueue` does. So the call is that job's even long after its handler has returned. */
-  readonly isJobNamed?: boolean;
 }
 
-/** A global symbol, because a task's bundle can have its own copy of this package beside the worker's, and both must share the context. */
-const KEY = Symbol.for("@baton/sdk calling handler");
-const registry: typeof globalThis & { [KEY]?: AsyncLocalStorage<Calling> } = globalThis;
-const callingAttempt = (registry[KEY] ??= new AsyncLocalStorage());
+const registry: typeof globalThis & { [CALLING]?: AsyncLocalStorage<Calling> } = globalThis;
+const callingAttempt = (registry[CALLING] ??= new AsyncLocalStorage());
 
 /** Runs a handler, so that the calls of all clients in its async context know their attempt. */
 export function withOutageWaits<Result>(
@@ -65,13 +62,6 @@ export function asCallingJob<Result>(
 /** Runs a part of a handler whose calls have keys of their own. */
 export function withFollowUps<Result>(followUps: FollowUps, calls: () => Result): Result {
   return callingAttempt.run({ ...callingAttempt.getStore(), followUps }, calls);
-}
-
-/** The source of idempotency keys for a request that begins now, if it gets one. */
-export function callingFollowUps(): FollowUps | undefined {
-  const calling = callingAttempt.getStore();
-  const followUps = calling?.followUps;
-  return calling?.isJobNamed === true || followUps?.givesKeys === true ? followUps : undefined;
 }
 
 /** The `startedBy` of the requests that begin now: the job or batch of the calling handler. An erasure follows this link. */

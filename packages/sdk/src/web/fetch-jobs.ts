@@ -18,6 +18,7 @@ import { isTask, stepsOf, type Task } from "../jobs/task.ts";
 import type { Job, JobState } from "../jobs/views.ts";
 import { checkText } from "../transport/check-message.ts";
 import { bytesOf, toBase64 } from "../values/bytes.ts";
+import { lasting, withFollowUpKey } from "./follow-up-key.ts";
 import type { Http } from "./http.ts";
 import type { Named } from "./named.ts";
 import { streamsAt } from "./read-stream.ts";
@@ -63,13 +64,22 @@ export async function enqueue<Output>(
     fillSecrets: json.includes(SECRET_BEGIN) || undefined,
     requestId: newId(),
   };
-  const body = bodyOf(fields, { input: withReferences(json, options.fillSecrets === true) });
-  const submit = () => http.call<Submitted>("POST", "/jobs", { body });
-  const submitted = await submit().catch(async (error: unknown) => {
-    if (own === undefined || !lacksDefinition(error, "task")) throw error;
-    await http.call("PUT", `/tasks/${segment("task", name)}`, { body: definitionOf(own) });
-    return submit();
-  });
+  const texts = { input: withReferences(json, options.fillSecrets === true) };
+  const content = () => bodyOf(lasting(fields), texts);
+  const submitted = await withFollowUpKey(
+    "job",
+    options.idempotencyKey,
+    content,
+    (idempotencyKey) => {
+      const body = bodyOf({ ...fields, idempotencyKey }, texts);
+      const submit = () => http.call<Submitted>("POST", "/jobs", { body });
+      return submit().catch(async (error: unknown) => {
+        if (own === undefined || !lacksDefinition(error, "task")) throw error;
+        await http.call("PUT", `/tasks/${segment("task", name)}`, { body: definitionOf(own) });
+        return submit();
+      });
+    },
+  );
   return jobHandle<Output>(http, submitted);
 }
 

@@ -26,8 +26,15 @@ import type { WorkflowDefinition } from "../workflows/workflow-definition.ts";
 import { validatedInput } from "../workflows/workflow-input.ts";
 import type { GetRunOptions, Run, StepRange } from "../workflows/workflow-views.ts";
 import { unlessCancelled } from "./fetch-jobs.ts";
+import { lasting, withFollowUpKey } from "./follow-up-key.ts";
 import type { Http } from "./http.ts";
-import { awaitReply, encodeMessage, messageBody, readState } from "./messages.ts";
+import {
+  awaitReply,
+  encodeMessage,
+  messageBody,
+  readState,
+  type EncodedMessage,
+} from "./messages.ts";
 import type { Named } from "./named.ts";
 import { streamsAt } from "./read-stream.ts";
 import { bodyOf, newId, queryOf, segment } from "./request-text.ts";
@@ -80,17 +87,42 @@ export function makeFetchRuns(http: Http): FetchRuns {
       throw new RunFailedError(run);
     },
   });
-  const addressed = async (to: Address, message: RunMessage) => ({
-    ...encodeMessage(message),
-    to: await addressText(to),
-  });
+  const withMessage = async <Answer>(
+    to: Address,
+    given: RunMessage,
+    send: (message: EncodedMessage) => Promise<Answer>,
+  ): Promise<Answer> => {
+    const message = { ...encodeMessage(given), to: await addressText(to) };
+    const content = async () => {
+      const address =
+        typeof to === "string" || !to.start ? to : { ...to, start: lasting(to.start) };
+      return bodyOf(
+        { name: message.name },
+        { payload: message.payload, to: await addressText(address) },
+      );
+    };
+    return withFollowUpKey("message", given.id, content, (id) =>
+      withWorkflow(http, startedBy(to), () =>
+        send(id === undefined ? message : { ...message, id, isCompared: true }),
+      ),
+    );
+  };
   const runs: FetchRuns = {
     handle: <Output>(id: string) => handle<Output>(id),
     start: async <Output>(target: Target, input?: unknown, options: StartRunOptions = {}) => {
       const fields = { ...fieldsOf(target), ...startOptions(options), requestId: newId() };
-      const body = bodyOf(fields, await inputTexts(target, input));
-      const { runId, isDuplicate } = await withWorkflow(http, target, () =>
-        http.call<{ runId: string; isDuplicate: boolean }>("POST", "/runs", { body }),
+      const texts = await inputTexts(target, input);
+      const content = () => bodyOf(lasting(fields), texts);
+      const { runId, isDuplicate } = await withFollowUpKey(
+        "run",
+        options.idempotencyKey,
+        content,
+        (idempotencyKey) => {
+          const body = bodyOf({ ...fields, idempotencyKey }, texts);
+          return withWorkflow(http, target, () =>
+            http.call<{ runId: string; isDuplicate: boolean }>("POST", "/runs", { body }),
+          );
+        },
       );
       return handle<Output>(runId, isDuplicate);
     },
@@ -122,25 +154,29 @@ export function makeFetchRuns(http: Http): FetchRuns {
     },
     signal: async (runId: string, signal: RunSignal, misplaced?: unknown) => {
       refuseTransaction("the fetch client", misplaced);
-      const { name, id, payload } = encodeMessage(signal);
-      // A run remembers only its latest signal ids, so a repeat needs a receipt.
-      const fields = { ...(id === signal.id && { id }), requestId: newId() };
+      const { name, payload } = encodeMessage(signal);
       const path = `${pathOf(runId)}/signals/${segment("name", name)}`;
-      await http.call("POST", path, { body: bodyOf(fields, { payload }) });
-    },
-    send: async (to: Address, message: RunMessage, misplaced?: unknown) => {
-      refuseTransaction("the fetch client", misplaced);
-      const encoded = await addressed(to, message);
-      const call = { body: messageBody(encoded), isCompared: encoded.isCompared };
-      return withWorkflow(http, startedBy(to), () =>
-        http.call<SentMessage>("POST", "/messages", call),
+      // A run remembers only its latest signal ids, so a repeat needs a receipt.
+      await withFollowUpKey(
+        "signal",
+        signal.id,
+        () => `${path} ${payload}`,
+        (id) => http.call("POST", path, { body: bodyOf({ id, requestId: newId() }, { payload }) }),
       );
     },
-    ask: async <Reply>(to: Address, given: RunMessage, options?: WaitOptions) => {
-      const message = await addressed(to, given);
-      const ask = () => awaitReply<Reply>(http, "/messages/ask", message, options);
-      return withWorkflow(http, startedBy(to), ask);
+    send: async (to: Address, given: RunMessage, misplaced?: unknown) => {
+      refuseTransaction("the fetch client", misplaced);
+      return withMessage(to, given, (message) =>
+        http.call<SentMessage>("POST", "/messages", {
+          body: messageBody(message),
+          isCompared: message.isCompared,
+        }),
+      );
     },
+    ask: <Reply>(to: Address, given: RunMessage, options?: WaitOptions) =>
+      withMessage(to, given, (message) =>
+        awaitReply<Reply>(http, "/messages/ask", message, options),
+      ),
     state: async <Value>(to: Address, name: string) =>
       readState<Value>(http, "/state", name, typeof to === "string" ? { runId: to } : keyOf(to)),
   };

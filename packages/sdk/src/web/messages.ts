@@ -10,7 +10,7 @@ import { waitWithin } from "./watchdog.ts";
 /** How long the server holds a long poll for a reply. It is below the idle timeouts of proxies. */
 const POLL_MS = 20_000;
 
-interface EncodedMessage {
+export interface EncodedMessage {
   readonly name: string;
   /** Makes repeats safe. */
   readonly id: string;

@@ -5,6 +5,7 @@ import { randomUUID } from "node:crypto";
 import { before, describe, it } from "node:test";
 
 import { durable, task, type HandlerContext, type InTransaction } from "@baton/sdk";
+import { createFetchClient } from "@baton/sdk/fetch";
 
 import { aTappedServer, type TappedServer } from "../combinations/a-tapped-server.ts";
 import { suiteCleanup } from "../suite.ts";
@@ -184,6 +185,41 @@ for (const [name, anEffect] of Object.entries(EFFECTS)) {
     });
   });
 }
+
+describe("a handler's call through the fetch client", () => {
+  const web = () => createFetchClient({ url: `http://127.0.0.1:${baton.server.httpPort}` });
+  const key = randomUUID();
+  const to = () => ({ workflow: "collect", key, start: { input: 1, ...later() } });
+  const effects: typeof EFFECTS = {
+    enqueue: () => jobs((tags) => web().enqueue("child", 1, { tags, ...later() })),
+    start: () => runs((tags) => web().runs.start("collect", 1, { tags, ...later() })),
+    signal: () => items((id) => web().runs.signal(id, item)),
+    send: () => items((id) => web().runs.send(id, item)),
+    "send with a start": () => ({
+      call: () => web().runs.send(to(), item),
+      count: async () => {
+        const { runId } = await web().runs.send(to(), { name: "other" });
+        return countOf("baton.run_message where run_id = $1 and name = 'item'", runId);
+      },
+    }),
+    emit: () => ({
+      call: () => web().emit(key, 1),
+      count: () => countOf("baton.app_event where name = $1", key),
+    }),
+  };
+
+  for (const [name, anEffect] of Object.entries(effects))
+    it(`takes effect once for each ${name}`, async () => {
+      const { call, count } = await anEffect();
+
+      await handle(async ({ job }) => {
+        await Promise.all([call(), call()]);
+        if (job.attempt === 1) throw new Error("again");
+      });
+
+      assert.equal(await count(), 2);
+    });
+});
 
 describe("an automatic key", () => {
   const aJob = () => jobs((tags, tx) => baton.client.enqueue("child", 1, { tags, ...tx }));
