@@ -52,7 +52,7 @@ describe("a caller that is restricted to some tasks", () => {
     const holder = await submit(restricted, "thumb", { uniqueKey: "h" });
     const refund = () => submit(administrator, "refund", { uniqueKey: "h", idempotencyKey: "h" });
     await assert.rejects(refund(), { code: "unique_conflict" });
-    await administrator.cancel(holder.jobId);
+    await administrator.cancel(holder.jobId, undefined);
 
     assert.equal((await refund()).isDuplicate, false);
   });

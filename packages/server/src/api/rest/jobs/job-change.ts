@@ -27,7 +27,10 @@ const limit = optional(
       `Default: ${FILTER_CHANGE_LIMIT_DEFAULT}.`,
   }),
 );
-const hasMore = Type.Boolean({ description: "The filter matched more than limit: call again." });
+const hasMore = Type.Boolean({
+  description:
+    "The filter matched more than limit. Call again, for a redrive with a finishedBefore from before the first call, or use a bulk change.",
+});
 const redriveChecks = { requireDecisions, repairCount };
 
 /** @throws AppError invalid_argument: runAt is not an instant */

@@ -45,7 +45,7 @@ export function limitOfRun(
 
 /**
  * The problem of an input that has no value for the key of the workflow's limit. With a misspelt field, two payouts of one account would
- * otherwise run at once. Programs that were stored up to release 0.5, and those of Conductor, accept such an input.
+ * otherwise run at once. Programs that were stored up to release 0.5, and those of another dialect, accept such an input.
  *
  * @param input JSON text
  */
