@@ -1,14 +1,19 @@
 /** `baton import crontab` as a shell would run it. */
 import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import path from "node:path";
 import { before, describe, it, type TestContext } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 
-import { createClient, type Client } from "@baton/sdk";
+import { createClient, createWorker, type Client } from "@baton/sdk";
+import { builtInTasks } from "@baton/tasks";
 
 import { aDirectory } from "../../../test/a-directory.ts";
 import { aServer, runCli } from "../../../test/cli.ts";
 import { suiteCleanup } from "../../../test/suite.ts";
+import { AS_CRON } from "./crontab.ts";
+import { withoutReferences } from "./imported-schedule.ts";
 
 describe("baton import crontab", () => {
   const cleanup = suiteCleanup();
@@ -30,6 +35,68 @@ describe("baton import crontab", () => {
   };
   const countOf = async (namePrefix: string) =>
     (await Array.fromAsync(client.schedules.list({ namePrefix }))).length;
+
+  describe("with a background command", () => {
+    const SHELLS = ["/bin/sh", "/bin/bash"];
+    before(async () => {
+      const tasks = builtInTasks({ shell: { allowedCommands: SHELLS } });
+      const worker = createWorker({ address, tasks: tasks.filter(({ name }) => name === "shell") });
+      cleanup.after(() => worker.stop());
+      await worker.start();
+    });
+    const aJob = async (t: TestContext, prefix: string, shell: string, command: string) => {
+      await aRunner(t, prefix)(`SHELL=${shell}\n0 3 29 2 * echo; ${command}`);
+      return client.schedules.run(`${prefix}echo`);
+    };
+    const untilExists = async (t: TestContext, file: string) => {
+      while (!existsSync(file)) await sleep(20, undefined, { signal: t.signal });
+    };
+
+    for (const [index, shell] of SHELLS.entries()) {
+      it(`lets it finish in ${shell}`, async (t) => {
+        const job = await aJob(t, `finish${index}`, shell, "sleep 0.3 && echo paid & # nightly");
+
+        assert.partialDeepStrictEqual(await job.result(), { stdout: "\npaid\n" });
+      });
+
+      it(`keeps the line's exit code in ${shell}`, async (t) => {
+        const job = await aJob(t, `code${index}`, shell, "sleep 0.1 & sh -c 'exit 7'");
+
+        await assert.rejects(job.result(), /\b7\b/);
+      });
+
+      it(
+        `gives it time to clean up after a cancellation in ${shell}`,
+        { timeout: 20_000 },
+        async (t) => {
+          const folder = aDirectory(t, {
+            pay: "trap 'sleep 0.3; touch cleaned; exit' TERM; touch started; sleep 20 & wait",
+          });
+          const job = await aJob(t, `cancel${index}`, shell, `cd ${folder}; sh pay &`);
+          await untilExists(t, path.join(folder, "started"));
+
+          await job.cancel();
+
+          await untilExists(t, path.join(folder, "cleaned"));
+        },
+      );
+    }
+
+    it("updates a stored schedule whose shell does not wait", async (t) => {
+      const [line, importText] = ["0 3 29 2 * pay &", aRunner(t, "stored")];
+      const [entry] = JSON.parse((await importText(line, "--dry-run")).stdout).schedules;
+      const wanted = structuredClone(entry.job.input);
+      entry.job.input.args = ["-c", `${withoutReferences(AS_CRON)}pay &`];
+      const input = JSON.stringify({ schedules: [entry] });
+      const apply = ["schedules", "apply", "-", "--source", "crontab", "--address", address];
+      assert.equal((await runCli(t, apply, { input })).exitCode, 0);
+
+      const { exitCode } = await importText(line);
+
+      assert.deepEqual([exitCode, await countOf("stored")], [0, 1]);
+      assert.deepEqual((await client.schedules.get("storedpay")).job.input, wanted);
+    });
+  });
 
   describe("from another place", () => {
     const LINE = "0 3 29 2 * pay";
