@@ -5,7 +5,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { before, describe, it } from "node:test";
+import { before, describe, it, type TestContext } from "node:test";
 
 import { aDirectory } from "../../../test/a-directory.ts";
 import { anEngine } from "../../../test/an-engine.ts";
@@ -178,6 +178,84 @@ describe("baton import conductor", () => {
     assert.match(reasons.join(), /SWITCH|expression|evaluator/);
     const replaced = await run(t, "--dir", folder, "--replace");
     assert.equal(replaced.results[1], "workflow order: replace");
+  });
+
+  describe("with --replace", () => {
+    const replace = (t: TestContext, definition: object, ...flags: readonly string[]) => {
+      const folder = aDirectory(t, { "one.json": JSON.stringify(definition) });
+      return run(t, "--dir", folder, "--replace", ...flags);
+    };
+    const stored = async (route: string, name: string): Promise<unknown> => {
+      const all: readonly { name: string }[] = JSON.parse(
+        await (await fetch(`${to}/api${route}`)).text(),
+      );
+      return all.find((one) => one.name === name);
+    };
+    const EDIT = { cronExpression: "0 0 3 * * ?" };
+
+    for (const [name, action, paused, flags, isPaused] of [
+      ["resumed", "resume", false, [], false],
+      ["paused-in-conductor", "resume", true, [], false],
+      ["paused-by-hand", "pause", false, ["--run-schedules"], true],
+    ] as const) {
+      it(`keeps the state of a schedule that is ${name}`, async (t) => {
+        await replace(t, { ...SCHEDULE, name });
+        await fetch(`${to}/api/scheduler/schedules/${name}/resume`, { method: "PUT" });
+        await fetch(`${to}/api/scheduler/schedules/${name}/${action}`, { method: "PUT" });
+
+        const { reasons } = await replace(t, { ...SCHEDULE, ...EDIT, name, paused }, ...flags);
+
+        const wanted = { ...EDIT, paused: isPaused };
+        assert.partialDeepStrictEqual(await stored("/scheduler/schedules", name), wanted);
+        assert.equal(reasons.length, paused === isPaused ? 0 : 1);
+      });
+    }
+
+    it("lifts the import's own pause only with --run-schedules", async (t) => {
+      const schedule = { ...SCHEDULE, name: "waiting" };
+      await replace(t, schedule);
+
+      await replace(t, { ...schedule, description: "edited" });
+      const without = await stored("/scheduler/schedules", "waiting");
+      await replace(t, { ...schedule, ...EDIT }, "--run-schedules");
+
+      assert.partialDeepStrictEqual(
+        [without, await stored("/scheduler/schedules", "waiting")],
+        [{ paused: true }, { paused: false }],
+      );
+    });
+
+    for (const active of [true, false]) {
+      it(`keeps a handler ${active ? "active" : "inactive"}, and says so`, async (t) => {
+        const actions = [{ action: "start_workflow", start_workflow: { name: "order" } }];
+        const handler = { name: `handler-${active}`, event: "conductor:a:b", actions, active };
+        await replace(t, handler);
+
+        const { reasons } = await replace(t, { ...handler, condition: "true", active: !active });
+
+        const wanted = { condition: "true", active };
+        assert.partialDeepStrictEqual(await stored("/event", handler.name), wanted);
+        assert.match(reasons.join(), /^Stays (in)?active/);
+      });
+    }
+
+    const withInput = (input: object) => ({ startWorkflowRequest: { name: "order", input } });
+    for (const [name, base, field] of [
+      ["input", SCHEDULE, withInput({ dryRun: true })],
+      ["input-status", SCHEDULE, withInput({ status: "draft" })],
+      ["end", SCHEDULE, { scheduleEndTime: 4e12 }],
+      ["zone", SCHEDULE, { zoneId: "Asia/Tokyo" }],
+      ["retries", { ownerEmail: "a@example.com" }, { retryCount: 0 }],
+    ] as const) {
+      it(`removes a field that the definition no longer has: ${name}`, async (t) => {
+        await replace(t, { ...base, ...field, name });
+
+        const removed = await replace(t, { ...base, name });
+        const again = await replace(t, { ...base, name });
+
+        assert.match([...removed.results, ...again.results].join(), /: replace,.*: same$/);
+      });
+    }
   });
 
   it("overwrites nothing when the server cannot list its definitions", async (t) => {

@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { withoutListening } from "./import-conductor.ts";
+import { withState } from "./import-conductor.ts";
 
 function isActive(event: string, there?: Readonly<Record<string, unknown>>): unknown {
   const body = { name: "reader", event, active: true, actions: [] };
-  return withoutListening({ kind: "event handler", name: "reader", body }, there).body["active"];
+  const options = { isRunningSchedules: false, isRunningHandlers: false };
+  return withState({ kind: "event handler", name: "reader", body }, there, options).body["active"];
 }
 
 describe("an imported event handler", () => {

@@ -28,7 +28,7 @@ interface Saved {
   readonly version: number | undefined;
   /** `keep`: the server has another one, which stays. */
   readonly result: (typeof IMPORT_RESULTS)[number];
-  /** Why it was refused. */
+  /** Why it was refused, or that its state on the server differs from the imported one. */
   readonly reason: string | undefined;
 }
 
@@ -37,7 +37,7 @@ export interface ImportOptions {
   readonly isDryRun: boolean;
   /** Replaces definitions that differ. */
   readonly isReplacing: boolean;
-  /** Schedules fire at once. Otherwise they are paused: the old server may still fire them. */
+  /** New schedules fire at once. Otherwise they are paused: the old server may still fire them. */
   readonly isRunningSchedules: boolean;
   /** Handlers of brokers stay active. Otherwise they are inactive: the old server may still get the same messages. */
   readonly isRunningHandlers: boolean;
@@ -48,6 +48,30 @@ const OWN_FIELDS: ReadonlySet<string> = new Set([
   ...["createTime", "updateTime", "updatedTime", "createdBy", "updatedBy", "ownerApp"],
   ...["nextRunTime", "paused", "pausedReason", "status"],
 ]);
+/** What the server shows for a field that a definition leaves out. Other fields are absent, or one of `EMPTY`. */
+const DEFAULTS: Readonly<Record<Definition["kind"], Definition["body"]>> = {
+  task: {
+    retryCount: 3,
+    retryLogic: "FIXED",
+    retryDelaySeconds: 60,
+    timeoutPolicy: "TIME_OUT_WF",
+    responseTimeoutSeconds: 3_600,
+    rateLimitFrequencyInSeconds: 1,
+    backoffScaleFactor: 1,
+    taskStatusListenerEnabled: true,
+  },
+  workflow: {
+    version: 1,
+    schemaVersion: 2,
+    restartable: true,
+    timeoutPolicy: "ALERT_ONLY",
+    enforceSchema: true,
+  },
+  schedule: { zoneId: "UTC" },
+  "scheduled workflow": { wfVersion: 1 },
+  "event handler": {},
+};
+const EMPTY: readonly unknown[] = [undefined, null, false, 0, "", [], {}];
 const AMBIGUOUS = "Several different definitions have this name and version. Keep one of them.";
 const PAUSED = {
   paused: true,
@@ -75,7 +99,7 @@ export async function importDefinitions(
     const twins = Map.groupBy(given, ({ body }) => keyOf(body));
     for (const original of given) {
       const there = present.get(keyOf(original.body));
-      const definition = options.isRunningHandlers ? original : withoutListening(original, there);
+      const definition = withState(original, there, options);
       const whole = kind === "workflow" ? withTaskDefinitions(definition, definitions) : definition;
       const take = (): Promise<string | undefined> =>
         options.isDryRun
@@ -87,7 +111,9 @@ export async function importDefinitions(
         isAmbiguous === true
           ? { kind, name, version: versionOf(body), result: "refused", reason: AMBIGUOUS }
           : await importOne(definition, there, options, take);
-      results.push([saved, whole]);
+      const after = saved.result === "replace" ? definition.body : there;
+      const reason = saved.reason ?? (after && keptStateText(original, after));
+      results.push([{ ...saved, reason }, whole]);
     }
   }
   const present = await presentAfter(
@@ -104,17 +130,49 @@ export async function importDefinitions(
 
 /** Whether it is an active handler of a broker's queue. A `conductor:` event reaches only the server whose workflow has sent it. */
 export function listensToBroker({ kind, body: { event, active } }: Definition): boolean {
-  const isActive = active === true || active === "true";
-  return kind === "event handler" && isActive && !/^conductor(?::|$)/.test(String(event));
+  return kind === "event handler" && isTrue(active) && !/^conductor(?::|$)/.test(String(event));
 }
 
-/** Makes a broker's handler inactive, unless it was already activated on the new server. @param there the new server's handler of that name */
-export function withoutListening(
+function isTrue(flag: unknown): boolean {
+  return flag === true || flag === "true";
+}
+
+/**
+ * Decides whether a schedule is paused, and whether a handler is active. One that the new server already has keeps its state, unless an option starts it.
+ * After the move it runs on the new server and is stopped on the old one, so the old server's state would stop it on both.
+ *
+ * @param there the new server's definition of that name
+ */
+export function withState(
   definition: Definition,
   there: Definition["body"] | undefined,
+  options: Pick<ImportOptions, "isRunningSchedules" | "isRunningHandlers">,
 ): Definition {
-  if (!listensToBroker(definition) || there?.["active"] === true) return definition;
-  return { ...definition, body: { ...definition.body, active: false } };
+  const { kind, body } = definition;
+  const withFields = (fields: object): Definition => ({
+    ...definition,
+    body: { ...body, ...fields },
+  });
+  if (kind === "event handler") {
+    if (listensToBroker(definition))
+      return withFields({ active: options.isRunningHandlers || there?.["active"] === true });
+    return there === undefined ? definition : withFields({ active: there["active"] });
+  }
+  if (kind !== "schedule") return definition;
+  if (there === undefined)
+    return options.isRunningSchedules || body["paused"] === true ? definition : withFields(PAUSED);
+  const { paused, pausedReason } = there;
+  const isStarted = options.isRunningSchedules && pausedReason === PAUSED.pausedReason;
+  return isStarted ? definition : withFields({ paused, pausedReason });
+}
+
+/** A user who sets `paused` or `active` in a file must learn that the import has not applied it. */
+function keptStateText({ kind, body }: Definition, after: Definition["body"]): string | undefined {
+  if (kind === "schedule" && isTrue(body["paused"]) !== isTrue(after["paused"]))
+    return `Stays ${isTrue(after["paused"]) ? "paused" : "running"} in Baton.`;
+  if (kind === "event handler" && isTrue(body["active"]) !== isTrue(after["active"]))
+    return `Stays ${isTrue(after["active"]) ? "active" : "inactive"} in Baton.`;
+  return undefined;
 }
 
 async function presentAfter(target: ConductorApi, results: readonly Saved[]): Promise<Present> {
@@ -160,7 +218,8 @@ async function importOne(
   const { kind, name, body } = definition;
   const version = versionOf(body);
   const common = { kind, name, version, reason: undefined };
-  if (there !== undefined && isSame(body, there)) return { ...common, result: "same" };
+  if (there !== undefined && isSame(body, there, DEFAULTS[kind]))
+    return { ...common, result: "same" };
   if (there !== undefined && !options.isReplacing) return { ...common, result: "keep" };
   const reason = await take();
   if (reason !== undefined) return { ...common, result: "refused", reason };
@@ -174,14 +233,13 @@ async function save(
   isThere: boolean,
   { isRunningSchedules }: ImportOptions,
 ): Promise<string | undefined> {
-  const pause = isRunningSchedules || body["paused"] === true ? {} : PAUSED;
   switch (kind) {
     case "task":
       return refusal(target.call("POST", PATHS[kind], [body]));
     case "workflow":
       return refusal(target.call("POST", `${PATHS[kind]}?overwrite=true`, body));
     case "schedule":
-      return refusal(target.call("POST", PATHS[kind], { ...body, ...pause }));
+      return refusal(target.call("POST", PATHS[kind], body));
     case "scheduled workflow": {
       const stopped = isRunningSchedules ? {} : { status: "SHUTDOWN" };
       return refusal(target.call("POST", PATHS[kind], { ...body, ...stopped }));
@@ -230,10 +288,19 @@ function keyOf(body: Definition["body"]): string {
   return `${nameOf(body)} ${versionOf(body) ?? 1}`;
 }
 
-/** Whether all that a definition says is there already. What it leaves out has the same default on both sides. */
-function isSame(given: unknown, there: unknown): boolean {
-  if (!isJsonObject(given) || !isJsonObject(there)) return isSameJson(given, there);
-  return Object.entries(given).every(
-    ([field, value]) => OWN_FIELDS.has(field) || value === null || isSame(value, there[field]),
-  );
+/** Whether saving a definition would change nothing. A field that it leaves out must have its default on the server, or a removed field would stay. */
+function isSame(
+  given: Definition["body"],
+  there: Definition["body"],
+  defaults: Definition["body"],
+): boolean {
+  return Object.keys({ ...given, ...there }).every((field) => {
+    if (OWN_FIELDS.has(field)) return true;
+    const [value, stored] = [given[field] ?? defaults[field], there[field] ?? defaults[field]];
+    if (value === undefined) return EMPTY.some((empty) => isSameJson(empty, stored));
+    // The server adds defaults to this object too. Other objects, such as an input, are the user's data, in which every field counts.
+    if (field === "startWorkflowRequest" && isJsonObject(value) && isJsonObject(stored))
+      return isSame(value, stored, {});
+    return isSameJson(value, stored);
+  });
 }
