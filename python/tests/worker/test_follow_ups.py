@@ -1,5 +1,9 @@
 """Jobs that a handler submits."""
 
+import asyncio
+from concurrent.futures import ThreadPoolExecutor
+from contextvars import copy_context
+
 import pytest
 
 from batonq import BatonError, current_job, durable, task
@@ -104,3 +108,47 @@ def test_a_call_that_equals_one_before_the_loaded_checkpoint_is_refused(baton):
     settle.enqueue().result(60)
 
     assert [id in error for id, error in zip(ids, errors, strict=True)] == [True, True]
+
+
+def test_calls_from_the_default_executor_of_the_loop_create_their_jobs_once(baton):
+    ids = []
+
+    @task()
+    def pay_out(cents: int) -> int:
+        return cents
+
+    @task(max_attempts=2, retry={"base": "1ms"})
+    async def settle(order: int) -> None:
+        job = await asyncio.get_running_loop().run_in_executor(None, pay_out.enqueue, 9)
+        ids.append(job.id)
+        if current_job().attempt == 1:
+            raise ConnectionError
+
+    baton.worker([settle])
+
+    for order in (1, 2):
+        settle.enqueue(order).result(60)
+
+    assert ids[0] == ids[1] != ids[2] == ids[3]
+
+
+def test_calls_from_a_shared_pool_with_a_copied_context_create_their_jobs_once(baton):
+    ids = []
+
+    @task()
+    def pay_out(cents: int) -> int:
+        return cents
+
+    @task(max_attempts=2, retry={"base": "1ms"})
+    def settle(order: int) -> None:
+        ids.append(pool.submit(copy_context().run, pay_out.enqueue, 9).result().id)
+        if current_job().attempt == 1:
+            raise ConnectionError
+
+    baton.worker([settle])
+
+    with ThreadPoolExecutor(1) as pool:
+        for order in (1, 2):
+            settle.enqueue(order).result(60)
+
+    assert ids[0] == ids[1] != ids[2] == ids[3]

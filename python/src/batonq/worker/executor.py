@@ -7,6 +7,8 @@ import asyncio
 import traceback
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextvars import copy_context
+from functools import partial
 from typing import Any, ParamSpec, TypeVar
 
 from ..context import CURRENT_JOB, JobContext
@@ -26,7 +28,10 @@ class JobExecutor(ThreadPoolExecutor):
         super().__init__(thread_name_prefix="asyncio")
 
     def submit(self, function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
-        call = super().submit(function, *args, **kwargs)
+        # `run_in_executor` passes no context. Without the handler's, an enqueue in the thread has
+        # no automatic idempotency key, so a retry repeats it. Threads serve many jobs, so each call
+        # gets its own copy.
+        call = super().submit(copy_context().run, partial(function, *args, **kwargs))
         if job := CURRENT_JOB.get(None):
             _JOB_OF_CALL[call] = job
             call.add_done_callback(_JOB_OF_CALL.pop)
