@@ -12,6 +12,7 @@ from .marks import NAME, write_marked
 from .secret_text import with_references
 from .typed.binary import with_base64
 from .typed.records import replaced
+from .typed.set_order import with_sorted_sets
 from .typed.zones import check_zones
 
 _MASK = "**********"
@@ -94,7 +95,7 @@ def _convert(value: object) -> Any:
         readable = replaced(value, lambda one: b"?" if type(one) is bytes else one)
         with_base64(readable, _jsonable(readable), can_mark=False)
         raise
-    return with_base64(value, converted, can_mark=False)
+    return with_sorted_sets(value, with_base64(value, converted, can_mark=False))
 
 
 def _jsonable(value: object) -> Any:

@@ -3,9 +3,11 @@
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from itertools import product
+from operator import is_
 from typing import Any, NamedTuple, Protocol
 
 from ..errors import BatonError
+from ..functions.ordered_sets import OrderedFrozenSet, OrderedSet
 from ..json_text import tagged_json, to_json
 from ..marks import MARK
 from ..warn_once import warn_once
@@ -109,7 +111,12 @@ def _drafts(
 def _sources(codec: Codec, value: object) -> Iterator[tuple[object, object]]:
     """Yields (what to write, what must arrive). They differ if a validator must run only once."""
     try:
-        wanted, again = (without_iterators(codec.convert(value)) for _ in range(2))
+        # A set that is given for a `list[str]` would become a list in this process's hash order.
+        ordered = _with_sets_as(value, {set: OrderedSet, frozenset: OrderedFrozenSet})
+        wanted, again = (without_iterators(codec.convert(ordered)) for _ in range(2))
+        if ordered is not value:
+            wanted = _with_sets_as(wanted, {OrderedSet: set, OrderedFrozenSet: frozenset})
+            again = _with_sets_as(again, {OrderedSet: set, OrderedFrozenSet: frozenset})
     except Exception:
         wanted = again = value
     # If a default factory generates an id, converting would give each repeat a different input.
@@ -118,6 +125,17 @@ def _sources(codec: Codec, value: object) -> Iterator[tuple[object, object]]:
     yield wanted, wanted
     if difference(value, wanted, ""):
         yield value, wanted
+
+
+def _with_sets_as(value: Any, kinds: dict[type, type]) -> Any:
+    """Changes the classes of the sets outside of records. Returns `value` itself if it has none."""
+    if type(value) not in (dict, list, tuple):
+        return kinds[type(value)](value) if type(value) in kinds else value
+    given = value.values() if type(value) is dict else value
+    members = [_with_sets_as(one, kinds) for one in given]
+    if all(map(is_, given, members, strict=True)):
+        return value
+    return dict(zip(value, members, strict=True)) if type(value) is dict else type(value)(members)
 
 
 def _keeps_changing(codec: Codec, name: str, read: object) -> bool:

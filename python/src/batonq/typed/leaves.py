@@ -46,7 +46,7 @@ def _leaves(at: Leaf) -> Iterator[Leaf]:
     elif not isinstance(plain, dict):
         yield at
     elif MARK not in plain:
-        for key, one in _members(value, plain):
+        for key, one in members_of(value, plain):
             if key in plain:
                 yield from _leaves(Leaf(one, plain, key, f"{at.path}.{key}", config, (one,)))
         for name, holder, key in _nested_aliases(value, plain):
@@ -68,7 +68,7 @@ def _nested_aliases(value: Any, plain: dict[str, Any]) -> Iterator[tuple[str, An
                     break
 
 
-def _members(value: Any, plain: dict[str, Any]) -> list[tuple[str, Any]]:
+def members_of(value: Any, plain: dict[str, Any]) -> list[tuple[str, Any]]:
     """Returns the members of a record or mapping, each with its key in the JSON."""
     if is_record(value):
         fields = [(_key_in(plain, value, name), one) for name, one in fields_of(value).items()]

@@ -13,6 +13,7 @@ from .difference import Leeway
 from .patches import SEPARATOR
 from .records import fields_of, is_model, is_record, key_of, name_of, reads_unknown_members
 from .restoring import SCALAR_NAMES
+from .set_order import sort_key
 
 Node = Mapping[str, Any]
 Path = tuple[str | int, ...]
@@ -107,9 +108,12 @@ class Marking:
         if isinstance(value, Mapping) and isinstance(plain, dict):
             self._visit_mapping(value, plain, options, types, path, place)
         elif isinstance(value, _COLLECTIONS) and isinstance(plain, list):
+            types_before = len(types)
             for at, one in enumerate(value if len(value) == len(plain) else ()):
                 inner = self._inner(options, lambda node: _item(node, at))  # noqa: B023
                 plain[at] = self._visit(one, plain[at], inner, types, (*path, at), f"{place}[]")
+            if isinstance(value, set | frozenset):
+                types[types_before:] = _sort_set(plain, types[types_before:], len(path))
         if is_ambiguous:
             self._ambiguous.add(id(value))
         is_marked = (is_ambiguous and type(value) is not list) or is_binary(value)
@@ -262,6 +266,21 @@ def is_binary(value: object) -> bool:
         except UnicodeError:
             return True
     return False
+
+
+def _sort_set(plain: list[Any], types: list[Any], depth: int) -> list[Any]:
+    """Sorts a set's JSON, and returns its `types` with the new indexes at `depth` of the paths."""
+    own: list[list[Any]] = [[] for _ in plain]
+    for path, *names in types:
+        own[path[depth]].append((path[:depth], path[depth + 1 :], names))
+    # Two members can have the same JSON, such as a date and its text. Their types then decide.
+    items = sorted(zip(plain, own, strict=True), key=lambda one: (sort_key(one[0]), repr(one[1])))
+    plain[:] = [item for item, _ in items]
+    return [
+        [(*outer, at, *inner), *names]
+        for at, (_, its) in enumerate(items)
+        for outer, inner, names in its
+    ]
 
 
 def _hides_fields(base: type, shown: object, own: Callable[[], object]) -> bool:

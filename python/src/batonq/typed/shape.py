@@ -19,6 +19,7 @@ from .patches import with_patches
 from .private_attributes import warn_of_private_attributes
 from .records import replaced, without_iterators
 from .restoring import SCALAR_NAMES, Restoring, unset_fields, without_marks
+from .set_order import with_sorted_sets
 from .zones import check_zones
 
 if TYPE_CHECKING:
@@ -121,7 +122,9 @@ class Shape:
         if self._adapter is None or value is None:
             return write_json(name, value)
         try:
-            return write_json(name, self._plain(value))
+            plain = self._plain(value)
+            has_sets = not self._kinds.isdisjoint(("set", "frozenset"))
+            return write_json(name, with_sorted_sets(value, plain) if has_sets else plain)
         except (TypeError, ValueError, RecursionError) as error:
             raise not_json(name, error) from None
 
