@@ -39,6 +39,14 @@ def test_a_view_enqueues_in_its_transaction_and_a_killed_worker_loses_nothing(
     run("-c", program, folder=tmp_path, database=database)
 
 
+@pytest.mark.parametrize("vendor", ["postgresql", "sqlite"])
+def test_signals_messages_and_events_are_rolled_back_with_atomic(baton, request, tmp_path, vendor):
+    database = request.getfixturevalue("database") if vendor == "postgresql" else ""
+    program = "import django; django.setup(); import scenario; scenario.messages()"
+
+    run("-c", program, folder=tmp_path, database=database)
+
+
 def test_a_task_that_is_found_by_its_path_brings_its_queue_unless_a_flag_names_them(
     baton, tmp_path
 ):

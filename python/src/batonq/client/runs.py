@@ -1,7 +1,7 @@
 """The operations on runs, and their messages."""
 
 import json
-from collections.abc import AsyncIterator, Iterator, Mapping
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping
 from contextlib import aclosing, asynccontextmanager, contextmanager
 from typing import Any, Literal, NamedTuple
 from urllib.parse import urlencode
@@ -19,7 +19,7 @@ from .guards import waiting_for
 from .http.transport import Request
 from .http.waits import Wait, events
 from .outbox_entry import take_detour
-from .remote import Remote, located
+from .remote import OUTBOX_PREFIX, Remote, located
 from .settings import Settings
 from .submissions import Key, Submission, run_of, start_of, workflow_name
 from .transaction import submit_in
@@ -56,6 +56,12 @@ class Message(NamedTuple):
             yield self._replace(id=call.options.get("idempotencyKey"))
 
 
+MessageDetour = Callable[[Settings, Literal["signal", "message"], Any, Message], str | None]
+
+MESSAGE_DETOURS: list[MessageDetour] = []
+"""Like `DETOURS`, for a signal or message and its address. Each returns an entry's id, or None."""
+
+
 class RemoteRun(Remote):
     collection = "runs"
 
@@ -79,7 +85,9 @@ class RemoteRun(Remote):
                 raise RunFailedError(view_of(Run, run))
 
     async def signal(self, message: Message) -> None:
-        await self.locate()
+        own_id = await self.locate()
+        if any(detour(self.api.settings, "signal", own_id, message) for detour in MESSAGE_DETOURS):
+            return
         with message.keyed(self.api.settings, "signal", self.id) as message:
             [payload] = await self.api.seal(message.encoded())
             await self._signal(message.name, payload, {"id": message.id})
@@ -127,6 +135,12 @@ async def start(
 
 
 async def send(api: Api, to: Key | str, message: Message) -> SentMessage:
+    if isinstance(to, str):
+        to = await located(api, "runs", to)
+    for detour in MESSAGE_DETOURS:
+        if entry_id := detour(api.settings, "message", to, message):
+            # Which run holds a key is known only when the relay delivers the message.
+            return SentMessage(to if isinstance(to, str) else OUTBOX_PREFIX + entry_id, False)
     async with _addressed(api, to, message) as (fields, texts):
         request = Request("POST", "/messages", body_of(fields, **texts))
         sent = await defining(lambda: api.call(request), lambda: _define_started(api, to))

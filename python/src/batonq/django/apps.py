@@ -11,7 +11,8 @@ from ..client.defaults import configure_on_first_use
 from ..client.http.transport import SUBSTITUTES
 from ..client.outbox_entry import DETOURS
 from ..client.remote import LOCATORS
-from .outbox import locate, through_outbox
+from ..client.runs import MESSAGE_DETOURS
+from .outbox import locate, message_through_outbox, through_outbox
 from .settings import client_options, embed_options, is_set
 
 _MIDDLEWARE = "batonq.django.embedded.worker_middleware"
@@ -25,6 +26,7 @@ class BatonConfig(AppConfig):
     def ready(self) -> None:
         if through_outbox not in DETOURS:
             DETOURS.append(through_outbox)
+            MESSAGE_DETOURS.append(message_through_outbox)
             LOCATORS.append(locate)
         if options := client_options():
             configure(**options)

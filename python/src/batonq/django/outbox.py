@@ -17,12 +17,14 @@ from ..client.http.transport import SUBSTITUTES
 from ..client.outbox_entry import NewEntry, entry_of
 from ..client.outbox_proof import proof_of
 from ..client.remote import OUTBOX_PREFIX
+from ..client.runs import Message
 from ..client.settings import Settings
 from ..client.submissions import ENTRY_NAME, Submission
 from ..errors import BatonError, refuse
 from ..gen.options import RunOptions
 from ..options import read_options
 from ..outbox import OUTBOX_SQL, Outbox
+from ..outbox.entries import message_entry, signal_entry
 from ..outbox.postgres import PostgresStore
 from ..outbox.store import Store, new_request_id
 from . import sqlite
@@ -78,25 +80,41 @@ def through_outbox(
     settings: Settings, kind: Literal["job", "run"], submissions: list[Submission]
 ) -> list[NewEntry] | None:
     """The `Detour` that writes submissions to the outbox while a transaction is open."""
-    if SUBSTITUTES or not is_in_transaction():
+    if not submissions or not _joins_transaction(settings, submissions[0].name):
         return None
+    entries = [entry_of(settings, kind, one) for one in submissions]
+    return [_stored(*pair) for pair in zip(submissions, entries, strict=True)]
+
+
+def message_through_outbox(
+    settings: Settings, kind: Literal["signal", "message"], to: Any, message: Message
+) -> str | None:
+    """The `MessageDetour` that writes to the outbox while a transaction is open."""
+    if not _joins_transaction(settings, message.name):
+        return None
+    return insert((signal_entry if kind == "signal" else message_entry)(settings, to, message))
+
+
+def _joins_transaction(settings: Settings, name: str) -> bool:
+    """Whether a call belongs in the outbox. Refuses a client that the outbox does not serve."""
+    if SUBSTITUTES or not is_in_transaction():
+        return False
     blocks = getattr(connections[outbox_database()], "atomic_blocks", ())
     # The transaction of a `TestCase` never commits, and is not one that the calling code has begun.
     is_of_test = bool(blocks) and all(getattr(one, "_from_testcase", False) for one in blocks)
     if not is_set("transactional", default=not is_of_test):
-        return None
+        return False
     own = default_client()._api.settings
     # The relay serves one namespace of one installation.
     if _places_of(own) & _places_of(settings):
-        entries = [entry_of(settings, kind, one) for one in submissions]
-        return [_stored(*pair) for pair in zip(submissions, entries, strict=True)]
+        return True
     if not is_of_test:
         refuse(
-            f'cannot submit "{submissions[0].name}" inside atomic(): its client has another server '
+            f'cannot submit "{name}" inside atomic(): its client has another server '
             "or namespace than the default client, so it cannot join the transaction, and could "
             "run after a rollback. Submit it in transaction.on_commit()"
         )
-    return None
+    return False
 
 
 def _stored(given: Submission, entry: NewEntry) -> NewEntry:
@@ -166,7 +184,8 @@ def tagged(collection: str, tag: str) -> str:
         if page["nextCursor"] is None:
             raise BatonError(
                 f"{collection[:-1]}_not_found",
-                f"{tag} was rolled back, has an idempotency key, was a duplicate, or has expired",
+                f"{tag} was rolled back, has an idempotency key, was a duplicate, is a message, "
+                "or has expired",
             )
         query["cursor"] = page["nextCursor"]
 

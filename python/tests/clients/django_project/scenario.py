@@ -20,7 +20,7 @@ from shop import elsewhere, made, reports, tasks
 from shop.models import Order
 from shop.tasks import Declined, break_connection, count, refund, repeat, ship, tally
 
-from batonq import BatonError, default_async_client, default_client
+from batonq import BatonError, Key, default_async_client, default_client
 from batonq.client.http.driver import block
 from batonq.django import DjangoOutbox
 
@@ -95,6 +95,29 @@ def queues():
         until(is_unserved)
     with worker("--no-relay"):
         assert finished(result).return_value == "report"
+
+
+def messages():
+    def send_all(digit):
+        run.signal("digit", digit)
+        assert run.send("digit", digit + 1) == (run.id, False)
+        return client.runs.send(Key(tally, "one"), "digit", digit + 2)
+
+    call_command("migrate", run_syncdb=True, verbosity=0)
+    client = default_client()
+    with worker():
+        run = tally.using(unique_key="one").start()
+        with transaction.atomic():
+            send_all(1)
+            client.emit("lost")
+            transaction.set_rollback(True)
+        with transaction.atomic():
+            sent = send_all(4)
+
+        assert sorted(run.result(60)[:3]) == [4, 5, 6]
+        assert block(client._api.get("/app-events?name=lost"))["items"] == []
+        with pytest.raises(BatonError, match="is a message"):
+            client.runs.handle(sent.run_id).get()
 
 
 def a_failure_shows_its_line_in_sentry_and_in_the_trace_of_its_request():
