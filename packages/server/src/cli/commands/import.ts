@@ -133,8 +133,8 @@ function conductorCommand(): Command {
       else await writeLine(importedText(results, flags.dryRun === true));
       if (flags.runHandlers !== true && definitions.some(listensToBroker)) {
         note(
-          "\nNew event handlers of brokers are imported inactive. Deactivate them in Conductor, " +
-            "and then repeat this command with --run-handlers --replace.",
+          "\nNew event handlers of brokers are imported inactive. Save Conductor's answer to GET /api/event in a directory, " +
+            "deactivate them in Conductor, and then import that directory with --dir, --run-handlers and --replace.",
         );
       }
       const secrets = from === undefined ? [] : await missingSecrets(from, target);
