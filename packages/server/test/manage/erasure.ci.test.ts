@@ -104,8 +104,9 @@ describe("an erasure", () => {
       );
     }
     await until(async () => (await tablesWith(baton.pool, bob)).includes("notification"));
+    // The segments are complete and newer than every event, or the indexer could delete them before the erasure does.
     await baton.pool.query(
-      "insert into baton.search_segment (kind, low, high, horizon, filter) select kind, $1, 'ffffffff-ffff-ffff-ffff-ffffffffffff', 0, $2 from unnest('{job,run}'::text[]) as kind",
+      "insert into baton.search_segment (kind, low, high, horizon, filter, has_step_results) select kind, $1, 'ffffffff-ffff-ffff-ffff-ffffffffffff', 1e18, $2, true from unnest('{job,run}'::text[]) as kind",
       [LOWEST_ID, Buffer.from(ada)],
     );
     const filled = await tablesWith(baton.pool, ada);
