@@ -2,13 +2,13 @@
 import { BatonError } from "../base/errors.ts";
 import { callingFollowUps } from "../portable/calling-handler.ts";
 
-const CHANGING = /^(delay|delayMs|runAt|deadline|deadlineMs|priority|requestId)$/;
+const CHANGING = ["delay", "delayMs", "runAt", "deadline", "deadlineMs", "priority", "requestId"];
 
 /** Leaves out the options that can differ between two attempts of the same call. */
-export function lasting<Options extends object>(options: Options): Partial<Options> {
-  return Object.fromEntries(
-    Object.entries(options).filter(([name]) => !CHANGING.test(name)),
-  ) as Partial<Options>;
+export function lasting<Options extends object>(options: Options): Options {
+  const copy = { ...options };
+  for (const name of CHANGING) Reflect.deleteProperty(copy, name);
+  return copy;
 }
 
 /**
