@@ -188,7 +188,7 @@ function isIdempotent({ method }: Input): boolean {
   return method !== "POST" && method !== "PATCH";
 }
 
-/** @param onAccepted called when the server has answered with success, or has named a page with the result */
+/** @param onAccepted called when the server has answered with success, or with a redirect that changes the method to GET */
 async function exchange(
   network: Network,
   request: Input,

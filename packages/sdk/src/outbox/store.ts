@@ -237,8 +237,8 @@ export async function entryGiveUp(pool: OutboxPool, ids: readonly string[]): Pro
 const SET_ASIDE = "due_at is null and ($1::uuid[] is null or id = any($1::uuid[]))";
 
 /**
- * An entry's options with another debounce key. Later entries have passed a quarantined one, so under its own key its old input would
- * replace theirs. Entries that had one key and are retried together still have one.
+ * An entry's options with another debounce key. While an entry is quarantined, later entries with its key are delivered. If the retried
+ * entry kept that key, its old input would replace the newer input. Entries that shared a key and are retried together still share one.
  */
 const DEBOUNCED_APART = `case when jsonb_typeof(options #> '{debounce,key}') = 'string'
   then jsonb_set(options, '{debounce,key}', to_jsonb('retried:' || encode(sha256(convert_to(options #>> '{debounce,key}', 'utf8')), 'hex')))

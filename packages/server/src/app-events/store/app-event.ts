@@ -184,7 +184,10 @@ export const needed = sql`needed as materialized (
        group by namespace_id, event
     )`;
 
-/** Of the event `old`. Events with open deliveries are needed, those whose work may need its input made again, and those that the retry or replay of an earlier start or run needs. */
+/**
+ * The condition that nothing needs the event in the row `old`. An event is needed while it has open deliveries, while the input of its
+ * job or run may have to be computed again, or while the retry or replay of an earlier start or run must still receive the event.
+ */
 export const isUnneeded = sql`not exists (select from baton.app_delivery where event_number = old.number and state in ('pending', 'quarantined'))
                   and not exists (select from baton.app_delivery as sent
                                    where event_number = old.number and state = 'delivered' and action = 'start' and ${mayBeMappedAgain})

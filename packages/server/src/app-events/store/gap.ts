@@ -235,7 +235,7 @@ export function gapsUndecided(
   readonly (RiskRow<"id" | "event" | "target"> & {
     readonly count: number;
     readonly replacement: string | null;
-    /** Its replay was asked for, and waits for the decision about another subscription. */
+    /** An operator has asked for this replay, which waits until the missed events of the target's other subscriptions are replayed or dismissed. */
     readonly isRequested: boolean;
   })[]
 > {

@@ -40,7 +40,7 @@ const lacksKey = (names: readonly string[]) =>
   names.includes("old") ? new AppError("secret_key_missing", "no key", { name: "old" }) : undefined;
 
 describe("the secrets of a worker's jobs", () => {
-  it("cost no attempt if the database is away", async () => {
+  it("do not use up an attempt if the database is unavailable", async () => {
     const { deliver } = aWorker(() => new AppError("unavailable", "away"));
 
     assert.deepEqual(await deliver("bank"), ["bank snoozed unavailable"]);

@@ -66,7 +66,7 @@ export function holdRenames(
     );
     decided.push(...won.map((election) => withoutHeirs(election, probable)));
   }
-  // The caller writes them in the order in which it has passed them.
+  // Restores the order of `elections`, because the reconciliation writes the targets in that order.
   const byTarget = new Map(decided.map((one) => [one.target, one]));
   return elections.flatMap(({ target }) => byTarget.get(target) ?? []);
 }
