@@ -76,7 +76,10 @@ describe("the limits of a deployment", () => {
     await assert.rejects(client.limits.set({ name: "daily", task: "pay", rate }), {
       code: "resource_exhausted",
     });
-    await baton.pool.query("delete from baton.lane where task like 'filler-%'");
+    // The last lane stays. Otherwise the new lane would get the id of a deleted one, which the server may have in its cache.
+    await baton.pool.query(
+      "delete from baton.lane where task like 'filler-%' and id < (select max(id) from baton.lane where task like 'filler-%')",
+    );
 
     await until(
       async () =>
