@@ -1,9 +1,8 @@
 /** Gives an idempotency key or id to whatever a handler creates or sends without one. All such calls of a client pass through here. */
-import { BatonError } from "../base/errors.ts";
 import { EmitRequest } from "../gen/baton/v1/app_event.ts";
 import { JobSpec } from "../gen/baton/v1/job.ts";
 import { SendMessageRequest, SignalRunRequest, StartRunRequest } from "../gen/baton/v1/workflow.ts";
-import { callingFollowUps } from "../portable/calling-handler.ts";
+import { callingFollowUps, CHANGING, givingKeysBack } from "../portable/calling-handler.ts";
 import { withoutGivenSecrets } from "./given-secrets.ts";
 
 interface Kind<Request> {
@@ -14,29 +13,26 @@ interface Kind<Request> {
   readonly lasting: (request: Request, namespace: string) => { finish(): Uint8Array };
 }
 
-/** Blanks the fields that can differ between two attempts of the same call. */
-const CHANGING = {
-  ...{ delayMs: undefined, runAt: undefined, deadlineMs: undefined },
-  ...{ priority: undefined, traceParent: "", startedBy: undefined },
-};
+/** The requests also say from which attempt they come. */
+const OF_ATTEMPT = { ...CHANGING, traceParent: "", startedBy: undefined };
 
 export const JOB: Kind<JobSpec> = {
   name: "job",
   field: "idempotencyKey",
   lasting: (job, namespace) =>
-    JobSpec.encode({ ...withoutGivenSecrets(job, namespace), ...CHANGING }),
+    JobSpec.encode({ ...withoutGivenSecrets(job, namespace), ...OF_ATTEMPT }),
 };
 
 export const RUN: Kind<StartRunRequest> = {
   name: "run",
   field: "idempotencyKey",
-  lasting: (run) => StartRunRequest.encode({ ...run, ...CHANGING }),
+  lasting: (run) => StartRunRequest.encode({ ...run, ...OF_ATTEMPT }),
 };
 
 export const SIGNAL: Kind<SignalRunRequest> = {
   name: "signal",
   field: "signalId",
-  lasting: (signal) => SignalRunRequest.encode({ ...signal, ...CHANGING }),
+  lasting: (signal) => SignalRunRequest.encode({ ...signal, ...OF_ATTEMPT }),
 };
 
 export const MESSAGE: Kind<SendMessageRequest> = {
@@ -45,15 +41,15 @@ export const MESSAGE: Kind<SendMessageRequest> = {
   lasting: ({ to, ...message }) =>
     SendMessageRequest.encode({
       ...message,
-      ...CHANGING,
-      to: to && { ...to, start: to.start && { ...to.start, ...CHANGING } },
+      ...OF_ATTEMPT,
+      to: to && { ...to, start: to.start && { ...to.start, ...OF_ATTEMPT } },
     }),
 };
 
 export const EVENT: Kind<EmitRequest> = {
   name: "event",
   field: "id",
-  lasting: (event) => EmitRequest.encode({ ...event, ...CHANGING }),
+  lasting: (event) => EmitRequest.encode({ ...event, ...OF_ATTEMPT }),
 };
 
 /** Adds the key of the request at this index, unless middleware has given it one meanwhile. */
@@ -72,14 +68,9 @@ export function withFollowUpKeys<Request, Answer>(
   const taken = requests
     .map((request) => (request[field] === "" ? lasting(request, namespace).finish() : undefined))
     .map((bytes) => bytes && followUps.take(`${namespace} ${name}`, bytes, isInOutbox));
-  return send((request, index = 0) => {
+  const call = send((request, index = 0) => {
     const key = taken[index]?.key;
     return key === undefined || request[field] !== "" ? request : { ...request, [field]: key };
-  }).catch((error: unknown) => {
-    // The failed call may have taken effect, so its keys are given back: a retry with new keys would take effect twice. The exception is an
-    // ask that ends with `no_reply`. It was delivered, so the next ask is a new message.
-    if (!(error instanceof BatonError && error.code === "no_reply"))
-      for (const one of taken) one?.giveBack();
-    throw error;
   });
+  return givingKeysBack(taken, call);
 }

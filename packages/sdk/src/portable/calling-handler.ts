@@ -1,4 +1,11 @@
 /** Finds the handler in whose async context a call is made. It imports nothing from Node, so that the fetch client can use it too. */
+import { BatonError } from "../base/errors.ts";
+
+/** Blanks the fields that can differ between two attempts of the same call, so that they do not change its automatic key. */
+export const CHANGING = {
+  ...{ delayMs: undefined, runAt: undefined },
+  ...{ deadlineMs: undefined, priority: undefined },
+} as const;
 
 export interface TakenKey {
   readonly key: string;
@@ -27,4 +34,19 @@ export function callingFollowUps(): KeySource | undefined {
     globalThis;
   const { followUps, isJobNamed } = registry[CALLING]?.getStore() ?? {};
   return isJobNamed === true || followUps?.givesKeys === true ? followUps : undefined;
+}
+
+/**
+ * Gives the keys of a call back if it fails. The call may still have taken effect, so a retry with new keys would take effect twice. The
+ * exception is an ask that ends with `no_reply`: it was delivered, so the next ask is a new message.
+ */
+export function givingKeysBack<Answer>(
+  taken: readonly (TakenKey | undefined)[],
+  call: Promise<Answer>,
+): Promise<Answer> {
+  return call.catch((error: unknown) => {
+    if (!(error instanceof BatonError && error.code === "no_reply"))
+      for (const one of taken) one?.giveBack();
+    throw error;
+  });
 }

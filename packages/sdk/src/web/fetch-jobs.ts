@@ -18,7 +18,8 @@ import { isTask, stepsOf, type Task } from "../jobs/task.ts";
 import type { Job, JobState } from "../jobs/views.ts";
 import { checkText } from "../transport/check-message.ts";
 import { bytesOf, toBase64 } from "../values/bytes.ts";
-import { lasting, withFollowUpKey } from "./follow-up-key.ts";
+import { CHANGING } from "../portable/calling-handler.ts";
+import { withFollowUpKey } from "./follow-up-key.ts";
 import type { Http } from "./http.ts";
 import type { Named } from "./named.ts";
 import { streamsAt } from "./read-stream.ts";
@@ -65,7 +66,7 @@ export async function enqueue<Output>(
     requestId: newId(),
   };
   const texts = { input: withReferences(json, options.fillSecrets === true) };
-  const content = () => bodyOf(lasting(fields), texts);
+  const content = () => bodyOf({ ...fields, ...CHANGING, requestId: undefined }, texts);
   const submitted = await withFollowUpKey(
     "job",
     options.idempotencyKey,

@@ -26,7 +26,8 @@ import type { WorkflowDefinition } from "../workflows/workflow-definition.ts";
 import { validatedInput } from "../workflows/workflow-input.ts";
 import type { GetRunOptions, Run, StepRange } from "../workflows/workflow-views.ts";
 import { unlessCancelled } from "./fetch-jobs.ts";
-import { lasting, withFollowUpKey } from "./follow-up-key.ts";
+import { CHANGING } from "../portable/calling-handler.ts";
+import { withFollowUpKey } from "./follow-up-key.ts";
 import type { Http } from "./http.ts";
 import {
   awaitReply,
@@ -93,14 +94,11 @@ export function makeFetchRuns(http: Http): FetchRuns {
     send: (message: EncodedMessage) => Promise<Answer>,
   ): Promise<Answer> => {
     const message = { ...encodeMessage(given), to: await addressText(to) };
-    const content = async () => {
-      const address =
-        typeof to === "string" || !to.start ? to : { ...to, start: lasting(to.start) };
-      return bodyOf(
+    const content = async () =>
+      bodyOf(
         { name: message.name },
-        { payload: message.payload, to: await addressText(address) },
+        { payload: message.payload, to: await addressText(to, CHANGING) },
       );
-    };
     return withFollowUpKey("message", given.id, content, (id) =>
       withWorkflow(http, startedBy(to), () =>
         send(id === undefined ? message : { ...message, id, isCompared: true }),
@@ -112,7 +110,7 @@ export function makeFetchRuns(http: Http): FetchRuns {
     start: async <Output>(target: Target, input?: unknown, options: StartRunOptions = {}) => {
       const fields = { ...fieldsOf(target), ...startOptions(options), requestId: newId() };
       const texts = await inputTexts(target, input);
-      const content = () => bodyOf(lasting(fields), texts);
+      const content = () => bodyOf({ ...fields, ...CHANGING, requestId: undefined }, texts);
       const { runId, isDuplicate } = await withFollowUpKey(
         "run",
         options.idempotencyKey,
@@ -220,11 +218,14 @@ async function inputTexts(target: Target, input: unknown): Promise<Record<string
   };
 }
 
-async function addressText(to: Address): Promise<string> {
+/** @param replaced replaces options of the start */
+async function addressText(to: Address, replaced: object = {}): Promise<string> {
   if (typeof to === "string") return JSON.stringify(to);
   const key = keyOf(to);
   const { input, ...options } = to.start ?? {};
-  const start = to.start && bodyOf(startOptions(options), await inputTexts(to.workflow, input));
+  const start =
+    to.start &&
+    bodyOf({ ...startOptions(options), ...replaced }, await inputTexts(to.workflow, input));
   return bodyOf(key, { start });
 }
 

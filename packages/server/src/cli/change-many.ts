@@ -10,6 +10,7 @@ import { jobKindsText } from "./output/job-kinds-text.ts";
 import { note } from "./output/output.ts";
 import { openProgress } from "./output/progress.ts";
 import { usageError } from "../base/shell/cli-error.ts";
+import { cutOffAt, type CutOff } from "../base/time/cut-off.ts";
 
 /** Options of {@link withManyOptions}. */
 export interface ManyFlags {
@@ -51,7 +52,7 @@ export interface ManyChange {
   readonly done: string;
   readonly filter: JobFilter;
   /** The bound of the filter that keeps out the jobs which come to match after the count. */
-  readonly cutOff: "createdBefore" | "finishedBefore";
+  readonly cutOff: CutOff;
   /** Changes some jobs, at most so many. */
   readonly step: (
     filter: JobFilter,
@@ -81,9 +82,8 @@ export async function changeMany(
   const counts = await client.countJobs(change.filter, { includeKinds: true });
   const counted = await confirmed(flags, change, counts);
   if (counted === undefined) return undefined;
-  const [given, { countedAt }] = [change.filter[change.cutOff], counts];
-  const isEarlier = given !== undefined && countedAt !== undefined && given < countedAt;
-  const filter = { ...change.filter, [change.cutOff]: isEarlier ? given : (countedAt ?? given) };
+  const { countedAt } = counts;
+  const filter = countedAt ? cutOffAt(change.filter, change.cutOff, countedAt) : change.filter;
   if (counted === 0) return { changedCount: 0, hasMore: false };
   const most = counted < COUNT_MAX ? Math.min(flags.limit, counted) : flags.limit;
   const progress = openProgress({

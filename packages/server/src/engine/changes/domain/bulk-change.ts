@@ -7,6 +7,7 @@ import { Type } from "typebox";
 import type { AppError } from "../../../base/errors.ts";
 import { BULK_CHANGE_IDS_MAX } from "../../../base/limits.ts";
 import { instant, optional, resource, type View, withDefault } from "../../../base/schema.ts";
+import { cutOffAt } from "../../../base/time/cut-off.ts";
 import { Filter, type JobFilter } from "../../jobs/domain/job-filter.ts";
 import { FINAL_STATES, LIVE_STATES, type JobState } from "../../jobs/domain/job.ts";
 import { Change } from "./job-change.ts";
@@ -138,6 +139,5 @@ export function frozenFilter(kind: BulkChangeKind, filter: JobFilter, at: Date):
   // Work that tagged work starts during an erasure has copies of its data.
   if (kind === "erase") return filter;
   const end = kind === "redrive" || kind === "delete" ? "finishedBefore" : "createdBefore";
-  const given = filter[end];
-  return { ...filter, [end]: given === undefined || given > at ? at : given };
+  return cutOffAt(filter, end, at);
 }

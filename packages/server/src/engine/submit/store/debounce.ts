@@ -171,26 +171,6 @@ export function jobReplace(
       from replaced`);
 }
 
-/**
- * Points idempotency keys that this transaction has claimed at the jobs that their calls have found. Otherwise a repeated call
- * would get the id of a job that was never inserted.
- */
-export async function idempotencyRedirect(
-  tx: Db,
-  namespaceId: number,
-  claims: readonly { readonly key: string; readonly unordered: string; readonly jobId: string }[],
-): Promise<void> {
-  await tx.query(sql`
-    update baton.idempotency
-       set job_id = claim.job_id, unordered_fingerprint = claim.unordered || claim.job_id
-      from unnest(
-             ${textArray(claims.map(({ key }) => key))}::text[],
-             ${textArray(claims.map(({ unordered }) => unordered))}::text[],
-             ${uuidArray(claims.map(({ jobId }) => jobId))}::uuid[]
-           ) as claim(key, unordered, job_id)
-     where namespace_id = ${namespaceId} and idempotency.key = claim.key`);
-}
-
 /** Forgets keys whose holders have finished, and keeps the others for another hour. @returns how many of at most `limit` */
 export async function debouncePrune(db: Db, limit: number): Promise<number> {
   const rows = await db.query(sql`

@@ -5,6 +5,7 @@
  *
  * Starts of runs use the same table of idempotency keys (workflows/starts). Their keys begin with `run `, and `job_id` then has a run's id.
  */
+import { textArray, uuidArray } from "../../../db/array-parameter.ts";
 import type { Fingerprints } from "../../../base/json/fingerprints.ts";
 import { BatchColumns, nameFor } from "../../../db/batch-columns.ts";
 import type { Db } from "../../../db/db.ts";
@@ -157,6 +158,26 @@ export async function idempotencyRelease(
      where namespace_id = ${namespaceId}
        and key = any(${claims.map((claim) => claim.key)}::text[])
        and job_id = any(${claims.map((claim) => claim.jobId)}::uuid[])`);
+}
+
+/**
+ * Points idempotency keys that this transaction has claimed at the jobs that their calls have found. Otherwise a repeated call
+ * would get the id of a job that was never inserted.
+ */
+export async function idempotencyRedirect(
+  tx: Db,
+  namespaceId: number,
+  claims: readonly { readonly key: string; readonly unordered: string; readonly jobId: string }[],
+): Promise<void> {
+  await tx.query(sql`
+    update baton.idempotency
+       set job_id = claim.job_id, unordered_fingerprint = claim.unordered || claim.job_id
+      from unnest(
+             ${textArray(claims.map(({ key }) => key))}::text[],
+             ${textArray(claims.map(({ unordered }) => unordered))}::text[],
+             ${uuidArray(claims.map(({ jobId }) => jobId))}::uuid[]
+           ) as claim(key, unordered, job_id)
+     where namespace_id = ${namespaceId} and idempotency.key = claim.key`);
 }
 
 /**

@@ -137,6 +137,9 @@ export async function admitJobs<Job extends NewJob>(
     ? await insertContested(tx, fresh, verdicts, { ...options, followers, copies })
     : NO_EFFECTS;
   if (verdicts.size > 0) await describeHolders(tx, candidates, verdicts);
+  // This comes after `describeHolders`, which can still turn a duplicate into a refusal.
+  if (isContested)
+    await settleKeys(tx, options.namespaceId, [...fresh, ...followers.keys()], verdicts);
   const receipts = receiptsOf?.(inOrder()) ?? [];
   // Receipts are normally part of the insert. They need their own statement if the verdicts depended on the insert, or if nothing is
   // inserted.
@@ -237,11 +240,6 @@ async function insertContested(
   // The leader of a copy can itself be a follower, so followers come first.
   answerFollowers(followers, verdicts);
   answerFollowers(copies, verdicts);
-  const keptOut = [...unreplaced.filter((one) => !isAccepted(one)), ...followers.keys()];
-  // A duplicate can still become a refusal, whose idempotency key must be freed.
-  if (keptOut.some(({ idempotency }) => idempotency !== undefined))
-    await describeHolders(tx, keptOut, verdicts);
-  await settleKeys(tx, namespaceId, keptOut, verdicts);
   const accepted = fresh.filter(isAccepted);
   const cappedIds = accepted.flatMap(({ job }) => (job.extra?.caps === undefined ? [] : job.id));
   const { endedIds, effects } = await settleCapped(tx, caps, new Set(cappedIds));

@@ -31,12 +31,10 @@ export async function replaceDebounced(
   const claims = claimsOf(items);
   if (claims.length === 0) return none;
   const holders = await store.debounceLock(tx, namespaceId, claims);
-  const candidates = items.flatMap(({ job, debounce, idempotency }) => {
+  const candidates = items.flatMap(({ job, debounce }) => {
     const holderId = (debounce && holders.get(debounce.key)) ?? job.id;
     // The job is its own holder if it has no debounce key, or if the lock has just created the key. There is nothing to replace then.
-    return holderId === job.id
-      ? []
-      : [{ holderId, job, idempotency, maxDelayMs: debounce?.maxDelayMs }];
+    return holderId === job.id ? [] : [{ holderId, job, maxDelayMs: debounce?.maxDelayMs }];
   });
   // The holder is about to get the new input, so it must own that input's stored values, or they could be deleted under it.
   await valuesOwn(
@@ -47,13 +45,6 @@ export async function replaceDebounced(
   if (rows.length === 0) return none;
   const changedJobIds = new Set(rows.map(({ id }) => id));
   const replacing = candidates.filter(({ holderId }) => changedJobIds.has(holderId));
-  await store.idempotencyRedirect(
-    tx,
-    namespaceId,
-    replacing.flatMap(({ idempotency, holderId }) =>
-      idempotency ? [{ ...idempotency, jobId: holderId }] : [],
-    ),
-  );
   return {
     holderIds: new Map(replacing.map(({ job, holderId }) => [job.id, holderId])),
     effects: mergeEffects([

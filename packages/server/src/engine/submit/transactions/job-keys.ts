@@ -4,7 +4,6 @@
  */
 import type { Db } from "../../../db/db.ts";
 import { requireReplicated } from "../../../db/replication.ts";
-import { idempotencyRedirect } from "../store/debounce.ts";
 import * as store from "../store/job-enqueue.ts";
 import {
   jobsOf,
@@ -60,17 +59,19 @@ export async function claimKeys(
 export async function settleKeys(
   tx: Db,
   namespaceId: number,
-  keptOut: readonly Candidate[],
+  claimants: readonly Candidate[],
   verdicts: Verdicts,
 ): Promise<void> {
-  const claims = claimsOf(keptOut);
+  const claims = claimsOf(claimants).filter(
+    ({ jobId }) => verdicts.get(jobId)?.kind !== "accepted",
+  );
   const refused = claims.filter(({ jobId }) => verdicts.get(jobId)?.kind !== "duplicate");
   const redirected = claims.flatMap((claim) => {
     const verdict = verdicts.get(claim.jobId);
     return verdict?.kind === "duplicate" ? { ...claim, jobId: verdict.jobId } : [];
   });
   if (refused.length > 0) await store.idempotencyRelease(tx, namespaceId, refused);
-  if (redirected.length > 0) await idempotencyRedirect(tx, namespaceId, redirected);
+  if (redirected.length > 0) await store.idempotencyRedirect(tx, namespaceId, redirected);
 }
 
 function claimsOf(candidates: readonly Candidate[]): store.IdempotencyClaim[] {

@@ -6,11 +6,8 @@
  */
 import type { Db } from "../../../db/db.ts";
 import type { Debounce } from "../../../engine/jobs/domain/job-spec.ts";
-import {
-  debounceAssign,
-  debounceLock,
-  idempotencyRedirect,
-} from "../../../engine/submit/store/debounce.ts";
+import { debounceAssign, debounceLock } from "../../../engine/submit/store/debounce.ts";
+import { idempotencyRedirect } from "../../../engine/submit/store/job-enqueue.ts";
 import {
   mergeEffects,
   NO_EFFECTS,
