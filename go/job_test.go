@@ -6,12 +6,15 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"math"
+	"net"
 	"strings"
 	"testing"
 
 	baton "baton.invalid/baton.git/go"
+	"baton.invalid/baton.git/go/internal/testserver"
 )
 
 func echoInput[Value any](_ context.Context, job *baton.Job[Value]) (Value, error) {
@@ -73,6 +76,39 @@ func TestInvalidInputNeverReachesTheHandler(t *testing.T) {
 		}
 		wantJSON(t, resultOf(s, submit(s, task, any(checkedOrder{1}))), `{"Cents":1}`)
 	}
+}
+
+func TestAReplacedSecretIsRedactedAfterAReconnect(t *testing.T) {
+	s := newWorkerSite(t)
+	direct, sockets := s.client, make(chan net.Conn, 100)
+	relay := listen(t, func(near net.Conn) {
+		sockets <- near
+		if far, err := net.Dial("tcp", testserver.Setting(t, "ADDRESS")); err == nil {
+			defer far.Close()
+			go io.Copy(near, far)
+			io.Copy(far, near)
+		}
+	})
+	started, mayEnd := make(chan struct{}), make(chan struct{})
+	task := baton.NewTask[string, string]("tell")
+	s.client = newClientWith(t, baton.Config{Address: relay, Namespace: s.namespace})
+	s.start(baton.WorkerOptions{}, baton.Handle(task, func(_ context.Context, job *baton.Job[string]) (string, error) {
+		close(started)
+		<-mayEnd
+		return job.Input, nil
+	}))
+	s.client = direct
+	rest(t, s.namespace, "PUT", "/secrets/key", `{"value":"the earlier value","tasks":[]}`)
+	job := submit(s, task, baton.Secret("key"))
+	<-started
+
+	rest(t, s.namespace, "PUT", "/secrets/key", `{"value":"the later value"}`)
+	for len(sockets) > 0 {
+		(<-sockets).Close()
+	}
+	close(mayEnd)
+
+	wantJSON(t, resultOf(s, job), `"${secret.key}"`)
 }
 
 func TestSecretReachesTheHandlerAndNothingElse(t *testing.T) {

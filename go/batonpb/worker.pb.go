@@ -576,7 +576,9 @@ type Hello struct {
 	// The same in each Hello. With it, keeps_definitions has no effect.
 	Manifest *Manifest `protobuf:"bytes,19,opt,name=manifest,proto3,oneof" json:"manifest,omitempty"`
 	// It gets no new job before its Deadline, and `prefetch` counts as 0. The worker must drain unless Welcome.features has deadlines.
-	HasDeadline   *bool `protobuf:"varint,20,opt,name=has_deadline,json=hasDeadline,proto3,oneof" json:"has_deadline,omitempty"`
+	HasDeadline *bool `protobuf:"varint,20,opt,name=has_deadline,json=hasDeadline,proto3,oneof" json:"has_deadline,omitempty"`
+	// The secrets of the held attempts, each pair of name and value once. The server redacts these values, although a secret may have been replaced since.
+	HeldSecrets   *JobSecrets `protobuf:"bytes,21,opt,name=held_secrets,json=heldSecrets,proto3,oneof" json:"held_secrets,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -749,6 +751,13 @@ func (x *Hello) GetHasDeadline() bool {
 		return *x.HasDeadline
 	}
 	return false
+}
+
+func (x *Hello) GetHeldSecrets() *JobSecrets {
+	if x != nil {
+		return x.HeldSecrets
+	}
+	return nil
 }
 
 // Follows each Welcome of a worker with Hello.has_deadline. Hello itself can wait for seconds while the connection is made.
@@ -3794,7 +3803,7 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"\aattempt\x18\x02 \x01(\x05R\aattempt\x12\"\n" +
 	"\n" +
 	"running_ms\x18\x03 \x01(\x03H\x00R\trunningMs\x88\x01\x01B\r\n" +
-	"\v_running_ms\"\xec\a\n" +
+	"\v_running_ms\"\xbb\b\n" +
 	"\x05Hello\x12\x1b\n" +
 	"\tworker_id\x18\x01 \x01(\tR\bworkerId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12.\n" +
@@ -3819,7 +3828,8 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"\asources\x18\x11 \x01(\v2\x15.baton.v1.TaskSourcesH\x02R\asources\x88\x01\x01\x120\n" +
 	"\x11keeps_definitions\x18\x12 \x01(\bH\x03R\x10keepsDefinitions\x88\x01\x01\x123\n" +
 	"\bmanifest\x18\x13 \x01(\v2\x12.baton.v1.ManifestH\x04R\bmanifest\x88\x01\x01\x12&\n" +
-	"\fhas_deadline\x18\x14 \x01(\bH\x05R\vhasDeadline\x88\x01\x01\x1a9\n" +
+	"\fhas_deadline\x18\x14 \x01(\bH\x05R\vhasDeadline\x88\x01\x01\x12<\n" +
+	"\fheld_secrets\x18\x15 \x01(\v2\x14.baton.v1.JobSecretsH\x06R\vheldSecrets\x88\x01\x01\x1a9\n" +
 	"\vLabelsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a?\n" +
@@ -3832,7 +3842,8 @@ const file_baton_v1_worker_proto_rawDesc = "" +
 	"\b_sourcesB\x14\n" +
 	"\x12_keeps_definitionsB\v\n" +
 	"\t_manifestB\x0f\n" +
-	"\r_has_deadline\"C\n" +
+	"\r_has_deadlineB\x0f\n" +
+	"\r_held_secrets\"C\n" +
 	"\bDeadline\x12&\n" +
 	"\fremaining_ms\x18\x01 \x01(\x03H\x00R\vremainingMs\x88\x01\x01B\x0f\n" +
 	"\r_remaining_ms\"\xc3\x04\n" +
@@ -4266,55 +4277,56 @@ var file_baton_v1_worker_proto_depIdxs = []int32{
 	46, // 22: baton.v1.Hello.code_versions:type_name -> baton.v1.Hello.CodeVersionsEntry
 	10, // 23: baton.v1.Hello.sources:type_name -> baton.v1.TaskSources
 	6,  // 24: baton.v1.Hello.manifest:type_name -> baton.v1.Manifest
-	7,  // 25: baton.v1.Manifest.workflows:type_name -> baton.v1.ManifestWorkflow
-	54, // 26: baton.v1.Manifest.subscriptions:type_name -> baton.v1.AppSubscriptionSpec
-	55, // 27: baton.v1.Manifest.schedules:type_name -> baton.v1.ScheduleSpec
-	9,  // 28: baton.v1.Registration.refusals:type_name -> baton.v1.DeclarationRefusal
-	47, // 29: baton.v1.TaskSources.by_task:type_name -> baton.v1.TaskSources.ByTaskEntry
-	2,  // 30: baton.v1.AutomaticPrefetch.lost:type_name -> baton.v1.AttemptRef
-	56, // 31: baton.v1.TaskDefinition.retry:type_name -> baton.v1.RetryPolicy
-	57, // 32: baton.v1.TaskDefinition.updated_at:type_name -> google.protobuf.Timestamp
-	58, // 33: baton.v1.TaskDefinition.limits:type_name -> baton.v1.JobLimit
-	59, // 34: baton.v1.TaskDefinition.wants:type_name -> baton.v1.Wants
-	13, // 35: baton.v1.TaskDefinition.batch:type_name -> baton.v1.TaskBatch
-	2,  // 36: baton.v1.Welcome.stale:type_name -> baton.v1.AttemptRef
-	15, // 37: baton.v1.Welcome.namesakes:type_name -> baton.v1.Namesakes
-	8,  // 38: baton.v1.Welcome.registration:type_name -> baton.v1.Registration
-	16, // 39: baton.v1.Namesakes.namesakes:type_name -> baton.v1.Namesake
-	18, // 40: baton.v1.LeasedJobs.jobs:type_name -> baton.v1.LeasedJob
-	57, // 41: baton.v1.LeasedJob.created_at:type_name -> google.protobuf.Timestamp
-	20, // 42: baton.v1.LeasedJob.secrets:type_name -> baton.v1.JobSecrets
-	19, // 43: baton.v1.LeasedJob.failure:type_name -> baton.v1.JobFailure
-	21, // 44: baton.v1.JobSecrets.secrets:type_name -> baton.v1.JobSecret
-	23, // 45: baton.v1.Outcomes.outcomes:type_name -> baton.v1.Outcome
-	60, // 46: baton.v1.Outcome.error:type_name -> baton.v1.JobError
-	61, // 47: baton.v1.Outcome.limit_report:type_name -> baton.v1.LimitReport
-	2,  // 48: baton.v1.OutcomesAck.stale:type_name -> baton.v1.AttemptRef
-	26, // 49: baton.v1.ProgressReports.reports:type_name -> baton.v1.ProgressReport
-	28, // 50: baton.v1.LogBatch.entries:type_name -> baton.v1.LogEntry
-	57, // 51: baton.v1.LogEntry.at:type_name -> google.protobuf.Timestamp
-	32, // 52: baton.v1.RenewLeaseRequest.sealed:type_name -> baton.v1.SealedStream
-	40, // 53: baton.v1.StopAttempts.attempts:type_name -> baton.v1.StopAttempt
-	44, // 54: baton.v1.ListWorkersResponse.workers:type_name -> baton.v1.Worker
-	48, // 55: baton.v1.Worker.labels:type_name -> baton.v1.Worker.LabelsEntry
-	57, // 56: baton.v1.Worker.connected_at:type_name -> google.protobuf.Timestamp
-	57, // 57: baton.v1.Worker.seen_at:type_name -> google.protobuf.Timestamp
-	49, // 58: baton.v1.Worker.code_versions:type_name -> baton.v1.Worker.CodeVersionsEntry
-	0,  // 59: baton.v1.WorkerService.Connect:input_type -> baton.v1.WorkerMessage
-	31, // 60: baton.v1.WorkerService.RenewLease:input_type -> baton.v1.RenewLeaseRequest
-	34, // 61: baton.v1.WorkerService.LoadJobCheckpoint:input_type -> baton.v1.LoadJobCheckpointRequest
-	36, // 62: baton.v1.WorkerService.SaveJobCheckpoint:input_type -> baton.v1.SaveJobCheckpointRequest
-	42, // 63: baton.v1.WorkerService.List:input_type -> baton.v1.ListWorkersRequest
-	1,  // 64: baton.v1.WorkerService.Connect:output_type -> baton.v1.ServerMessage
-	33, // 65: baton.v1.WorkerService.RenewLease:output_type -> baton.v1.RenewLeaseResponse
-	35, // 66: baton.v1.WorkerService.LoadJobCheckpoint:output_type -> baton.v1.LoadJobCheckpointResponse
-	37, // 67: baton.v1.WorkerService.SaveJobCheckpoint:output_type -> baton.v1.SaveJobCheckpointResponse
-	43, // 68: baton.v1.WorkerService.List:output_type -> baton.v1.ListWorkersResponse
-	64, // [64:69] is the sub-list for method output_type
-	59, // [59:64] is the sub-list for method input_type
-	59, // [59:59] is the sub-list for extension type_name
-	59, // [59:59] is the sub-list for extension extendee
-	0,  // [0:59] is the sub-list for field type_name
+	20, // 25: baton.v1.Hello.held_secrets:type_name -> baton.v1.JobSecrets
+	7,  // 26: baton.v1.Manifest.workflows:type_name -> baton.v1.ManifestWorkflow
+	54, // 27: baton.v1.Manifest.subscriptions:type_name -> baton.v1.AppSubscriptionSpec
+	55, // 28: baton.v1.Manifest.schedules:type_name -> baton.v1.ScheduleSpec
+	9,  // 29: baton.v1.Registration.refusals:type_name -> baton.v1.DeclarationRefusal
+	47, // 30: baton.v1.TaskSources.by_task:type_name -> baton.v1.TaskSources.ByTaskEntry
+	2,  // 31: baton.v1.AutomaticPrefetch.lost:type_name -> baton.v1.AttemptRef
+	56, // 32: baton.v1.TaskDefinition.retry:type_name -> baton.v1.RetryPolicy
+	57, // 33: baton.v1.TaskDefinition.updated_at:type_name -> google.protobuf.Timestamp
+	58, // 34: baton.v1.TaskDefinition.limits:type_name -> baton.v1.JobLimit
+	59, // 35: baton.v1.TaskDefinition.wants:type_name -> baton.v1.Wants
+	13, // 36: baton.v1.TaskDefinition.batch:type_name -> baton.v1.TaskBatch
+	2,  // 37: baton.v1.Welcome.stale:type_name -> baton.v1.AttemptRef
+	15, // 38: baton.v1.Welcome.namesakes:type_name -> baton.v1.Namesakes
+	8,  // 39: baton.v1.Welcome.registration:type_name -> baton.v1.Registration
+	16, // 40: baton.v1.Namesakes.namesakes:type_name -> baton.v1.Namesake
+	18, // 41: baton.v1.LeasedJobs.jobs:type_name -> baton.v1.LeasedJob
+	57, // 42: baton.v1.LeasedJob.created_at:type_name -> google.protobuf.Timestamp
+	20, // 43: baton.v1.LeasedJob.secrets:type_name -> baton.v1.JobSecrets
+	19, // 44: baton.v1.LeasedJob.failure:type_name -> baton.v1.JobFailure
+	21, // 45: baton.v1.JobSecrets.secrets:type_name -> baton.v1.JobSecret
+	23, // 46: baton.v1.Outcomes.outcomes:type_name -> baton.v1.Outcome
+	60, // 47: baton.v1.Outcome.error:type_name -> baton.v1.JobError
+	61, // 48: baton.v1.Outcome.limit_report:type_name -> baton.v1.LimitReport
+	2,  // 49: baton.v1.OutcomesAck.stale:type_name -> baton.v1.AttemptRef
+	26, // 50: baton.v1.ProgressReports.reports:type_name -> baton.v1.ProgressReport
+	28, // 51: baton.v1.LogBatch.entries:type_name -> baton.v1.LogEntry
+	57, // 52: baton.v1.LogEntry.at:type_name -> google.protobuf.Timestamp
+	32, // 53: baton.v1.RenewLeaseRequest.sealed:type_name -> baton.v1.SealedStream
+	40, // 54: baton.v1.StopAttempts.attempts:type_name -> baton.v1.StopAttempt
+	44, // 55: baton.v1.ListWorkersResponse.workers:type_name -> baton.v1.Worker
+	48, // 56: baton.v1.Worker.labels:type_name -> baton.v1.Worker.LabelsEntry
+	57, // 57: baton.v1.Worker.connected_at:type_name -> google.protobuf.Timestamp
+	57, // 58: baton.v1.Worker.seen_at:type_name -> google.protobuf.Timestamp
+	49, // 59: baton.v1.Worker.code_versions:type_name -> baton.v1.Worker.CodeVersionsEntry
+	0,  // 60: baton.v1.WorkerService.Connect:input_type -> baton.v1.WorkerMessage
+	31, // 61: baton.v1.WorkerService.RenewLease:input_type -> baton.v1.RenewLeaseRequest
+	34, // 62: baton.v1.WorkerService.LoadJobCheckpoint:input_type -> baton.v1.LoadJobCheckpointRequest
+	36, // 63: baton.v1.WorkerService.SaveJobCheckpoint:input_type -> baton.v1.SaveJobCheckpointRequest
+	42, // 64: baton.v1.WorkerService.List:input_type -> baton.v1.ListWorkersRequest
+	1,  // 65: baton.v1.WorkerService.Connect:output_type -> baton.v1.ServerMessage
+	33, // 66: baton.v1.WorkerService.RenewLease:output_type -> baton.v1.RenewLeaseResponse
+	35, // 67: baton.v1.WorkerService.LoadJobCheckpoint:output_type -> baton.v1.LoadJobCheckpointResponse
+	37, // 68: baton.v1.WorkerService.SaveJobCheckpoint:output_type -> baton.v1.SaveJobCheckpointResponse
+	43, // 69: baton.v1.WorkerService.List:output_type -> baton.v1.ListWorkersResponse
+	65, // [65:70] is the sub-list for method output_type
+	60, // [60:65] is the sub-list for method input_type
+	60, // [60:60] is the sub-list for extension type_name
+	60, // [60:60] is the sub-list for extension extendee
+	0,  // [0:60] is the sub-list for field type_name
 }
 
 func init() { file_baton_v1_worker_proto_init() }

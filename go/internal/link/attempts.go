@@ -144,6 +144,21 @@ func (l *Link) acknowledge(ack *batonpb.OutcomesAck) {
 	}
 }
 
+// heldSecrets lists the secrets of the held attempts, for a Hello. Each is listed once, or thousands
+// of prefetched jobs would make the Hello too large.
+func (l *Link) heldSecrets() *batonpb.JobSecrets {
+	distinct := map[[2]string]*batonpb.JobSecret{}
+	for _, attempt := range l.held {
+		for _, secret := range attempt.Job.GetSecrets().GetSecrets() {
+			distinct[[2]string{secret.Name, secret.Value}] = secret
+		}
+	}
+	if len(distinct) == 0 {
+		return nil
+	}
+	return &batonpb.JobSecrets{Secrets: slices.Collect(maps.Values(distinct))}
+}
+
 // claims lists the attempts that the worker holds, for a Hello. Waiting attempts are in the order
 // in which they will start.
 func (l *Link) claims(now instant) []*batonpb.HeldAttempt {

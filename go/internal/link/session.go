@@ -191,6 +191,7 @@ func (l *Link) nextHello(s *session) *batonpb.WorkerMessage {
 	l.hello.Connection++
 	hello := proto.CloneOf(l.hello)
 	hello.Held = l.claims(s.helloAt)
+	hello.HeldSecrets = l.heldSecrets()
 	return &batonpb.WorkerMessage{Message: &batonpb.WorkerMessage_Hello{Hello: hello}}
 }
 

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { mkdir, readdir, symlink, writeFile } from "node:fs/promises";
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, readFileSync } from "node:fs";
+import { mkdir, readdir, readFile, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
@@ -225,6 +227,58 @@ describe("shell, bounds", () => {
     const pids = stdout.trim().split("\n").map(Number);
     assert.equal(pids.length, 2);
     for (const pid of pids) await gone(pid);
+  });
+
+  it("succeeds although its folder cannot be removed", async (t) => {
+    // Unlike a read-only folder, a path of this length stops root too.
+    const deep = `pwd; for n in $(seq 30); do mkdir ${"d".repeat(200)}; cd -P d*; done`;
+
+    const { stdout } = await outcomeOf(sh(deep), aTask());
+
+    t.after(() => execFileSync("rm", ["-rf", stdout.trim()]));
+    assert.match(stdout, /baton-shell-/);
+  });
+
+  it("lets a program clean up after its shell has ended", async () => {
+    const controller = new AbortController();
+    const context = testContext({ signal: controller.signal });
+    await using tree = await temporaryFolder();
+    await writeFile(
+      join(tree.path, "pay"),
+      "trap 'sleep 0.3; touch cleaned; exit' TERM; echo started; sleep 60 & wait",
+    );
+
+    const ended = assert.rejects(
+      run(aTask({}, tree.path), sh("sh pay; true", { cwd: "." }), context),
+    );
+    await context.underWay;
+    controller.abort();
+    await ended;
+
+    assert.ok(existsSync(join(tree.path, "cleaned")));
+  });
+
+  it("ends a command whose worker is killed", { timeout: 30_000 }, async () => {
+    await using tree = await temporaryFolder();
+    const request = {
+      ...{ command: "sh", args: ["-c", "echo $$ > pid; echo started; sleep 100"], stdin: "" },
+      ...{ env: process.env, cwd: tree.path, outputBytesMax: 0, timeoutMs: 100_000 },
+    };
+    const program = `
+      const { runProcess } = await import(${JSON.stringify(import.meta.resolve("./process/run-process.ts"))});
+      const onOutput = () => process.kill(process.pid, "SIGKILL");
+      await runProcess({ ...JSON.parse(process.argv[1]), signal: new AbortController().signal, onOutput });`;
+
+    const args = [
+      "--conditions=source",
+      "--input-type=module",
+      "-e",
+      program,
+      JSON.stringify(request),
+    ];
+    await once(spawn(process.execPath, args, { stdio: "ignore" }), "exit");
+
+    await gone(Number(await readFile(join(tree.path, "pid"), "utf8")));
   });
 
   it("kills a command that ignores the request to end", async () => {

@@ -68,6 +68,12 @@ const input = z.strictObject({
     .describe(
       "Timeout, after which the command and its child processes are terminated; at most 24 hours.",
     ),
+  keepsBackground: z
+    .boolean()
+    .default(false)
+    .describe(
+      "Lets the processes that the command has started keep running after it has exited, as cron does.",
+    ),
   outputBytesMax: z
     .int()
     .min(0)
@@ -116,6 +122,7 @@ export function shellTask(options: ShellTaskOptions) {
         outputBytesMax: request.outputBytesMax,
         timeoutMs: request.timeoutMs,
         killAfterMs: KILL_AFTER_MS,
+        keepsBackground: request.keepsBackground,
         signal: ctx.signal,
         onOutput: () => ctx.heartbeat(),
       });

@@ -19,6 +19,7 @@ class Relay(ThreadingTCPServer):
         self.address = f"127.0.0.1:{self.server_address[1]}"
         self.targets = itertools.cycle(targets)
         self.connection_count = 0
+        self.clients = []
         self.is_open = Event()
         self.is_open.set()
         Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
@@ -31,6 +32,11 @@ class Relay(ThreadingTCPServer):
         finally:
             self.is_open.set()
 
+    def cut(self):
+        for client in self.clients:
+            with suppress(OSError):
+                client.shutdown(socket.SHUT_RDWR)
+
     def __exit__(self, *_):
         self.shutdown()
         self.server_close()
@@ -40,6 +46,7 @@ class _Forward(BaseRequestHandler):
     def handle(self):
         relay, near = self.server, self.request
         relay.connection_count += 1
+        relay.clients.append(near)
         target = next(relay.targets)
         is_path = isinstance(target, str)
         near.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)

@@ -1,11 +1,17 @@
 import base64
 import json
 from itertools import pairwise
+from threading import Event
 from urllib.parse import quote
 
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from relay import Relay
 
+from batonq import Worker, default_client, secret, task
+from batonq.client.api import body_of
+from batonq.client.http import transport
+from batonq.client.http.driver import block
 from batonq.gen.wire import JobSecret
 from batonq.worker.chunk_mask import ChunkMask
 from batonq.worker.redactor import Redactor
@@ -36,3 +42,29 @@ def test_no_split_reveals_more_than_three_characters_of_a_secret(cuts):
     first, second, last = "".join(json.loads(one)["text"] for one in sent).split("${secret.key}")
     assert "a sk_".startswith(first) and " b sk_".startswith(second) and last == " sk_li"
     assert len(sent) == len(chunks)
+
+
+def test_a_replaced_secret_is_redacted_after_a_reconnect(baton):
+    started, may_end = Event(), Event()
+
+    @task
+    def tell(token: str) -> str:
+        started.set()
+        may_end.wait(60)
+        return token
+
+    def put(value):
+        request = transport.Request("PUT", "/secrets/key", body_of({"value": value, "tasks": []}))
+        block(default_client()._api.call(request))
+
+    put("the earlier value")
+    port = int(baton.address.rpartition(":")[2])
+    with Relay(port) as network, Worker([tell], address=network.address):
+        job = tell.enqueue(secret("key"))
+        assert started.wait(60)
+
+        put("the later value")
+        network.cut()
+        may_end.set()
+
+        assert job.result(60) == "${secret.key}"

@@ -103,10 +103,10 @@ export function requireCondition(conditions: object, action: string): void {
 }
 
 /** @throws BatonError invalid_argument */
-export function refuseEmpty(filter: object): void {
+export function refuseEmpty(filter: object, name: string = "filter"): void {
   const [field] = Object.entries(filter).find(([, value]) => isEmpty(value)) ?? [];
   if (field !== undefined)
-    throw new BatonError("invalid_argument", emptyText(`filter.${field}`), { field });
+    throw new BatonError("invalid_argument", emptyText(`${name}.${field}`), { field });
 }
 
 function emptyText(field: string): string {

@@ -3,6 +3,7 @@ import { toView, withoutAbsent, type View } from "../base/view.ts";
 import type * as wire from "../gen/baton/v1/limit.ts";
 import type { Calls } from "../transport/services.ts";
 import { checkLimit } from "./check-limit.ts";
+import { refuseEmpty } from "./filter.ts";
 import { withChoices, type Breaker, type TaskLimit } from "./task-limit.ts";
 import { toWireLimit } from "./wire-limit.ts";
 
@@ -57,6 +58,8 @@ export function makeJobLimits({ services: { limits }, ask }: Calls): JobLimits {
     resetBreaker: async (name, key = "") => void (await ask(limits.resetBreaker, { name, key })),
     set: async (limit) => {
       checkLimit(limit);
+      // The message cannot tell an empty text from none, so an unset variable would give the limit to all jobs of the namespace.
+      refuseEmpty({ queue: limit.queue, task: limit.task, key: limit.key }, "limit");
       return toLimit(await ask(limits.put, toWireLimit(limit)));
     },
     delete: async (name) => void (await ask(limits.delete, { name })),

@@ -37,6 +37,7 @@ export function helloOf(
     sdk: SDK,
     leaseMs,
     held: attempts.held(),
+    heldSecrets: attempts.heldSecrets(),
     connection,
     manifest,
     hasDeadline,

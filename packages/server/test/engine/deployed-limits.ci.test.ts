@@ -63,6 +63,21 @@ describe("the limits of a deployment", () => {
     assert.equal(started.length, 3);
   });
 
+  it("do not spread to the namespace when a command has an empty or no task", async (t) => {
+    const { declare, client, code } = aBank(t);
+    await declare(code("1"));
+    await client.limits.set({ name: "payments", task: "pay", count: 1 });
+
+    for (const limit of [
+      { name: "new", task: "" },
+      { name: "new", queue: "" },
+      { name: "payments" },
+    ])
+      await assert.rejects(client.limits.set({ ...limit, count: 5 }), { code: "invalid_argument" });
+
+    assert.partialDeepStrictEqual(await client.limits.list(), [{ task: "pay", count: 1 }]);
+  });
+
   it("reach the backlog later if its namespace has no room for another lane yet", async (t) => {
     const { declare, deploy, client, code, fill, rest, started, namespace } = aBank(t);
     await declare(code("1"));

@@ -1,6 +1,8 @@
 /** Secrets from end to end: they reach handlers, and nothing that is stored or logged contains them. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { before, describe, it } from "node:test";
@@ -246,6 +248,38 @@ describe("a secret", () => {
     assert.deepEqual(results, [10, 10, 10]);
     assert.match(lines.join(""), /kept the old keys for secrets/);
   });
+
+  for (const change of ["replaced", "deleted"])
+    it(`is redacted if it is ${change} while its job runs, and the worker reconnects`, async (t) => {
+      const sockets = new Set<Socket>();
+      const relay = createServer((near) => {
+        const far = connect(server.grpcPort, "127.0.0.1");
+        for (const one of [near, far]) sockets.add(one.on("error", () => undefined));
+        near.pipe(far).pipe(near);
+      });
+      await once(relay.listen(0, "127.0.0.1"), "listening");
+      t.after(() => void relay.close());
+      const [started, mayEnd] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+      const tell = task({
+        name: change,
+        run: (token: string) => (started.resolve(), mayEnd.promise.then(() => token)),
+      });
+      const address = `127.0.0.1:${(relay.address() as AddressInfo).port}`;
+      const worker = createWorker({ address, tasks: [tell], logger });
+      await worker.start();
+      t.after(() => worker.stop());
+      await client.secrets.set(change, "the earlier value", { tasks: [] });
+      const job = await client.enqueue(change, secret(change));
+      await started.promise;
+
+      await (change === "replaced"
+        ? client.secrets.set(change, "the later value")
+        : client.secrets.delete(change));
+      for (const socket of sockets) socket.destroy();
+      mayEnd.resolve();
+
+      assert.equal(await job.result(), `\${secret.${change}}`);
+    });
 
   it("can be replaced and deleted", async () => {
     await client.secrets.set("old", "value 1", { tasks: [] });

@@ -247,6 +247,21 @@ describe("runs in bulk", () => {
     );
   });
 
+  it("are paused and resumed with their child workflows", async (t) => {
+    const { operations, start } = await aBench(t);
+    await operations.workflowPut({ name: "payout", steps: { a: { wait: { signal: "go" } } } });
+    await start({ payout: { workflow: "payout" } });
+    const isPaused = async () =>
+      (await operations.runList({ filter: {} })).items.map((run) => run.activity === "paused");
+    await until(async () => (await isPaused()).length === 2);
+
+    await operations.runChangeMany({ kind: "pause", filter: {} });
+    const paused = await isPaused();
+    await operations.runChangeMany({ kind: "resume", filter: {} });
+
+    assert.deepEqual([...paused, ...(await isPaused())], [true, true, false, false]);
+  });
+
   it("keep their finally steps when a cancel is repeated", async (t) => {
     const { operations, end } = await aBench(t);
     const definition = {

@@ -1,11 +1,12 @@
 /**
  * Runs one command. Guarantees that nothing of it is left when this returns or throws: the command and what it has
  * started share a process group of their own, which gets SIGTERM, then SIGKILL. (A descendant that makes itself a group
- * of its own has left; only a container could hold it.)
+ * of its own has left; only a container could hold it.) The exception is `keepsBackground`.
  */
-import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
+import { spawn, type ChildProcess, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
+import { Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
@@ -28,6 +29,8 @@ export interface ProcessRequest {
   readonly timeoutMs: number;
   /** From SIGTERM to SIGKILL. */
   readonly killAfterMs: number;
+  /** If the command ends by itself, the processes that it has started keep running. */
+  readonly keepsBackground: boolean;
   readonly signal: AbortSignal;
   readonly onOutput: () => void;
 }
@@ -48,6 +51,7 @@ export interface ProcessOutcome {
 const OUTPUT_GRACE_MS = 500;
 /** A process that is stuck in a system call can survive SIGKILL. The job waits no longer than this for its exit. */
 const KILL_GRACE_MS = 2_000;
+const GROUP_POLL_MS = 20;
 const SPAWN_FAULTS: Readonly<Record<string, string>> = {
   ENOENT: "there is no such command on this worker",
   EACCES: "the worker may not execute it",
@@ -67,7 +71,8 @@ export async function runProcess(request: ProcessRequest): Promise<ProcessOutcom
   try {
     return await runIn(cwd, request);
   } finally {
-    await rm(cwd, { recursive: true, force: true });
+    // The command may have left a read-only folder. Failing for that would run a command again that has done its work.
+    await rm(cwd, { recursive: true, force: true }).catch(() => {});
   }
 }
 
@@ -80,13 +85,14 @@ async function runIn(cwd: string, request: ProcessRequest): Promise<ProcessOutco
     ...AS_TREE,
   });
   await once(child, "spawn").catch(refuseToStart(request.command));
+  using _watchdog = killWithWorker(child);
   const stdout = collect(child.stdout, request);
   const stderr = collect(child.stderr, request);
   // A command that ends without reading its input breaks the pipe.
   child.stdin.on("error", () => {}).end(request.stdin);
   const deadline = AbortSignal.timeout(request.timeoutMs);
   const stop = AbortSignal.any([request.signal, deadline]);
-  const hasEndedByItself = await untilEnded(child, stop, request.killAfterMs);
+  const hasEndedByItself = await untilEnded(child, stop, request);
   request.signal.throwIfAborted();
   if (!hasEndedByItself) {
     throw new Error(`"${request.command}" took longer than ${request.timeoutMs} ms and was ended.`);
@@ -102,11 +108,11 @@ async function runIn(cwd: string, request: ProcessRequest): Promise<ProcessOutco
   };
 }
 
-/** Waits for the end of the command, or brings it about when `stop` aborts. Then nothing of its group is left. */
+/** Waits for the end of the command, or brings it about when `stop` aborts. Then nothing of its group is left, unless it is kept. */
 async function untilEnded(
   child: ChildProcessWithoutNullStreams,
   stop: AbortSignal,
-  killAfterMs: number,
+  { killAfterMs, keepsBackground }: ProcessRequest,
 ): Promise<boolean> {
   const exited = once(child, "exit");
   const closed = once(child, "close");
@@ -116,14 +122,46 @@ async function untilEnded(
   );
   if (!hasEndedByItself) {
     signalTree(child, "SIGTERM");
-    await within(killAfterMs, exited);
+    await untilGroupEnded(child, killAfterMs);
   }
-  signalTree(child, "SIGKILL");
+  const isKept = hasEndedByItself && keepsBackground;
+  if (!isKept) signalTree(child, "SIGKILL");
   await within(KILL_GRACE_MS, exited);
   await within(OUTPUT_GRACE_MS, closed);
-  child.stdout.destroy();
-  child.stderr.destroy();
+  for (const output of [child.stdout, child.stderr]) {
+    // A kept process would die of SIGPIPE at its next write, so its output is read and dropped.
+    if (isKept && output instanceof Socket) output.removeAllListeners("data").resume().unref();
+    else output.destroy();
+  }
   return hasEndedByItself;
+}
+
+/** A shell dies of SIGTERM at once, while the program that it has started may still be cleaning up. So the whole group gets the time. */
+async function untilGroupEnded({ pid }: ChildProcess, limitMs: number): Promise<void> {
+  const untilMs = performance.now() + limitMs;
+  try {
+    while (pid !== undefined && performance.now() < untilMs && process.kill(-pid, 0))
+      await sleep(GROUP_POLL_MS);
+  } catch {
+    // No process of the group is left.
+  }
+}
+
+/**
+ * Kills the command's group if the worker dies, until the result is disposed of. Otherwise the command would run on without a timeout,
+ * beside its retry. The watchdog is a shell that reads from a pipe, which the system closes at the worker's death.
+ */
+function killWithWorker({ pid }: ChildProcess): Disposable | undefined {
+  if (!AS_TREE.detached) return undefined;
+  const script = 'read -r line || kill -s KILL -- "-$0"';
+  const watchdog = spawn("/bin/sh", ["-c", script, String(pid)], {
+    stdio: ["pipe", "ignore", "ignore"],
+    env: {},
+    ...AS_TREE,
+  });
+  // An image without a shell can still run commands.
+  watchdog.on("error", () => {}).stdin?.on("error", () => {});
+  return { [Symbol.dispose]: () => void watchdog.stdin?.end("\n") };
 }
 
 async function within(limitMs: number, event: Promise<unknown>): Promise<void> {

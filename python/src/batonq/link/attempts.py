@@ -85,6 +85,11 @@ class Attempts:
         self._serials = itertools.count()
 
     def claim(self, hello: wire.Hello) -> None:
+        # Each secret is listed once, or thousands of prefetched jobs would make the hello too large.
+        jobs = (held.job for held in self.by_job.values())
+        secrets = {(one.name, one.value): one for job in jobs for one in job.secrets.secrets}
+        if secrets:
+            hello.held_secrets.secrets.extend(secrets.values())
         for held in self.by_job.values():
             job_id, attempt = held.fence
             hello.held.append(wire.HeldAttempt(job_id=job_id, attempt=attempt))

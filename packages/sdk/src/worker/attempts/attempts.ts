@@ -5,6 +5,7 @@ import { HeldBatches } from "../../batches/held-batches.ts";
 import type {
   AttemptRef,
   HeldAttempt,
+  JobSecrets,
   LeasedJob,
   Outcome,
   StopAttempt,
@@ -127,6 +128,13 @@ export class Attempts {
           ? Math.round(Math.max(0, now - (transfers?.endsAt ?? startedAt)))
           : undefined,
     }));
+  }
+
+  /** The secrets of the held attempts, for a hello. Each is listed once, or thousands of prefetched jobs would make the hello too large. */
+  heldSecrets(): JobSecrets | undefined {
+    const all = [...this.#byJob.values()].flatMap(({ job }) => job.secrets?.secrets ?? []);
+    const distinct = new Map(all.map((one) => [`${one.name}\n${one.value}`, one]));
+    return all.length === 0 ? undefined : { secrets: [...distinct.values()] };
   }
 
   get resultBytesMax(): number {

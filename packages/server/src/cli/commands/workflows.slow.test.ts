@@ -59,6 +59,17 @@ describe("baton workflows", () => {
     );
   });
 
+  it("saves neither of two workflows that have one name", async () => {
+    const input =
+      "name: twice\nsteps: { pay: { pass: 1 } }\n---\nname: twice\nsteps: { refund: { pass: 1 } }";
+
+    const { exitCode, stderr } = await baton(["workflows", "apply", "-"], { input });
+
+    assert.equal(exitCode, 2);
+    assert.match(stderr, /has the workflow twice, which - defines differently/);
+    assert.doesNotMatch((await baton(["workflows"])).stdout, /twice/);
+  });
+
   it("warns of tasks that no worker has", async () => {
     const input = "name: w\nsteps: { a: { task: unheard-of } }";
 

@@ -62,10 +62,9 @@ const WORKFLOW_COLUMNS: readonly Column<WorkflowView>[] = [
 function applyCommand(): Command {
   return withFiles("apply", "Creates workflows, and new versions of those that changed.").action(
     async (files: readonly string[], flags: ClientFlags) => {
-      const { readWorkflowFile, refuseProblems } = await import("../input/workflow-file.ts");
-      const read = await Promise.all(files.map(readWorkflowFile));
-      refuseProblems(read.flatMap(({ problems }) => problems));
-      const definitions = read.flatMap(({ workflows }) => workflows);
+      const { readWorkflowFiles, refuseProblems } = await import("../input/workflow-file.ts");
+      const { workflows: definitions, problems } = await readWorkflowFiles(files);
+      refuseProblems(problems);
       const applied = await useClient(flags, async (client) => {
         const results: Applied[] = [];
         for (const definition of definitions) {
@@ -102,10 +101,8 @@ function validateCommand(): Command {
     "validate",
     "Validates workflow definitions. Needs no server; with one, it also warns of tasks that no worker has.",
   ).action(async (files: readonly string[], flags: ClientFlags) => {
-    const { readWorkflowFile, problemText } = await import("../input/workflow-file.ts");
-    const read = await Promise.all(files.map(readWorkflowFile));
-    const problems = read.flatMap((one) => one.problems);
-    const definitions = read.flatMap(({ workflows }) => workflows);
+    const { readWorkflowFiles, problemText } = await import("../input/workflow-file.ts");
+    const { workflows: definitions, problems } = await readWorkflowFiles(files);
     const warnings = await warningsOf(definitions, flags);
     if (flags.json) {
       await writeJson({ workflows: definitions.map(({ name }) => name), problems, warnings });

@@ -24,6 +24,7 @@ function commandsOf(text: string, options = USER): readonly unknown[] {
 
 const shell = (line: string, more: object = {}): object => ({
   timeoutMs: 86_400_000,
+  keepsBackground: true,
   command: "/bin/sh",
   args: ["-c", withoutReferences(AS_CRON) + line],
   ...more,

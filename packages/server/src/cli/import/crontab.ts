@@ -53,13 +53,6 @@ const TAKES_PATH =
 export const AS_CRON =
   'export LOGNAME="${LOGNAME:-$(command -p id -un)}" SHELL="$0"; ' +
   'export USER="${USER:-$LOGNAME}" HOME="${HOME:-$(eval echo "~$LOGNAME")}"; cd || exit\n';
-/** An `&` that is not part of `&&`, `>&` or `<&`. A match inside quotes is harmless: the shell then has nothing to wait for. */
-const BACKGROUND = /(?<![&<>])&(?!&)/;
-/**
- * Cron lets background commands finish, but a worker kills them when their shell exits. So the shell waits, and keeps its exit code.
- * It also waits after SIGTERM, or a cancelled command would be killed before it has cleaned up.
- */
-const AWAIT_BACKGROUND = `trap 'exit 143' TERM; trap 'trap "" TERM; wait' EXIT\n`;
 
 export function readCrontab(text: string, options: CrontabOptions): ReadCrontab {
   const numbered = text
@@ -90,9 +83,7 @@ export function readCrontab(text: string, options: CrontabOptions): ReadCrontab 
       const isSettled = value === "" || (name === "TZ" && hasZone);
       if (NOT_KEPT.has(name) && !isSettled) warn(`${name}: ${NOT_KEPT.get(name)}`);
       if (name === "SHELL" && !POSIX_SHELL.test(value))
-        warn(
-          "this shell starts in a temporary folder, without HOME, and its background commands are killed",
-        );
+        warn("this shell starts in a temporary folder, without HOME");
       continue;
     }
     const entry = entryOf(line, isSystem);
@@ -154,11 +145,11 @@ function scheduleOf(
   const [line = "", ...stdin] = partsOf(command);
   const passed = [...environment].filter(([variable]) => !OF_CRON.has(variable));
   const shell = environment.get("SHELL") ?? SHELL_DEFAULT;
-  const setup = BACKGROUND.test(line) ? AS_CRON + AWAIT_BACKGROUND : AS_CRON;
   const input = {
     timeoutMs: SHELL_TIMEOUT_MS_MAX,
+    keepsBackground: true,
     command: shell,
-    args: ["-c", withoutReferences(POSIX_SHELL.test(shell) ? setup + line : line)],
+    args: ["-c", withoutReferences(POSIX_SHELL.test(shell) ? AS_CRON + line : line)],
     ...(stdin.length > 0 && { stdin: withoutReferences(`${stdin.join("\n")}\n`) }),
     ...(passed.length > 0 && {
       env: Object.fromEntries(passed.map(([key, value]) => [key, withoutReferences(value)])),

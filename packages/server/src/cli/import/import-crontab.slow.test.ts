@@ -12,8 +12,6 @@ import { builtInTasks } from "@baton/tasks";
 import { aDirectory } from "../../../test/a-directory.ts";
 import { aServer, runCli } from "../../../test/cli.ts";
 import { suiteCleanup } from "../../../test/suite.ts";
-import { AS_CRON } from "./crontab.ts";
-import { withoutReferences } from "./imported-schedule.ts";
 
 describe("baton import crontab", () => {
   const cleanup = suiteCleanup();
@@ -37,7 +35,7 @@ describe("baton import crontab", () => {
     (await Array.fromAsync(client.schedules.list({ namePrefix }))).length;
 
   describe("with a background command", () => {
-    const SHELLS = ["/bin/sh", "/bin/bash"];
+    const SHELLS = ["/bin/sh"];
     before(async () => {
       const tasks = builtInTasks({ shell: { allowedCommands: SHELLS } });
       const worker = createWorker({ address, tasks: tasks.filter(({ name }) => name === "shell") });
@@ -52,41 +50,26 @@ describe("baton import crontab", () => {
       while (!existsSync(file)) await sleep(20, undefined, { signal: t.signal });
     };
 
-    for (const [index, shell] of SHELLS.entries()) {
-      it(`lets it finish in ${shell}`, async (t) => {
-        const job = await aJob(t, `finish${index}`, shell, "sleep 0.3 && echo paid & # nightly");
+    const lines = ["sh pay & # nightly", "(sh pay &)", "sh start"];
+    for (const [index, line] of lines.entries())
+      it(`lets it finish after the job of ${line}`, { timeout: 60_000 }, async (t) => {
+        const folder = aDirectory(t, {
+          pay: "until [ -e go ]; do sleep 0.05; done; echo paying; touch paid",
+          start: "sh pay &",
+        });
+        const job = await aJob(t, `finish${index}`, "/bin/sh", `cd ${folder}; ${line}`);
+        await job.result();
 
-        assert.partialDeepStrictEqual(await job.result(), { stdout: "\npaid\n" });
+        await writeFile(path.join(folder, "go"), "");
+
+        await untilExists(t, path.join(folder, "paid"));
       });
 
-      it(`keeps the line's exit code in ${shell}`, async (t) => {
-        const job = await aJob(t, `code${index}`, shell, "sleep 0.1 & sh -c 'exit 7'");
-
-        await assert.rejects(job.result(), /\b7\b/);
-      });
-
-      it(
-        `gives it time to clean up after a cancellation in ${shell}`,
-        { timeout: 20_000 },
-        async (t) => {
-          const folder = aDirectory(t, {
-            pay: "trap 'sleep 0.3; touch cleaned; exit' TERM; touch started; sleep 20 & wait",
-          });
-          const job = await aJob(t, `cancel${index}`, shell, `cd ${folder}; sh pay &`);
-          await untilExists(t, path.join(folder, "started"));
-
-          await job.cancel();
-
-          await untilExists(t, path.join(folder, "cleaned"));
-        },
-      );
-    }
-
-    it("updates a stored schedule whose shell does not wait", async (t) => {
+    it("updates a stored schedule whose background commands are killed", async (t) => {
       const [line, importText] = ["0 3 29 2 * pay &", aRunner(t, "stored")];
       const [entry] = JSON.parse((await importText(line, "--dry-run")).stdout).schedules;
       const wanted = structuredClone(entry.job.input);
-      entry.job.input.args = ["-c", `${withoutReferences(AS_CRON)}pay &`];
+      delete entry.job.input.keepsBackground;
       const input = JSON.stringify({ schedules: [entry] });
       const apply = ["schedules", "apply", "-", "--source", "crontab", "--address", address];
       assert.equal((await runCli(t, apply, { input })).exitCode, 0);

@@ -1,4 +1,6 @@
 /** Workflows from YAML and JSON files and from modules, with the places of what is wrong with them. */
+import { isDeepStrictEqual } from "node:util";
+
 import type { SpecProblem } from "../../base/names.ts";
 import { NO_PLACE, type FileProblem } from "../../config/definition-file.ts";
 import { checkWorkflow } from "../../workflows/definitions/domain/check-workflow.ts";
@@ -35,6 +37,23 @@ export async function readWorkflowFile(file: string): Promise<WorkflowFile> {
     problems.push({ file, ...NO_PLACE, message: "has no workflow" });
   problems.sort((a, b) => a.line - b.line || a.column - b.column);
   return { workflows, problems };
+}
+
+/** Reads several files. Two workflows of one name are a problem unless they are equal, because the later one would replace the other. */
+export async function readWorkflowFiles(files: readonly string[]): Promise<WorkflowFile> {
+  const read = await Promise.all(
+    files.map(async (file) => ({ file, ...(await readWorkflowFile(file)) })),
+  );
+  const problems = read.flatMap((one) => one.problems);
+  const first = new Map<string, { readonly file: string; readonly workflow: WorkflowDefinition }>();
+  for (const { file, workflows } of read)
+    for (const workflow of workflows) {
+      const earlier = first.getOrInsert(workflow.name, { file, workflow });
+      const message = `has the workflow ${workflow.name}, which ${earlier.file} defines differently. Rename one of them`;
+      if (!isDeepStrictEqual(earlier.workflow, workflow))
+        problems.push({ file, ...NO_PLACE, message });
+    }
+  return { workflows: read.flatMap((one) => one.workflows), problems };
 }
 
 /** The workflows that a module exports. @throws TasksNotLoaded */

@@ -21,7 +21,7 @@ export interface LateRow {
 
 /** Jobs that one look counts for each lane and priority. */
 const COUNT_MAX = 100;
-/** Live jobs that one look reads, the oldest first. */
+/** Unfinished jobs that one look counts as late, the oldest first. */
 const OLDEST_MAX = 10_000;
 /** The name of the reader that collects events for notifications, and notes the successes of tasks. */
 export const COLLECTOR = "notifications";
@@ -32,6 +32,13 @@ const NEVER_MS = 100 * 365 * 86_400_000;
 
 const before = (ms: number | undefined): Statement =>
   sql`baton.clock() - ${ms ?? NEVER_MS}::bigint * interval '1 ms'`;
+
+/**
+ * An id above those of all jobs that are at least this old, so that a search for them need not read a young backlog. An id begins with the
+ * time of the server that made it, whose clock may be a minute ahead.
+ */
+const idsUntil = (ms = 0): Statement =>
+  sql`rpad(lpad(to_hex(greatest(0, date_part('epoch', ${before(ms)}) * 1000 + 60000)::bigint), 12, '0'), 32, '0')::uuid`;
 
 /** Names as patterns of `like`: a star behind the beginning of names. */
 function patterns(names: readonly string[]): readonly string[] {
@@ -82,9 +89,10 @@ export function scheduleLate(
               join baton.schedule_due as due on due.schedule_id = schedule.id
               left join lateral (
                      select count(*) filter (where job.attempt = 0 and job.created_at < ${before(startWithinMs)}) as start_late,
-                            count(*) filter (where job.created_at < ${before(finishWithinMs)}) as finish_late
+                            count(*) filter (where coalesce(job.created_at, run.created_at) < ${before(finishWithinMs)}) as finish_late
                        from json_array_elements(due.activity->'running') as running
-                       join baton.job on job.id = (running->>'jobId')::uuid
+                       left join baton.job on job.id = (running->>'jobId')::uuid
+                       left join baton.run on run.id = (running->>'jobId')::uuid
                    ) as job on due.activity is not null
              where schedule.namespace_id = ${namespaceId}
                and schedule.name like any(${patterns(names)}::text[])) as late
@@ -140,13 +148,13 @@ export function taskLate(
     ),
     unfinished as materialized (
       select lane.task as name, count(*) as count
-        from (select lane_id, created_at
+        from (select lane_id
                 from baton.job
-               where not (state = 'scheduled' and attempt = 0)
+               where not (state = 'scheduled' and attempt = 0) and lane_id = any(array(select unnest(lane_ids) from task))
+                 and created_at < ${before(finishWithinMs)} and id < (select ${idsUntil(finishWithinMs)})
                order by id
                limit ${finishWithinMs === undefined ? 0 : OLDEST_MAX}) as job
         join baton.lane on lane.id = job.lane_id
-       where job.created_at < ${before(finishWithinMs)} and lane.namespace_id = ${namespaceId}
        group by lane.task
     )
     select *

@@ -124,7 +124,11 @@ export interface Hello {
     | Manifest
     | undefined;
   /** It gets no new job before its Deadline, and `prefetch` counts as 0. The worker must drain unless Welcome.features has deadlines. */
-  hasDeadline?: boolean | undefined;
+  hasDeadline?:
+    | boolean
+    | undefined;
+  /** The secrets of the held attempts, each pair of name and value once. The server redacts these values, although a secret may have been replaced since. */
+  heldSecrets?: JobSecrets | undefined;
 }
 
 export interface Hello_LabelsEntry {
@@ -1239,6 +1243,7 @@ function createBaseHello(): Hello {
     keepsDefinitions: undefined,
     manifest: undefined,
     hasDeadline: undefined,
+    heldSecrets: undefined,
   };
 }
 
@@ -1303,6 +1308,9 @@ export const Hello: MessageFns<Hello> = {
     }
     if (message.hasDeadline !== undefined) {
       writer.uint32(160).bool(message.hasDeadline);
+    }
+    if (message.heldSecrets !== undefined) {
+      JobSecrets.encode(message.heldSecrets, writer.uint32(170).fork()).join();
     }
     return writer;
   },
@@ -1486,6 +1494,14 @@ export const Hello: MessageFns<Hello> = {
             message.hasDeadline = reader.bool();
             continue;
           }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.heldSecrets = JobSecrets.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1545,6 +1561,9 @@ export const Hello: MessageFns<Hello> = {
       ? Manifest.fromPartial(object.manifest)
       : undefined;
     message.hasDeadline = object.hasDeadline ?? undefined;
+    message.heldSecrets = (object.heldSecrets !== undefined && object.heldSecrets !== null)
+      ? JobSecrets.fromPartial(object.heldSecrets)
+      : undefined;
     return message;
   },
 };

@@ -69,6 +69,7 @@ export function helloFromMessage(hello: Hello): WorkerHello {
     sdk: hello.sdk,
     leaseMs: hello.leaseMs,
     held: [...hello.held, ...lost.map((ref) => ({ ...ref, isLost: true }))],
+    ...(hello.heldSecrets && { heldSecrets: hello.heldSecrets.secrets }),
     ...(hello.automaticPrefetch && { isPrefetchAutomatic: true }),
   };
 }

@@ -117,8 +117,9 @@ export async function registerCohort(
     const refusals = await refusalsOf(dependencies, cohort, keys);
     await announceAtMostOnce(dependencies, row);
     const leased = cohort.flatMap((applicant) => applicant.hello.held);
+    const holdsSecrets = cohort.some((applicant) => applicant.hello.heldSecrets !== undefined);
     const inputs = hasRunningJobs
-      ? await withRetry(db, () => secretInputs(db, scope.namespaceId, leased))
+      ? await withRetry(db, () => secretInputs(db, scope.namespaceId, leased, holdsSecrets))
       : [];
     // The search comes after the workers' own rows are written. So if two workers start together, at least one finds the other.
     const namesakes = disputed.length > 0 ? disputed : hello.sources && (await findNamesakes());

@@ -291,7 +291,7 @@ export class WorkerEndpoint {
       // The stream may have ended during the statements. Then the row is detached below.
       if (sink.isOver) throw streamEnded();
       // The redactors of resumed attempts must exist before the worker can report anything about them.
-      if (secretInputs.length > 0) await secrets.resume(secretInputs);
+      if (secretInputs.length > 0) await secrets.resume(secretInputs, hello.heldSecrets);
       // A worker that does not number its connections does not report either how long its attempts have run. They are timed from their lease,
       // or each reconnection would restart their timeouts.
       const leased =

@@ -100,16 +100,22 @@ export class WorkerSecrets implements WorkerSink {
   }
 
   /**
-   * Rebuilds the redactors of attempts that an earlier connection has delivered, from the secrets that their inputs name. It reads the
-   * present values. So if a secret was replaced or deleted since the delivery, the value that the handler has is not redacted here.
+   * Rebuilds the redactors of attempts that an earlier connection has delivered, from the secrets that their inputs name.
+   *
+   * @param held the values that the worker says it was given. A secret may have been replaced or deleted since the delivery, and its
+   *   present value would then not redact what the handler reports
    */
-  async resume(leased: readonly (AttemptRef & { readonly input: string })[]): Promise<void> {
+  async resume(
+    leased: readonly (AttemptRef & { readonly input: string })[],
+    held: readonly GivenSecret[] = [],
+  ): Promise<void> {
+    const heldByName = Map.groupBy(held, ({ name }) => name);
     // A secret that this server cannot decrypt is not redacted. Refusing the worker would cost it all its running jobs.
     const values = await this.#read(leased, new Map());
     for (const { jobId, attempt, input } of leased) {
       const secrets = secretNames(input).flatMap((name) => {
         const value = values.get(name)?.value;
-        return value === undefined ? [] : [{ name, value }];
+        return heldByName.get(name) ?? (value === undefined ? [] : [{ name, value }]);
       });
       this.#given.set(jobId, this.#givenFor(attempt, input, secrets));
     }

@@ -197,6 +197,15 @@ async function put(
       const message = `Limit ${JSON.stringify(limit.name)} is ordered. Set ordered to true to keep the order, or to false (--no-ordered) to end it.`;
       throw new AppError("invalid_argument", message, { field: "ordered" });
     }
+    // Nor must it give the limit of one task or queue to the whole namespace.
+    if (
+      (stored?.task ?? stored?.queue) !== undefined &&
+      (limit.task ?? limit.queue) === undefined
+    ) {
+      const field = stored?.task === undefined ? "queue" : "task";
+      const message = `Limit ${JSON.stringify(limit.name)} is for the ${field} ${JSON.stringify(stored?.[field])}. Setting a limit replaces all its fields, so give its ${field} and its other fields again. To limit all jobs instead, delete it first.`;
+      throw new AppError("invalid_argument", message, { field });
+    }
     return limitPut(
       tx,
       namespaceId,

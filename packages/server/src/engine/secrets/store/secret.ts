@@ -114,11 +114,14 @@ export async function secretReseal(
 /**
  * Returns the inputs of those attempts that may name a secret or an approval link. A server needs them to redact the reports of attempts
  * that it has not delivered itself.
+ *
+ * @param holdsSecrets the worker has values of secrets, so the inputs matter even if the namespace's last secret was deleted
  */
 export function secretInputs(
   db: Db,
   namespaceId: number,
   attempts: readonly AttemptRef[],
+  holdsSecrets = false,
 ): Promise<readonly (AttemptRef & { readonly input: string })[]> {
   return db.query(sql`
     select job.id as "jobId", job.attempt, job.input
@@ -127,6 +130,6 @@ export function secretInputs(
       join baton.job using (id, attempt)
       join baton.lane on lane.id = job.lane_id
      where lane.namespace_id = ${namespaceId}
-       and (exists (select from baton.secret where namespace_id = ${namespaceId}) and strpos(job.input, '\${secret.') > 0
+       and ((${holdsSecrets}::boolean or exists (select from baton.secret where namespace_id = ${namespaceId})) and strpos(job.input, '\${secret.') > 0
             or job.run_id is not null and strpos(job.input, ${LINK_PLACEHOLDER_BEGIN}) > 0)`);
 }

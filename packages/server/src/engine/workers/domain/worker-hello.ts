@@ -23,6 +23,7 @@ import { checkDefinition } from "../../jobs/domain/check-spec.ts";
 import { checkCodeVersion } from "../../jobs/domain/code-versions.ts";
 import { SOURCE_CHARACTERS_MAX } from "./namesakes.ts";
 import type { AttemptRef } from "../../jobs/domain/job.ts";
+import type { GivenSecret } from "../../../base/secret-text.ts";
 import type { TaskDefinition } from "../../queues/domain/task-view.ts";
 import type { SentManifest } from "../../deployments/domain/manifest.ts";
 
@@ -66,6 +67,8 @@ export interface WorkerHello {
   readonly leaseMs: number;
   /** The attempts that the worker still has from earlier connections. */
   readonly held: readonly PresentedAttempt[];
+  /** The values that the handlers of those attempts were given. */
+  readonly heldSecrets?: readonly GivenSecret[] | undefined;
   /**
    * Set only for the workers of compatibility APIs. The worker asks for each job. It has only the free slots that it opens, and knows only
    * the names of its tasks.

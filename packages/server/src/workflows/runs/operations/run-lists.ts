@@ -163,12 +163,13 @@ function sumsOf(rows: readonly RunCountRow[]): Pick<RunCountsView, "counts" | "a
 
 /**
  * The runs that a bulk change selects. A change of a root run reaches the runs below it, so child runs match only if the filter names a
- * workflow, a parent or run ids.
+ * workflow, a parent or run ids. A pause or a resume does not reach child workflows, so it selects them too.
  *
  * @throws AppError invalid_argument
  */
 function selectionOf(kind: RunChangeKind, filter: RunFilter): RunSelection {
-  const isRoot = (filter.workflow ?? filter.parentId ?? filter.runIds) === undefined;
+  const isPassedOn = kind !== "pause" && kind !== "resume";
+  const isRoot = isPassedOn && (filter.workflow ?? filter.parentId ?? filter.runIds) === undefined;
   return { ...filter, isRoot, states: statesOf(kind, filter) };
 }
 
