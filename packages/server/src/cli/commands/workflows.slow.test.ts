@@ -113,10 +113,7 @@ describe("baton workflows", () => {
       await say("rerun", done, "a"),
       "Run R accepted the rerun. State: succeeded; step a: succeeded.\n",
     );
-    assert.match(
-      await say("skip", ending, "a"),
-      /^Run R accepted the skip. State: running; step a: cancelled.\n.*If the run is ending/,
-    );
+    assert.match((await baton(["runs", "skip", ending, "a"])).stderr, /is still stopping/);
   });
 
   it("shows a delay and a compensation", async () => {
