@@ -9,11 +9,12 @@ import type { TrippedBreakerView } from "../domain/limit-view.ts";
 
 /** The state of a key of jobs, or null. A limit that has lost its breaker ignores the state that is left. */
 export function breakerOf(key: Statement): Statement {
-  // The limit is read in the select list, so a healthy key costs only one probe of an index that is almost empty.
+  // The table is almost always empty, and PostgreSQL tests that once for all keys. The limit is read in the select list, so even beside a
+  // failing key, a healthy one costs only one probe of an index.
   return sql`(select (select breaker.state from baton.job_limit
                        where id = split_part(breaker.key, ':', 1)::integer and definition->'breaker' is not null)
                 from baton.breaker
-               where breaker.key = ${key})`;
+               where (select exists (select from baton.breaker)) and breaker.key = ${key})`;
 }
 
 export async function breakerGet(
