@@ -85,7 +85,7 @@ async function runIn(cwd: string, request: ProcessRequest): Promise<ProcessOutco
     ...AS_TREE,
   });
   await once(child, "spawn").catch(refuseToStart(request.command));
-  using _watchdog = killWithWorker(child);
+  using _ = killWithWorker(child);
   const stdout = collect(child.stdout, request);
   const stderr = collect(child.stderr, request);
   // A command that ends without reading its input breaks the pipe.
@@ -138,10 +138,10 @@ async function untilEnded(
 
 /** A shell dies of SIGTERM at once, while the program that it has started may still be cleaning up. So the whole group gets the time. */
 async function untilGroupEnded({ pid }: ChildProcess, limitMs: number): Promise<void> {
+  if (pid === undefined) return;
   const untilMs = performance.now() + limitMs;
   try {
-    while (pid !== undefined && performance.now() < untilMs && process.kill(-pid, 0))
-      await sleep(GROUP_POLL_MS);
+    while (performance.now() < untilMs && process.kill(-pid, 0)) await sleep(GROUP_POLL_MS);
   } catch {
     // No process of the group is left.
   }

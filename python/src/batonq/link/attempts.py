@@ -85,7 +85,7 @@ class Attempts:
         self._serials = itertools.count()
 
     def claim(self, hello: wire.Hello) -> None:
-        # Each secret is listed once, or thousands of prefetched jobs would make the hello too large.
+        # Each secret is listed once, or thousands of prefetched jobs would overfill the hello.
         jobs = (held.job for held in self.by_job.values())
         secrets = {(one.name, one.value): one for job in jobs for one in job.secrets.secrets}
         if secrets:
