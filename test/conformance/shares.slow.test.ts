@@ -28,7 +28,7 @@ for (const [language, skip, commandOf] of LANGUAGES)
         createClient({ address: first.address }),
         createClient({ address: second.address }),
       ];
-      cleanup.after(() => Promise.all([one.close(), other.close()]));
+      for (const client of [one, other]) cleanup.after(() => client.close());
       const command = await commandOf();
       const deploy = (version: string, slots: string, address: string) =>
         startOtherWorker(cleanup, [...command, version, slots], {
