@@ -386,37 +386,45 @@ describe("deployments", () => {
       });
     });
 
-    it("cancel and signal the live runs whose rules a restart has displaced", async (t) => {
-      const { client, deploy } = aNamespace(baton, t);
-      const keys = { key: "${payload.id}", runKey: "${input}" };
-      const rules = {
-        cancelOn: { event: "cancelled", ...keys },
-        signalOn: { event: "paid", signal: "paid", ...keys },
-      };
-      const start = (version: number, options: object) =>
-        deploy(
-          versionOf(version, {
-            workflows: [
-              durable({ name: "order", ...options, run: (_: number, ctx) => ctx.waitFor("paid") }),
-            ],
-          }),
-        );
-      await start(1, {});
-      const first = await start(2, rules);
-      const runs = await Promise.all([1, 2].map((id) => client.runs.start("order", id)));
-      await first.drain();
-      await client.emit("cancelled", { id: 1 });
-      await client.emit("paid", { id: 2 });
-      assert.equal((await client.emit("paid", "without a key")).quarantinedCount, 0);
+    for (const isSlow of [false, true])
+      it(`cancel and signal the live runs whose rules a ${isSlow ? "slow" : "quick"} restart has displaced`, async (t) => {
+        const { client, deploy } = aNamespace(baton, t);
+        const keys = { key: "${payload.id}", runKey: "${input}" };
+        const rules = {
+          cancelOn: { event: "cancelled", ...keys },
+          signalOn: { event: "paid", signal: "paid", ...keys },
+        };
+        const [started, mayEnd] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+        const slow = aTask("slow", { run: () => (started.resolve(), mayEnd.promise) });
+        const start = (version: number, options: object, ...more: (typeof slow)[]) =>
+          deploy(
+            versionOf(version, {
+              tasks: [...versionOf(version).tasks, ...more],
+              workflows: [
+                durable({ name: "order", ...options, run: (_: number, ctx) => ctx.waitFor("paid") }),
+              ],
+            }),
+          );
+        await start(1, {});
+        const first = await start(2, rules, slow);
+        const runs = await Promise.all([1, 2].map((id) => client.runs.start("order", id)));
+        if (isSlow) await Promise.all([client.enqueue("slow", null), started.promise]);
+        const drained = first.drain();
+        // In a slow restart, the older code comes into force while the newer worker still drains.
+        await until(async () => (await attemptsOf(client)) === 1);
+        await client.deployments.list();
+        mayEnd.resolve();
+        await drained;
+        await client.emit("cancelled", { id: 1 });
+        await client.emit("paid", { id: 2 });
+        assert.equal((await client.emit("paid", "without a key")).quarantinedCount, 0);
 
-      await start(2, rules);
+        await start(2, rules, slow);
 
-      const ends = await Promise.all(runs.map(({ id }) => client.runs.wait(id)));
-      assert.deepEqual(
-        ends.map(({ state }) => state),
-        ["cancelled", "succeeded"],
-      );
-    });
+        const states = () => Promise.all(runs.map(async ({ id }) => (await client.runs.get(id)).state));
+        await until(async () => !(await states()).includes("running"));
+        assert.deepEqual(await states(), ["cancelled", "succeeded"]);
+      });
 
     it("list them after a long gap, and deliver each once on request", async (t) => {
       const { client, first, start, untilBooked } = await aLedger(t);

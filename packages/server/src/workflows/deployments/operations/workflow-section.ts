@@ -128,9 +128,10 @@ async function save(
   const latest = await workflowFind(db, namespaceId, definition.name);
   const [inForce, declared] = [rulesOf(latest?.definition ?? definition), rulesOf(definition)];
   // A removed rule stays while old workers run the function, because their code may still wait for its signal. A graph needs no such delay:
-  // the server runs it, and its runs keep their rules.
+  // the server runs it, and its runs keep their rules. In a rollback, a rule is displaced at once instead. If it lingered while the newer
+  // worker drains, its later removal would count as deliberate, and the events during that worker's restart would be lost.
   const lingering =
-    isFunction && inForce.length > 0
+    isFunction && !isRollback && inForce.length > 0
       ? lingeringRules(inForce, declared, await rulesOfWorkers(db, name))
       : [];
   const whole =
