@@ -401,7 +401,11 @@ describe("deployments", () => {
             versionOf(version, {
               tasks: [...versionOf(version).tasks, ...more],
               workflows: [
-                durable({ name: "order", ...options, run: (_: number, ctx) => ctx.waitFor("paid") }),
+                durable({
+                  name: "order",
+                  ...options,
+                  run: (_: number, ctx) => ctx.waitFor("paid"),
+                }),
               ],
             }),
           );
@@ -421,7 +425,8 @@ describe("deployments", () => {
 
         await start(2, rules, slow);
 
-        const states = () => Promise.all(runs.map(async ({ id }) => (await client.runs.get(id)).state));
+        const states = () =>
+          Promise.all(runs.map(async ({ id }) => (await client.runs.get(id)).state));
         await until(async () => !(await states()).includes("running"));
         assert.deepEqual(await states(), ["cancelled", "succeeded"]);
       });

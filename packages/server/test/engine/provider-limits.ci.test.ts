@@ -97,6 +97,9 @@ describe("a circuit breaker of jobs", () => {
     const inputs = Array.from({ length: 10_000 }, (_, n) => ({ key: "down", n }));
     const jobs = await client.enqueueMany("call", inputs);
     let [breaker] = await tripped();
+    // How many jobs the worker has got before the breaker trips depends on how fast their failures are stored.
+    await until(async () => !(await client.countJobs({ task: "call" })).counts.running);
+    const countAtTrip = endpoint.failedCount;
 
     for (let skippedMs = 0; skippedMs < HOUR_MS;) {
       await (await send({ key: "up" })).result();
@@ -112,8 +115,10 @@ describe("a circuit breaker of jobs", () => {
     await skipTime(HOUR_MS);
     await jobs.results();
 
-    t.diagnostic(`${endpoint.failedCount} requests in the outage`);
-    assert.ok(endpoint.failedCount <= 100, `${endpoint.failedCount} requests`);
+    const probeCount = endpoint.failedCount - countAtTrip;
+    const counts = `${countAtTrip} requests until the trip, and ${probeCount} probes`;
+    t.diagnostic(counts);
+    assert.ok(countAtTrip < 1_000 && probeCount <= 50, counts);
     assert.equal(endpoint.served.filter(({ key }) => key === "down").length, 10_000);
     assert.deepEqual(await client.limits.listBreakers(), []);
   });

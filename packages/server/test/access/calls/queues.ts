@@ -105,8 +105,13 @@ export const QUEUE_CASES = {
   },
   limitPut: {
     changes: [
-      rest("PUT /api/v1/limits/{name}", { param: () => "their-limit", body: { count: 2 } }),
-      rpc(LimitServiceService.put, () => JobLimit.fromPartial({ name: "their-limit", count: 2 })),
+      rest("PUT /api/v1/limits/{name}", {
+        param: () => "their-limit",
+        body: { task: "other", count: 2 },
+      }),
+      rpc(LimitServiceService.put, () =>
+        JobLimit.fromPartial({ name: "their-limit", task: "other", count: 2 }),
+      ),
     ],
   },
   limitDelete: {
