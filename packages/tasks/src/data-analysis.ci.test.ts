@@ -372,13 +372,12 @@ describe("data_analysis, locked down", () => {
     })) as Rows;
     const path = String(setting.rows.find((row) => row["path"] === file)?.["path"]);
 
-    await assert.rejects(
-      run(aTask(tree.path), {
-        source: { file: "a.csv" },
-        sql: `copy (select 1) to '${path}' (use_tmp_file false)`,
-      }),
-      endsForGoodAnyhow,
-    );
+    const copy = `copy (select 1) to '${path}' (use_tmp_file false)`;
+    for (const sql of [copy, `with written as (${copy}) select 1`])
+      await assert.rejects(
+        run(aTask(tree.path), { source: { file: "a.csv" }, sql }),
+        endsForGoodAnyhow,
+      );
     assert.equal(path, file);
     assert.equal(await readFile(file, "utf8"), PEOPLE);
   });
