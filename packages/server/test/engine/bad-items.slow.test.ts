@@ -522,8 +522,8 @@ describe("one bad item", { concurrency: 3 }, () => {
     });
   });
 
-  it("does not stop the retention of other tables", async (t) => {
-    const { db, hasSetAside } = await aBench(t, async (before, trap) => {
+  it("stops the retention only of the tables that depend on it", async (t) => {
+    const { db, aside } = await aBench(t, async (before, trap) => {
       await before.query(sql`
       insert into baton.idempotency (namespace_id, key, fingerprint, job_id, expires_at)
       values (1, 'spoiled', 'f', gen_random_uuid(), baton.clock() + interval '1 hour')`);
@@ -537,6 +537,14 @@ describe("one bad item", { concurrency: 3 }, () => {
       async () =>
         (await db.query(sql`select where to_regclass('baton.tick_20200101') is null`)).length === 1,
     );
-    await hasSetAside("prune", "idempotency");
+    assert.deepEqual((await aside()).map(({ item }) => item).sort(), [
+      "attempt",
+      "idempotency",
+      "job_dead",
+      "job_ended",
+      "log_line",
+      "run_finished",
+      "run_step",
+    ]);
   });
 });

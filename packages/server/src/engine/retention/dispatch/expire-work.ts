@@ -4,6 +4,7 @@ import { RETENTION_DEAD_DAYS_DEFAULT, SWEEP_BATCH_MAX } from "../../../base/limi
 import type { Db } from "../../../db/db.ts";
 import { historyDays, untilDone, type Prune } from "../../background/dispatch/pruner.ts";
 import type { RiskSource } from "../../risks/dispatch/risk-reader.ts";
+import { idempotencyPrune } from "../../submit/store/job-enqueue.ts";
 import {
   dayGet,
   expiredDelete,
@@ -19,14 +20,16 @@ export const expireWork: Prune = (db, retention) => {
   const days = historyDays(retention);
   const keepsListed = retention.isDeadDaysSet !== true;
   let reviewed: Promise<string> | undefined;
+  const reviewOnce = (): Promise<string> => (reviewed ??= review(db, days));
   const expire = (table: Expiry["table"], daysKept: number) => async () => {
-    const expiry = { table, daysKept, keepsListed, day: await (reviewed ??= review(db, days)) };
+    const expiry = { table, daysKept, keepsListed, day: await reviewOnce() };
     // Only jobs can have a shorter retention than the attempts and log lines.
     if (daysKept < days) await inPages((page) => expiredTracesDelete(db, expiry, page));
     for (const name of await expiredPartitions(db, expiry)) await partitionRetire(db, expiry, name);
     await inPages((page) => expiredDelete(db, expiry, page));
   };
   return {
+    idempotency: reviewOnce,
     job_ended: expire("job_ended", retention.finishedDays),
     job_dead: expire("job_dead", retention.deadDays),
     attempt: expire("attempt", days),
@@ -37,9 +40,11 @@ export const expireWork: Prune = (db, retention) => {
   };
 };
 
-/** Marks the work that must stay. @returns the day on which it has begun */
+/** Prunes the idempotency keys, and marks the work that must stay. @returns the day on which it has begun */
 async function review(db: Db, daysKept: number): Promise<string> {
   const day = await dayGet(db);
+  // A key reads when its work has ended. If that work were deleted first, the key would expire early, and a retry would repeat the work.
+  await untilDone((limit) => idempotencyPrune(db, limit));
   const isReviewed = await kept.keptIsReviewed(db);
   for (const source of [...(isReviewed ? [] : kept.DAILY_SOURCES), ...kept.neededSources(daysKept)])
     await inPages((page) => kept.keptMark(db, source, page));
