@@ -12,6 +12,7 @@ import { partitionDrop, partitionEnsure } from "./jobs/store/event.ts";
 import { bulkChangePrune } from "./changes/store/bulk-change.ts";
 import { deletedPrune, deletedSweep } from "./changes/store/job-delete.ts";
 import { debouncePrune } from "./submit/store/debounce.ts";
+import { idempotencyPrune } from "./submit/store/job-enqueue.ts";
 import { countWriterPrune } from "./diagnosis/store/count-writer.ts";
 import { jobMinutePrune, taskSuccessPrune } from "./diagnosis/store/job-minute.ts";
 import { checkpointPrune } from "./jobs/store/job-checkpoint.ts";
@@ -40,7 +41,7 @@ export const pruneJobs: Prune = (db, retention) => {
   const isLimited = retention.isDeadDaysSet === true;
   return {
     "new partitions": () => partitionEnsure(db, PARTITION_DAYS_AHEAD),
-    ...expireWork(db, retention),
+    ...expireWork(db, retention, () => untilDone((limit) => idempotencyPrune(db, limit))),
     // Events outlive the retention while a plugin's listener has not read them. Otherwise a listener that is behind would miss some.
     event: async () =>
       partitionDrop(db, "event", Math.max(retention.finishedDays, await readerUnsentDays(db))),

@@ -1,10 +1,10 @@
 /** Applies the rule of store/kept.ts to the partitioned tables of jobs and runs. */
 import { LOWEST_ID } from "../../../base/job-id.ts";
 import { RETENTION_DEAD_DAYS_DEFAULT, SWEEP_BATCH_MAX } from "../../../base/limits.ts";
-import type { Db } from "../../../db/db.ts";
-import { historyDays, untilDone, type Prune } from "../../background/dispatch/pruner.ts";
+import type { Database, Db } from "../../../db/db.ts";
+import { historyDays, untilDone, type Retention } from "../../background/dispatch/pruner.ts";
+import type { Steps } from "../../background/dispatch/run-apart.ts";
 import type { RiskSource } from "../../risks/dispatch/risk-reader.ts";
-import { idempotencyPrune } from "../../submit/store/job-enqueue.ts";
 import {
   dayGet,
   expiredDelete,
@@ -16,11 +16,15 @@ import {
 import * as kept from "../store/kept.ts";
 
 /** One step for each table. All wait for one review, so nothing is deleted if that fails. */
-export const expireWork: Prune = (db, retention) => {
+export function expireWork(
+  db: Database,
+  retention: Retention,
+  pruneKeys: () => Promise<void>,
+): Steps {
   const days = historyDays(retention);
   const keepsListed = retention.isDeadDaysSet !== true;
   let reviewed: Promise<string> | undefined;
-  const reviewOnce = (): Promise<string> => (reviewed ??= review(db, days));
+  const reviewOnce = (): Promise<string> => (reviewed ??= review(db, days, pruneKeys));
   const expire = (table: Expiry["table"], daysKept: number) => async () => {
     const expiry = { table, daysKept, keepsListed, day: await reviewOnce() };
     // Only jobs can have a shorter retention than the attempts and log lines.
@@ -38,13 +42,13 @@ export const expireWork: Prune = (db, retention) => {
     run_step: expire("run_step", days),
     kept: () => untilDone((limit) => kept.keptPrune(db, days, limit)),
   };
-};
+}
 
 /** Prunes the idempotency keys, and marks the work that must stay. @returns the day on which it has begun */
-async function review(db: Db, daysKept: number): Promise<string> {
+async function review(db: Db, daysKept: number, pruneKeys: () => Promise<void>): Promise<string> {
   const day = await dayGet(db);
   // A key reads when its work has ended. If that work were deleted first, the key would expire early, and a retry would repeat the work.
-  await untilDone((limit) => idempotencyPrune(db, limit));
+  await pruneKeys();
   const isReviewed = await kept.keptIsReviewed(db);
   for (const source of [...(isReviewed ? [] : kept.DAILY_SOURCES), ...kept.neededSources(daysKept)])
     await inPages((page) => kept.keptMark(db, source, page));
