@@ -95,7 +95,9 @@ describe("a child run whose work its parent has repeated or skipped", () => {
     });
     t.after(() => db.close());
 
-    await expireWork(db, { finishedDays: 7, deadDays: 7 })["run_finished"]?.();
+    await expireWork(db, { finishedDays: 7, deadDays: 7 }, () => Promise.resolve())[
+      "run_finished"
+    ]?.();
 
     await assert.rejects(runs.retry(childId), /superseded/);
   });

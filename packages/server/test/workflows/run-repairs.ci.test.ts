@@ -171,7 +171,7 @@ describe("a run that is repaired", () => {
     await runApart(
       bench.database,
       "prune",
-      expireWork(bench.database, { finishedDays: 7, deadDays: 30 }),
+      expireWork(bench.database, { finishedDays: 7, deadDays: 30 }, () => Promise.resolve()),
     );
     assert.notDeepEqual(await tables(), before);
     assert.deepEqual(await timesOf(), times);

@@ -210,7 +210,9 @@ for (const [kind, target] of Object.entries(WORKFLOWS)) {
       await runApart(
         db,
         "prune",
-        expireWork(db, { finishedDays: 7, deadDays: 30, isDeadDaysSet: true }),
+        expireWork(db, { finishedDays: 7, deadDays: 30, isDeadDaysSet: true }, () =>
+          Promise.resolve(),
+        ),
       );
 
       await assert.rejects(runs.get(dismissed), { code: "run_not_found" });
