@@ -537,14 +537,17 @@ describe("one bad item", { concurrency: 3 }, () => {
       async () =>
         (await db.query(sql`select where to_regclass('baton.tick_20200101') is null`)).length === 1,
     );
-    assert.deepEqual((await aside()).map(({ item }) => item).sort(), [
-      "attempt",
-      "idempotency",
-      "job_dead",
-      "job_ended",
-      "log_line",
-      "run_finished",
-      "run_step",
-    ]);
+    assert.deepEqual(
+      (await aside()).map((one) => `${one.item} ${one.loop} ${one.reason} ${one.isRetried}`).sort(),
+      [
+        "attempt",
+        "idempotency",
+        "job_dead",
+        "job_ended",
+        "log_line",
+        "run_finished",
+        "run_step",
+      ].map((item) => `${item} prune trapped true`),
+    );
   });
 });

@@ -334,10 +334,10 @@ describe("an idempotency key", () => {
       if (end === "cancelled") await runs.cancel(id);
       await runs.wait(id);
       await until(async () => (await baton.valuesOf("select 1 from baton.job")).length === 0);
-      // A pass that is interrupted for days, as on a suspended machine.
-      const steps = Object.values(pruneJobs(baton.db, { finishedDays: 7, deadDays: 30 }));
-      for (const [index, step] of steps.entries()) {
-        if (index === 2) await baton.skip(9 * 24);
+      // The machine is suspended for nine days in a pass of retention: after the keys are pruned, and before the step's job is deleted.
+      const steps = pruneJobs(baton.db, { finishedDays: 7, deadDays: 30 });
+      for (const [name, step] of Object.entries(steps)) {
+        if (name === "job_ended") await baton.skip(9 * 24);
         await step();
       }
       await baton.passDays(9);

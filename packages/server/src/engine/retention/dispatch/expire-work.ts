@@ -15,7 +15,11 @@ import {
 } from "../store/expired.ts";
 import * as kept from "../store/kept.ts";
 
-/** One step for each table. All wait for one review, so nothing is deleted if that fails. */
+/**
+ * One step for each table. The steps that delete jobs and runs wait for one review, so they delete nothing if the review fails.
+ *
+ * @param pruneKeys prunes the idempotency keys. The review calls it, so the step `idempotency` only starts the review
+ */
 export function expireWork(
   db: Database,
   retention: Retention,
@@ -44,10 +48,11 @@ export function expireWork(
   };
 }
 
-/** Prunes the idempotency keys, and marks the work that must stay. @returns the day on which it has begun */
+/** Prunes the idempotency keys, and marks the work that must stay. @returns the day on which the review has begun */
 async function review(db: Db, daysKept: number, pruneKeys: () => Promise<void>): Promise<string> {
   const day = await dayGet(db);
-  // A key reads when its work has ended. If that work were deleted first, the key would expire early, and a retry would repeat the work.
+  // The pruning looks up each key's finished job or run, to decide how long the key must last. If retention deleted that row first, the key
+  // would expire early, and a retry would repeat the work.
   await pruneKeys();
   const isReviewed = await kept.keptIsReviewed(db);
   for (const source of [...(isReviewed ? [] : kept.DAILY_SOURCES), ...kept.neededSources(daysKept)])
