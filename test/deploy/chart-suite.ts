@@ -152,7 +152,7 @@ export function describeChart(podman: () => Podman): void {
       const network = await aNetwork(aStage(t), podman());
       const kubelet = { kubernetes, network, directory: operator.directory };
       const postgres = await network.startPostgres();
-      await podman().cli("tag", "baton", "registry.example.com/baton:0.6.0");
+      await podman().cli("tag", "baton", "registry.example.com/baton:0.7.0");
       write("tasks.ts", TASKS);
       write("values.json", JSON.stringify(VALUES));
       write("scaling.yaml", documentedBlock("deploying.md", "autoscaling:"));

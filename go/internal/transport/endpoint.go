@@ -19,7 +19,7 @@ import (
 
 const (
 	// Version is the release of this module. A test keeps it equal to that of the npm packages.
-	Version = "0.6.0"
+	Version = "0.7.0"
 	// SDK is how this module introduces itself to servers and proxies.
 	SDK = "baton-sdk-go/" + Version
 

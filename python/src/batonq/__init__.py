@@ -6,7 +6,7 @@ Names are imported on first use, so that a producer does not pay for the worker.
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-__version__ = "0.6.0"
+__version__ = "0.7.0"
 
 if TYPE_CHECKING:
     from .app_events.declaration import CancelOn as CancelOn

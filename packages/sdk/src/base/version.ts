@@ -1,4 +1,4 @@
 /** The version of this package. A test keeps it equal to package.json. */
-export const VERSION = "0.6.0";
+export const VERSION = "0.7.0";
 /** How this package introduces itself to servers. */
 export const SDK = `baton-sdk-js/${VERSION}`;
