@@ -6,12 +6,12 @@ import { mkdtempSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 
+import { ACCEPTED_FILE, unacceptedChanges } from "./contracts/accepted.ts";
 import { commandSurface } from "./contracts/commands.ts";
 import { declarationSurface, withReexportsOf } from "./contracts/declarations.ts";
 import { jsonOutputSurface, unsampledCommands } from "./contracts/json-output.ts";
 import { migrationSurface, misnumberedMigrations } from "./contracts/migrations.ts";
 import { openApiSurface } from "./contracts/openapi.ts";
-import { brokenPromises, lastUserDocs } from "./contracts/promise.ts";
 import { protoChanges } from "./contracts/proto.ts";
 import { pythonSurface } from "./contracts/python.ts";
 import { startSampleSite } from "./contracts/sample-site.ts";
@@ -70,13 +70,11 @@ async function compare(): Promise<void> {
   for (const [name, now] of Object.entries({ ...offered, sdk }))
     changes.push(...breakingChanges(await before(name), now, name));
   const released = await before("migrations");
+  const accepted = readFileSync(join(root, ACCEPTED_FILE), "utf8");
   const problems = [
-    ...brokenPromises(changes, {
-      docs: noHistory === false ? await lastUserDocs(root) : undefined,
-      changelog: readFileSync(join(root, "CHANGELOG.md"), "utf8"),
-    }),
-    // No upgrade step excuses these.
-    ...breakingChanges(released, migrations, "migrations").map(({ text }) => text),
+    ...unacceptedChanges(changes, accepted, noHistory === false),
+    // No entry excuses these.
+    ...breakingChanges(released, migrations, "migrations"),
     ...misnumberedMigrations(released, migrations),
     ...unsampledCommands(surfaces.cli, surfaces.json),
   ];

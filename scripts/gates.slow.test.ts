@@ -395,6 +395,13 @@ function replaced(from: string, to: string): Planted {
 }
 
 const MIGRATIONS = "packages/server/migrations";
+const ACCEPTED = [
+  // Another item with the name of a removed one.
+  "sdk > @baton/sdk > Fatal was removed",
+  // No entry excuses the edit of a migration.
+  `migrations > 0001-jobs.sql lost: ${/(?<=0001-jobs\.sql · ).*/.exec(readFileSync(join(REPOSITORY, "contracts/migrations.txt"), "utf8"))?.[0]}`,
+  "cli > baton runs retry > --keep was removed",
+];
 proves(
   // Without --check: regenerating must fail, too.
   {
@@ -455,9 +462,14 @@ proves(
       files: replaced(".default(8080)", ".default(8081)"),
       says: /http_port lost: default 8080/,
     },
+    "an accepted change that was not made": {
+      files: {},
+      says: /"sdk > @baton\/sdk > Fatal was removed" matches no change/,
+      skip: noHistory,
+    },
     "an edited migration": {
       files: { [`${MIGRATIONS}/0001-jobs.sql`]: (text) => `${text}-- edited\n` },
-      says: /0001-jobs\.sql lost: sha256/,
+      says: /^migrations > 0001-jobs\.sql lost: sha256/m,
     },
     "a new migration below a released one": {
       files: { [`${MIGRATIONS}/0076-zz.sql`]: "select;\n" },
@@ -467,14 +479,18 @@ proves(
   {
     files: {
       [`${MIGRATIONS}/9999-harmless.sql`]: "select;\n",
-      // An upgrade step excuses no edit of a migration.
-      "CHANGELOG.md": (text) => text.replace("### Upgrade steps", "$&\n\n`0001-jobs.sql`"),
+      "contracts/accepted.txt": (text) =>
+        `${text}\n${ACCEPTED.join("\n")}\n  The test of this gate needs them.\n`,
+      ...replaced('"--keep <step>"', '"--harmless <step>"'),
       ...replaced(
         'export interface ResultOptions extends Durations<"timeout"> {',
         "$&\n  harmless?: 1;",
       ),
     },
-    allows: { "additions, and records none": /harmless|recorded/ },
+    allows: {
+      "additions, and records none": /harmless|recorded/,
+      "an accepted change": /baton runs retry > --keep was removed/,
+    },
   },
 );
 

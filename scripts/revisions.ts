@@ -18,9 +18,10 @@ export const RELEASES = [
   { commit: "5405dd86", lastMigration: 156 },
   { commit: "60945079", lastMigration: 177 },
   { commit: "1a088bc9", lastMigration: 199 },
+  { commit: "0b5a27991", lastMigration: 393 },
 ] as const;
-/** Release 0.5. Its documented programs must keep working, and servers accept its SDKs. */
-export const LAST_RELEASE = RELEASES[6];
+/** Release 0.6. Its documented programs must keep working, and servers accept its SDKs. */
+export const LAST_RELEASE = RELEASES[7];
 export type ReleaseCommit = (typeof RELEASES)[number]["commit"];
 
 /** Whether a release is `first` or a later one, and so has the features of `first`. */

@@ -53,52 +53,23 @@ export class Surface {
   }
 }
 
-/** What would break a program that uses the item. */
-export interface Change {
-  readonly text: string;
-  /** Of the item, or of the nearest one around it that has a name. */
-  readonly name: string;
-  /** It also breaks programs that do not use the name. */
-  readonly hitsAll: boolean;
-}
-
-/** Positions of arguments and overloads, any key, and the parts of a request or response. */
-const UNNAMED = /^(\(.*\)|\*|<\d+>|(overload )?\d+|body|errors|items)$/;
-
-/** Lists what would break a user of `before`. */
-export function breakingChanges(
-  before: Surface,
-  now: Surface,
-  path: string,
-  name = path,
-): readonly Change[] {
-  const changes: Change[] = [];
-  const nameOf = (key: string): string =>
-    UNNAMED.test(key)
-      ? name
-      : key.replace(/^(header|path|query) | (GET|PUT|POST|PATCH|DELETE)$/, "");
+/** Lists what would break a user of `before`, one line for each change. */
+export function breakingChanges(before: Surface, now: Surface, path: string): readonly string[] {
+  const changes: string[] = [];
   for (const fact of before.facts.difference(now.facts)) {
-    if (!fact.startsWith("!"))
-      changes.push({ text: `${path} lost: ${fact}`, name, hitsAll: false });
+    if (!fact.startsWith("!")) changes.push(`${path} lost: ${fact}`);
   }
   for (const fact of now.facts.difference(before.facts)) {
-    if (fact.startsWith("!") && !wasMet(fact, before))
-      changes.push({ text: `${path} gained: ${fact}`, name, hitsAll: fact === REQUIRED });
+    if (fact.startsWith("!") && !wasMet(fact, before)) changes.push(`${path} gained: ${fact}`);
   }
   for (const [key, item] of before.items) {
     const kept = now.items.get(key);
-    if (kept === undefined)
-      changes.push({ text: `${path} > ${key} was removed`, name: nameOf(key), hitsAll: false });
-    else changes.push(...breakingChanges(item, kept, `${path} > ${key}`, nameOf(key)));
+    if (kept === undefined) changes.push(`${path} > ${key} was removed`);
+    else changes.push(...breakingChanges(item, kept, `${path} > ${key}`));
   }
   for (const [key, { facts }] of now.items) {
-    if (!before.items.has(key) && facts.has(REQUIRED)) {
-      changes.push({
-        text: `${path} > ${key} is new and required`,
-        name: nameOf(key),
-        hitsAll: true,
-      });
-    }
+    if (!before.items.has(key) && facts.has(REQUIRED))
+      changes.push(`${path} > ${key} is new and required`);
   }
   return changes;
 }

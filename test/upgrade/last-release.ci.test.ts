@@ -1,4 +1,4 @@
-/** The upgrade procedure, with the real servers and SDKs of the last release. */
+/** The rolling upgrade, with the real servers and SDKs of the last release. */
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
@@ -8,13 +8,15 @@ import { it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 
+import * as today from "@baton/sdk";
+
 import { anEmptyDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
 import { mustRun } from "../../scripts/gates/run-tool.ts";
 import { LAST_RELEASE, missingHistory } from "../../scripts/revisions.ts";
 import { goCommand, lacksGo } from "../go-environment.ts";
 import { lacksPython, pythonEnvironment } from "../python-environment.ts";
 import { aStage } from "../stage.ts";
-import { programIn, Release, TODAY, WAIT, WAIT_MS } from "./release.ts";
+import { programIn, Release, TODAY, WAIT, WAIT_MS, type Server } from "./release.ts";
 import { eventually } from "./upgrade.ts";
 
 const { commit } = LAST_RELEASE;
@@ -54,9 +56,34 @@ it(`the upgrade from ${commit}`, { skip }, async (t) => {
   );
   await eventually("the jobs to start", () => started().length === languages.length);
 
-  await t.test("is refused while a server of that release runs, and changes nothing", async () => {
-    await assert.rejects(release.server(settings, TODAY), /Stop all of them.*kubectl scale/);
-    assert.partialDeepStrictEqual(await release.command(settings, "migrate"), { applied: [] });
+  const run = async ([program, ...words]: readonly [string, ...string[]], at: Server) => {
+    const own = { ...options, env: { ...env, BATON_ADDRESS: at.address, BATON_URL: at.origin } };
+    const { stdout } = await promisify(execFile)(program, words, { ...own, timeout: WAIT_MS });
+    return stdout.trim();
+  };
+
+  await t.test("lets servers of both releases share their work", async () => {
+    const beside = await release.server(settings, TODAY);
+    const clients = [old, release.client({ address: beside.address }, today)];
+    await old.tasks.put({ name: "step" });
+    const steps = { one: { task: "step", input: { of: "beside", value: "${input}" } } };
+    await old.workflows.put({ name: "beside", steps, output: "${one.output.value}" });
+
+    for (const [tree, { address }] of [
+      [release.directory, server],
+      [TODAY, beside],
+    ] as const) {
+      const worker = release.workerOf(tree, { BATON_ADDRESS: address });
+      for (const [index, { runs }] of clients.entries())
+        assert.equal(await (await runs.start("beside", index)).result(WAIT), index);
+      await worker.end("SIGTERM");
+    }
+
+    assert.deepEqual(
+      release.calls().map(({ value }) => value),
+      [0, 1, 0, 1],
+    );
+    await beside.stop();
   });
 
   await server.stop();
@@ -75,15 +102,26 @@ it(`the upgrade from ${commit}`, { skip }, async (t) => {
     }
     assert.deepEqual(started(), languages);
   });
-  for (const [language, [program, ...words]] of Object.entries(holders))
+  for (const [language, words] of Object.entries(holders))
     await t.test(`serves its client and worker in ${language}`, async () => {
-      const run = promisify(execFile);
-      const { stdout } = await run(program, [...words, "client"], { ...options, timeout: WAIT_MS });
-      assert.equal(stdout.trim(), "held client");
+      assert.equal(await run([...words, "client"], server), "held client");
     });
-  await t.test("shuts its servers out", () =>
-    assert.rejects(release.server(settings), /0300-offline-one-release.*Start that version/),
-  );
+  await t.test("serves its repairs, which send a field that today's SDKs lack", async () => {
+    const submit = () => old.enqueue("hold-go", "late", { queue: "nobody", deadlineMs: 1 });
+    const [first, second] = [await submit(), await submit()];
+    for (const job of [first, second]) await assert.rejects(job.result(WAIT), /deadline_exceeded/);
+    await old.workflows.put({ name: "late", steps: { one: { wait: { signal: "go", forMs: 1 } } } });
+    const failed = await old.runs.wait((await old.runs.start("late", null)).id, WAIT);
+
+    await old.redrive(first.id);
+    const code = `with batonq.Client() as c: c.job("${second.id}").redrive(); c.runs.handle("${failed.id}").retry()`;
+    await run([pythonEnvironment(), "-c", `import batonq\n${code}`], server);
+  });
+  await t.test("can be rolled back", async () => {
+    await server.replace(release.directory);
+
+    assert.equal(await run([...holders.typescript, "client"], server), "held client");
+  });
 });
 
 /** By language, the words that run the program with the release's SDK. */

@@ -9,7 +9,7 @@ import { it } from "node:test";
 
 import type { Run } from "@baton/sdk";
 
-import { commandOf, LAST_RELEASE, missingHistory } from "../../scripts/revisions.ts";
+import { commandOf, missingHistory } from "../../scripts/revisions.ts";
 import { aSite } from "../a-site.ts";
 import { lacksPython, pythonEnvironment } from "../python-environment.ts";
 import { aStage } from "../stage.ts";
@@ -17,7 +17,7 @@ import { until } from "../until.ts";
 import { releaseTree } from "./release-tree.ts";
 import { programIn, TODAY, WAIT, WAIT_MS } from "./release.ts";
 
-const { commit } = LAST_RELEASE;
+const commit = "1a088bc9";
 const lacksRelease = await missingHistory(TODAY, commit);
 const NEEDS_OLD_WORKER = /A worker with the SDK of 0\.5 and the old code can finish it/;
 

@@ -10,7 +10,7 @@ import type { Client, Run } from "@baton/sdk";
 import pg from "pg";
 
 import { anEmptyDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
-import { isAtLeast, LAST_RELEASE, type ReleaseCommit } from "../../scripts/revisions.ts";
+import { isAtLeast, type ReleaseCommit } from "../../scripts/revisions.ts";
 import { aStage, type Stage } from "../stage.ts";
 import { until } from "../until.ts";
 import { releaseTree } from "./release-tree.ts";
@@ -150,7 +150,7 @@ async function openSite(stage: Stage, { commit, settings, hasFunctions = false }
     startTasks(TODAY);
     if (!hasFunctions) return;
     startFunctions(TODAY, isDurable ? "all" : "ordinary");
-    if (!isDurable) startFunctions(await releaseTree(LAST_RELEASE.commit), "others");
+    if (!isDurable) startFunctions(await releaseTree("1a088bc9"), "others");
   };
   const proceed = async (): Promise<void> => {
     release.proceed();

@@ -2,7 +2,7 @@
 import { appendFileSync, existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { createClient, createWorker, task } from "@baton/sdk/v2";
+import { createClient, createWorker, task } from "@baton/sdk";
 
 const hold = task({
   name: "hold-typescript",

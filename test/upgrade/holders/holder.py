@@ -4,7 +4,7 @@ import asyncio
 import sys
 from pathlib import Path
 
-from batonq.v2 import Worker, task
+from batonq import Worker, task
 
 
 def note_start(name: str) -> None:
