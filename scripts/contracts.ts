@@ -8,7 +8,11 @@ import { dirname, join } from "node:path";
 
 import { ACCEPTED_FILE, unacceptedChanges } from "./contracts/accepted.ts";
 import { commandSurface } from "./contracts/commands.ts";
-import { declarationSurface, withReexportsOf } from "./contracts/declarations.ts";
+import {
+  declarationSurface,
+  releasedDeclarations,
+  withReexportsOf,
+} from "./contracts/declarations.ts";
 import { jsonOutputSurface, unsampledCommands } from "./contracts/json-output.ts";
 import { migrationSurface, misnumberedMigrations } from "./contracts/migrations.ts";
 import { openApiSurface } from "./contracts/openapi.ts";
@@ -64,11 +68,12 @@ async function compare(): Promise<void> {
     console.log(`skipped buf breaking, and used the working tree's snapshots: ${noHistory}`);
   const before = async (name: string) =>
     noHistory === false ? releasedSnapshot(root, name) : readSnapshot(root, name);
-  const { migrations, ...offered } = surfaces;
+  const { migrations, sdk, ...offered } = surfaces;
   const changes = noHistory === false ? [...(await protoChanges(root))] : [];
-  const sdk = withReexportsOf(await before("sdk"), offered.sdk);
-  for (const [name, now] of Object.entries({ ...offered, sdk }))
+  for (const [name, now] of Object.entries(offered))
     changes.push(...breakingChanges(await before(name), now, name));
+  const declared = noHistory === false ? await releasedDeclarations(root) : await before("sdk");
+  changes.push(...breakingChanges(declared, withReexportsOf(declared, sdk), "sdk"));
   const released = await before("migrations");
   const accepted = readFileSync(join(root, ACCEPTED_FILE), "utf8");
   const problems = [

@@ -1,7 +1,11 @@
 /**
- * What the packages export, as the type checker sees it. Exported types are recorded once and referred to by name. All others
- * are written out where they are used, so they can be renamed and moved.
+ * What the packages export, as the type checker sees it. Exported types are recorded once and referred to by name, and those of
+ * libraries only by name. All others are written out where they are used, so they can be renamed and moved.
  */
+import { mkdtempDisposable } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
 import { isParameterDeclaration } from "typescript/ast/is";
 import {
   NodeBuilderFlags,
@@ -11,10 +15,12 @@ import {
   type Signature,
   type Symbol as TypeSymbol,
   type Type,
+  type UnionOrIntersectionType,
 } from "typescript/sync";
 
-import { entryPointsOf } from "../revisions.ts";
+import { entryPointsOf, extractTree, LAST_RELEASE } from "../revisions.ts";
 import { present, withChecker } from "../type-checker.ts";
+import { linkPackages } from "../working-copy.ts";
 import { ALWAYS, REQUIRED, Surface } from "./surface.ts";
 
 /** The declarations of all entry points of a tree. */
@@ -38,6 +44,17 @@ export function declarationSurface(root: string): Surface {
     new Declarations(checker, exported).describeAll();
     return surface;
   });
+}
+
+/**
+ * The declarations of the last release, read from its sources with today's compiler and libraries. Its snapshot was made with older ones,
+ * so a comparison with that would report their changes as Baton's.
+ */
+export async function releasedDeclarations(root: string): Promise<Surface> {
+  await using tree = await mkdtempDisposable(join(tmpdir(), "baton-released-"));
+  await extractTree(root, LAST_RELEASE.commit, tree.path);
+  linkPackages(root, tree.path);
+  return declarationSurface(tree.path);
 }
 
 /**
@@ -127,7 +144,9 @@ class Declarations {
       return texts.length === 0 ? symbol.name : `${symbol.name}<${texts.join(", ")}>`;
     };
     const alias = type.getAliasSymbol();
-    if (alias && this.#exported.has(alias)) return named(alias, type.getAliasTypeArguments());
+    // A library's types change with its releases, such as a union of model names. Baton promises only which type it uses.
+    if (alias && (this.#exported.has(alias) || isOfLibrary(alias)))
+      return named(alias, type.getAliasTypeArguments());
     const symbol = type.getSymbol();
     const hasName = symbol && symbol.flags & (SymbolFlags.Interface | SymbolFlags.Class);
     if (hasName && (this.#exported.has(symbol) || isDeclaredIn(symbol, "/node_modules/"))) {
@@ -146,7 +165,7 @@ class Declarations {
     // A constant such as VERSION may change its value.
     if (type.isStringLiteralType()) return "string";
     if (type.isUnionType() || type.isIntersectionType()) {
-      const parts = new Set(type.getTypes().map((part) => this.#text(part, use)));
+      const parts = new Set(partsOf(type).map((part) => this.#text(part, use)));
       if (parts.has("true") && parts.delete("false")) parts.add("boolean").delete("true");
       return [...parts].sort().join(type.isUnionType() ? " | " : " & ");
     }
@@ -222,6 +241,23 @@ class Declarations {
   #typeOf(symbol: TypeSymbol): Type {
     return present(this.#checker.getTypeOfSymbol(symbol));
   }
+}
+
+/** The compiler flattens `LanguageModel | undefined` into all members of the library's union. This keeps the library's name. */
+function partsOf(type: UnionOrIntersectionType): readonly Type[] {
+  const origin = type.isUnionType() ? type.getOrigin() : undefined;
+  const written = origin?.isUnionType() ? origin.getTypes() : type.getTypes();
+  return written.flatMap((part) => {
+    const alias = part.getAliasSymbol();
+    return part.isUnionType() && !(alias && isOfLibrary(alias)) ? partsOf(part) : [part];
+  });
+}
+
+/** TypeScript's own aliases, such as `Pick` and `Readonly`, only reshape Baton's types, whose members must be recorded. */
+function isOfLibrary(alias: TypeSymbol): boolean {
+  return (
+    isDeclaredIn(alias, "/node_modules/") && !isDeclaredIn(alias, "/node_modules/@typescript/")
+  );
 }
 
 function isDeclaredIn({ declarations }: TypeSymbol, folder: string): boolean {
