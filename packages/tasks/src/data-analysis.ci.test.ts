@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readdir, readFile, symlink, writeFile } from "node:fs/promises";
+import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
@@ -12,6 +14,9 @@ import { exerciseTask, run } from "../test/exercise-task.ts";
 import { endsForGood, transient } from "../test/refusals.ts";
 import { temporaryFolder } from "../test/temporary-folder.ts";
 import { testContext } from "../test/task-context.ts";
+import { AnalysisSession, quoted } from "./analysis/session.ts";
+import { placeSource } from "./analysis/source-file.ts";
+import { storeTable } from "./analysis/stored-table.ts";
 import { dataAnalysisTask } from "./data-analysis.ts";
 
 // Other test files make temporary folders at the same time; these tests look for what is left of their own.
@@ -21,6 +26,10 @@ after(() => TEMPORARY[Symbol.asyncDispose]());
 
 const DATA = fileURLToPath(new URL("../../../examples/data", import.meta.url));
 const PEOPLE = "name,age\nAnn,40\nBob,\nCid,25\n";
+const NO_FILES = { name: "files", setting: "FILES_SETTING", directory: undefined };
+/** A readable table that is in no job's files folder. */
+const OUTSIDE = join(TEMPORARY.path, "outside.csv");
+await writeFile(OUTSIDE, PEOPLE);
 /** Runs for hours. */
 const ENDLESS =
   "select count(*) from range(10000000000) a, range(1000) b where a.range % 7 = b.range % 5";
@@ -73,7 +82,7 @@ exerciseTask("data_analysis", () => {
       "an extension that says nothing": { source: { file: "photo.png" } },
       "a missing file": { source: { file: "none.csv" } },
       "a way out of the folder": { source: { file: "../data/sales.csv" } },
-      "an absolute path": { source: { file: "/etc/passwd" }, format },
+      "an absolute path": { source: { file: OUTSIDE }, format },
       "bad SQL": { source, format, sql: "selec * from data" },
       "an unknown column": { source, format, sql: "select wages from data" },
       "an unknown table": { source, format, sql: "from people" },
@@ -300,7 +309,7 @@ describe("data_analysis, sources", () => {
 
   it("refuses a symbolic link out of the files folder", async () => {
     await using tree = await temporaryFolder();
-    await symlink("/etc/passwd", join(tree.path, "link.csv"));
+    await symlink(OUTSIDE, join(tree.path, "link.csv"));
 
     await assert.rejects(
       rowsOf({ source: { file: "link.csv" } }, tree.path),
@@ -328,21 +337,18 @@ async function temporaryFolders(): Promise<readonly string[]> {
 
 describe("data_analysis, locked down", () => {
   const refused = [
-    "select * from read_csv('/etc/passwd')",
-    "select * from read_text('/etc/passwd')",
-    "select * from read_blob('/proc/self/environ')",
-    "select * from glob('/*')",
-    "from '/etc/passwd'",
+    "select * from read_csv('$folder/outside.csv')",
+    "select * from read_text('$folder/outside.csv')",
+    "select * from read_blob('$folder/outside.csv')",
+    "select * from glob('$folder/*')",
+    "from '$folder/outside.csv'",
     "from 'sales.csv'",
-    "select * from read_csv('http://169.254.169.254/')",
-    "select * from read_parquet('s3://bucket/a.parquet')",
-    "select * from query('copy data to ''/tmp/x.csv''')",
+    "select * from query('copy data to ''$folder/leak.csv''')",
     "select * from duckdb_extensions()",
-    "copy data to '/tmp/baton-test-leak.csv'",
-    "copy data to '/tmp/baton-test-leak.csv' (use_tmp_file false)",
-    "export database '/tmp/baton-test-leak'",
-    "attach '/tmp/baton-test-leak.db'",
-    "install httpfs",
+    "copy data to '$folder/leak.csv'",
+    "copy data to '$folder/leak.csv' (use_tmp_file false)",
+    "export database '$folder/leak'",
+    "attach '$folder/leak.db'",
     "load httpfs",
     "set memory_limit = '100GB'",
     "reset memory_limit",
@@ -358,28 +364,66 @@ describe("data_analysis, locked down", () => {
   ];
   for (const sql of refused) {
     it(`refuses: ${sql}`, async () => {
-      await assert.rejects(ask(sql), endsForGoodAnyhow);
+      await assert.rejects(ask(sql.replace("$folder", TEMPORARY.path)), endsForGoodAnyhow);
     });
+  }
+
+  it("opens no connection, for data or for an extension", async () => {
+    let connections = 0;
+    await using server = createServer((socket) => {
+      connections += 1;
+      socket.destroy();
+    }).listen(0, "127.0.0.1");
+    await once(server, "listening");
+    const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+
+    for (const sql of [
+      `select * from read_csv('http://${host}/')`,
+      `select * from read_parquet('s3://bucket/a.parquet?s3_endpoint=${host}&s3_url_style=path')`,
+      `install httpfs from 'http://${host}'`,
+    ])
+      await assert.rejects(ask(sql), endsForGoodAnyhow);
+
+    assert.equal(connections, 0);
+  });
+
+  /** Statements that DuckDB takes for a SELECT, and that write a file. */
+  function selectsThatWrite(path: string): readonly string[] {
+    const sql = `with written as (copy (select 1) to '${path}' (use_tmp_file false)) select 1`;
+    return [sql, `from json_execute_serialized_sql(json_serialize_sql(${quoted(sql)}))`];
   }
 
   it("cannot overwrite its own source", async () => {
     await using tree = await temporaryFolder();
     const file = join(tree.path, "a.csv");
     await writeFile(file, PEOPLE);
-    const setting = (await run(aTask(tree.path), {
-      source: { file: "a.csv" },
-      sql: "select unnest(value::varchar[]) as path from duckdb_settings() where name = 'allowed_paths'",
-    })) as Rows;
-    const path = String(setting.rows.find((row) => row["path"] === file)?.["path"]);
 
-    const copy = `copy (select 1) to '${path}' (use_tmp_file false)`;
-    for (const sql of [copy, `with written as (${copy}) select 1`])
+    for (const sql of [`copy (select 1) to '${file}'`, ...selectsThatWrite(file)])
       await assert.rejects(
         run(aTask(tree.path), { source: { file: "a.csv" }, sql }),
         endsForGoodAnyhow,
       );
-    assert.equal(path, file);
+
     assert.equal(await readFile(file, "utf8"), PEOPLE);
+  });
+
+  it("cannot write the files that DuckDB allows itself", async () => {
+    await using file = await placeSource(NO_FILES, { text: PEOPLE });
+    using source = await AnalysisSession.openSource(file, 256);
+    await source.connection.run(`create view data as from read_csv(${quoted(file.path)})`);
+    const table = await storeTable(source, file);
+    const [names, bytes] = [await readdir(file.directory), await readFile(table)];
+    using session = await AnalysisSession.openSealed(table, 256);
+    const allowed = await session.connection.runAndReadAll(
+      "select unnest(current_setting('allowed_paths'))",
+    );
+    const paths = allowed.getRows().map(String);
+
+    for (const sql of paths.flatMap(selectsThatWrite))
+      await assert.rejects(session.connection.run(sql), /LocalFileSystem has been disabled/);
+
+    assert(paths.some((path) => path.endsWith("table.duckdb")));
+    assert.deepEqual([await readdir(file.directory), await readFile(table)], [names, bytes]);
   });
 
   it("says what is wrong with the SQL in one line", async () => {
@@ -398,6 +442,34 @@ function endsForGoodAnyhow(error: unknown): true {
 }
 
 describe("data_analysis, bounds", () => {
+  it("queries a file that is larger than its memory, in the order of its rows", async () => {
+    await using tree = await temporaryFolder();
+    const instance = await DuckDBInstance.create();
+    const connection = await instance.connect();
+    await connection.run(`copy (select i, repeat(md5(i::text), 20) as text from range(200000) t(i))
+      to '${tree.path}/a.parquet' (row_group_size 10000)`);
+    connection.closeSync();
+    instance.closeSync();
+    const sql = "select i, length(text) as n from data where i % 90000 = 0";
+
+    const result = await run(aTask(tree.path, 100), { source: { file: "a.parquet" }, sql });
+
+    assert.partialDeepStrictEqual(result, {
+      rows: [0, 90_000, 180_000].map((i) => ({ i, n: 640 })),
+    });
+  });
+
+  it("stops copying data that would fill the disk", async () => {
+    await using file = await placeSource(NO_FILES, { text: "" });
+    using session = await AnalysisSession.openSource(file, 256);
+    await session.connection.run("create view data as select random() from range(10000000000)");
+
+    await assert.rejects(
+      storeTable(session, { ...file, diskBytesMax: 1_000_000 }),
+      endsForGood("file_too_large", /more than 1000000 bytes/),
+    );
+  });
+
   it("gives up when a question needs more memory than it may have", async () => {
     await assert.rejects(
       ask(

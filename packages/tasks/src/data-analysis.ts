@@ -1,5 +1,5 @@
 import { Fatal, task } from "@baton/sdk";
-import type { DuckDBPreparedStatement, Json } from "@duckdb/node-api";
+import type { Json } from "@duckdb/node-api";
 import { z } from "zod";
 
 import { fatal } from "./faults.ts";
@@ -7,6 +7,7 @@ import { jsonReader } from "./analysis/json-reader.ts";
 import { jsonConverter } from "./analysis/json-values.ts";
 import { AnalysisSession, interruptedBy, quoted, type Reader } from "./analysis/session.ts";
 import { placeSource, type SourceFile } from "./analysis/source-file.ts";
+import { storeTable } from "./analysis/stored-table.ts";
 import { summarize } from "./analysis/summarize.ts";
 import { PATH_CHARACTERS_MAX, type AllowedFolder } from "./files/allowed-folder.ts";
 import { Places } from "./places.ts";
@@ -156,20 +157,48 @@ async function analyse(
   const startedAtMs = performance.now();
   await using file = await placeSource(options.files, request.source);
   signal.throwIfAborted();
-  using session = await AnalysisSession.open(
-    [file.path, file.copyPath],
-    options.memoryMegabytesMax ?? ANALYSIS_MEGABYTES_MAX_DEFAULT,
-  );
+  const megabytesMax = options.memoryMegabytesMax ?? ANALYSIS_MEGABYTES_MAX_DEFAULT;
+  const { sql } = request;
+  const analysis = { file, request, megabytesMax, signal };
+  let result;
+  if (sql === undefined) {
+    const [summary, remarks] = await withSource(analysis, (session) => {
+      onStart();
+      return summarize(session);
+    });
+    result = { kind: "summary" as const, ...summary, ...remarks };
+  } else {
+    const [path, remarks] = await withSource(analysis, (session) => storeTable(session, file));
+    using session = await AnalysisSession.openSealed(path, megabytesMax);
+    onStart();
+    const reading = readRows(session, { ...request, sql }, signal);
+    const rows = await interruptedBy(session.connection, signal, reading);
+    result = { kind: "rows" as const, ...rows, ...remarks };
+  }
+  return { ...result, durationMs: Math.round(performance.now() - startedAtMs) };
+}
+
+interface Analysis {
+  readonly file: SourceFile;
+  readonly request: Input;
+  readonly megabytesMax: number;
+  readonly signal: AbortSignal;
+}
+
+/** Calls `use` in a session that has the source as the view `data`. @returns its result, and what was noticed about the source */
+async function withSource<Result>(
+  { file, request, megabytesMax, signal }: Analysis,
+  use: (session: AnalysisSession) => Promise<Result>,
+) {
+  using session = await AnalysisSession.openSource(file, megabytesMax);
   const work = async () => {
     const { sql, detected, ...reader } = await readerOf(session, file, request, signal);
     await session.connection.run(`create view data as from ${sql}`);
     const warnings = reader.warnings ?? ((await hasRows(session)) ? [] : [NO_ROWS]);
-    onStart();
-    const result = await answer(session, request, signal);
-    return { ...result, ...(detected && { detected }), warnings: warnings.slice(0, WARNINGS_MAX) };
+    const remarks = { ...(detected && { detected }), warnings: warnings.slice(0, WARNINGS_MAX) };
+    return [await use(session), remarks] as const;
   };
-  const result = await interruptedBy(session.connection, signal, work());
-  return { ...result, durationMs: Math.round(performance.now() - startedAtMs) };
+  return await interruptedBy(session.connection, signal, work());
 }
 
 async function hasRows({ connection }: AnalysisSession): Promise<boolean> {
@@ -190,24 +219,13 @@ async function readerOf(
   return tableReader(session, file, { format, options: request.csv, nameOf, signal });
 }
 
-async function answer(session: AnalysisSession, request: Input, signal: AbortSignal) {
-  if (request.sql === undefined) {
-    return { kind: "summary" as const, ...(await summarize(session)) };
-  }
-  const statement = await session.prepare(request.sql, request.parameters);
-  signal.throwIfAborted();
-  return {
-    kind: "rows" as const,
-    ...(await readRows(session, statement, request.rowsMax, signal)),
-  };
-}
-
 async function readRows(
   session: AnalysisSession,
-  statement: DuckDBPreparedStatement,
-  rowsMax: number,
+  { sql, parameters, rowsMax }: Input & { readonly sql: string },
   signal: AbortSignal,
 ) {
+  const statement = await session.prepare(sql, parameters);
+  signal.throwIfAborted();
   const result = await statement.stream();
   const columns = result.deduplicatedColumnNames().map((name, index) => ({
     name,

@@ -1,13 +1,4 @@
-/**
- * A DuckDB that sees one data source and nothing else. Guarantees that SQL from a job reads no other file, writes none,
- * reaches no network, loads no extension, cannot lift these limits, and stays within a bound of memory:
- *
- * - `allowed_paths` holds the source file and its rewritten copy, `enable_external_access` is off;
- * - extensions are neither installed nor loaded on demand (CSV, JSON and Parquet are built in);
- * - the configuration is locked before the job's SQL is seen;
- * - only one SELECT statement is run, so nothing can overwrite the source file, which DuckDB may open;
- * - nothing spills to disk.
- */
+/** An in-memory DuckDB that reaches no network, loads no extension, cannot lift its limits, and stays within a bound of memory. Nothing spills to disk. */
 import { availableParallelism } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -16,6 +7,7 @@ import type { DuckDBConnection, DuckDBPreparedStatement, DuckDBValue } from "@du
 
 import { fatal } from "../faults.ts";
 import type { Detected } from "../table/table.ts";
+import type { SourceFile } from "./source-file.ts";
 
 /** How DuckDB reads a source. */
 export interface Reader {
@@ -42,10 +34,37 @@ export class AnalysisSession implements Disposable {
     this.#close = close;
   }
 
-  /** Opens a locked session that can read these files. */
-  static async open(
-    files: readonly string[],
+  /**
+   * Opens a session for Baton's own SQL. It can use the source and its temporary folder. DuckDB may write every file that it may read,
+   * so a job's SQL must never run here.
+   */
+  static openSource(file: SourceFile, memoryMegabytesMax: number): Promise<AnalysisSession> {
+    return AnalysisSession.#open(memoryMegabytesMax, [
+      `set allowed_paths = [${quoted(file.path)}]`,
+      `set allowed_directories = [${quoted(file.directory)}]`,
+      "set allowed_configs = ['threads']",
+      "set enable_external_access = false",
+    ]);
+  }
+
+  /**
+   * Opens a session for a job's SQL. It has no file system, so no statement or function can open a file, whatever its syntax. The view
+   * `data` is read through a read-only handle that is opened first.
+   *
+   * @param path of a database that `storeTable` has written
+   */
+  static openSealed(path: string, memoryMegabytesMax: number): Promise<AnalysisSession> {
+    return AnalysisSession.#open(memoryMegabytesMax, [
+      `attach ${quoted(path)} as stored (read_only)`,
+      "create view data as from stored.data",
+      "set enable_external_access = false",
+      "set disabled_filesystems = 'LocalFileSystem'",
+    ]);
+  }
+
+  static async #open(
     memoryMegabytesMax: number,
+    setup: readonly string[],
   ): Promise<AnalysisSession> {
     const duckdb = await import("@duckdb/node-api");
     const instance = await duckdb.DuckDBInstance.create(":memory:", {
@@ -63,8 +82,7 @@ export class AnalysisSession implements Disposable {
       instance.closeSync();
     };
     try {
-      await connection.run(`set allowed_paths = [${files.map(quoted).join(", ")}]`);
-      await connection.run("set enable_external_access = false");
+      for (const statement of setup) await connection.run(statement);
       await connection.run("set lock_configuration = true");
     } catch (error) {
       close();

@@ -1,5 +1,5 @@
 import { createReadStream } from "node:fs";
-import { copyFile, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
+import { copyFile, mkdtemp, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
@@ -20,6 +20,9 @@ export interface AnalysisSource {
 /** The data as a file of a temporary folder, which is removed when the scope ends. */
 export interface SourceFile extends AsyncDisposable {
   readonly path: string;
+  readonly directory: string;
+  /** Bounds what DuckDB writes into the directory, so that a compressed file cannot fill the disk. */
+  readonly diskBytesMax: number;
   /** Where a rewritten copy may be put. */
   readonly copyPath: string;
   /** Decompressed. */
@@ -48,7 +51,15 @@ export async function placeSource(
     else if (text !== undefined) await writeFile(path, text);
     else await writeFile(path, base64 ?? "", "base64");
     const bytes = (): AsyncIterable<Uint8Array> => decompressed(path, compression);
-    return { path, copyPath: join(directory, "copy"), bytes, [Symbol.asyncDispose]: remove };
+    const diskBytesMax = Math.max(COPY_CHARACTERS_MAX, (await stat(path)).size * GROWTH_MAX);
+    return {
+      path,
+      directory,
+      diskBytesMax,
+      copyPath: join(directory, "copy"),
+      bytes,
+      [Symbol.asyncDispose]: remove,
+    };
   } catch (error) {
     await remove();
     throw error;
@@ -70,6 +81,8 @@ async function* decompressed(path: string, compression: string): AsyncGenerator<
 
 /** A compressed file must not fill the disk. */
 const COPY_CHARACTERS_MAX = 4 * 1024 ** 3;
+/** How many times its own size a large source may take in DuckDB's format, which compresses long texts less than Parquet does. */
+const GROWTH_MAX = 20;
 
 /** The text of a copy. @throws Fatal file_too_large */
 export async function* bounded(chunks: AsyncIterable<string>): AsyncGenerator<string> {
