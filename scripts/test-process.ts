@@ -7,7 +7,7 @@ import module from "node:module";
 import { after, describe } from "node:test";
 import { pathToFileURL } from "node:url";
 
-import fastCheck from "fast-check";
+import * as fastCheck from "fast-check";
 
 import { SEED } from "../packages/server/test/seed.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { largest, median, percentile, slope } from "./statistics.ts";
 
@@ -39,10 +39,10 @@ describe("percentiles", () => {
     assert.throws(() => percentile([1], Number.NaN), RangeError);
   });
 
-  it("stays within the values and grows with the percentage", () => {
+  it("stays within the values and grows with the percentage", async () => {
     const values = fc.array(fc.integer({ min: -1_000, max: 1_000 }), { minLength: 1 });
     const percent = fc.integer({ min: 0, max: 100 });
-    fc.assert(
+    await fc.assert(
       fc.property(values, percent, percent, (list, a, b) => {
         const low = percentile(list, Math.min(a, b));
         const high = percentile(list, Math.max(a, b));

@@ -16,8 +16,8 @@ export const CONTAINED: Table = [
 export const BINARIES: Table = [
   // The notices of their packages cover these.
   [/^node\/bin\/node$|\/bin\/esbuild$|\/lib\/tsc$|\/fsevents\.node$|\/bare-\w+\.bare$/, []],
-  [/\/(?:jq-wasm|@jitl\/quickjs-[\w-]+)\/.*\.wasm$/, []],
-  [/\/(?:(?:lib)?duckdb\.|sharp-|libvips-cpp\.)[^/]+$/, []],
+  [/\/(?:jq-wasm|@jitl\/quickjs-[\w-]+|@platformatic\/wasm-utils)\/.*\.wasm$/, []],
+  [/\/(?:(?:lib)?duckdb\.|crc32\.|sharp-|libvips-cpp\.)[^/]+$/, []],
   [/\/native\/(?:bin\/|lib\/(?:postgresql\/|libpq|libecpg|libpgtypes))/, []],
   // The libraries of PostgreSQL.
   [/\/lib(?:crypto|ssl)\.so\.1\.1$/, ["openssl-1.1"]],

@@ -25,7 +25,6 @@ const VENDORED: Readonly<Record<string, readonly string[]>> = {
     "@opentelemetry/exporter-trace-otlp-proto",
     "@opentelemetry/resources",
     "@opentelemetry/sdk-trace",
-    "@platformatic/kafka",
     "commander",
     "fastify",
     "minisearch",
@@ -55,8 +54,6 @@ export async function vendorLibraries(root: string, name: string): Promise<void>
     format: "esm",
     platform: "node",
     external: name === "server" ? SHARED : [],
-    // Its main entry reads a file beside itself.
-    alias: { "@platformatic/wasm-utils": "@platformatic/wasm-utils/bundled" },
     banner: { js: BANNER },
     minifyWhitespace: true,
     lineLimit: 200,

@@ -4,11 +4,14 @@ import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 /** Dependencies of the AI SDK and of the MCP client. */
-const LIBRARIES = ["eventsource-parser", "eventsource"];
+const LIBRARIES = /\/eventsource(?:-parser)?$/;
 
 /** @param {string} root */
 export function removeForeignSource(root) {
-  for (const name of LIBRARIES) removeFrom(join(root, "node_modules", name, "package.json"));
+  // Libraries that ask for different versions each have their own copy.
+  const { packages } = JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8"));
+  for (const path of Object.keys(packages).filter((one) => LIBRARIES.test(one)))
+    removeFrom(join(root, path, "package.json"));
 }
 
 /** @param {string} path of a manifest */

@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { describe, it, type TestContext } from "node:test";
 import { promisify } from "node:util";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { sql } from "../../packages/server/src/db/sql.ts";
 import { SEED } from "../../packages/server/test/seed.ts";
@@ -33,8 +33,8 @@ const HOUR_MS = 3_600_000;
 const TIGHT_MS = 50_000;
 const SHORT_MS = 20_000;
 const TASKS = ["plain", "usual", "endless", "large", "limited", "ordered", "batched"];
-const JOBS = fc
-  .sample(
+const JOBS = (
+  await fc.sample(
     fc.record({
       task: fc.constantFrom(...TASKS),
       key: fc.constantFrom("a", "b", "c"),
@@ -43,7 +43,7 @@ const JOBS = fc
     }),
     { seed: SEED, numRuns: 100 },
   )
-  .map((job, index) => ({ ...job, id: `${job.task}-${job.key}-${index}` }));
+).map((job, index) => ({ ...job, id: `${job.task}-${job.key}-${index}` }));
 type Job = (typeof JOBS)[number];
 
 function fits({ task, timeoutMs }: Job): boolean {
@@ -140,11 +140,12 @@ for (const command of COMMANDS)
         ms: fc.integer({ min: 0, max: 1_500 }),
         timeoutMs: fc.constantFrom(SHORT_MS, SHORT_MS, TIGHT_MS, 2 * TIGHT_MS),
       });
-      const plans = fc
-        .sample(
+      const plans = (
+        await fc.sample(
           fc.array(fc.array(step, { minLength: 1, maxLength: 3 }), { minLength: 2, maxLength: 4 }),
           { seed: SEED, numRuns: 5 },
         )
+      )
         .concat([[[{ ms: 8_000, timeoutMs: SHORT_MS }], [{ ms: 0, timeoutMs: TIGHT_MS }]]])
         .reverse()
         .map((rounds, run) =>

@@ -1,5 +1,5 @@
 /** Generated JSON that has every marker of docs/protocol.md#markers-in-data where Baton would look for it. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 const STORED = `stored:01900000-0000-7000-8000-000000000000:2:${"a".repeat(64)}:::`;
 const TEXTS = [
@@ -34,13 +34,13 @@ const { object } = fc.letrec<{ value: unknown; object: object }>((tie) => ({
 }));
 
 /** Each has a marker at its top, every marker below, and generated members. */
-export function markedObjects(seed: number, count: number): readonly object[] {
-  return fc
-    .sample(fc.array(object, { minLength: 10, maxLength: 10 }), { seed, numRuns: count })
-    .map((generated, index) => ({
-      ...FORMS[index % FORMS.length],
-      forms: FORMS,
-      names: Object.fromEntries(NAMES.map((name) => [name, { unset: [name] }])),
-      generated,
-    }));
+export async function markedObjects(seed: number, count: number): Promise<readonly object[]> {
+  return (
+    await fc.sample(fc.array(object, { minLength: 10, maxLength: 10 }), { seed, numRuns: count })
+  ).map((generated, index) => ({
+    ...FORMS[index % FORMS.length],
+    forms: FORMS,
+    names: Object.fromEntries(NAMES.map((name) => [name, { unset: [name] }])),
+    generated,
+  }));
 }

@@ -19,7 +19,7 @@ import { startOtherWorker } from "./other-worker.ts";
 const skip = lacksPython();
 const python = skip === false ? pythonEnvironment() : "";
 const go = lacksGo() === false ? await buildGoProgram("./internal/conformance/markers") : "";
-const VALUES = markedObjects(SEED, sized({ usual: 3, full: 10 }));
+const VALUES = await markedObjects(SEED, sized({ usual: 3, full: 10 }));
 const INLINE_BYTES_MAX = 65_536;
 const LARGE = { ...VALUES[1], stored: { ...VALUES[2], text: "x".repeat(INLINE_BYTES_MAX) } };
 const KEY = "a long random key";

@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { UNDOABLE } from "../../packages/sdk/src/functions/core/fold-record.ts";
 import { History } from "../../packages/sdk/src/functions/core/history.ts";
@@ -28,7 +28,7 @@ const NAMES = ["a", "a.compensate", "a.recover", "b", "b.compensate"];
 const maybe = fc.constantFrom(undefined, true, false);
 
 /** What a step is stays the same in all its records, and its count of attempts only grows. */
-function histories(hasResets: boolean): StepRecord[][] {
+async function histories(hasResets: boolean): Promise<StepRecord[][]> {
   const declared = fc.record({
     kind: fc.constantFrom("step", "task"),
     isUndoable: fc.constantFrom(true, true, false),
@@ -42,7 +42,7 @@ function histories(hasResets: boolean): StepRecord[][] {
   });
   const shape = fc.tuple(declared, declared, fc.array(change, { maxLength: 12, size: "max" }));
   const numRuns = sized({ usual: 2_000, full: 20_000 });
-  return fc.sample(shape, { seed: SEED, numRuns }).map(([a, b, changes]) => {
+  return (await fc.sample(shape, { seed: SEED, numRuns })).map(([a, b, changes]) => {
     const counts = new Map<string, number>();
     return changes.map((one, index): StepRecord => {
       const { name, state } = one;
@@ -99,8 +99,8 @@ function wireOf({
   });
 }
 
-describe("the rules about the effects of steps", () => {
-  const [plain, repaired] = [histories(false), histories(true)];
+describe("the rules about the effects of steps", async () => {
+  const [plain, repaired] = [await histories(false), await histories(true)];
 
   it("give a TypeScript worker the answers of the server", () => {
     for (const records of [...plain, ...repaired]) {

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 
 import { durable, Fatal, task, type WorkflowContext } from "@baton/sdk";
 import { testFunction } from "@baton/sdk/testing";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { SEED, sized } from "../../packages/server/test/seed.ts";
@@ -96,7 +96,10 @@ function inOneOrder(result: Result): Result {
   };
 }
 
-const PROGRAMS = fc.sample(programs, { seed: SEED, numRuns: sized({ usual: 80, full: 1_000 }) });
+const PROGRAMS = await fc.sample(programs, {
+  seed: SEED,
+  numRuns: sized({ usual: 80, full: 1_000 }),
+});
 
 /** The code of all programs, which gets the index of one as its input, and by that index the effects that they have had. */
 function aWorld() {

@@ -5,7 +5,7 @@ import { it } from "node:test";
 
 import { OUTBOX_SQL, type Client } from "@baton/sdk";
 import { readValue } from "@baton/sdk/internal";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { aPool } from "../../packages/server/test/a-pool.ts";
 import { runCli } from "../../packages/server/test/cli.ts";
@@ -56,7 +56,7 @@ const GENERATED = fc.record<Spelling>({
   note: fc.constantFrom("absent", "present"),
 });
 const numRuns = sized({ usual: 1, full: 30 });
-const SPELLINGS = [...EDGES, ...fc.sample(GENERATED, { seed: SEED, numRuns })];
+const SPELLINGS = [...EDGES, ...(await fc.sample(GENERATED, { seed: SEED, numRuns }))];
 
 /** @returns the spelling of what the reader has got */
 type Place = (writer: string, reader: string, spelling: Spelling) => Promise<unknown>;

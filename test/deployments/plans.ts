@@ -1,5 +1,5 @@
 /** Generates the versions of a shop, and what an operator does with them. A version is known by its age, from 0 for the first. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { Code, Limit } from "./shop.ts";
 
@@ -63,10 +63,11 @@ const plan = fc.record({
 });
 
 /** Every second one has versions, so even a short list has both kinds. */
-export const plans = (seed: number, numRuns: number) =>
-  fc
-    .sample(fc.noBias(plan), { seed, numRuns })
-    .map((one, index) => ({ ...one, hasVersions: index % 2 === 0 }));
+export const plans = async (seed: number, numRuns: number) =>
+  (await fc.sample(fc.noBias(plan), { seed, numRuns })).map((one, index) => ({
+    ...one,
+    hasVersions: index % 2 === 0,
+  }));
 
 /** Another version gets a share, and is then promoted or aborted. `place` counts among the versions that are not current. */
 const canary = fc.record({
@@ -79,9 +80,9 @@ const canary = fc.record({
 const ENDS = ["abort", "promote", "rollback"] as const;
 
 /** Plans of a named application that begin, over the backlog, with two canaries that end differently. */
-export function canaryPlans(seed: number, numRuns: number): readonly Plan[] {
-  const drawn = fc.sample(fc.noBias(canary), { seed, numRuns: 2 * numRuns });
-  return plans(seed, numRuns).map((one, index) => ({
+export async function canaryPlans(seed: number, numRuns: number): Promise<readonly Plan[]> {
+  const drawn = await fc.sample(fc.noBias(canary), { seed, numRuns: 2 * numRuns });
+  return (await plans(seed, numRuns)).map((one, index) => ({
     ...one,
     application: one.application === "unnamed" ? "named" : one.application,
     canaries: drawn
@@ -98,7 +99,9 @@ export interface Canary {
   readonly end: (typeof ENDS)[number];
 }
 
-export type Plan = ReturnType<typeof plans>[number] & { readonly canaries?: readonly Canary[] };
+export type Plan = Awaited<ReturnType<typeof plans>>[number] & {
+  readonly canaries?: readonly Canary[];
+};
 export type Step = Plan["steps"][number] | Canary;
 
 export function codeOf({ versions, application, hasVersions }: Plan, own: number): Code {

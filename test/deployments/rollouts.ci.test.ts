@@ -22,7 +22,7 @@ const start: Start = async (place, code, book, age) => {
 };
 
 // A plan spends most of its time waiting for ticks.
-describe("generated deployments on two servers", { concurrency: 3 }, () => {
+describe("generated deployments on two servers", { concurrency: 3 }, async () => {
   const cleanup = suiteCleanup();
   const addresses: string[] = [];
   before(async () => {
@@ -31,11 +31,11 @@ describe("generated deployments on two servers", { concurrency: 3 }, () => {
     addresses.push(first.address, second.address);
   });
 
-  for (const [index, plan] of plans(SEED, sized({ usual: 3, full: 48 })).entries())
+  for (const [index, plan] of (await plans(SEED, sized({ usual: 3, full: 48 }))).entries())
     it(`keep each event, period, limit and pause (${index})`, (t) =>
       judge(t, { addresses, start }, plan));
 
-  for (const [index, plan] of canaryPlans(SEED, sized({ usual: 2, full: 12 })).entries())
+  for (const [index, plan] of (await canaryPlans(SEED, sized({ usual: 2, full: 12 }))).entries())
     it(`keep them through shares, promotions, aborts and rollbacks (${index})`, (t) =>
       judge(t, { addresses, start }, plan));
 });

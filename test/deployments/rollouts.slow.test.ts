@@ -92,13 +92,14 @@ async function playBeside(t: TestContext, command: Command, own: readonly Plan[]
 describe("generated deployments keep each event, period, limit and pause", () => {
   const withPython = { skip: lacksPython() };
 
-  it("in TypeScript", (t) => play(t, startOf(node), plansOf(0)));
+  it("in TypeScript", async (t) => play(t, startOf(node), await plansOf(0)));
 
-  it("in Python", withPython, (t) => play(t, startOf(python), plansOf(1)));
+  it("in Python", withPython, async (t) => play(t, startOf(python), await plansOf(1)));
 
-  it("in TypeScript, beside workers of the last release", (t) => playBeside(t, node, plansOf(2)));
+  it("in TypeScript, beside workers of the last release", async (t) =>
+    playBeside(t, node, await plansOf(2)));
 
-  it("in Python, beside workers of the last release", withPython, (t) =>
-    playBeside(t, python, plansOf(3)),
+  it("in Python, beside workers of the last release", withPython, async (t) =>
+    playBeside(t, python, await plansOf(3)),
   );
 });

@@ -7,7 +7,7 @@ import { text } from "node:stream/consumers";
 import { describe, it } from "node:test";
 
 import { embedBaton } from "@baton/server";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { aStage, type Stage } from "../stage.ts";
 import { DASHBOARD, listening, PUBLIC, SITES } from "./sites.ts";
@@ -59,7 +59,10 @@ describe("a mount", () => {
     const piece = fc.constantFrom(..."/ / /api /ui a . .. %2e %2F %5c \\ %61 %25 % ; #".split(" "));
     const served: [string, unknown][] = [];
 
-    for (const pieces of fc.sample(fc.array(piece, { maxLength: 5 }), { seed: 3, numRuns: 600 })) {
+    for (const pieces of await fc.sample(fc.array(piece, { maxLength: 5 }), {
+      seed: 3,
+      numRuns: 600,
+    })) {
       const path = `/ui/${pieces.join("")}`;
       const { forwarded } = Object(await ask(origin, `GET ${DASHBOARD.path}${path}`));
       if (forwarded !== undefined) served.push([path, forwarded]);

@@ -4,7 +4,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 
 import { createWorker, task } from "@baton/sdk";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { aServer } from "../server-process.ts";
 import { aStage } from "../stage.ts";
@@ -91,7 +91,7 @@ describe("an application that embeds Baton", { skip }, () => {
       victim: fc.constantFrom("application", "server", "both"),
       afterCount: fc.integer({ min: 5, max: 40 }),
     });
-    for (const { host, victim, afterCount } of fc.sample(kill, { seed: 7, numRuns: 7 })) {
+    for (const { host, victim, afterCount } of await fc.sample(kill, { seed: 7, numRuns: 7 })) {
       await morePurchases(afterCount);
       if (victim !== "server") await replicas[host].program.end("SIGKILL");
       if (victim !== "application") replicas[host].signalChildren("SIGKILL");

@@ -4,7 +4,7 @@ import path from "node:path";
 import { before, describe, it, type TestContext } from "node:test";
 
 import { createClient, durable, Fatal, task } from "@baton/sdk";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { aTcpProxy, type TcpProxy } from "../../packages/torture/src/tcp-proxy.ts";
 import { aDatabaseConnection, databaseUrl } from "../../packages/server/test/database.ts";
@@ -83,7 +83,9 @@ describe("a repair with a slow database", { timeout: 600_000 }, () => {
     proxy.delay(DELAY_MS);
 
     const plays = await Promise.all(
-      fc.sample(stories(false), { seed: SEED, numRuns: TREE_COUNT }).map((one) => judge.play(one)),
+      (await fc.sample(stories(false), { seed: SEED, numRuns: TREE_COUNT })).map((one) =>
+        judge.play(one),
+      ),
     );
 
     for (const { faults, report } of plays) assert.deepEqual(faults, [], report);

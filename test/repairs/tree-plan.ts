@@ -1,5 +1,5 @@
 /** Generates trees of graphs, functions, loops and items, with jobs as their leaves. Each job takes a resource, and refunds release resources. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 /** A `once` job has `idempotent: false`, and its service ignores keys. An `undone` job has a compensation. */
 export interface Leaf {

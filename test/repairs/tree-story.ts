@@ -2,7 +2,7 @@
 import { before } from "node:test";
 
 import { Fatal, type Client } from "@baton/sdk";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { TestedBaton } from "../../packages/server/test/functions/a-baton.ts";
 import { until } from "../../packages/server/test/until.ts";

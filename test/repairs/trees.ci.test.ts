@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { SEED, sized } from "../../packages/server/test/seed.ts";
 import { named, type Branch, type Leaf, type Node, type Refund } from "./tree-plan.ts";
@@ -137,12 +137,15 @@ describe(
     // A story mostly waits for the server, so several series of stories run at the same time.
     for (let series = 1; series <= SERIES_COUNT; series += 1)
       it(`neither lose nor repeat an effect when the operator answers truthfully (${series})`, () =>
-        fc.assert(fc.asyncProperty(stories(MAY_BE_PARALLEL), keepsLaws), {
+        fc.assert(fc.property(stories(MAY_BE_PARALLEL), keepsLaws), {
           seed: SEED * SERIES_COUNT + series,
           numRuns: Math.ceil(CASES / SERIES_COUNT),
-          includeErrorInReport: true,
+          noDefaultPlugins: true,
           // Each attempt at a smaller story takes seconds.
-          plugins: [fc.interruptAfterTimeLimit(200_000 + 3_000 * CASES, { failOnInterrupt: true })],
+          plugins: [
+            fc.interruptAfterTimeLimit(200_000 + 3_000 * CASES, { failOnInterrupt: true }),
+            fc.defaultReporter({ includeErrorInReport: true }),
+          ],
         }));
   },
 );

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { findByLegacyPath } from "../../packages/server/src/compat/conductor/legacy/legacy-json-path.ts";
 import { SEED } from "../../packages/server/test/seed.ts";
@@ -75,7 +75,7 @@ it(
     t.after(() => rm(directory, { recursive: true, force: true }));
     await extractTree(TODAY, `${commit}:packages/server/src/domain`, directory);
     const old: OldPaths = await import(path.join(directory, "conductor/json-path.ts"));
-    fc.assert(
+    await fc.assert(
       fc.property(value, jsonPath, (given, text) => {
         const expected = old.findByPath(given, old.parseJsonPath(text) ?? []);
         assert.deepEqual(findByLegacyPath(given, text), expected);

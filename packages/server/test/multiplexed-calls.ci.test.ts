@@ -11,7 +11,7 @@ import { promisify } from "node:util";
 import { BatonError, createClient, type Client, type ClientOptions } from "@baton/sdk";
 import { CallBatch, type CallResults, CallServiceClient, JobSpec } from "@baton/sdk/contract";
 import { credentials, Metadata } from "@grpc/grpc-js";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { aLossyProxy, FAULTS } from "./a-lossy-proxy.ts";
 import { TestedBaton } from "./functions/a-baton.ts";
@@ -100,9 +100,9 @@ describe("multiplexed calls", () => {
         anyKind.map((last) => [...numbers(16).map(() => "plain" as const), last]),
       );
       const faults = fc.array(fc.constantFrom(...FAULTS, "none"), { minLength: 2, maxLength: 4 });
-      for (const [round, [kinds, lost]] of fc
-        .sample(fc.tuple(calls, faults), { seed: SEED, numRuns: 16 })
-        .entries()) {
+      for (const [round, [kinds, lost]] of (
+        await fc.sample(fc.tuple(calls, faults), { seed: SEED, numRuns: 16 })
+      ).entries()) {
         const name = `${noun}-${round}`;
         const client = aClient(t, { address: proxy.address });
         await put(direct, name);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { rawItems, rawMembers } from "./raw-members.ts";
 
 describe("rawMembers", () => {
@@ -19,9 +19,9 @@ describe("rawMembers", () => {
     );
   });
 
-  it("finds the members of any object", () => {
+  it("finds the members of any object", async () => {
     const object = fc.dictionary(fc.string(), fc.jsonValue(), { noNullPrototype: true });
-    fc.assert(
+    await fc.assert(
       fc.property(object, fc.boolean(), (value, isSpaced) => {
         const members = rawMembers(JSON.stringify(value, null, isSpaced ? 2 : 0));
 
@@ -35,8 +35,8 @@ describe("rawMembers", () => {
 });
 
 describe("rawItems", () => {
-  it("finds the items of any array", () => {
-    fc.assert(
+  it("finds the items of any array", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.jsonValue()), fc.boolean(), (value, isSpaced) => {
         const items = rawItems(JSON.stringify(value, null, isSpaced ? 2 : 0));
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { formatJson, visibleText } from "./format-json.ts";
 
 describe("formatJson", () => {
-  it("lays any value out as JSON.stringify does", () => {
-    fc.assert(
+  it("lays any value out as JSON.stringify does", async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         assert.equal(formatJson(JSON.stringify(value)), JSON.stringify(value, null, 2));
       }),

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { readYaml, yamlText } from "./yaml-text.ts";
 
 describe("a definition as YAML", () => {
-  it("reads back as it was", () => {
+  it("reads back as it was", async () => {
     const odd = fc.constantFrom(
       "no",
       "null",
@@ -23,7 +23,7 @@ describe("a definition as YAML", () => {
       "a\u2028b",
     );
     const text = fc.oneof(odd, fc.string({ unit: "grapheme" }), fc.string());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(text, fc.oneof(text, fc.jsonValue({ maxDepth: 2 }))), (value) => {
         const json = JSON.stringify(value);
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { BinaryReader } from "@bufbuild/protobuf/wire";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { AttemptRef } from "../gen/baton/v1/worker.ts";
 import { TextReader } from "./text-reader.ts";
@@ -13,8 +13,8 @@ const refuse = (): string => {
 const ofText = (bytes: Uint8Array): Buffer => Buffer.concat([Buffer.of(0x0a, bytes.length), bytes]);
 
 describe("TextReader", () => {
-  it("reads whatever bytes as the library's own reader does", () => {
-    fc.assert(
+  it("reads whatever bytes as the library's own reader does", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
         const message = ofText(bytes);
         assert.deepEqual(

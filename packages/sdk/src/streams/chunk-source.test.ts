@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { durable, task } from "@baton/sdk";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { testContext, testFunction } from "../testing.ts";
 import { ChunkSource } from "./chunk-source.ts";
@@ -22,7 +22,7 @@ function aSource() {
 describe("the chunks of an attempt", () => {
   it("are masked as their whole text would be, however it is split", async () => {
     const texts = fc.array(fc.constantFrom(SECRET, "sk-", " ", "s", SECRET.slice(0, -1)));
-    const sizes = fc.infiniteStream(fc.nat(12));
+    const sizes = fc.iterator(fc.nat(12), { minLength: Infinity });
     const shapes = fc.constantFrom<(delta: string, index: number) => unknown[]>(
       (delta) => [delta],
       (delta, id) => [{ id, choices: [{ delta }] }, 7],
@@ -31,7 +31,7 @@ describe("the chunks of an attempt", () => {
         { id: "b", delta: "#" },
       ],
     );
-    const property = fc.asyncProperty(texts, sizes, shapes, async (words, lengths, shape) => {
+    const property = fc.property(texts, sizes, shapes, async (words, lengths, shape) => {
       const { sent, source, out } = aSource();
       const rest = words.join("").split("");
       const written: unknown[] = [];

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { readDuration } from "./duration.ts";
 import { readBound, readInstant } from "./instant.ts";
@@ -17,13 +17,13 @@ describe("a duration", () => {
     [1, "ms", "milliseconds"],
   ] as const;
 
-  it("is the sum of its parts, however they are spelt", () => {
+  it("is the sum of its parts, however they are spelt", async () => {
     const aPart = ([ms, ...names]: (typeof UNITS)[number]) =>
       fc.record({ ms: fc.constant(ms), name: fc.constantFrom(...names), count: fc.nat(500) });
     const someParts = fc
       .subarray([...UNITS], { minLength: 1 })
       .chain((units) => fc.tuple(...units.map(aPart)));
-    fc.assert(
+    await fc.assert(
       fc.property(someParts, fc.constantFrom("", " "), (parts, space) => {
         const text = parts.map(({ count, name }) => `${count}${space}${name}`).join(space);
 
@@ -64,7 +64,7 @@ describe("a duration", () => {
 });
 
 describe("an instant", () => {
-  it("is the same in every offset and spelling", () => {
+  it("is the same in every offset and spelling", async () => {
     const aDate = fc.date({ min: new Date(0), max: new Date("2200-01-01"), noInvalidDate: true });
     const aSpelling = fc.record({
       t: fc.constantFrom("T", "t", " "),
@@ -72,7 +72,7 @@ describe("an instant", () => {
       space: fc.constantFrom("", " "),
       digits: fc.constantFrom("", "456", "456789"),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         aDate,
         fc.integer({ min: -1_439, max: 1_439 }),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { JsonScanner } from "./json-scanner.ts";
 
@@ -22,7 +22,7 @@ function succeeds(work: () => unknown): boolean {
   }
 }
 
-it("the scanner agrees with JSON.parse, wherever parts end", () => {
+it("the scanner agrees with JSON.parse, wherever parts end", async () => {
   const edit = fc.tuple(fc.nat(), fc.nat(2), fc.constantFrom("", ...'{}[]",:\\u0e-. \n'.split("")));
   const list = fc.array(fc.jsonValue({ stringUnit: "binary", maxDepth: 2 }), { maxLength: 3 });
   const law = fc.property(
@@ -45,7 +45,7 @@ it("the scanner agrees with JSON.parse, wherever parts end", () => {
       );
     },
   );
-  fc.assert(law, { seed: 1, numRuns: 5_000 });
+  await fc.assert(law, { seed: 1, numRuns: 5_000 });
 });
 
 it("the scanner refuses keys that change prototypes", () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { Outcome } from "../gen/baton/v1/worker.ts";
 import { jobId } from "../../test/fake-server.ts";
@@ -97,14 +97,14 @@ describe("OutcomeOutbox", () => {
     assert.equal(outbox.count, 1);
   });
 
-  it("loses nothing, whatever the order of sending, answers and reconnects", () => {
+  it("loses nothing, whatever the order of sending, answers and reconnects", async () => {
     const step = fc.oneof(
       fc.constant({ kind: "add" as const }),
       fc.constant({ kind: "take" as const }),
       fc.constant({ kind: "restart" as const }),
       fc.record({ kind: fc.constant("ack" as const), sequence: fc.integer({ min: 1, max: 8 }) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const outbox = new OutcomeOutbox();
         const acknowledged: string[] = [];

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { reconnectDelayMs } from "./reconnect-delay.ts";
 
@@ -10,16 +10,16 @@ const outageMs = fc.integer({ min: 0, max: 10_000_000 });
 const random = fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true });
 
 describe("reconnectDelayMs", () => {
-  it("is at most 200 ms after the first failure", () => {
-    fc.assert(
+  it("is at most 200 ms after the first failure", async () => {
+    await fc.assert(
       fc.property(outageMs, random, (outage, chance) => {
         assert.ok(reconnectDelayMs(1, outage, chance) <= 200);
       }),
     );
   });
 
-  it("is at most 2 s in the first minute and 10 s after it", () => {
-    fc.assert(
+  it("is at most 2 s in the first minute and 10 s after it", async () => {
+    await fc.assert(
       fc.property(failures, outageMs, random, (count, outage, chance) => {
         assert.ok(reconnectDelayMs(count, outage, chance) <= (outage < 60_000 ? 2_000 : 10_000));
       }),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { truncateBytes, truncateCharacters } from "./truncate.ts";
 
@@ -9,8 +9,8 @@ const bytesMax = fc.integer({ min: 64, max: 300 });
 const text = fc.string({ unit: "grapheme", maxLength: 400 });
 
 describe("truncateBytes", () => {
-  it("never exceeds its bound and never splits a character", () => {
-    fc.assert(
+  it("never exceeds its bound and never splits a character", async () => {
+    await fc.assert(
       fc.property(text, bytesMax, (whole, max) => {
         const cut = truncateBytes(whole, max);
         assert.ok(Buffer.byteLength(cut) <= max);
@@ -19,8 +19,8 @@ describe("truncateBytes", () => {
     );
   });
 
-  it("leaves alone what fits", () => {
-    fc.assert(
+  it("leaves alone what fits", async () => {
+    await fc.assert(
       fc.property(text, bytesMax, (whole, max) => {
         fc.pre(Buffer.byteLength(whole) <= max);
         assert.equal(truncateBytes(whole, max), whole);

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { decodeCursor, encodeCursor } from "./cursor.ts";
 
 describe("a cursor", () => {
-  it("gives its position back to the list it was made for", () => {
-    fc.assert(
+  it("gives its position back to the list it was made for", async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), fc.string({ unit: "grapheme" }), (list, position) => {
         assert.equal(decodeCursor(list, encodeCursor(list, position)), position);
       }),
@@ -19,9 +19,9 @@ describe("a cursor", () => {
     assert.equal(decodeCursor(["jobs", { queue: "b" }], cursor), undefined);
   });
 
-  it("is refused after any change of one character", () => {
+  it("is refused after any change of one character", async () => {
     const cursor = encodeCursor("jobs", "01968d34-5a3e-7000-8a2b-3c4d5e6f7a8b");
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.nat(cursor.length - 1),
         fc.constantFrom("A", "B", "y", "z", "0", "9", "-", "_"),
@@ -36,7 +36,7 @@ describe("a cursor", () => {
     );
   });
 
-  it("is refused when it is any other text", () => {
-    fc.assert(fc.property(fc.string(), (text) => decodeCursor("jobs", text) === undefined));
+  it("is refused when it is any other text", async () => {
+    await fc.assert(fc.property(fc.string(), (text) => decodeCursor("jobs", text) === undefined));
   });
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { cutText } from "./cut-text.ts";
 
 describe("cutText", () => {
@@ -12,8 +12,8 @@ describe("cutText", () => {
     assert.deepEqual([cutText("a😀😀", 4), cutText("ab😀😀", 4)], ["a😀…", "ab…"]);
   });
 
-  it("never makes half a character, and never more than was asked for", () => {
-    fc.assert(
+  it("never makes half a character, and never more than was asked for", async () => {
+    await fc.assert(
       fc.property(
         fc.string({ unit: "grapheme", maxLength: 30 }),
         fc.integer({ min: 1, max: 20 }),

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { isUuid, jobIdsFrom, jobIdTimeMs, newJobId } from "./job-id.ts";
 
 describe("newJobId", () => {
-  it("is a UUIDv7 of shard 0 that carries its instant", () => {
-    fc.assert(
+  it("is a UUIDv7 of shard 0 that carries its instant", async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 2 ** 48 - 1 }), (nowMs) => {
         const id = newJobId(nowMs);
 

@@ -4,7 +4,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 
 import { Ajv } from "ajv";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { stringify } from "yaml";
 
 import { problemText, readDefinitions } from "./definition-file.ts";
@@ -12,7 +12,7 @@ import { problemText, readDefinitions } from "./definition-file.ts";
 const read = (text: string | Buffer, file = "a.yaml") => readDefinitions(file, Buffer.from(text));
 
 describe("a definition file", () => {
-  it("has the same value however it is saved", () => {
+  it("has the same value however it is saved", async () => {
     const aValue = fc.dictionary(
       fc.constantFrom("a", "ü", "c d"),
       fc.oneof(fc.integer(), fc.boolean(), fc.string(), fc.array(fc.nat())),
@@ -24,7 +24,7 @@ describe("a definition file", () => {
       end: fc.constantFrom("\n", "\r\n", "\r"),
       mark: fc.constantFrom("", "\uFEFF"),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(aValue, aStyle, (value, { file, isJson, end, mark }) => {
         const whole = { $schema: "x", ...value };
         const text =

@@ -4,7 +4,7 @@ import { rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it, type TestContext } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { stringify } from "yaml";
 
 import { aDirectory } from "../../test/a-directory.ts";
@@ -84,7 +84,7 @@ function load(
 }
 
 describe("settings of other schedulers", () => {
-  it("a file and a variable mean the same as the file with that key replaced", (t) => {
+  it("a file and a variable mean the same as the file with that key replaced", async (t) => {
     const directory = aDirectory(t);
     const file = path.join(directory, "other.yaml");
     const outcome = (content: Texts, variables: Texts): unknown => {
@@ -122,7 +122,7 @@ describe("settings of other schedulers", () => {
     });
     let loadedCount = 0;
 
-    fc.assert(
+    await fc.assert(
       fc.property(contents, fc.boolean(), ([content, replacements], isLong) => {
         for (const [key, value] of Object.entries(replacements)) {
           const long = `CONDUCTOR_${key.toUpperCase().replaceAll(".", "_")}`;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { aDatabase } from "../../test/database.ts";
 import { suiteCleanup } from "../../test/suite.ts";
@@ -23,7 +23,7 @@ describe("array parameters", () => {
     expected: (value: Value) => unknown = (value) => value,
   ): Promise<void> =>
     fc.assert(
-      fc.asyncProperty(fc.array(values), async (given) => {
+      fc.property(fc.array(values), async (given) => {
         assert.deepEqual(await read(statement(given)), given.map(expected));
       }),
       { numRuns: 30 },

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 
-import fastCheck from "fast-check";
+import * as fastCheck from "fast-check";
 
 import {
   aDebianPostgres,
@@ -82,7 +82,9 @@ describe("a connection string", { skip: lacksDebianPostgres() }, () => {
       ),
     );
 
-    for (const text of fastCheck.sample(texts, 40).map((parts) => parts.join(" ")))
+    for (const text of (await fastCheck.sample(texts, { numRuns: 40 })).map((parts) =>
+      parts.join(" "),
+    ))
       assert.equal(await byBaton(text, who), await byPsql(text, {}, who), text);
   });
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseOptionalInstantOrAge, parseInstant } from "./instant.ts";
 
 describe("parseInstant", () => {
@@ -17,13 +17,13 @@ describe("parseInstant", () => {
     });
   }
 
-  it("reads what toISOString writes", () => {
+  it("reads what toISOString writes", async () => {
     const date = fc.date({
       min: new Date("1970-01-01T00:00:00Z"),
       max: new Date("2199-12-31T23:59:59.999Z"),
       noInvalidDate: true,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(date, (instant) => {
         assert.equal(parseInstant("runAt", instant.toISOString()).getTime(), instant.getTime());
       }),
@@ -62,8 +62,8 @@ describe("parseInstant", () => {
     );
   });
 
-  it("takes or refuses every text without another error", () => {
-    fc.assert(
+  it("takes or refuses every text without another error", async () => {
+    await fc.assert(
       fc.property(fc.string(), (text) => {
         const isRefused = ((): boolean => {
           try {

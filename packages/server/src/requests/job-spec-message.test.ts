@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { JobSpec } from "@baton/sdk/contract";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { aJobView } from "../../test/grpc.ts";
 import { AppError } from "../base/errors.ts";
 import { inputBytes } from "../api/grpc/jobs/job-message.ts";
@@ -86,8 +86,8 @@ describe("jobSpecFromMessage", () => {
     });
   }
 
-  it("gives back exactly the bytes that came, whatever they are", () => {
-    fc.assert(
+  it("gives back exactly the bytes that came, whatever they are", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 500 }), (bytes) => {
         const { input, inputContentType } = jobSpecFromMessage(
           aMessage({ input: Buffer.from(bytes), inputContentType: "x/y" }),
@@ -99,10 +99,10 @@ describe("jobSpecFromMessage", () => {
     );
   });
 
-  it("gives back exactly the JSON that came", () => {
+  it("gives back exactly the JSON that came", async () => {
     // Keys that change prototypes are refused, and come up now and then.
     const harmless = fc.json().filter((json) => !json.includes("__proto__"));
-    fc.assert(
+    await fc.assert(
       fc.property(harmless, (json) => {
         const { input } = jobSpecFromMessage(aMessage({ input: Buffer.from(json) }), 100_000);
 
@@ -135,8 +135,8 @@ describe("jobSpecFromMessage", () => {
 });
 
 describe("jobSpecsFromMessages", () => {
-  it("sets aside exactly the jobs that can not be read, with their index, and keeps the order", () => {
-    fc.assert(
+  it("sets aside exactly the jobs that can not be read, with their index, and keeps the order", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.boolean(), { minLength: 1 }), (readable) => {
         const messages = readable.map((isReadable, index) =>
           aMessage({ input: Buffer.from(isReadable ? `${index}` : "{") }),

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 
-import fastCheck from "fast-check";
+import * as fastCheck from "fast-check";
 import { pino } from "pino";
 
 import { aDatabase } from "../../test/database.ts";
@@ -44,7 +44,7 @@ describe("the settings of an installation", () => {
     const changes: string[] = [];
     let last = 0;
 
-    for (const [name, days] of fastCheck.sample(steps, 40)) {
+    for (const [name, days] of await fastCheck.sample(steps, { numRuns: 40 })) {
       await running.get(name)?.server.lease.giveUp();
       const stated =
         days === 0 ? {} : { [DAYS]: `${days}`, BATON_IDEMPOTENCY_MS: `${days * DAY_MS}` };

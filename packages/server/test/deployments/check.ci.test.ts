@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 
 import { durable, Fatal, type Client, type Worker, type WorkerOptions } from "@baton/sdk";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { z } from "zod";
 
 import { PERMISSIONS } from "../../src/base/scope.ts";
@@ -76,7 +76,7 @@ describe("the check of a deployment", () => {
     const manifestCount = async () =>
       (await baton.pool.query("select from baton.manifest")).rowCount;
     let running: Worker = await deploy([aTask("a")]);
-    for (const [step, code] of fc.sample(someCode, { seed: 1, numRuns: 25 }).entries()) {
+    for (const [step, code] of (await fc.sample(someCode, { seed: 1, numRuns: 25 })).entries()) {
       const [limit] = await client.limits.list();
       if (limit && step % 4 === 3) await client.limits.delete(limit.name);
       const [before, count] = [await storedIn(client), await manifestCount()];

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { before, describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { Operations } from "../../src/app/operations.ts";
 import type { Database } from "../../src/db/db.ts";
@@ -88,7 +88,7 @@ describe("a job that is not idempotent", () => {
       fc.array(fc.constantFrom(...WITHOUT_EFFECT), { maxLength: 2 }),
       fc.boolean(),
     );
-    const drawn = fc.sample(stories, {
+    const drawn = await fc.sample(stories, {
       seed: SEED,
       numRuns: DECLARED_BY.length * AFTER_EFFECT.length,
     });

@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { before, describe, it } from "node:test";
 
 import { createClient, createWorker, RetryAfter, Snooze, task, type Client } from "@baton/sdk";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { openDatabase, type Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
@@ -57,7 +57,7 @@ describe("debounce, on two servers", () => {
       next: fc.constantFrom("nothing", "nothing", "nothing", "cancel", "repeat an earlier call"),
     });
     await fc.assert(
-      fc.asyncProperty(fc.array(call, { minLength: 4, maxLength: 10 }), async (calls) => {
+      fc.property(fc.array(call, { minLength: 4, maxLength: 10 }), async (calls) => {
         const key = randomUUID();
         const model: {
           id: string;
@@ -178,7 +178,7 @@ describe("debounce, on two servers", () => {
       cancelsOne: fc.boolean(),
       end: fc.constantFrom("succeed", "retry", "backOff", "snooze"),
     });
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.boolean(),
       fc.array(round, { minLength: 2, maxLength: 3 }),
       async (isRun, rounds) => {

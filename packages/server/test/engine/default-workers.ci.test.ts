@@ -4,7 +4,7 @@ import { describe, it, type TestContext } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { durable, task } from "@baton/sdk";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { SlotLending } from "../../../sdk/src/worker/slot-lending.ts";
 import { PrefetchBuffer } from "../../src/engine/workers/dispatch/prefetch-buffer.ts";
@@ -35,7 +35,7 @@ describe("a default worker", () => {
       ),
       { minLength: 50, maxLength: 50 },
     );
-    for (const [round, story] of fc.sample(actions, { seed: SEED, numRuns: 4 }).entries()) {
+    for (const [round, story] of (await fc.sample(actions, { seed: SEED, numRuns: 4 })).entries()) {
       const [free, pausable] = [`free-${round}`, `pausable-${round}`];
       const started: { name: string; finish: (value?: unknown) => void }[] = [];
       const gated = task({

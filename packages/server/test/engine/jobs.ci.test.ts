@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { randomBytes, randomUUID } from "node:crypto";
 import { before, describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
@@ -67,7 +67,7 @@ describe("the tables of jobs", () => {
 
   it("are as a model of them after every command", async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.commands([...jobCommands], { maxCommands: COMMANDS_MAX, size: "max" }),
         (commands) => fc.asyncModelRun(setUp, commands),
       ),

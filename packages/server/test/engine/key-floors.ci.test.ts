@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { describe, it } from "node:test";
 
-import fastCheck from "fast-check";
+import * as fastCheck from "fast-check";
 
 import type { Database, Db } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
@@ -53,7 +53,10 @@ describe("the floor of an ordered key", () => {
     using _ = { [Symbol.dispose]: () => open?.commit() };
     let skippingCount = 0;
 
-    for (const move of [...fastCheck.sample(moves, { seed: SEED, numRuns: 600 }), "commit"]) {
+    for (const move of [
+      ...(await fastCheck.sample(moves, { seed: SEED, numRuns: 600 })),
+      "commit",
+    ]) {
       if (move === "submit") await insertTicket(db, key, 0);
       if (move === "backdate") await insertTicket(db, key, -60_000_000);
       if (move === "end")

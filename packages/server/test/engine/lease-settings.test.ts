@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import fastCheck from "fast-check";
+import * as fastCheck from "fast-check";
 
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
@@ -60,7 +60,7 @@ describe("the lease times of a cluster", () => {
     const lease = await ServerLease.take(lossy, { name: "one", version: "0" }, () => 0);
     const events = fastCheck.constantFrom(2_000, 3_000, 5_000, 60_000, "renew", "lose", "retake");
 
-    for (const event of fastCheck.sample(events, 150)) {
+    for (const event of await fastCheck.sample(events, { numRuns: 150 })) {
       losesResponse = event === "lose";
       if (typeof event === "number")
         await db.query(sql`update baton.lease_setting set server_lease_ms = ${event}`);

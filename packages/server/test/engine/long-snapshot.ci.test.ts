@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import fastCheck from "fast-check";
+import * as fastCheck from "fast-check";
 
 import type { Database } from "../../src/db/db.ts";
 import { sql } from "../../src/db/sql.ts";
@@ -52,7 +52,7 @@ describe("a lane with limits behind a snapshot", () => {
       seed: fastCheck.integer({ min: 0, max: 100 }),
     });
 
-    for (const { kind, priority, count, seed } of fastCheck.sample(moves, 120)) {
+    for (const { kind, priority, count, seed } of await fastCheck.sample(moves, { numRuns: 120 })) {
       const jobs = Array.from({ length: count }, () => aNewJob(laneId, { priority }));
       if (kind === "queue") await jobInsert(db, jobs, false);
       if (kind === "end")

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { before, describe, it } from "node:test";
 
 import { createClient, task, type Client } from "@baton/sdk";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { aLossyProxy, FAULTS, type Fault } from "../a-lossy-proxy.ts";
 import { aServer, type TestServer } from "../cli.ts";
@@ -80,7 +80,7 @@ describe("a client on a lossy network", () => {
       t.mock.method(Math, "random", () => 0);
       const plans = fc.array(fc.constantFrom(...FAULTS, "none"), { minLength: 2, maxLength: 5 });
       await fc.assert(
-        fc.asyncProperty(plans, async (faults) => {
+        fc.property(plans, async (faults) => {
           const mark = randomUUID();
           proxy.faults.push(...faults);
 

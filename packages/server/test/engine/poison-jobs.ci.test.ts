@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { Operations } from "../../src/app/operations.ts";
 import { LOST_ATTEMPTS_MAX } from "../../src/base/limits.ts";
@@ -89,7 +89,7 @@ describe("jobs that were lost together", () => {
     });
 
     await fc.assert(
-      fc.asyncProperty(cases, async ({ workers, culprits, healthy }) => {
+      fc.property(cases, async ({ workers, culprits, healthy }) => {
         await aNamespace();
         const plans = [...culprits, ...healthy];
         const specs = plans.map(({ task }, index) => ({ task, input: String(index) }));

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { redactJson, Redactor } from "@baton/sdk/contract";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { readJson } from "../../src/base/json/exact-json.ts";
 import { fillSecrets } from "../../src/base/secret-text.ts";
@@ -32,7 +32,7 @@ describe("redaction", () => {
     return fc.record({ value: fc.constant(value), json });
   });
 
-  it("changes only the strings and keys of JSON, and leaves no long secret in them", () => {
+  it("changes only the strings and keys of JSON, and leaves no long secret in them", async () => {
     const law = fc.property(documents, ({ value, json }) => {
       const { data } = redactorOf(value);
       const strings: string[] = [];
@@ -47,10 +47,10 @@ describe("redaction", () => {
       assert.ok(value.length < 8 || !parts.some((part) => part.includes(value)));
     });
 
-    fc.assert(law, SEEDED);
+    await fc.assert(law, SEEDED);
   });
 
-  it("gives a child job the input that its parent submitted", () => {
+  it("gives a child job the input that its parent submitted", async () => {
     const law = fc.property(documents, ({ value, json }) => {
       const stored = redactJson(json, redactorOf(value).input);
       // The SDK refuses a secret that follows a dollar sign.
@@ -61,7 +61,7 @@ describe("redaction", () => {
       assert.partialDeepStrictEqual(filled, { input: json });
     });
 
-    fc.assert(law, SEEDED);
+    await fc.assert(law, SEEDED);
   });
 
   for (const [name, encoded] of Object.entries({

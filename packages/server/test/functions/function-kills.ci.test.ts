@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { aDirectory } from "../a-directory.ts";
 import { runCli, startCli } from "../cli.ts";
@@ -42,7 +42,7 @@ describe("generated functions in real processes", () => {
     };
     assert.equal((await runCli(t, ["workflows", "apply", MODULE, ...address])).exitCode, 0);
     const runs = [];
-    for (const program of fc.sample(programs, {
+    for (const program of await fc.sample(programs, {
       seed: SEED,
       numRuns: sized({ usual: 12, full: 25 }),
     })) {

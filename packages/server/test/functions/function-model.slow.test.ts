@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { durable, Snooze, task, type HandlerContext } from "@baton/sdk";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { ACTIVATION, activationOf, type Activation } from "../../../sdk/src/worker/checkpoints.ts";
 import { extrasOf } from "../../../sdk/src/workflows/workflow-builder.ts";
@@ -88,9 +88,9 @@ describe("generated functions", () => {
   it("end as plain JavaScript does, and run no recorded step again", async () => {
     await baton.client.workflows.put(generated);
     await baton.worker({ tasks: [mixer, unreliable], workflows: [child], slots: 200 });
-    const cases = fc
-      .sample(programs, { seed: SEED, numRuns: sized({ usual: 20, full: 40 }) })
-      .flatMap((program) => FAULTS.map((fault) => ({ program, fault })));
+    const cases = (
+      await fc.sample(programs, { seed: SEED, numRuns: sized({ usual: 20, full: 40 }) })
+    ).flatMap((program) => FAULTS.map((fault) => ({ program, fault })));
 
     const results = await Promise.all(
       cases.map(async (input) => {
@@ -134,7 +134,7 @@ describe("generated functions", () => {
     });
     await baton.worker({ tasks: [mixer], workflows: [interrupted, child], slots: 200 });
     const cases = [];
-    for (const sample of fc.sample(programs, {
+    for (const sample of await fc.sample(programs, {
       seed: SEED,
       numRuns: sized({ usual: 7, full: 15 }),
     })) {

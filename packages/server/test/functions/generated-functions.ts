@@ -1,6 +1,6 @@
 /** Generated durable functions, and what they give as plain JavaScript without Baton. */
 import { durable, Fatal, task, type WorkflowContext } from "@baton/sdk";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 export type Statement =
   | {

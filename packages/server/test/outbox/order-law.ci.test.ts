@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 
 import { createClient, createOutbox, createWorker, durable, task } from "@baton/sdk";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type pg from "pg";
 
 import { aPool } from "../a-pool.ts";
@@ -155,7 +155,7 @@ for (const [index, way] of WAYS.entries())
     const tx = await pool.connect();
     cleanup.after(() => tx.release());
     let count = 1;
-    const rounds = fc.sample(round, {
+    const rounds = await fc.sample(round, {
       seed: SEED + index,
       numRuns: sized({ usual: 10, full: 60 }),
     });

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { it } from "node:test";
 
 import { createOutbox, type OutboxPool } from "@baton/sdk";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type pg from "pg";
 
 import { aLossyProxy, FAULTS } from "../a-lossy-proxy.ts";
@@ -74,7 +74,7 @@ it("creates exactly the committed good entries, once each", async (t) => {
   };
 
   await fc.assert(
-    fc.asyncProperty(fc.array(round, { minLength: 1, maxLength: 3 }), async (rounds) => {
+    fc.property(fc.array(round, { minLength: 1, maxLength: 3 }), async (rounds) => {
       const history = randomUUID();
       const good: string[] = [];
       let badCount = 0;

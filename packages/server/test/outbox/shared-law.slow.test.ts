@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type pg from "pg";
 
 import { startCli } from "../cli.ts";
@@ -59,7 +59,7 @@ it("replaces each committed entry by its effect, atomically and once", async (t)
     return relay;
   });
 
-  for (const transactions of fc.sample(round, {
+  for (const transactions of await fc.sample(round, {
     seed: SEED,
     numRuns: sized({ usual: 2, full: 8 }),
   })) {

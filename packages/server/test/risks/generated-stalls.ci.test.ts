@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { task } from "@baton/sdk";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { TestedBaton } from "../functions/a-baton.ts";
 import { SEED, sized } from "../seed.ts";
@@ -62,14 +62,14 @@ const WRAPPERS = {
   }),
 };
 
-describe("the list of risks, for generated work with damaged rows", () => {
+describe("the list of risks, for generated work with damaged rows", async () => {
   const baton = new TestedBaton();
   const numRuns = sized({ usual: 1, full: 10 });
 
   const jobPlans = fc.record({ task: keyOf(TASKS), priority: fc.integer({ min: -9, max: 9 }) });
   const damages = Object.entries(JOB_DAMAGES);
   const rounds = fc.array(jobPlans, { minLength: damages.length, maxLength: damages.length });
-  for (const [round, plans] of fc.sample(rounds, { seed: SEED, numRuns }).entries())
+  for (const [round, plans] of (await fc.sample(rounds, { seed: SEED, numRuns })).entries())
     it(`has each job that does not finish (round ${round}: ${JSON.stringify(plans)})`, async (t) => {
       const place = await aPlace(baton, t);
       const tasks = plans.map((plan, index) =>
@@ -109,7 +109,7 @@ describe("the list of risks, for generated work with damaged rows", () => {
     isDamaged: fc.boolean(),
   });
   const runRounds = fc.array(runPlans, { minLength: 10, maxLength: 10 });
-  for (const [round, plans] of fc.sample(runRounds, { seed: SEED, numRuns }).entries())
+  for (const [round, plans] of (await fc.sample(runRounds, { seed: SEED, numRuns })).entries())
     it(`has exactly the runs that have lost what they wait for (round ${round})`, async (t) => {
       const place = await aPlace(baton, t);
       const { client, query } = place;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { sql } from "../../src/db/sql.ts";
 import { partitionDrop, partitionEnsure } from "../../src/engine/jobs/store/event.ts";
@@ -57,7 +57,7 @@ async function aBiller(t: TestContext) {
 const timesOf = (periods: string[][]) =>
   periods.map((period) => period.map((time) => time.slice(11, 16)).join("-"));
 
-describe("the periods of a schedule", () => {
+describe("the periods of a schedule", async () => {
   const rules = [
     { cron: "0 * * * *" },
     { cron: "30 * * * *" },
@@ -79,7 +79,7 @@ describe("the periods of a schedule", () => {
     hours: Array.from({ length: 12 }, (_, n) => 2 * n + parity),
   });
 
-  for (const [index, plan] of fc.sample(steps, { seed: 5, numRuns: 5 }).entries())
+  for (const [index, plan] of (await fc.sample(steps, { seed: 5, numRuns: 5 })).entries())
     it(`have no gap and no overlap through edits, outages and slow jobs: plan ${index}`, async (t) => {
       const { operations, wait, finishAll, periods } = await aBiller(t);
       await operations.calendarPut(calendarOf(0));

@@ -4,7 +4,7 @@ import path from "node:path";
 import { describe, it } from "node:test";
 
 import { createClient, type StreamEvent } from "@baton/sdk";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { pruneStreams } from "../../src/streams/module.ts";
 import { randomOf } from "../../../torture/src/random.ts";
@@ -42,7 +42,7 @@ describe("streams under kills and reconnects", () => {
     const flags = "--no-built-in --slots 200 --lease-ms 4000 --metrics-port off".split(" ");
     const worker = (env: Record<string, string>) =>
       startCli(t, ["worker", "--tasks", MODULE, "--address", ofWorkers.address, ...flags], { env });
-    const inputs = fc.sample(plans, { seed: SEED, numRuns: sized({ usual: 15, full: 80 }) });
+    const inputs = await fc.sample(plans, { seed: SEED, numRuns: sized({ usual: 15, full: 80 }) });
     const runs = await baton.client.runs.startMany(writers, inputs);
     let readCount = 0;
     const read = async (runId: string, name: string) => {

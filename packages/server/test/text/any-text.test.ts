@@ -4,7 +4,7 @@ import { describe, it } from "node:test";
 import { createContext, runInContext } from "node:vm";
 
 import { durationHint, readDuration, readInstant } from "@baton/sdk/time";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { ExpressionError, parseExpression } from "../../src/base/expression/parse-expression.ts";
 import { checkTemplate, templateInput } from "../../src/base/expression/template-input.ts";
@@ -134,9 +134,9 @@ const PARSERS: Readonly<Record<string, readonly [fc.Arbitrary<string>, (text: st
 
 describe("any text", () => {
   for (const [name, [aText, parse]] of Object.entries(PARSERS)) {
-    it(`gives a value or a named error in the parser of ${name}`, () => {
+    it(`gives a value or a named error in the parser of ${name}`, async () => {
       const context = createContext({ parse });
-      fc.assert(
+      await fc.assert(
         fc.property(aText, (text) => {
           // The timeout of a test cannot interrupt a regular expression.
           runInContext("parse(text)", Object.assign(context, { text }), { timeout: HANG_MS });

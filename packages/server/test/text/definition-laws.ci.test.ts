@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import { Ajv } from "ajv";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { z } from "zod";
 
 import { isJsonObject, readJson } from "../../src/base/json/exact-json.ts";
@@ -88,7 +88,7 @@ for (const [name, { schema, valid, read, inFile }] of Object.entries(KINDS)) {
         assert.equal(JSON.stringify(read(reversed(sample))), JSON.stringify(sample));
     });
 
-    it("are refused, or read as something that their JSON Schema accepts", () => {
+    it("are refused, or read as something that their JSON Schema accepts", async () => {
       const file = new URL(`../../schemas/${schema}.json`, import.meta.url);
       const fits = new Ajv({ strict: false }).compile(JSON.parse(readFileSync(file, "utf8")));
       const changes = fc.tuple(
@@ -97,9 +97,9 @@ for (const [name, { schema, valid, read, inFile }] of Object.entries(KINDS)) {
         fc.constantFrom<unknown>(...REPLACEMENTS),
       );
 
-      const accepted = fc
-        .sample(changes, { seed: 1, numRuns: 300 })
-        .flatMap((change) => read(changed(...change)) ?? []);
+      const accepted = (await fc.sample(changes, { seed: 1, numRuns: 300 })).flatMap(
+        (change) => read(changed(...change)) ?? [],
+      );
 
       assert.ok(accepted.length > 10);
       for (const value of accepted)

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it, type TestContext } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { SearchIndexer } from "../../src/app/dispatch/search-indexer.ts";
 import { probesOf } from "../../src/app/domain/search-filter.ts";
@@ -74,7 +74,9 @@ describe("the search index", () => {
     const runs: string[] = [];
     const definition = { name: "refund", steps: { a: { wait: { signal: "go" } } } };
     const actions = Array.from("aaaaeeeefrwwssii");
-    const steps = fc.sample(fc.tuple(fc.constantFrom(...actions), fc.nat(99), fc.nat(3)), 220);
+    const steps = await fc.sample(fc.tuple(fc.constantFrom(...actions), fc.nat(99), fc.nat(3)), {
+      numRuns: 220,
+    });
 
     for (const [count, [action, pick, field]] of steps.entries()) {
       const number = 70_000 + count;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { Operations } from "../../src/app/operations.ts";
 import { LOCAL_ADMINISTRATOR, type Caller } from "../../src/base/scope.ts";
@@ -100,7 +100,9 @@ describe("search", () => {
   it("finds what a plain search of the decoded text finds, however JSON escapes it", async () => {
     const { submit, found } = await aNamespace("model");
     const letters = fc.constantFrom(...Array.from("xXyüÜ/.(%_[^$+|😀 7"));
-    const texts = fc.sample(fc.string({ unit: letters, minLength: 4, maxLength: 12 }), 60);
+    const texts = await fc.sample(fc.string({ unit: letters, minLength: 4, maxLength: 12 }), {
+      numRuns: 60,
+    });
     const ids = await submit(
       ...texts.map((text, index) => ({ input: (index % 2 ? escapedJson : JSON.stringify)(text) })),
     );

@@ -6,7 +6,7 @@ import { before, describe, it } from "node:test";
 import { createOutbox, durable, Fatal, OUTBOX_SQL, secret, task, workflow } from "@baton/sdk";
 import type { Client } from "@baton/sdk";
 import { createFetchClient } from "@baton/sdk/fetch";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { z } from "zod";
 
 import { aPool } from "../a-pool.ts";
@@ -85,7 +85,7 @@ describe("opaque values", () => {
     for (const generated of [
       ...odd,
       LARGE.repeat(110),
-      ...fc.sample(nested, { seed: SEED, numRuns: 4 }),
+      ...(await fc.sample(nested, { seed: SEED, numRuns: 4 })),
     ]) {
       const value: unknown = JSON.parse(JSON.stringify(generated));
       seen.length = 0;

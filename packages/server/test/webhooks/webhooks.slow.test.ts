@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { PassThrough } from "node:stream";
 import { before, describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { FastifyInstance } from "fastify";
 import { pino } from "pino";
 
@@ -103,7 +103,7 @@ describe("a webhook", () => {
     });
     const targets = fc.constantFrom("task", "workflow", "keyed", "signal");
     const events = fc.array(event, { minLength: 1, maxLength: 3 });
-    const law = fc.asyncProperty(
+    const law = fc.property(
       fc.constantFrom(...SCHEMES),
       targets,
       events,

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { GivenDecision } from "../../src/workflows/repair-rules/domain/decisions.ts";
 import { SEED, sized } from "../seed.ts";
@@ -75,7 +75,7 @@ function judge({ earlier, repairs }: Story, calls: RunBench["calls"]) {
   return { held, broken };
 }
 
-describe("the repairs of graphs", () => {
+describe("the repairs of graphs", async () => {
   const bench = new RunBench();
 
   /** Knows the truth about each effect, and lets each reaction run again. */
@@ -125,7 +125,7 @@ describe("the repairs of graphs", () => {
     return { run, report, ...judge(story, bench.calls) };
   }
 
-  const sample = fc.sample(stories, { seed: SEED, numRuns: sized({ usual: 40, full: 500 }) });
+  const sample = await fc.sample(stories, { seed: SEED, numRuns: sized({ usual: 40, full: 500 }) });
 
   it("neither lose nor repeat an effect when the operator answers truthfully", async () => {
     for (const story of sample) {

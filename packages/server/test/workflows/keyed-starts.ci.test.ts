@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { before, describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { Operations } from "../../src/app/operations.ts";
 import { AppError } from "../../src/base/errors.ts";
@@ -236,7 +236,7 @@ describe("concurrent starts of runs", () => {
       planned: fc.array(fc.constantFrom("lose_commit", "lose_answer", "none"), { maxLength: 3 }),
     });
     await fc.assert(
-      fc.asyncProperty(plans, async ({ calls, workflow, planned }) => {
+      fc.property(plans, async ({ calls, workflow, planned }) => {
         const mark = randomUUID();
         faults = [...planned];
 

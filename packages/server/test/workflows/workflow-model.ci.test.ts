@@ -1,7 +1,7 @@
 /** The decider against the reference interpreter: generated workflows, failures, orders of completion and commands. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import {
   FEATURES,
@@ -128,10 +128,10 @@ function finish(
   return assert.fail(`the run is stuck: ${JSON.stringify(world.look())}`);
 }
 
-function check(
+async function check(
   property: (choose: Choose, moves: Choose, note: (fact: unknown) => void) => void,
   numRuns: number,
-) {
+): Promise<void> {
   const withStory = (shape: readonly number[], moves: readonly number[]) => {
     const story: unknown[] = [];
     try {
@@ -141,7 +141,7 @@ function check(
       throw new Error(story.map((fact) => JSON.stringify(fact)).join("\n"), { cause });
     }
   };
-  fc.assert(fc.property(choices(400), choices(200), withStory), { numRuns });
+  await fc.assert(fc.property(choices(400), choices(200), withStory), { numRuns });
 }
 
 describe("a step that was skipped ahead of its turn", () => {
@@ -182,8 +182,8 @@ describe("a child run whose `finally` was stopped by force", () => {
 });
 
 describe("a generated workflow", () => {
-  it("starts the jobs that the reference starts, and ends as it does, whatever is done to it", () => {
-    check((shape, choose, note) => {
+  it("starts the jobs that the reference starts, and ends as it does, whatever is done to it", async () => {
+    await check((shape, choose, note) => {
       const definition = generateWorkflow(shape, FEATURES);
       note(definition);
       const reference = new ReferenceWorld(definition, MODEL_INPUT);
@@ -205,8 +205,8 @@ describe("a generated workflow", () => {
     }, CASES);
   });
 
-  it("is done exactly once in the end, however it fails, is stopped and retried, and however late its messages come", () => {
-    check((shape, choose, note) => {
+  it("is done exactly once in the end, however it fails, is stopped and retried, and however late its messages come", async () => {
+    await check((shape, choose, note) => {
       const definition = { ...generateWorkflow(shape, ["crossing", "compensate"]), finally: {} };
       note(definition);
       const smooth = new DeciderWorld(definition, MODEL_INPUT);
@@ -251,8 +251,8 @@ describe("a generated workflow", () => {
     }, CASES / 5);
   });
 
-  it("has each effect once or names it as unresolved, whatever answers are lost", () => {
-    check((shape, choose, note) => {
+  it("has each effect once or names it as unresolved, whatever answers are lost", async () => {
+    await check((shape, choose, note) => {
       const definition = generateWorkflow(shape, ["crossing", "compensate", "signals"]);
       note(definition);
       const [smooth, rough] = [0, 1].map(() => new DeciderWorld(withBank(definition), MODEL_INPUT));
@@ -285,8 +285,8 @@ describe("a generated workflow", () => {
     }, CASES / 5);
   });
 
-  it("does the same when some of its steps are wrapped in a group", () => {
-    check((shape, choose, note) => {
+  it("does the same when some of its steps are wrapped in a group", async () => {
+    await check((shape, choose, note) => {
       const flat = generateWorkflow(shape, FEATURES);
       const entries = Object.entries(flat.steps);
       const from = choose(entries.length);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Job, JobSpec } from "@baton/sdk/contract";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { decodeMessage } from "./decode.ts";
 
 const decodeJobSpec = decodeMessage(JobSpec);
@@ -49,9 +49,9 @@ describe("decodeMessage", () => {
     });
   }
 
-  it("never throws, whatever the bytes", () => {
+  it("never throws, whatever the bytes", async () => {
     const decodeJob = decodeMessage(Job);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         assert.match(decodeJob(bytes).kind, /^(ok|malformed)$/);
         assert.match(decodeJobSpec(bytes).kind, /^(ok|malformed)$/);

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { AppError } from "../../base/errors.ts";
 import { asciiJson, boundDetails, boundMessage, refusedBulk } from "./error-bounds.ts";
 
 const anyText = fc.string({ unit: "binary", maxLength: 300 });
 
 describe("asciiJson", () => {
-  it("writes every value as printable ASCII that parses to the same value", () => {
-    fc.assert(
+  it("writes every value as printable ASCII that parses to the same value", async () => {
+    await fc.assert(
       fc.property(fc.dictionary(anyText, anyText), (value) => {
         const text = asciiJson(value);
 
@@ -33,8 +33,8 @@ describe("boundMessage", () => {
     assert.equal(boundMessage("a\ud800b", 100), "a\ufffdb");
   });
 
-  it("never takes more bytes than it may, whatever the message", () => {
-    fc.assert(
+  it("never takes more bytes than it may, whatever the message", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.oneof(anyText, fc.constantFrom("\ud83d", "\u0000", "😀"))),
         fc.integer({ min: 9, max: 400 }),
@@ -114,13 +114,13 @@ describe("boundDetails", () => {
     assert.deepEqual(boundDetails({ text: "x".repeat(2_000) }, 1_000), {});
   });
 
-  it("never takes more bytes than it may, however the items look", () => {
+  it("never takes more bytes than it may, however the items look", async () => {
     const anyItem = fc.record({
       index: fc.nat(10_000),
       code: fc.constantFrom("malformed_json", "task_not_found"),
       message: anyText,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(anyItem, { maxLength: 200 }),
         fc.integer({ min: 30, max: 6_000 }),

@@ -14,7 +14,7 @@ import {
   TaskServiceService,
   WorkerServiceService,
 } from "@baton/sdk/contract";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   asBuffer,
   bareMethod,
@@ -95,7 +95,7 @@ describe("the gRPC server on wrong bytes", () => {
     await using bench = await startGrpc({ submit: acceptAll });
     const paths = METHODS.filter(({ isUnary }) => isUnary).map(({ path }) => path);
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.constantFrom(...paths),
         fc.uint8Array({ maxLength: 100 }),
         async (path, bytes) => {

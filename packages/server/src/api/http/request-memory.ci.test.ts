@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { request as httpRequest, type ClientRequest } from "node:http";
 import { describe, it, type TestContext } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { JOB_ID } from "../../../test/fake-operations.ts";
 import { aListeningHttpApp, anHttpApp, problemLine, send } from "../../../test/http-app.ts";
@@ -143,7 +143,7 @@ describe("the payloads of a large body", () => {
     it(`reach the operation of ${path.replace(JOB_ID, ":id")} as those of a small one do`, async () => {
       const reference = `{"$baton":"\\u0073tored:${randomUUID()}:1:${"0".repeat(64)}:::"}`;
       const text = fc.string({ unit: fc.constantFrom(...'"\\,:{}[]é'.split("")) });
-      const law = fc.asyncProperty(text, fc.dictionary(text, text), async (tricky, object) => {
+      const law = fc.property(text, fc.dictionary(text, text), async (tricky, object) => {
         const input = `[${JSON.stringify([tricky, object])}, 1.0, ${reference}, {"input":"${"x".repeat(200)}"}]`;
 
         const [small, large] = [bodyOf(input), bodyOf(input) + PADDING];

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { buildFilter, probesOf } from "./search-filter.ts";
 import { readSearchQuery } from "./search-query.ts";
@@ -12,14 +12,14 @@ function mayHave(filter: Buffer, query: string) {
 }
 
 describe("search filters", () => {
-  it("never rule out a term that matches", () => {
+  it("never rule out a term that matches", async () => {
     const unit = fc.constantFrom(...Array.from("aBcu0047 -\\äÄ№\n/"));
     const cases = fc.tuple(
       fc.array(unit, { minLength: 12, maxLength: 30 }),
       ...[fc.nat(5), fc.integer({ min: 1, max: 12 }), fc.nat(20), fc.boolean()],
     );
     let matched = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(cases, ([units, from, length, starAt, isEscaped]) => {
         const part = units.slice(from, from + length).map((one, at) => (at === starAt ? "*" : one));
         fc.pre(/[^\s*]/.test(part.join("")));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { evaluateExpression } from "./evaluate-expression.ts";
 import { COMPARISONS, ExpressionError, parseExpression } from "./parse-expression.ts";
@@ -107,8 +107,8 @@ describe("expressions", () => {
     });
   }
 
-  it("compare and combine as JavaScript does", () => {
-    fc.assert(
+  it("compare and combine as JavaScript does", async () => {
+    await fc.assert(
       fc.property(
         sample.filter(({ text }) => text.length <= 1_000),
         ({ text, value }) => {
@@ -119,7 +119,7 @@ describe("expressions", () => {
     );
   });
 
-  it("have a value or an error with a position, whatever the text", () => {
+  it("have a value or an error with a position, whatever the text", async () => {
     const tokens = fc.constantFrom(
       ..."step . output [ ] 0 ( ) ! && || == < 'a' \" count null -1 } ${ é".split(" "),
       " ",
@@ -128,7 +128,7 @@ describe("expressions", () => {
       fc.string(),
       fc.array(tokens, { maxLength: 12 }).map((parts) => parts.join("")),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(texts, (text) => {
         let position = 0;
         try {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { tickContext } from "../../schedules/domain/tick-context.ts";
 import { readJson } from "../json/exact-json.ts";
@@ -64,7 +64,7 @@ describe("templateInput", () => {
     assert.equal(filled("${secret.${input.items.length}}").kind, "problem");
   });
 
-  it("delivers inserted text unchanged, whatever it looks like", () => {
+  it("delivers inserted text unchanged, whatever it looks like", async () => {
     const parts = fc.constantFrom(
       "$",
       "{",
@@ -77,7 +77,7 @@ describe("templateInput", () => {
     );
     const texts = fc.array(parts, { maxLength: 5 }).map((some) => some.join(""));
     const template = ["${a}", "${a}${b}} ${secret.key}", "${object}"];
-    fc.assert(
+    await fc.assert(
       fc.property(texts, texts, (a, b) => {
         const context = { a, b, object: { [a]: b } };
         const job = templateInput(template, context);
@@ -177,8 +177,8 @@ describe("templateInput", () => {
     assert.equal(result.kind === "problem" && result.problem.field, "input[104]");
   });
 
-  it("leaves every JSON value without references as it is", () => {
-    fc.assert(
+  it("leaves every JSON value without references as it is", async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         fc.pre(!JSON.stringify(value).includes("${"));
         assert.deepEqual(templateInput(value, CONTEXT), { kind: "input", input: value });
@@ -186,9 +186,9 @@ describe("templateInput", () => {
     );
   });
 
-  it("gives back any text that is escaped", () => {
+  it("gives back any text that is escaped", async () => {
     const texts = fc.array(fc.constantFrom("$", "{", "}", "${", "a", "${a}"), { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(texts, (parts) => {
         const text = parts.join("");
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { evaluateExpression } from "../expression/evaluate-expression.ts";
 import { COMPARISONS, parseExpression } from "../expression/parse-expression.ts";
@@ -40,8 +40,8 @@ function evaluate(expression: string, json: string): unknown {
 }
 
 describe("exact numbers", () => {
-  it("are written as they were read, and compare by value", () => {
-    fc.assert(
+  it("are written as they were read, and compare by value", async () => {
+    await fc.assert(
       fc.property(pairs, fc.string({ unit: "binary" }), ({ a, b }, note) => {
         const json = `{"note":${JSON.stringify(note)},"a":[${a.text}],"b":[${b.text}]}`;
         const [x, y] = [a.value, b.value];

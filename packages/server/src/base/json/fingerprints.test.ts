@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { isSameJson, readJson } from "./exact-json.ts";
 import { fingerprintsOf } from "./fingerprints.ts";
 
 describe("the unordered fingerprint", () => {
-  it("is the same exactly for inputs with the same value", () => {
+  it("is the same exactly for inputs with the same value", async () => {
     const { json } = fc.letrec<{ json: string }>((tie) => ({
       json: fc.oneof(
         { maxDepth: 2 },
@@ -18,7 +18,7 @@ describe("the unordered fingerprint", () => {
           .map(([names, value]) => `{${names.map((name) => `"${name}":${value}`).join()}}`),
       ),
     }));
-    fc.assert(
+    await fc.assert(
       fc.property(json, json, (a, b) => {
         const [left, right] = [a, b].map(
           (text) => fingerprintsOf((input) => [input], text).unordered,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { findJsonFault } from "./json-fault.ts";
 import { checkJsonText, type JsonTextLimits, parseJsonText } from "./json-text.ts";
 
@@ -44,8 +44,8 @@ const brokenJson = fc
   });
 
 describe("parseJsonText", () => {
-  it("returns the text and the value of every JSON text", () => {
-    fc.assert(
+  it("returns the text and the value of every JSON text", async () => {
+    await fc.assert(
       fc.property(harmlessJson(), (text) => {
         const result = parseJsonText(bytesOf(text));
         assert.deepEqual(result, { kind: "ok", text, value: JSON.parse(text) });
@@ -53,8 +53,8 @@ describe("parseJsonText", () => {
     );
   });
 
-  it("agrees with JSON.parse about what is JSON", () => {
-    fc.assert(
+  it("agrees with JSON.parse about what is JSON", async () => {
+    await fc.assert(
       fc.property(brokenJson, (texts) => {
         for (const text of texts) {
           assert.equal(parseJsonText(bytesOf(text)).kind, isJson(text) ? "ok" : "invalid", text);
@@ -63,8 +63,8 @@ describe("parseJsonText", () => {
     );
   });
 
-  it("never throws and never accepts bytes that are not UTF-8", () => {
-    fc.assert(
+  it("never throws and never accepts bytes that are not UTF-8", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         const result = parseJsonText(bytes);
         const decoded = Buffer.from(bytes).toString("utf8");
@@ -98,8 +98,8 @@ describe("parseJsonText", () => {
     );
   });
 
-  it("names the first bad byte wherever it stands", () => {
-    fc.assert(
+  it("names the first bad byte wherever it stands", async () => {
+    await fc.assert(
       fc.property(fc.nat(9_000), (index) => {
         const bytes = bytesOf("é😀".repeat(1_501));
         bytes[index] = 0xff;
@@ -158,8 +158,8 @@ describe("parseJsonText", () => {
     assert.equal(parseJsonText(bytesOf(text)).kind, "ok");
   });
 
-  it("finds the depth that a walk over the value finds", () => {
-    fc.assert(
+  it("finds the depth that a walk over the value finds", async () => {
+    await fc.assert(
       fc.property(
         harmlessJson({ maxDepth: 6 }),
         fc.integer({ min: 1, max: 6 }),
@@ -252,8 +252,8 @@ describe("checkJsonText", () => {
     });
   });
 
-  it("agrees with parseJsonText", () => {
-    fc.assert(
+  it("agrees with parseJsonText", async () => {
+    await fc.assert(
       fc.property(brokenJson, (texts) => {
         for (const text of texts)
           assert.deepEqual(checkJsonText(text), parseJsonText(bytesOf(text)));
@@ -263,8 +263,8 @@ describe("checkJsonText", () => {
 });
 
 describe("findJsonFault", () => {
-  it("finds a fault exactly when JSON.parse throws", () => {
-    fc.assert(
+  it("finds a fault exactly when JSON.parse throws", async () => {
+    await fc.assert(
       fc.property(brokenJson, (texts) => {
         for (const text of texts)
           assert.equal(findJsonFault(text) === undefined, isJson(text), text);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { SLOW_POLL_MS } from "../limits.ts";
 import { Idleness } from "./idleness.ts";
@@ -39,7 +39,7 @@ describe("a resting loop", () => {
   it("runs in each round that has work, or whose look has no answer", async () => {
     const stretch = fc.tuple(fc.nat(5), fc.constantFrom(...EVENTS));
     await fc.assert(
-      fc.asyncProperty(fc.array(stretch), async (stretches) => {
+      fc.property(fc.array(stretch), async (stretches) => {
         const rounds = stretches.flatMap(([length, event]) => [...quiet(length), event]);
         const ran = await play(rounds);
         assert.deepEqual(

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { identify, type Present } from "./crontab-identity.ts";
 import { readCrontab } from "./crontab.ts";
@@ -47,7 +47,7 @@ describe("crontabs that are imported", () => {
     );
   });
 
-  it("have one schedule for each line, which keeps its name while the line is there", () => {
+  it("have one schedule for each line, which keeps its name while the line is there", async () => {
     // All commands want the same name, and both files have the same commands.
     const someLines = (minute: number) =>
       fc.array(
@@ -59,7 +59,7 @@ describe("crontabs that are imported", () => {
     const anImport = fc
       .nat(1)
       .chain((file) => fc.tuple(fc.constant(String(file)), someLines(file)));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anImport, { maxLength: 8 }), (imports) => {
         const files = new Map<string, readonly string[]>();
         let schedules: readonly Present[] = [];

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { checkJobLines, readJobLines, type JobLine } from "./job-lines.ts";
 import { CliError } from "../../base/shell/cli-error.ts";
@@ -162,7 +162,7 @@ describe("readJobLines", () => {
   it("reads the same jobs however the file is cut into chunks", async () => {
     const inputs = fc.array(fc.string({ unit: "binary" }), { maxLength: 8 });
     await fc.assert(
-      fc.asyncProperty(inputs, fc.integer({ min: 1, max: 7 }), async (texts, size) => {
+      fc.property(inputs, fc.integer({ min: 1, max: 7 }), async (texts, size) => {
         const wellFormed = texts.map((text) => text.toWellFormed());
         const bytes = Buffer.from(
           wellFormed.map((input) => `${JSON.stringify({ task: "echo", input })}\n`).join(""),

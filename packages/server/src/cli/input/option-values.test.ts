@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import {
   parseChoices,
@@ -61,19 +61,19 @@ describe("parseDuration", () => {
     });
   }
 
-  it("reads every whole number of milliseconds as itself", () => {
-    fc.assert(fc.property(fc.maxSafeNat(), (ms) => parseDuration(String(ms)) === ms));
+  it("reads every whole number of milliseconds as itself", async () => {
+    await fc.assert(fc.property(fc.maxSafeNat(), (ms) => parseDuration(String(ms)) === ms));
   });
 });
 
 describe("parseInstant", () => {
-  it("reads what an instant says of itself", () => {
+  it("reads what an instant says of itself", async () => {
     const anyInstant = fc.date({
       min: new Date(0),
       max: new Date("2200-01-01"),
       noInvalidDate: true,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(anyInstant, (instant) => {
         assert.deepEqual(parseInstant(instant.toISOString()), instant);
       }),

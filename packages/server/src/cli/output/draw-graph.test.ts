@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { drawGraph } from "./draw-graph.ts";
 
@@ -52,7 +52,7 @@ describe("drawGraph", () => {
     );
   });
 
-  it("draws every node of any graph once, in order, or says that it cannot", () => {
+  it("draws every node of any graph once, in order, or says that it cannot", async () => {
     const graph = fc
       .array(fc.array(fc.nat(), { minLength: 1, maxLength: 3 }), { maxLength: 30 })
       .map((nodes) => [
@@ -61,7 +61,7 @@ describe("drawGraph", () => {
           [...new Set(needs.map((need) => need % (index + 1)))].toSorted((a, b) => a - b),
         ),
       ]);
-    fc.assert(
+    await fc.assert(
       fc.property(graph, (needs) => {
         const lines = drawGraph(needs) ?? [...needs.keys()].map((node) => ({ node, text: "●" }));
         const nodes = lines.filter(({ node }) => node !== undefined);

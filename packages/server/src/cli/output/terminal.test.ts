@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { afterEach, describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { COMMAND_NAMES } from "../program.ts";
 import { commandName, printable, printableLines, withCommandName } from "./terminal.ts";
@@ -10,11 +10,11 @@ import { commandName, printable, printableLines, withCommandName } from "./termi
 const DANGEROUS = /[\p{Cc}\u200e\u200f\u202a-\u202e\u2066-\u2069]/u;
 
 describe("printable", () => {
-  it("leaves nothing that steers a terminal", () => {
+  it("leaves nothing that steers a terminal", async () => {
     const anyText = fc.string({
       unit: fc.oneof(fc.string({ unit: "binary", maxLength: 1 }), fc.constant("\u001b")),
     });
-    fc.assert(fc.property(anyText, (text) => !DANGEROUS.test(printable(text))));
+    await fc.assert(fc.property(anyText, (text) => !DANGEROUS.test(printable(text))));
   });
 
   it("shows what was there", () => {

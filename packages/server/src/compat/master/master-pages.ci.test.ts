@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { aJobView } from "../../../test/grpc.ts";
 import type { Operations } from "../../app/operations.ts";
 import { AppError } from "../../base/errors.ts";
@@ -25,26 +25,21 @@ function aList(count: number, input = "null") {
 describe("jobsAtOffset", () => {
   it("gives the same as slicing the whole list", async () => {
     await fc.assert(
-      fc.asyncProperty(
-        fc.nat(3_500),
-        fc.nat(3_500),
-        fc.nat(3_500),
-        async (count, offset, limit) => {
-          const list = aList(count);
+      fc.property(fc.nat(3_500), fc.nat(3_500), fc.nat(3_500), async (count, offset, limit) => {
+        const list = aList(count);
 
-          const page = await jobsAtOffset(list, undefined, { limit, offset }, 100);
+        const page = await jobsAtOffset(list, undefined, { limit, offset }, 100);
 
-          const wanted = limit === 0 ? 100 : limit;
-          const ids = Array.from({ length: count }, (_, index) => String(index));
-          assert.deepEqual(
-            page.jobs.map(({ id }) => id),
-            ids.slice(offset, offset + wanted),
-          );
-          assert.equal(page.seenCount, Math.min(count, offset + wanted));
-          assert.equal(page.hasMore, offset + wanted < count);
-          assert.ok(list.asked.every((request) => request.limit >= 1 && request.limit <= 1_000));
-        },
-      ),
+        const wanted = limit === 0 ? 100 : limit;
+        const ids = Array.from({ length: count }, (_, index) => String(index));
+        assert.deepEqual(
+          page.jobs.map(({ id }) => id),
+          ids.slice(offset, offset + wanted),
+        );
+        assert.equal(page.seenCount, Math.min(count, offset + wanted));
+        assert.equal(page.hasMore, offset + wanted < count);
+        assert.ok(list.asked.every((request) => request.limit >= 1 && request.limit <= 1_000));
+      }),
       { numRuns: 100 },
     );
   });

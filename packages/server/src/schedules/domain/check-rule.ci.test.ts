@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { readShape } from "../../base/shape/read-shape.ts";
 import { checkRule } from "./check-rule.ts";
@@ -131,7 +131,7 @@ describe("checkRule", () => {
     assert.deepEqual(problemsOf({ cron: ["0,30 9 * * *"] }, 1_800_000), []);
   });
 
-  it("answers for any JSON value, and accepts what it accepted", () => {
+  it("answers for any JSON value, and accepts what it accepted", async () => {
     const names = fc.constantFrom(
       "cron",
       "every",
@@ -147,7 +147,7 @@ describe("checkRule", () => {
       fc.constant(["@hourly"]),
       fc.constant("UTC"),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.jsonValue(), fc.dictionary(names, values)), (value) => {
         const checked = checkRule(value);
 

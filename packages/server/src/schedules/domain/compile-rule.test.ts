@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { compileRule } from "./compile-rule.ts";
 import type { Calendar, ScheduleRule } from "./rule.ts";
@@ -221,7 +221,7 @@ describe("a compiled rule", () => {
     );
   });
 
-  it("gives the same answers in whatever way they are asked for", () => {
+  it("gives the same answers in whatever way they are asked for", async () => {
     const rules = fc.record(
       {
         cron: fc.array(
@@ -258,7 +258,7 @@ describe("a compiled rule", () => {
       fc.integer({ min: Date.UTC(2025, 0, 1), max: Date.UTC(2030, 0, 1) }),
       fc.integer({ min: 1, max: 60 * DAY_MS }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         rules,
         from,

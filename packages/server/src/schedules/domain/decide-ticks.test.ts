@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { BUFFERED_TICKS_MAX } from "../../base/limits.ts";
 import { compileRule } from "./compile-rule.ts";
@@ -156,7 +156,7 @@ describe("decideTicks", () => {
     );
   });
 
-  it("accounts for each tick exactly once, in order and without a burst, whatever happens", () => {
+  it("accounts for each tick exactly once, in order and without a burst, whatever happens", async () => {
     const rules = fc.constantFrom(
       { cron: ["* * * * *"] },
       { cron: ["*/5 * * * *", "0,1 9 * * *"] },
@@ -178,7 +178,7 @@ describe("decideTicks", () => {
       catchUp: fc.constantFrom(...CATCH_UPS),
       catchUpWindowMs: fc.integer({ min: 0, max: 3 * HOUR_MS }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         rules,
         policies,

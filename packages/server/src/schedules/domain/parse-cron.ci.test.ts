@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Cron } from "croner";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { compileRule } from "./compile-rule.ts";
 import { parseCron } from "./parse-cron.ts";
@@ -73,8 +73,8 @@ const RUNS = { standard: 500, quartz: 500, spring: 50 };
 
 describe("cron lines", () => {
   for (const dialect of CRON_DIALECTS) {
-    it(`tick as Croner says, for random lines in the ${dialect} dialect`, () => {
-      fc.assert(
+    it(`tick as Croner says, for random lines in the ${dialect} dialect`, async () => {
+      await fc.assert(
         fc.property(LINES[dialect], (line) => {
           const peer = new Cron(line.replaceAll("?", "*"), {
             timezone: "UTC",
@@ -94,7 +94,7 @@ describe("cron lines", () => {
       );
     });
 
-    it(`are read or refused with a reason, whatever the text, in the ${dialect} dialect`, () => {
+    it(`are read or refused with a reason, whatever the text, in the ${dialect} dialect`, async () => {
       const tokens = fc.constantFrom(
         ..."* ? L W # / - , 0 1 5 7 12 31 59 60 99999999999 MON JAN fri @daily ٣ \t".split(" "),
         " ",
@@ -106,7 +106,7 @@ describe("cron lines", () => {
           { minLength: 4, maxLength: 8 },
         )
         .map((fields) => fields.join(" "));
-      fc.assert(
+      await fc.assert(
         fc.property(fc.oneof(nearlyCron, fc.string(), LINES[dialect]), (line) => {
           const parsed = parseCron(line, dialect);
 

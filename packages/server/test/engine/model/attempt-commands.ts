@@ -1,6 +1,6 @@
 /** Attempts that begin and end: leases, outcomes, and workers that come and go with what they hold. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { BATCH_BYTES_MAX } from "../../../src/base/limits.ts";
 import { JOB_STATES, type Outcome } from "../../../src/engine/jobs/domain/job.ts";

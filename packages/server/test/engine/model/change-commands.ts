@@ -1,6 +1,6 @@
 /** What people and the clock do to jobs. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { FINAL_STATES, JOB_STATES } from "../../../src/engine/jobs/domain/job.ts";
 import { jobPromote } from "../../../src/engine/jobs/store/job-change.ts";

@@ -1,5 +1,5 @@
 /** One thing that may happen to jobs: done to the model and to the tables, with the answers and everything else compared. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { present } from "../a-job.ts";
 import type { JobModel, ModelJob } from "./job-model.ts";

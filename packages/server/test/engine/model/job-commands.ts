@@ -1,5 +1,5 @@
 /** Everything that may happen to jobs, and how often. */
-import type fc from "fast-check";
+import type * as fc from "fast-check";
 
 import * as attempts from "./attempt-commands.ts";
 import * as changes from "./change-commands.ts";

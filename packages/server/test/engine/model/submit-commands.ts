@@ -1,6 +1,6 @@
 /** Jobs that come in: plain, with keys, in bulk, and again because an answer was lost. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { newJobId } from "../../../src/base/job-id.ts";
 import type { NewJob } from "../../../src/engine/submit/store/job-insert.ts";

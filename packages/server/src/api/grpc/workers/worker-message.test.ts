@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { LogEntry, Outcome, ProgressReport } from "@baton/sdk/contract";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { JOB_ID } from "../../../../test/grpc.ts";
 import { AppError } from "../../../base/errors.ts";
 import {
@@ -194,9 +194,9 @@ describe("outcomeFromMessage", () => {
     });
   }
 
-  it("is within bounds or refused, whatever a worker says", () => {
+  it("is within bounds or refused, whatever a worker says", async () => {
     const anyText = fc.oneof(fc.string({ unit: "binary" }), fc.constantFrom(...OUTCOMES, JOB_ID));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.record({
           jobId: fc.oneof(fc.constant(JOB_ID), anyText),

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { aDelivery, aLoneLane, aSession } from "../../../../test/engine/a-session.ts";
 import { heartbeatIntervalMs, idleHeartbeatIntervalMs } from "../../workers/domain/heartbeat.ts";
@@ -161,8 +161,8 @@ const action = fc.record({
 });
 
 describe("a worker and its server", () => {
-  it("never both have a job at their disposal", () => {
-    fc.assert(
+  it("never both have a job at their disposal", async () => {
+    await fc.assert(
       fc.property(fc.array(action, { minLength: 1, maxLength: 25 }), (actions) => {
         const [up, down] = [new Wire<Up>(), new Wire<Down>()];
         const [worker, server] = [new ModelWorker(up), new ModelServer(down)];

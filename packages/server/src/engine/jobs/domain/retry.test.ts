@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { RETRY_BASE_MS_MAX, RETRY_MAX_MS_MAX } from "../../../base/limits.ts";
 import { RETRY_JITTERS, RETRY_STRATEGIES, retryDelayMs } from "./retry.ts";
@@ -43,8 +43,8 @@ describe("retryDelayMs", () => {
     assert.equal(retryDelayMs({ jitter: "none" }, 100, 0), 3_600_000);
   });
 
-  it("is a whole number between 0 and the cap for every policy", () => {
-    fc.assert(
+  it("is a whole number between 0 and the cap for every policy", async () => {
+    await fc.assert(
       fc.property(policies, failures, chance, (policy, failureCount, random) => {
         const delayMs = retryDelayMs(policy, failureCount, random);
 
@@ -54,8 +54,8 @@ describe("retryDelayMs", () => {
     );
   });
 
-  it("never shrinks from one failure to the next without jitter", () => {
-    fc.assert(
+  it("never shrinks from one failure to the next without jitter", async () => {
+    await fc.assert(
       fc.property(policies, failures, (policy, failureCount) => {
         const plain = { ...policy, jitter: "none" } as const;
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { canTransition } from "../../../../test/engine/can-transition.ts";
 import { ATTEMPTS_MAX, LOST_ATTEMPTS_MAX } from "../../../base/limits.ts";
@@ -125,8 +125,8 @@ describe("decideOutcome", () => {
     assert.match(decision.error.message, /The last error was worker_lost: gone$/);
   });
 
-  it("ends every succeeded attempt as succeeded, whatever else is the case", () => {
-    fc.assert(
+  it("ends every succeeded attempt as succeeded, whatever else is the case", async () => {
+    await fc.assert(
       fc.property(attempts, chance, (ended, random) => {
         const decision = decideOutcome(ended, { kind: "succeeded" }, random);
 
@@ -138,8 +138,8 @@ describe("decideOutcome", () => {
     );
   });
 
-  it("never tries a job again whose cancellation was requested", () => {
-    fc.assert(
+  it("never tries a job again whose cancellation was requested", async () => {
+    await fc.assert(
       fc.property(attempts, reports, chance, (ended, reported, random) => {
         const decision = decideOutcome({ ...ended, isCancelRequested: true }, reported, random);
 
@@ -148,8 +148,8 @@ describe("decideOutcome", () => {
     );
   });
 
-  it("leads only where the table of transitions allows, and never forgets a failure", () => {
-    fc.assert(
+  it("leads only where the table of transitions allows, and never forgets a failure", async () => {
+    await fc.assert(
       fc.property(attempts, reports, chance, (ended, reported, random) => {
         const decision = decideOutcome(ended, reported, random);
         const states = { finish: [], reschedule: ["queued", "scheduled"] } as const;
@@ -163,8 +163,8 @@ describe("decideOutcome", () => {
     );
   });
 
-  it("ends every job after a bounded number of failures and losses", () => {
-    fc.assert(
+  it("ends every job after a bounded number of failures and losses", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.constantFrom("retry", "timed_out", "lost"), {
           minLength: 1_100,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { before, describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { SEED } from "../../../../test/seed.ts";
 import { aDatabase } from "../../../../test/database.ts";
@@ -221,7 +221,7 @@ describe("jobInsert of a batch", () => {
       minLength: 1,
       maxLength: 3,
     });
-    for (const batch of fc.sample(batches, { seed: SEED, numRuns: 60 })) {
+    for (const batch of await fc.sample(batches, { seed: SEED, numRuns: 60 })) {
       const jobs = batch.map(([extra, isLeased]) =>
         aNewJob(laneId, { extra, ...(isLeased && { workerId }) }),
       );

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { StartQueue } from "./start-queue.ts";
 
@@ -17,8 +17,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 
 describe("StartQueue", () => {
-  it("returns waiting members in the order in which they were added, whichever are removed between", () => {
-    fc.assert(
+  it("returns waiting members in the order in which they were added, whichever are removed between", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 5_000, size: "max" }), (steps) => {
         const waiting = new Set<number>();
         const line = new StartQueue<number>((member) => waiting.has(member));
