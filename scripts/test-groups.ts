@@ -22,8 +22,9 @@ const AREAS: Readonly<Record<string, string>> = {
 export const ISOLATED: readonly string[] = [
   // Sets TMPDIR.
   "packages/tasks/src/data-analysis.ci.test.ts",
-  // Registers module hooks.
+  // These register module hooks.
   "packages/tasks/src/load-tasks.ci.test.ts",
+  "test/statements/statements.ci.test.ts",
   // Registers a tracer.
   "test/chat/telemetry.ci.test.ts",
 ];

@@ -14,6 +14,7 @@ import { readSecretKeys } from "../src/engine/secrets/domain/sealed-secret.ts";
 import { anEngine } from "./an-engine.ts";
 import { INTERNALS, ODD_TEXTS, randomFrom } from "./any-value.ts";
 import { aDatabase } from "./database.ts";
+import type { OpenApiDocument, Operation, Schema } from "./openapi.ts";
 import { SEED } from "./seed.ts";
 import { suiteCleanup } from "./suite.ts";
 
@@ -21,27 +22,6 @@ const REQUESTS_PER_OPERATION = Number(process.env["BATON_TEST_REQUESTS"] ?? 8);
 
 /** Answers that wait for something are cut off. */
 const ANSWER_MS_MAX = 2_000;
-
-interface Schema {
-  readonly $ref?: string;
-  readonly type?: string | readonly string[];
-  readonly enum?: readonly unknown[];
-  readonly const?: unknown;
-  readonly anyOf?: readonly Schema[];
-  readonly oneOf?: readonly Schema[];
-  readonly items?: Schema;
-  readonly properties?: Readonly<Record<string, Schema>>;
-}
-interface Operation {
-  readonly parameters?: readonly { readonly in: string; readonly name: string; schema?: Schema }[];
-  readonly requestBody?: {
-    readonly content: Readonly<Record<string, { readonly schema?: Schema }>>;
-  };
-}
-interface Document {
-  readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
-  readonly components: { readonly schemas: Readonly<Record<string, Schema>> };
-}
 
 /** Values that have broken programs before. */
 const ODD: readonly unknown[] = [
@@ -63,7 +43,7 @@ describe(`REST with any input (BATON_TEST_SEED=${SEED})`, () => {
   const random = randomFrom(SEED);
   const known = [...KNOWN];
   let app: FastifyInstance;
-  let document: Document;
+  let document: OpenApiDocument;
   before(async () => {
     const keys = readSecretKeys("a".repeat(64)) ?? [];
     const engine = await anEngine(await aDatabase(cleanup), cleanup, {
@@ -82,7 +62,7 @@ describe(`REST with any input (BATON_TEST_SEED=${SEED})`, () => {
       version: "0.0.0",
     });
     cleanup.after(() => app.close());
-    document = (await app.inject("/api/v1/openapi.json")).json<Document>();
+    document = (await app.inject("/api/v1/openapi.json")).json<OpenApiDocument>();
   });
 
   const pick = <Item>(items: readonly Item[]): Item | undefined =>

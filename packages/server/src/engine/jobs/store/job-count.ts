@@ -135,10 +135,10 @@ function toKind({ kind, task, count, first_run_at, last_run_at }: StateRow): Job
   ];
 }
 
-/** The latest finished jobs of a table, with the columns that filters look at. */
+/** The latest finished jobs of a table. A filter may look at any column, and PostgreSQL leaves out the columns that none uses. */
 function latestOf(namespaceId: number, table: Statement, count: number): Statement {
   return sql`
-    (select id, state, lane_id, created_at, finished_at, tags, error, run_id, step
+    (select *
        from ${table} as job
       where ${isIndexedFor(namespaceId)}
       order by id desc

@@ -32,7 +32,8 @@ export function expireWork(
   const expire = (table: Expiry["table"], daysKept: number) => async () => {
     const expiry = { table, daysKept, keepsListed, day: await reviewOnce() };
     // Only jobs can have a shorter retention than the attempts and log lines.
-    if (daysKept < days) await inPages((page) => expiredTracesDelete(db, expiry, page));
+    if ((table === "job_ended" || table === "job_dead") && daysKept < days)
+      await inPages((page) => expiredTracesDelete(db, { ...expiry, table }, page));
     for (const name of await expiredPartitions(db, expiry)) await partitionRetire(db, expiry, name);
     await inPages((page) => expiredDelete(db, expiry, page));
   };

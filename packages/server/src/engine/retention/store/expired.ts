@@ -81,7 +81,7 @@ export async function expiredDelete(
  */
 export async function expiredTracesDelete(
   db: Db,
-  expiry: Expiry,
+  expiry: Expiry & { readonly table: "job_ended" | "job_dead" },
   { afterId, limit }: { readonly afterId: string; readonly limit: number },
 ): Promise<string | undefined> {
   const [table] = TABLES[expiry.table];
