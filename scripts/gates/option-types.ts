@@ -6,6 +6,7 @@ import { optionText } from "../../packages/server/src/base/option-text.ts";
 const HEAD = `// Code generated from jobs/option-table.ts by npm run gen. DO NOT EDIT.
 import type { WantedLabels } from "../jobs/option.ts";
 import type { Duration } from "../time/duration.ts";
+import type { Moment } from "../time/instant.ts";
 `;
 
 const groups = Object.values<Option>(JOB_OPTIONS).flatMap((option) =>
@@ -45,7 +46,7 @@ function typeOf(option: Option): string {
     case "name":
       return "string";
     case "instant":
-      return "Date | string";
+      return "Moment";
     case "tags":
       return "readonly string[]";
     case "labels":

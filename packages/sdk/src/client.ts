@@ -55,6 +55,7 @@ import type { Runs } from "./workflows/runs.ts";
 import type { Workflows } from "./workflows/workflows.ts";
 import type { Streams } from "./streams/streams.ts";
 import type { Homes } from "./access/homes.ts";
+import type { Moment } from "./time/instant.ts";
 
 export interface ClientOptions extends ConnectionOptions, Durations<"timeout" | "connectTimeout"> {
   /** Time limit of one call, including its retries. @default 30,000 */
@@ -289,7 +290,7 @@ export interface Client {
    */
   dismissRisk(
     kind: string,
-    options?: { readonly name?: string | undefined; readonly before?: Date | undefined },
+    options?: { readonly name?: string | undefined; readonly before?: Moment | undefined },
   ): Promise<void>;
   /** Hands the leadership to another server. @returns the new leader @throws BatonError no_other_server */
   stepDown(): Promise<ServerView>;

@@ -109,7 +109,7 @@ import {
   type OutboxHandle,
 } from "./outbox/transaction.ts";
 import { makeCalendars, makeSchedules } from "./schedules/schedules.ts";
-import { readOptions } from "./time/time-options.ts";
+import { readOptions, toDate } from "./time/time-options.ts";
 import { beginOutageWait } from "./transport/outage-wait.ts";
 import { CallGroups } from "./transport/call-groups.ts";
 import { checkMessage } from "./transport/check-message.ts";
@@ -565,8 +565,8 @@ export class BatonClient implements Client {
     options: Parameters<Client["dismissRisk"]>[1] = {},
   ): Promise<void> {
     refuseUnset(options, "");
-    const { name, before } = options;
-    await this.#ask(this.#services.holds.dismissRisk, { kind, name, before });
+    const before = toDate("option before", options.before);
+    await this.#ask(this.#services.holds.dismissRisk, { kind, name: options.name, before });
   }
 
   async diagnose(): Promise<Diagnosis> {

@@ -15,6 +15,8 @@ export { activityText, FUNCTION_STEP } from "./portable/run-text.ts";
 export { HIDDEN_IN_VALUE } from "./portable/hidden-characters.ts";
 export { stderrLogger, valueText } from "./base/logger.ts";
 export { optionNames } from "./base/option-names.ts";
+export { millisecondsOf } from "./time/duration.ts";
+export { fromTemporal } from "./time/temporal.ts";
 export { readOptions } from "./time/time-options.ts";
 export { backoffMs } from "./base/backoff.ts";
 export { retryDelayMs } from "./jobs/retry-delay.ts";

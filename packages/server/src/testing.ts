@@ -17,7 +17,8 @@ import {
   type Worker,
   type WorkerOptions,
 } from "@baton/sdk";
-import { DURATION_EXAMPLES, readDuration } from "@baton/sdk/time";
+import { fromTemporal, millisecondsOf } from "@baton/sdk/internal";
+import { DURATION_EXAMPLES } from "@baton/sdk/time";
 
 import { outputTo, relayOutput } from "./base/host/detached-output.ts";
 import { compileCacheDirectory } from "./cli/run/compile-cache.ts";
@@ -160,10 +161,10 @@ async function skip(
   time: Duration | number,
   awaitsAllJobs: boolean,
 ): Promise<void> {
-  const ms = typeof time === "string" ? readDuration(time) : time;
+  const ms = millisecondsOf(time);
   if (ms === undefined || !Number.isSafeInteger(ms) || ms < 0) {
     throw new RangeError(
-      `ms must be a whole number from 0 on, or a duration such as ${DURATION_EXAMPLES}, got ${time}`,
+      `ms must be a whole number from 0 on, or a duration such as ${DURATION_EXAMPLES}, got ${fromTemporal(time)}`,
     );
   }
   const stopped = { error: "the test server has stopped" };

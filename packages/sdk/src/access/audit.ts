@@ -3,6 +3,8 @@ import { toView, type View } from "../base/view.ts";
 import type { AuditFault, AuditRecord as WireRecord } from "../gen/baton/v1/access.ts";
 import { pagesOf } from "../transport/pages.ts";
 import type { Calls } from "../transport/services.ts";
+import type { Moment } from "../time/instant.ts";
+import { toDate } from "../time/time-options.ts";
 
 /** A call that changed something, or was refused. */
 export interface AuditEntry extends View<
@@ -16,8 +18,8 @@ export interface AuditFilter {
   readonly operation?: string | undefined;
   readonly object?: string | undefined;
   readonly namespace?: string | undefined;
-  readonly after?: Date | undefined;
-  readonly before?: Date | undefined;
+  readonly after?: Moment | undefined;
+  readonly before?: Moment | undefined;
 }
 
 export interface AuditPage {
@@ -45,7 +47,9 @@ export interface Audit {
 export function makeAudit({ services: { access }, ask }: Calls): Audit {
   return {
     list: async (filter = {}, { limit, cursor = "" } = {}) => {
-      const { caller = "", operation = "", object = "", namespace = "", after, before } = filter;
+      const { caller = "", operation = "", object = "", namespace = "" } = filter;
+      const after = toDate("filter.after", filter.after);
+      const before = toDate("filter.before", filter.before);
       const conditions = { caller, operation, object, namespace, after, before };
       const page = await ask(access.listAudit, { ...conditions, limit, cursor });
       return {

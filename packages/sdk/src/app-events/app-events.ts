@@ -26,6 +26,8 @@ import { asEmitted, encodeEvent, type EmitOptions, type EmittedAppEvent } from "
 import { EVENT, withFollowUpKeys } from "../jobs/follow-up-keys.ts";
 import { callingJob } from "../transport/outage-wait.ts";
 import { refuseUnset } from "../jobs/filter.ts";
+import type { Moment } from "../time/instant.ts";
+import { toDate } from "../time/time-options.ts";
 
 export interface AppEventDelivery extends View<wire.AppEventDelivery> {}
 
@@ -69,7 +71,7 @@ export interface AppEvents {
   delete(name: string, id: string): Promise<void>;
   /** Deletes the events that match all given conditions, except those that are still needed. `before` is the time of the emit. */
   deleteMany(
-    filter: { readonly name?: string; readonly tag?: string; readonly before?: Date },
+    filter: { readonly name?: string; readonly tag?: string; readonly before?: Moment },
     options?: { readonly isDryRun?: boolean | undefined },
   ): Promise<{ readonly deletedCount: number; readonly keptCount: number }>;
   subscriptions(): Promise<readonly AppSubscription[]>;
@@ -149,7 +151,11 @@ export function makeAppEvents({ services: { appEvents, parseJson }, ask }: Calls
       checkOptionNames(filter, ["name", "tag", "before"]);
       checkOptionNames(options, ["isDryRun"]);
       refuseUnset(filter);
-      const request = { ...filter, before: filter.before, isDryRun: options.isDryRun ?? false };
+      const request = {
+        ...filter,
+        before: toDate("filter.before", filter.before),
+        isDryRun: options.isDryRun ?? false,
+      };
       const sum = { deletedCount: 0, keptCount: 0 };
       for await (const page of pagesOf((cursor) =>
         ask(appEvents.deleteMany, { ...request, cursor }),

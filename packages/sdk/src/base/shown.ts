@@ -1,5 +1,6 @@
 import type { InspectOptions } from "node:util";
 
+import { isTemporal } from "../time/temporal.ts";
 import { inspect } from "./runtime.ts";
 
 const CHARACTERS_MAX = 100;
@@ -14,6 +15,8 @@ export function shown(value: unknown): string {
 export function inspected(value: unknown, options: InspectOptions = {}): string {
   try {
     if (value instanceof Date && Number.isNaN(value.getTime())) return "an invalid Date";
+    // `inspect` shows every value of `Temporal` as an empty object.
+    if (isTemporal(value)) return `${value[Symbol.toStringTag]} ${value.toString({})}`;
     // A function is shown by name only. `inspect` would list the static methods of a class, and Buffer has a hundred.
     if (typeof value === "function")
       return value.name ? `the function ${value.name}` : "a function";

@@ -9,7 +9,7 @@ import { shown } from "../base/shown.ts";
 import { trusted } from "../base/trusted.ts";
 import { warnOnce } from "../base/warn-once.ts";
 import type { TaskLog } from "../jobs/context.ts";
-import { durationHint, DURATION_EXAMPLES, readDuration } from "../time/duration.ts";
+import { durationHint, DURATION_EXAMPLES, millisecondsOf, readDuration } from "../time/duration.ts";
 import { readOptions } from "../time/time-options.ts";
 import { readValue } from "../values/large-integers.ts";
 import { instantly, type StepCode, type StepSpec } from "./core/step.ts";
@@ -27,6 +27,7 @@ import type {
   StepContext,
   WorkflowContext,
 } from "./workflow-context.ts";
+import { fromTemporal } from "../time/temporal.ts";
 
 type WaitOptions = Partial<FunctionWaitOptions<unknown>>;
 
@@ -211,16 +212,17 @@ function warnOfUnusedAttempts(workflow: string, step: string, maxAttempts = 1): 
 
 function waitOf(
   name: string,
-  until: unknown,
+  time: unknown,
 ): { readonly forMs: number } | { readonly until: string } {
+  const until = fromTemporal(time);
   if (until instanceof Date && !Number.isNaN(until.getTime()))
     return { until: until.toISOString() };
-  const ms = typeof until === "string" ? readDuration(until) : until;
-  if (typeof ms === "number" && Number.isFinite(ms)) return { forMs: Math.max(0, Math.ceil(ms)) };
+  const ms = millisecondsOf(until);
+  if (ms !== undefined && Number.isFinite(ms)) return { forMs: Math.max(0, Math.ceil(ms)) };
   const given: unknown = name;
   if (until === undefined && (typeof given !== "string" || readDuration(given) !== undefined))
     refuse(`sleep needs the name of the step first, as in ctx.sleep("pause", ${shown(given)})`);
-  const hint = typeof until === "string" ? durationHint(until) : "";
+  const hint = durationHint(until);
   return refuse(
     `sleep ${name} needs a duration such as ${DURATION_EXAMPLES}, milliseconds or a Date, got ${shown(until)}${hint}`,
   );

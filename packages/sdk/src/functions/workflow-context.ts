@@ -13,6 +13,7 @@ import type { TransactionSource } from "./step-transaction.ts";
 import type { OpenStream } from "../streams/stream.ts";
 import type { RunAddress, RunMessage, SentMessage } from "../workflows/run-address.ts";
 import type { ReportUsage } from "../jobs/limit-report.ts";
+import type { TemporalInstant } from "../time/temporal.ts";
 
 /**
  * Each method but `cleanup` and `patched` is a step: its result is recorded under its name, and the function gets that result whenever it is replayed.
@@ -53,7 +54,10 @@ export interface WorkflowContext<Input = never> extends Omittable<{
   readonly call: CallStep;
 
   /** Waits without a worker. @param until a duration, milliseconds, or an instant */
-  readonly sleep: (name: string, until: Duration | number | Date) => Promise<void>;
+  readonly sleep: (
+    name: string,
+    until: Duration | number | Date | TemporalInstant,
+  ) => Promise<void>;
 
   /**
    * Waits for the next signal of this name, which may have been sent earlier, and returns its payload. Without `onTimeout`, a timeout fails

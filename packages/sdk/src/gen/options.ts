@@ -1,6 +1,7 @@
 // Code generated from jobs/option-table.ts by npm run gen. DO NOT EDIT.
 import type { WantedLabels } from "../jobs/option.ts";
 import type { Duration } from "../time/duration.ts";
+import type { Moment } from "../time/instant.ts";
 
 /** How long to wait before the next attempt. */
 export interface RetryPolicy {
@@ -42,7 +43,7 @@ export interface JobOptions {
   /** Delay until the earliest start. Takes 0 ms to 3650 d. */
   readonly delay?: Duration | undefined;
   /** Earliest start. Not together with delayMs. Takes a time with an offset, such as 2026-11-22T14:00:00Z. */
-  readonly runAt?: Date | string | undefined;
+  readonly runAt?: Moment | undefined;
   /** Failed attempts until the job is dead. Takes 1 to 1000. Default: 10. */
   readonly maxAttempts?: number | undefined;
   /** How long to wait before the next attempt. */
@@ -124,7 +125,7 @@ export interface RunOptions {
   /** Delay of the first steps and the timeout. The run counts for its limit at once. Takes 0 ms to 3650 d. */
   readonly delay?: Duration | undefined;
   /** When the first steps and the timeout start. Not together with delayMs. Takes a time with an offset, such as 2026-11-22T14:00:00Z. */
-  readonly runAt?: Date | string | undefined;
+  readonly runAt?: Moment | undefined;
   /** Calls with one key become one job or run, with the input and options of the last call. Not together with delayMs or runAt. */
   readonly debounce?: Debounce | undefined;
   /** If an unfinished run of the workflow has this key, that run is returned. Messages can be addressed to it. Not together with debounce. Takes 1 to 255 characters. */

@@ -4,7 +4,8 @@
  */
 import { brand } from "../base/brand.ts";
 import { DELAY_MS_MAX } from "../base/limits.ts";
-import { readDuration, type Duration } from "../time/duration.ts";
+import { millisecondsOf, type Duration } from "../time/duration.ts";
+import { fromTemporal } from "../time/temporal.ts";
 
 /** Marks control errors, so that another copy of this package recognises them too. */
 const CONTROL: unique symbol = Symbol.for("@baton/sdk control error");
@@ -203,14 +204,14 @@ function isControlError(thrown: unknown): thrown is { readonly [CONTROL]: Contro
 }
 
 function msOf(delay: number | Duration): number {
-  return typeof delay === "string" ? (readDuration(delay) ?? Number.NaN) : delay;
+  return millisecondsOf(delay) ?? Number.NaN;
 }
 
 function checkedDelay(name: string, delay: number | Duration): number {
   const delayMs = msOf(delay);
   if (!Number.isFinite(delayMs) || delayMs < 0 || delayMs > DELAY_MS_MAX) {
     throw new RangeError(
-      `${name} needs a delay of 0 to ${DELAY_MS_MAX} milliseconds, got ${String(delay)}`,
+      `${name} needs a delay of 0 to ${DELAY_MS_MAX} milliseconds, got ${fromTemporal(delay)}`,
     );
   }
   return Math.ceil(delayMs);

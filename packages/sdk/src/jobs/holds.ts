@@ -5,6 +5,8 @@ import type * as wire from "../gen/baton/v1/hold.ts";
 import type { Calls } from "../transport/services.ts";
 import { toHold } from "./from-wire.ts";
 import type { Hold } from "./views.ts";
+import type { Moment } from "../time/instant.ts";
+import { toDate } from "../time/time-options.ts";
 
 /** What can be paused. */
 export type PausableKind =
@@ -23,7 +25,7 @@ export interface Pause extends View<wire.Pause, "reason"> {}
 export interface PauseOptions {
   readonly reason?: string | undefined;
   /** When it resumes by itself. Not for runs. */
-  readonly until?: Date | undefined;
+  readonly until?: Moment | undefined;
   /** Only for a worker: it ends when it has finished what it runs. @default false */
   readonly thenStops?: boolean | undefined;
 }
@@ -56,7 +58,8 @@ export function makeHolds({ services: { holds }, ask }: Calls): Holds {
     list: async () => (await ask(holds.list, {})).pauses.map(toPause),
     pause: async (kind, name, options = {}) => {
       checkOptionNames(options, ["reason", "until", "thenStops"], ["kind", "name", "by", "at"]);
-      const { reason = "", until, thenStops = false } = options;
+      const { reason = "", thenStops = false } = options;
+      const until = toDate("option until", options.until);
       return toPause(await ask(holds.pause, { kind, name, reason, until, thenStops }));
     },
     resume: async (kind, name) => void (await ask(holds.resume, { kind, name })),

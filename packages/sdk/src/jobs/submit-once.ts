@@ -87,7 +87,7 @@ export async function submitOnce<Request, Response, Receipt>(
   }
 }
 
-/** A UUIDv7 (RFC 9562 §5.7): ids in time order keep the server's index inserts on a few pages. */
+/** A UUIDv7 (RFC 9562 §5.7): ids in time order keep the server's index inserts on a few pages. Deno lacks `randomUUIDv7`. */
 function newRequestId(nowMs: number): string {
   const time = nowMs.toString(16).padStart(12, "0");
   return `${time.slice(0, 8)}-${time.slice(8)}-7${randomUUID().slice(15)}`;

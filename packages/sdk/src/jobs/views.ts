@@ -5,6 +5,8 @@ import type { RowsAt } from "./option-table.ts";
 import type { View } from "../base/view.ts";
 import type * as wire from "../wire.ts";
 import type { TaskLimit } from "./task-limit.ts";
+import type { Moment } from "../time/instant.ts";
+import type { Duration } from "../time/duration.ts";
 
 /** `succeeded`, `dead` and `cancelled` are final; a dead job can be redriven. */
 export type JobState =
@@ -69,8 +71,8 @@ export interface JobFilter {
   readonly task?: string | undefined;
   readonly tag?: string | undefined;
   /** As text, these four bounds are RFC 3339, a date (midnight UTC), or an age such as `15m`. */
-  readonly createdAfter?: Date | string | undefined;
-  readonly createdBefore?: Date | string | undefined;
+  readonly createdAfter?: Moment | Duration | undefined;
+  readonly createdBefore?: Moment | Duration | undefined;
   /** Any of these, 1 to 10,000. */
   readonly jobIds?: readonly string[] | undefined;
   /** Code of the latest error, or the fingerprint of an error group. */
@@ -80,8 +82,8 @@ export interface JobFilter {
   /** Only jobs with an attempt on a worker of this application version. */
   readonly version?: string | undefined;
   /** The two bounds of the finish time match only finished jobs. */
-  readonly finishedAfter?: Date | string | undefined;
-  readonly finishedBefore?: Date | string | undefined;
+  readonly finishedAfter?: Moment | Duration | undefined;
+  readonly finishedBefore?: Moment | Duration | undefined;
 }
 
 /** Jobs by state. */

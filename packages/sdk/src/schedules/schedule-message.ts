@@ -29,6 +29,8 @@ import {
   type TaskSchedule,
 } from "./schedule-options.ts";
 import type { Calendar, PlannedTick, Schedule, Tick } from "./schedule-views.ts";
+import { fromTemporal } from "../time/temporal.ts";
+import type { Duration } from "../time/duration.ts";
 
 const JOB_ROWS = optionsAt("schedule");
 
@@ -70,7 +72,7 @@ export async function toWireSchedule(request: ScheduleRequest): Promise<WireSpec
 export function toWireRule(given: ScheduleRule): WireRule {
   const rule = readDurations(given, ["spreadMs"]);
   const { custom, calendars, clockChange } = rule;
-  const every = intervalOf(rule.every);
+  const every = intervalOf(fromTemporal(rule.every));
   return {
     cron: listOf("cron", rule.cron).map(String),
     dialect: rule.dialect ?? "",
@@ -98,7 +100,9 @@ export function toWireRule(given: ScheduleRule): WireRule {
   };
 }
 
-function intervalOf(every: ScheduleRule["every"]): Exclude<ScheduleRule["every"], string> {
+type Interval = Exclude<ScheduleRule["every"], Duration>;
+
+function intervalOf(every: Interval | string): Interval {
   if (typeof every !== "string") {
     const interval = every && readDurations(every, ["intervalMs"]);
     // The encoder would fail without `intervalMs`, and a worker would take that for an outage and reconnect for ever.
@@ -207,10 +211,10 @@ function nameOf(task: Task | string): string {
 function listOf(
   option: string,
   value: Instant | readonly Instant[] | undefined,
-): readonly Instant[] {
+): readonly (Date | string)[] {
   if (value === undefined) return [];
-  if (typeof value === "string" || value instanceof Date) return [value];
-  if (isList(value)) return value;
+  const items = [value].flat().map(fromTemporal);
+  if (items.every((item) => typeof item === "string" || item instanceof Date)) return items;
   throw new BatonError(
     "invalid_argument",
     `${option} must be a string or an array of strings, got ${shown(value)}`,
@@ -218,13 +222,8 @@ function listOf(
   );
 }
 
-function isList(value: unknown): value is readonly Instant[] {
-  return (
-    Array.isArray(value) && value.every((item) => typeof item === "string" || item instanceof Date)
-  );
-}
-
-function instantText(option: string, instant: Instant | undefined): string {
+function instantText(option: string, given: Instant | undefined): string {
+  const instant = fromTemporal(given);
   if (instant === undefined) return "";
   if (typeof instant === "string") return instant;
   if (instant instanceof Date && !Number.isNaN(instant.getTime())) return instant.toISOString();

@@ -5,9 +5,11 @@ import type { OptionsAt } from "../jobs/enqueue-options.ts";
 import { optionsAt } from "../jobs/option-table.ts";
 import type { Duration, Durations } from "../time/duration.ts";
 import { readOptions } from "../time/time-options.ts";
+import type { Moment } from "../time/instant.ts";
+import type { TemporalLocal } from "../time/temporal.ts";
 
-/** An instant: a `Date`, or RFC 3339 text. Without an offset, it is a local time in the `timeZone` of its rule. */
-export type Instant = Date | string;
+/** An instant: a `Date`, RFC 3339 text or a value of `Temporal`. Without an offset, it is a local time in the `timeZone` of its rule. */
+export type Instant = Moment | TemporalLocal;
 
 /** When a schedule ticks. Exactly one of `cron`, `every`, `at` and `custom` is given. */
 export interface ScheduleRule extends Durations<"spread"> {

@@ -23,6 +23,8 @@ import type {
   Tick,
 } from "./schedule-views.ts";
 import { refuseUnset } from "../jobs/filter.ts";
+import type { Moment } from "../time/instant.ts";
+import { toDate } from "../time/time-options.ts";
 
 export interface ScheduleFilter {
   readonly namePrefix?: string | undefined;
@@ -57,7 +59,7 @@ export interface Schedules {
   /** Stops a schedule from starting jobs. Running jobs continue. @throws BatonError schedule_not_found */
   pause(
     name: string,
-    options?: { readonly reason?: string | undefined; readonly until?: Date | undefined },
+    options?: { readonly reason?: string | undefined; readonly until?: Moment | undefined },
   ): Promise<Schedule>;
   /** Ends a pause. Ticks that were due during the pause are skipped. @throws BatonError schedule_not_found */
   resume(name: string): Promise<Schedule>;
@@ -72,8 +74,8 @@ export interface Schedules {
   backfill(
     name: string,
     range: {
-      readonly from: Date;
-      readonly to: Date;
+      readonly from: Moment;
+      readonly to: Moment;
       readonly isConfirmed?: boolean | undefined;
       readonly isRepeat?: boolean | undefined;
     },
@@ -89,23 +91,23 @@ export interface Schedules {
    */
   replayMissed(
     name: string,
-    range?: { readonly from?: Date | undefined; readonly to?: Date | undefined },
+    range?: { readonly from?: Moment | undefined; readonly to?: Moment | undefined },
   ): Promise<{ readonly tickCount: number }>;
   /** Gives up the ticks that a schedule has missed while it was inactive. @throws BatonError schedule_not_found */
   dismissMissed(
     name: string,
-    range?: { readonly from?: Date | undefined; readonly to?: Date | undefined },
+    range?: { readonly from?: Moment | undefined; readonly to?: Moment | undefined },
   ): Promise<{ readonly tickCount: number }>;
   /** The next ticks of a schedule, or of a rule that no schedule has yet. @throws BatonError schedule_not_found */
   preview(
     of: string | ScheduleRule,
-    options?: { readonly from?: Date | undefined; readonly limit?: number | undefined },
+    options?: { readonly from?: Moment | undefined; readonly limit?: number | undefined },
   ): Promise<SchedulePreview>;
   /** The ticks that a new rule would remove, add and keep. @throws BatonError schedule_not_found */
   plan(
     name: string,
     rule: ScheduleRule,
-    range?: { readonly from?: Date | undefined; readonly to?: Date | undefined },
+    range?: { readonly from?: Moment | undefined; readonly to?: Moment | undefined },
   ): Promise<SchedulePlan>;
   /** What became of its ticks, newest first. @throws BatonError schedule_not_found */
   ticks(name: string): AsyncIterable<Tick>;
@@ -146,23 +148,27 @@ export function makeSchedules({
       await once(schedules.delete, { name });
     },
     pause: async (name, { reason = "", until } = {}) =>
-      toView(await ask(schedules.pause, { name, reason, until })),
+      toView(await ask(schedules.pause, { name, reason, until: toDate("until", until) })),
     resume: async (name) => toView(await ask(schedules.resume, { name })),
     run: async (name) => job((await once(schedules.run, { name })).jobId),
     backfill: async (name, { from, to, isConfirmed = false, isRepeat = false }) =>
-      once(schedules.backfill, { name, from, to, isConfirmed, isRepeat }),
+      once(schedules.backfill, { name, ...toRange({ from, to }), isConfirmed, isRepeat }),
     replayMissed: async (name, range = {}) => {
       refuseUnset(range, "");
-      return ask(schedules.replayMissed, { name, from: range.from, to: range.to });
+      return ask(schedules.replayMissed, { name, ...toRange(range) });
     },
     dismissMissed: async (name, range = {}) => {
       refuseUnset(range, "");
-      return ask(schedules.dismissMissed, { name, from: range.from, to: range.to });
+      return ask(schedules.dismissMissed, { name, ...toRange(range) });
     },
     preview: async (of, { from, limit } = {}) => {
       const subject =
         typeof of === "string" ? { name: of, rule: undefined } : { name: "", rule: toWireRule(of) };
-      const preview = await ask(schedules.preview, { ...subject, from, limit });
+      const preview = await ask(schedules.preview, {
+        ...subject,
+        from: toDate("from", from),
+        limit,
+      });
       return {
         summary: preview.summary,
         timeZone: preview.timeZone,
@@ -173,8 +179,8 @@ export function makeSchedules({
         })),
       };
     },
-    plan: async (name, rule, { from, to } = {}) => {
-      const plan = await ask(schedules.plan, { name, rule: toWireRule(rule), from, to });
+    plan: async (name, rule, range = {}) => {
+      const plan = await ask(schedules.plan, { name, rule: toWireRule(rule), ...toRange(range) });
       return {
         summary: plan.summary,
         removed: plan.removed.map(toPlannedTick),
@@ -188,6 +194,13 @@ export function makeSchedules({
       for await (const page of pages) yield* page.ticks.map(toTick);
     },
   };
+}
+
+function toRange({
+  from,
+  to,
+}: Partial<Record<"from" | "to", Moment | undefined>>): Record<"from" | "to", Date | undefined> {
+  return { from: toDate("from", from), to: toDate("to", to) };
 }
 
 export function makeCalendars({ services: { calendars }, ask, once }: Calls): Calendars {

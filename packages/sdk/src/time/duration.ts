@@ -1,8 +1,9 @@
 /** The one parser of durations, for the SDK, the CLI, REST, settings and files. */
 import { shown } from "../base/shown.ts";
+import { fromTemporal, type TemporalDuration } from "./temporal.ts";
 
-/** Numbers with units: `90s`, `1h30m`, `5 min`, `1w`, or ISO 8601 such as `PT5M`. A day has 24 hours. */
-export type Duration = string;
+/** Numbers with units: `90s`, `1h30m`, `5 min`, `1w`, or ISO 8601 such as `PT5M`; or a `Temporal.Duration`. A day has 24 hours. */
+export type Duration = string | TemporalDuration;
 
 /** For each `…Ms` option, the same option as a {@link Duration}: `delay: "5m"` beside `delayMs`. */
 export type Durations<Name extends string> = { readonly [Key in Name]?: Duration | undefined };
@@ -45,14 +46,23 @@ export function readDuration(given: string): number | undefined {
   return length > 0 && length === text.length ? whole : undefined;
 }
 
-/** The same, and digits alone as milliseconds: for the command line and settings, where everything is text. */
+/** The milliseconds of a {@link Duration}, or a number as it is. @returns undefined for anything else */
+export function millisecondsOf(given: unknown): number | undefined {
+  const value = fromTemporal(given);
+  if (typeof value === "number") return value;
+  return typeof value === "string" ? readDuration(value) : undefined;
+}
+
+/** Reads a duration, or digits alone as milliseconds: for the command line and settings, where everything is text. */
 export function readMilliseconds(text: string): number | undefined {
   const ms = /^\s*\d+\s*$/.test(text) ? Number(text) : readDuration(text);
   return Number.isSafeInteger(ms) ? ms : undefined;
 }
 
-/** Why a text is no duration, for the end of a message. */
-export function durationHint(text: string): string {
+/** Why a value is no duration, for the end of a message. */
+export function durationHint(given: unknown): string {
+  const text = fromTemporal(given);
+  if (typeof text !== "string") return "";
   const start = text.slice(0, CHARACTERS_MAX).trim();
   if (start.startsWith("-")) return ", which is negative";
   if (/^[\d.]+$/.test(start)) return ", which has no unit";
@@ -79,9 +89,11 @@ export function withMilliseconds<Fields extends object>(
   onProblem: (problem: DurationProblem) => void,
 ): Fields {
   let copy: Fields | undefined;
-  for (const [field, value] of Object.entries(fields)) {
+  for (const [field, given] of Object.entries(fields)) {
     const isKnown = names.includes(field);
-    if (isKnown && (typeof value !== "string" || !field.endsWith("Ms"))) continue;
+    if (isKnown && !field.endsWith("Ms")) continue;
+    const value: unknown = fromTemporal(given);
+    if (isKnown && typeof value !== "string") continue;
     const msName = isKnown ? field : `${field}Ms`;
     if (!names.includes(msName)) continue;
     const ms = typeof value === "string" ? readDuration(value) : value === 0 ? 0 : undefined;
@@ -93,12 +105,10 @@ export function withMilliseconds<Fields extends object>(
       onProblem({ field, problem: `and ${msName} are the same option; give only one` });
     } else if (ms === undefined) {
       const hint =
-        typeof value === "number"
-          ? `; for milliseconds, use ${msName}`
-          : durationHint(typeof value === "string" ? value : "");
+        typeof value === "number" ? `; for milliseconds, use ${msName}` : durationHint(value);
       onProblem({
         field,
-        problem: `must be a duration such as ${DURATION_EXAMPLES}, got ${shown(value)}${hint}`,
+        problem: `must be a duration such as ${DURATION_EXAMPLES}, got ${shown(given)}${hint}`,
       });
     } else Reflect.set(copy, msName, ms);
   }

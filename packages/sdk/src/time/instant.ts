@@ -1,5 +1,9 @@
 /** The one parser of instants, for the SDK, the CLI, REST and files. */
 import { readDuration } from "./duration.ts";
+import type { TemporalInstant } from "./temporal.ts";
+
+/** A `Date`, RFC 3339 text, a `Temporal.Instant` or a `Temporal.ZonedDateTime`. */
+export type Moment = Date | string | TemporalInstant;
 
 export type ReadInstant =
   | { readonly kind: "instant"; readonly ms: number }
@@ -18,7 +22,9 @@ export const INSTANT_EXAMPLES = "2026-11-22T14:00:00Z or 2026-11-22T15:00:00+01:
 const CHARACTERS_MAX = 100;
 const TIME = String.raw`(?<hour>\d\d):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?`;
 const OFFSET = String.raw`(?<utc>Z|UTC|GMT)|(?:UTC|GMT)?(?<sign>[-+])(?<offsetHour>\d\d)(?::?(?<offsetMinute>\d\d))?`;
-const END = String.raw`(?:[T ]${TIME}(?: ?(?:${OFFSET})(?: \([^()]*\))?)?)?$`;
+/** What may follow an offset: the zone's name as `Date` writes it, or as RFC 9557 and `Temporal` do. The offset alone fixes the instant. */
+const ZONE = String.raw` \([^()]*\)|(?:\[[^[\]]+\])+`;
+const END = String.raw`(?:[T ]${TIME}(?: ?(?:${OFFSET})(?:${ZONE})?)?)?$`;
 const FORMS = [
   // RFC 3339, and what SQL, Python and Java write.
   String.raw`^(?<year>\d{4})-(?<month>\d\d)-(?<day>\d\d)${END}`,

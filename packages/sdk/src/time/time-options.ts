@@ -2,8 +2,9 @@
 import { BatonError } from "../base/errors.ts";
 import { checkOptionNames } from "../base/option-names.ts";
 import { shown } from "../base/shown.ts";
-import { withMilliseconds, type DurationProblem } from "./duration.ts";
-import { INSTANT_EXAMPLES, readInstant, type ReadInstant } from "./instant.ts";
+import { withMilliseconds, type Duration, type DurationProblem } from "./duration.ts";
+import { INSTANT_EXAMPLES, readInstant, type Moment, type ReadInstant } from "./instant.ts";
+import { fromTemporal } from "./temporal.ts";
 
 /**
  * Checks the names of options, and gives each duration as whole milliseconds under its `…Ms` name.
@@ -38,12 +39,13 @@ function refuse({ field, problem }: DurationProblem): never {
   throw new BatonError("invalid_argument", `option ${field} ${problem}`, { option: field });
 }
 
-/** A new `Date` for an instant that may be text: callers may change theirs before it is sent. @throws BatonError invalid_argument */
+/** A new `Date` for an instant in any form: callers may change theirs before it is sent. @throws BatonError invalid_argument */
 export function toDate(
   option: string,
-  value: Date | string | undefined,
+  given: Moment | Duration | undefined,
   read: (text: string) => ReadInstant = readInstant,
 ): Date | undefined {
+  const value = fromTemporal(given);
   if (value instanceof Date) return new Date(value);
   if (typeof value !== "string") return value;
   const instant = read(value);

@@ -8,6 +8,7 @@ import { readInstant } from "../time/instant.ts";
 import { readOptions } from "../time/time-options.ts";
 import type { Clock } from "./clock.ts";
 import type { WorkerRunOptions } from "./worker.ts";
+import { fromTemporal } from "../time/temporal.ts";
 
 /** The worker drains this long before its deadline. All attempts have timed out by then. */
 const DRAIN_MS = 2_000;
@@ -95,7 +96,8 @@ export class Lifetime {
   }
 }
 
-function msUntil(until: unknown): number {
+function msUntil(given: unknown): number {
+  const until = fromTemporal(given);
   let ms = until instanceof Date ? until.getTime() - Date.now() : NaN;
   if (typeof until === "string") {
     const instant = readInstant(until);

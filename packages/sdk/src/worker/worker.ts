@@ -1,4 +1,5 @@
-import type { Durations } from "../time/duration.ts";
+import type { Duration, Durations } from "../time/duration.ts";
+import type { Moment } from "../time/instant.ts";
 
 /**
  * idle: not started. connecting: never welcomed yet. active: takes jobs. detached: without contact, keeps its jobs and
@@ -13,7 +14,7 @@ export interface WorkerRunOptions extends Durations<"idle"> {
    *
    * @default never
    */
-  readonly until?: Date | string | undefined;
+  readonly until?: Moment | Duration | undefined;
   /** It drains after this long without a job, at least 1,000. @default never */
   readonly idleMs?: number | undefined;
 }

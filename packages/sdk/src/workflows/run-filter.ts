@@ -2,6 +2,8 @@
 import type * as wire from "../gen/baton/v1/workflow.ts";
 import { toWireFilter } from "../jobs/filter.ts";
 import type { RunActivity, RunState } from "./workflow-views.ts";
+import type { Moment } from "../time/instant.ts";
+import type { Duration } from "../time/duration.ts";
 
 /** All given conditions must match. In a read, an empty filter matches every run. */
 export interface RunFilter {
@@ -21,10 +23,10 @@ export interface RunFilter {
   readonly hideRepaired?: boolean | undefined;
   /** Unfinished runs that are pinned to this code version. */
   readonly pinnedVersion?: string | undefined;
-  readonly createdAfter?: Date | string | undefined;
-  readonly createdBefore?: Date | string | undefined;
-  readonly finishedAfter?: Date | string | undefined;
-  readonly finishedBefore?: Date | string | undefined;
+  readonly createdAfter?: Moment | Duration | undefined;
+  readonly createdBefore?: Moment | Duration | undefined;
+  readonly finishedAfter?: Moment | Duration | undefined;
+  readonly finishedBefore?: Moment | Duration | undefined;
 }
 
 export function toWireRunFilter(filter: RunFilter): wire.RunFilter {

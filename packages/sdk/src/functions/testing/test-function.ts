@@ -15,7 +15,7 @@ import { parseTrusted } from "../../jobs/from-wire.ts";
 import type { Task } from "../../jobs/task.ts";
 import { LOST_RESULTS, stepsNotRun, unresolvedSteps } from "../../portable/step-effects.ts";
 import { MemoryStreams } from "../../streams/memory-streams.ts";
-import { DURATION_EXAMPLES, readDuration, type Duration } from "../../time/duration.ts";
+import { DURATION_EXAMPLES, millisecondsOf, type Duration } from "../../time/duration.ts";
 import { readValue } from "../../values/large-integers.ts";
 import { classifyOutcome } from "../../worker/classify-outcome.ts";
 import type { Settlement } from "../../worker/execute.ts";
@@ -31,6 +31,7 @@ import { matchesEvent } from "./match-event.ts";
 import { MemoryHistory } from "./memory-history.ts";
 import type { TestFunctionOptions, TestRun, TestStep } from "./test-run.ts";
 import { checkRunMessage, type RunMessage } from "../../workflows/run-address.ts";
+import { toDate } from "../../time/time-options.ts";
 
 const OPTION_NAMES = optionNames<TestFunctionOptions>({
   calls: true,
@@ -99,7 +100,7 @@ class MemoryRun implements TestRun<never> {
   #commands: Promise<unknown> = Promise.resolve();
 
   constructor(workflow: Workflow, input: string, options: TestFunctionOptions) {
-    const nowMs = options.now?.getTime() ?? Date.now();
+    const nowMs = toDate("option now", options.now)?.getTime() ?? Date.now();
     [this.#code, this.#value, this.#options] = [functionOf(workflow), input, options];
     [this.#deployed, this.#isPinned] = [this.#code, workflow.pin === true];
     this.#server = new MemoryHistory(nowMs, (...call) => this.#call(...call));
@@ -210,7 +211,7 @@ class MemoryRun implements TestRun<never> {
   }
 
   async skipTime(duration: Duration | number): Promise<void> {
-    const ms = typeof duration === "string" ? readDuration(duration) : duration;
+    const ms = millisecondsOf(duration);
     if (ms === undefined || !Number.isFinite(ms) || ms < 0)
       throw invalid(
         `skipTime needs a duration such as ${DURATION_EXAMPLES}, or milliseconds, got ${shown(duration)}`,

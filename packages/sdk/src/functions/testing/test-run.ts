@@ -5,6 +5,7 @@ import type { Workflow } from "../../workflows/typed-workflow.ts";
 import type { StepContext } from "../workflow-context.ts";
 import type { TestChunks } from "../../streams/memory-streams.ts";
 import type { RunMessage } from "../../workflows/run-address.ts";
+import type { Moment } from "../../time/instant.ts";
 
 export interface TestFunctionOptions {
   /** Mocks of tasks and workflows, by their names. One that throws fails its call, without further attempts. */
@@ -18,7 +19,7 @@ export interface TestFunctionOptions {
   /** The worker's `fatal` option. The `fatal` option of a called task applies to its mock in any case. */
   readonly fatal?: FatalErrors | undefined;
   /** When the run starts. @default the current time */
-  readonly now?: Date | undefined;
+  readonly now?: Moment | undefined;
 }
 
 export interface TestStep {

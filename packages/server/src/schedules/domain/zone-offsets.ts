@@ -1,11 +1,13 @@
 /**
- * Offsets of time zones from UTC, read from `Intl` once and kept as spans of constant offset: a formatter takes 2 µs for each
- * question, a span a few nanoseconds.
+ * Offsets of time zones from UTC, read from `Temporal` once and kept as spans of constant offset. A rule asks for an offset many
+ * times for each tick, and a span answers without allocating anything.
  *
  * Spans are found in blocks of about a year, when a rule first looks at them. A zone that does not change its clocks has spans
  * too: they end far from any change, and their neighbours have the same offset.
  */
 import assert from "node:assert/strict";
+
+import { ianaRules, systemVRules, type ZoneRules } from "./zone-rules.ts";
 
 /** Seconds from `start` to before `end` with one offset from UTC. All in seconds. */
 export interface OffsetSpan {
@@ -25,8 +27,6 @@ interface ClockChange {
 }
 
 const BLOCK_SECONDS = 2 ** 25;
-/** 6 days. From 2000 on, no zone went back to an earlier offset within less than 6.9. */
-const STEP_SECONDS = BLOCK_SECONDS / 64;
 
 const zones = new Map<string, ZoneOffsets>();
 
@@ -50,13 +50,15 @@ export function loadTimeZones(): void {
 }
 
 export class ZoneOffsets {
-  readonly #timeZone: string;
+  readonly #rules: ZoneRules;
   readonly #changes = new Map<number, readonly ClockChange[]>();
   readonly #spans = new Map<number, readonly OffsetSpan[]>();
   #latest: OffsetSpan;
 
   constructor(timeZone: string) {
-    this.#timeZone = timeZone;
+    // `Intl` also knows names such as JST and US/Pacific-New, which stored schedules may have, and which `Temporal` refuses.
+    const known = new Intl.DateTimeFormat("en-US", { timeZone }).resolvedOptions().timeZone;
+    this.#rules = systemVRules(known) ?? ianaRules(known);
     this.#latest =
       timeZone === "UTC"
         ? { start: -Infinity, end: Infinity, offset: 0, before: 0, after: 0 }
@@ -94,7 +96,7 @@ export class ZoneOffsets {
     }
     const end = (block + 1.5) * BLOCK_SECONDS;
     if (start < (block + 1) * BLOCK_SECONDS) {
-      const offset = last?.after ?? readOffset(formatterOf(this.#timeZone), start);
+      const offset = last?.after ?? this.#rules.offsetAt(start);
       spans.push({ start, end, offset, before: last?.before ?? offset, after: offset });
     }
     return spans;
@@ -103,7 +105,7 @@ export class ZoneOffsets {
   #findChanges(block: number): readonly ClockChange[] {
     let changes = this.#changes.get(block);
     if (changes === undefined) {
-      changes = findChanges(formatterOf(this.#timeZone), block * BLOCK_SECONDS);
+      changes = findChanges(this.#rules, block * BLOCK_SECONDS);
       this.#changes.set(block, changes);
     }
     return changes;
@@ -111,50 +113,10 @@ export class ZoneOffsets {
 }
 
 /** The clock changes of a block, after its first second and up to the first of the next. */
-function findChanges(formatter: Intl.DateTimeFormat, start: number): readonly ClockChange[] {
+function findChanges(rules: ZoneRules, start: number): readonly ClockChange[] {
   const changes: ClockChange[] = [];
-  let before = readOffset(formatter, start);
-  for (let end = start + STEP_SECONDS; end <= start + BLOCK_SECONDS; end += STEP_SECONDS) {
-    const after = readOffset(formatter, end);
-    if (after !== before) {
-      changes.push({ second: findChange(formatter, end - STEP_SECONDS, end), before, after });
-    }
-    before = after;
-  }
+  let second = rules.changeAfter(start);
+  for (; second <= start + BLOCK_SECONDS; second = rules.changeAfter(second))
+    changes.push({ second, before: rules.offsetAt(second - 1), after: rules.offsetAt(second) });
   return changes;
-}
-
-/** The first second with the offset of `end`. */
-function findChange(formatter: Intl.DateTimeFormat, start: number, end: number): number {
-  const offset = readOffset(formatter, end);
-  let low = start;
-  let high = end;
-  while (high - low > 1) {
-    const middle = Math.floor((low + high) / 2);
-    if (readOffset(formatter, middle) === offset) high = middle;
-    else low = middle;
-  }
-  return high;
-}
-
-// A formatter takes 0.3 ms to make and much memory to keep; one search asks for the same zone again and again.
-let latestFormatter: { timeZone: string; formatter: Intl.DateTimeFormat } | undefined;
-
-function formatterOf(timeZone: string): Intl.DateTimeFormat {
-  if (latestFormatter?.timeZone !== timeZone) {
-    const formatter = new Intl.DateTimeFormat("en-US", { timeZone, timeZoneName: "longOffset" });
-    latestFormatter = { timeZone, formatter };
-  }
-  return latestFormatter.formatter;
-}
-
-const OFFSET = /GMT(?:([+-])(\d\d):(\d\d)(?::(\d\d))?)?$/;
-
-function readOffset(formatter: Intl.DateTimeFormat, second: number): number {
-  const text = formatter.format(second * 1_000);
-  const match = OFFSET.exec(text);
-  assert(match !== null, text);
-  const [, sign, hours = 0, minutes = 0, seconds = 0] = match;
-  const offset = Number(hours) * 3_600 + Number(minutes) * 60 + Number(seconds);
-  return sign === "-" ? -offset : offset;
 }
