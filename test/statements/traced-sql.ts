@@ -8,7 +8,7 @@ import {
   type Statement,
 } from "../../packages/server/src/db/sql.ts";
 
-export * from "../../packages/server/src/db/sql.ts";
+export { joined, queryViews, readableJson, Statement } from "../../packages/server/src/db/sql.ts";
 
 /** JavaScript passes the same array of strings at each evaluation of a template. */
 const places = new Map<unknown, string>();

@@ -106,7 +106,7 @@ class Order {
 
   async #tree(id: string): Promise<readonly Run[]> {
     const run = await this.#insist(() => this.#options.client.runs.get(id));
-    if (run.pause !== undefined) await this.#acceptBypassed(id, run.pause.reason);
+    if (run.pause !== undefined) await this.#acceptBypassed(id, run.pause.reason ?? "");
     const children = run.steps.flatMap(({ childId }) => (childId ? this.#tree(childId) : []));
     return [run, ...(await Promise.all(children)).flat()];
   }
@@ -118,7 +118,8 @@ class Order {
   async #acceptBypassed(id: string, reason: string): Promise<void> {
     const { client, failures } = this.#options;
     const [, step, repairCount] = /--happened '?([^']+)'? --repair-count (\d+)$/.exec(reason) ?? [];
-    if (step === undefined || repairCount === "0") throw new Error(`paused without a cause: ${reason}`);
+    if (step === undefined || repairCount === "0")
+      throw new Error(`paused without a cause: ${reason}`);
     const decisions = [{ step, answer: "happened" } as const];
     await failures.tolerate(client.runs.retry(id, { decisions, repairCount: Number(repairCount) }));
   }
