@@ -3,6 +3,7 @@ package baton
 import (
 	"cmp"
 	"context"
+	"uuid"
 
 	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/transport"
@@ -47,7 +48,7 @@ func (c *Client) Emit(ctx context.Context, event Event) (_ *EmittedEvent, err er
 		return nil, err
 	}
 	// The id makes a repeat after a lost response harmless.
-	request := &batonpb.EmitRequest{Event: event.Name, Id: cmp.Or(event.ID, values.RandomUUID()), TraceParent: cmp.Or(event.TraceParent, c.telemetry.TraceParent(ctx)), StartedBy: startedBy(ctx)}
+	request := &batonpb.EmitRequest{Event: event.Name, Id: cmp.Or(event.ID, uuid.NewV4().String()), TraceParent: cmp.Or(event.TraceParent, c.telemetry.TraceParent(ctx)), StartedBy: startedBy(ctx)}
 	if len(event.Tags) > 0 {
 		request.TagList = &batonpb.AppEventTags{Tags: event.Tags}
 	}

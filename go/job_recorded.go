@@ -4,9 +4,9 @@ package baton
 
 import (
 	"sync"
+	"uuid"
 
 	"baton.invalid/baton.git/go/internal/testjob"
-	"baton.invalid/baton.git/go/internal/values"
 )
 
 func init() {
@@ -21,5 +21,5 @@ func recordSubmit(recorder *testjob.Recorder, entry outboxEntry) string {
 	recorder.Record(func(calls *testjob.Calls) {
 		calls.Submits = append(calls.Submits, testjob.Submit{Kind: entry.Kind, Name: entry.Name, Input: entry.Input, Options: entry.Options})
 	})
-	return values.RandomUUID()
+	return uuid.NewV4().String()
 }

@@ -3,6 +3,7 @@ package baton
 import (
 	"cmp"
 	"context"
+	"uuid"
 
 	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
@@ -59,5 +60,5 @@ func (w *Workflow[In, Out]) message(followUps *followUpCall, key string, signal 
 	to := &batonpb.RunAddress{Workflow: w.name, Key: key}
 	id, err := followUps.signalID(to, signal, text)
 	// The id makes a repeat after a lost response harmless.
-	return &batonpb.SendMessageRequest{To: to, Name: signal.Name, Id: cmp.Or(id, values.RandomUUID())}, text, err
+	return &batonpb.SendMessageRequest{To: to, Name: signal.Name, Id: cmp.Or(id, uuid.NewV4().String())}, text, err
 }

@@ -7,13 +7,12 @@ package baton
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
+	"uuid"
 
 	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
 	"baton.invalid/baton.git/go/internal/transport"
-	"baton.invalid/baton.git/go/internal/values"
 )
 
 // After this time, a missing receipt does not prove that a try has failed. Servers keep receipts for 15 minutes.
@@ -28,9 +27,7 @@ type submitTry struct {
 
 // newSubmitTry makes a UUID of version 7 (RFC 9562, section 5.7). Ids in time order keep the server's index inserts on a few pages.
 func newSubmitTry() submitTry {
-	now := time.Now().Round(0)
-	milliseconds := now.UnixMilli()
-	return submitTry{fmt.Sprintf("%08x-%04x-7%s", milliseconds>>16, milliseconds&0xffff, values.RandomUUID()[15:]), now}
+	return submitTry{uuid.NewV7().String(), time.Now().Round(0)}
 }
 
 // recoverFunc returns the response in the receipt of a request, or nil if that request has not committed and never will.

@@ -7,13 +7,13 @@ import (
 	"os"
 	"slices"
 	"time"
+	"uuid"
 
 	"google.golang.org/protobuf/proto"
 
 	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
 	"baton.invalid/baton.git/go/internal/transport"
-	"baton.invalid/baton.git/go/internal/values"
 )
 
 const (
@@ -40,7 +40,7 @@ func newHello(options WorkerOptions, declared *declarations) (*batonpb.Hello, er
 	host, _ := os.Hostname()
 	host = host[:min(len(host), hostBytesMax)]
 	hello := &batonpb.Hello{
-		WorkerId: values.RandomUUID(),
+		WorkerId: uuid.NewV4().String(),
 		Name:     cmp.Or(options.Name, fmt.Sprintf("%s-%d", host, os.Getpid())),
 		Tasks:    declared.tasks,
 		Queues:   slices.Clone(options.Queues),

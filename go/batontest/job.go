@@ -5,6 +5,7 @@ import (
 	"context"
 	"testing"
 	"time"
+	"uuid"
 
 	baton "baton.invalid/baton.git/go"
 	"baton.invalid/baton.git/go/internal/testjob"
@@ -27,7 +28,7 @@ type Job[In any] struct {
 // NewJob returns the first attempt of a new job. The input passes through JSON, and the test fails if the SDK refuses it.
 func NewJob[In any](t testing.TB, input In) *Job[In] {
 	t.Helper()
-	id := values.RandomUUID()
+	id := uuid.NewV4().String()
 	info := baton.JobInfo{ID: id, Attempt: 1, IdempotencyKey: id, MaxAttempts: 10, Namespace: "default", Task: "test", Queue: "default", CreatedAt: time.Now()}
 	return newAttempt[In](t, info, encode(t, "input", input), nil)
 }

@@ -15,6 +15,8 @@ type use struct {
 	isReading bool
 	// isAddressable is false inside a map or an interface.
 	isAddressable bool
+	// isDeclined is true after the type's method has left a value to the default rules.
+	isDeclined bool
 }
 
 var losses sync.Map
@@ -53,18 +55,24 @@ func (u use) findLoss(seen map[use]bool) error {
 	}
 	seen[u] = true
 	within := func(kind reflect.Type, isAddressable bool) error {
-		return use{kind, u.isReading, isAddressable}.findLoss(seen)
+		return use{kind: kind, isReading: u.isReading, isAddressable: isAddressable}.findLoss(seen)
 	}
 	s := shapeOf(u.kind)
 	switch {
 	case u.kind.Kind() == reflect.Pointer:
 		return within(u.kind.Elem(), true)
+	case u.isDeclined:
+		if s.loss != nil {
+			return named(": ", s.loss)
+		}
 	case u.isReading && (s.readsJSON || s.readsText):
 		return named(": ", s.readingMethodLoss)
-	case !u.isReading && (s.writesItself || u.isAddressable && s.pointerWritesItself):
+	case !u.isReading && u.isAddressable && s.pointerWriting != never:
+		return named(": ", s.pointerWritingMethodLoss)
+	case !u.isReading && s.writing != never:
 		return named(": ", s.writingMethodLoss)
-	case s.loss != nil && !u.isReading && s.pointerWritesItself:
-		return fmt.Errorf(": JSON would drop the content of a %v in a map or an any, because only its pointer has MarshalJSON or MarshalText; use a pointer", u.kind)
+	case s.loss != nil && !u.isReading && s.pointerWriting != never:
+		return fmt.Errorf(": JSON would drop the content of a %v in a map or an any, because only its pointer has a method such as MarshalJSON; use a pointer", u.kind)
 	case s.loss != nil:
 		return named(": ", s.loss)
 	}
@@ -76,6 +84,9 @@ func (u use) findLoss(seen map[use]bool) error {
 		if loss := within(member.Type, u.isAddressable); loss != nil {
 			return named("."+member.name, loss)
 		}
+	}
+	if item := s.restItem(); item != nil {
+		return named(".*", within(item, false))
 	}
 	return nil
 }

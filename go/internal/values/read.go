@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"math/big"
 	"reflect"
 	"slices"
 	"strconv"
@@ -73,17 +74,24 @@ func (r *reader) review(kind reflect.Type) error {
 		return nil
 	}
 	s := shapeOf(kind)
+	readsItself := s.readsJSON || s.readsText
+	if s.mayDeclineToRead && declinesToRead(kind, r.ahead()) {
+		if loss := lossOf(use{kind: kind, isReading: true, isDeclined: true}); loss != nil {
+			return r.errorf("%w", loss)
+		}
+		readsItself = false
+	}
 	switch form := kind.Kind(); {
 	case form == reflect.Pointer:
 		return r.review(kind.Elem())
-	case s.readsJSON || s.readsText:
+	case readsItself:
 	case next == '{' && form == reflect.Struct:
 		return r.reviewStruct(s)
 	case next == '{' && form == reflect.Map, next == '[' && (form == reflect.Slice || form == reflect.Array):
 		return r.reviewCollection(kind)
 	}
 	leaf := r.take()
-	if kind != reflect.TypeFor[json.RawMessage]() && hasLoneSurrogate(leaf) {
+	if kind != rawType && hasLoneSurrogate(leaf) {
 		return r.errorf(loneSurrogate)
 	}
 	if r.decodesLeaves {
@@ -91,7 +99,7 @@ func (r *reader) review(kind reflect.Type) error {
 			return r.errorf(": %w", err)
 		}
 	}
-	if next == '-' || '0' <= next && next <= '9' {
+	if isNumber := next == '-' || '0' <= next && next <= '9'; isNumber && (!readsItself || kind == reflect.TypeFor[big.Int]()) {
 		return r.reviewNumber(leaf, kind)
 	}
 	return nil
@@ -136,12 +144,11 @@ func (r *reader) reviewStruct(s *shape) error {
 	given := make([][]byte, len(s.members))
 	for _, literal := range r.children() {
 		name := unquote(literal)
-		index, isExact := s.indexes[string(name)]
-		if !isExact {
-			index = slices.IndexFunc(s.members, func(m member) bool { return bytes.EqualFold([]byte(m.name), name) })
-		}
+		index := s.indexOf(name)
 		if index < 0 {
-			r.take()
+			if err := r.reviewUnknown(literal, s.restItem()); err != nil {
+				return err
+			}
 			continue
 		}
 		// Two names that differ only in case are refused. An exact duplicate is allowed, because other languages take the last value too.
@@ -159,6 +166,19 @@ func (r *reader) reviewStruct(s *shape) error {
 		}
 	}
 	return nil
+}
+
+// reviewUnknown checks a member that no field is named after. The item is the type that will hold it, if any.
+func (r *reader) reviewUnknown(name []byte, item reflect.Type) error {
+	switch {
+	case item == nil || item == rawType:
+		r.take()
+		return nil
+	case hasLoneSurrogate(name):
+		return r.errorf(loneSurrogate)
+	default:
+		return r.review(item)
+	}
 }
 
 func (r *reader) reviewMember(m member) error {

@@ -14,13 +14,8 @@ const numberBytesMax = 400
 
 // reviewNumber checks the number that the cursor has just read against the type that will hold it.
 func (r *reader) reviewNumber(number []byte, kind reflect.Type) error {
-	if kind != reflect.TypeFor[big.Int]() {
-		if shapeOf(kind).readsJSON {
-			return nil
-		}
-		if kind.Kind() < reflect.Int || kind.Kind() > reflect.Uintptr {
-			return r.checkFloat(string(number), kind)
-		}
+	if kind != reflect.TypeFor[big.Int]() && (kind.Kind() < reflect.Int || kind.Kind() > reflect.Uintptr) {
+		return r.checkFloat(string(number), kind)
 	}
 	// Python writes a whole float as 3.0, and JavaScript a large integer as 1e+21.
 	if bytes.ContainsAny(number, ".eE") {

@@ -95,7 +95,7 @@ func (p *simplifier) simplify(kind reflect.Type) reflect.Type {
 		return reflect.TypeFor[int]()
 	case kind == reflect.TypeFor[time.Time]():
 		return stringType
-	case s.readsJSON, kind == reflect.TypeFor[json.Number](), kind.Kind() == reflect.Interface:
+	case s.readsJSON, kind.Kind() == reflect.Interface:
 		return anyType
 	case s.readsText && holdsNull(kind), isBytes(kind):
 		return reflect.PointerTo(stringType)

@@ -3,32 +3,35 @@ package values
 // What encoding/json does with a Go type. The writer, the reader and the schema all take their facts from here.
 
 import (
+	"bytes"
 	"encoding"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"fmt"
 	"reflect"
-	"runtime"
 	"slices"
-	"strings"
 	"sync"
-	"unicode"
 
 	"google.golang.org/protobuf/proto"
 )
 
 // shape has the facts about one type, without those of the types in it.
 type shape struct {
-	// writesItself is true for a type with MarshalJSON or MarshalText. If only the pointer has that method, encoding/json calls it only for
-	// a value with an address, which the values in a map or an interface lack.
-	writesItself, pointerWritesItself bool
-	readsJSON, readsText              bool
+	// encoding/json calls the writing methods of the pointer only for a value with an address, which the values in a map or an interface lack.
+	writing, pointerWriting calling
+	readsJSON, readsText    bool
+	// mayDeclineToRead is true if the only reading method is UnmarshalJSONFrom.
+	mayDeclineToRead bool
 	// members are those of a struct, with the fields of embedded structs in their place.
 	members []member
 	indexes map[string]int
+	// rest is the map or jsontext.Value with the tag option "embed". It holds all other members of the object.
+	rest *reflect.StructField
 	// loss says what encoding/json would drop when it writes or reads the type without a method of the type.
 	loss error
-	// writingMethodLoss and readingMethodLoss say what the type's method would drop.
-	writingMethodLoss, readingMethodLoss error
+	// These say what the type's method would drop.
+	writingMethodLoss, pointerWritingMethodLoss, readingMethodLoss error
 }
 
 // member is a field of a struct that JSON has.
@@ -39,6 +42,8 @@ type member struct {
 	isOptional bool
 	// isQuoted is true for a number, bool or string that the tag's option "string" puts into a string.
 	isQuoted bool
+	// isCaseStrict is true if only the exact name is read.
+	isCaseStrict bool
 }
 
 var shapes sync.Map
@@ -48,18 +53,21 @@ func shapeOf(kind reflect.Type) *shape {
 		return known.(*shape)
 	}
 	pointer := reflect.PointerTo(kind)
+	readsAll, readsFrom := implements[json.Unmarshaler](pointer), implements[jsonv2.UnmarshalerFrom](pointer)
 	s := &shape{
-		writesItself: hasWritingMethod(kind), pointerWritesItself: hasWritingMethod(pointer),
-		readsJSON: pointer.Implements(reflect.TypeFor[json.Unmarshaler]()), readsText: pointer.Implements(reflect.TypeFor[encoding.TextUnmarshaler]()),
+		writing: writingOf(kind), pointerWriting: writingOf(pointer),
+		readsJSON: readsAll || readsFrom, readsText: implements[encoding.TextUnmarshaler](pointer),
 	}
+	s.mayDeclineToRead = readsFrom && !readsAll && !s.readsText && kind != numberType
 	switch kind.Kind() {
 	case reflect.Struct:
 		s.indexes = map[string]int{}
 		s.addFields(kind, member{}, nil)
-		if s.loss == nil && len(s.members) == 0 && isError(kind) {
+		if s.loss == nil && len(s.members) == 0 && s.rest == nil && isError(kind) {
 			s.loss = errorLoss(kind)
 		}
-		s.writingMethodLoss, s.readingMethodLoss = promotionLoss(kind, writingMethod), promotionLoss(kind, readingMethod)
+		s.writingMethodLoss, s.pointerWritingMethodLoss = promotionLoss(kind, false, writingMethod), promotionLoss(kind, true, writingMethod)
+		s.readingMethodLoss = promotionLoss(kind, true, readingMethod)
 	case reflect.Interface:
 		if isError(kind) {
 			s.loss = errorLoss(kind)
@@ -71,11 +79,7 @@ func shapeOf(kind reflect.Type) *shape {
 	return s
 }
 
-func hasWritingMethod(kind reflect.Type) bool {
-	return kind.Implements(reflect.TypeFor[json.Marshaler]()) || kind.Implements(reflect.TypeFor[encoding.TextMarshaler]())
-}
-
-func isError(kind reflect.Type) bool { return kind.Implements(reflect.TypeFor[error]()) }
+func isError(kind reflect.Type) bool { return implements[error](kind) }
 
 func errorLoss(kind reflect.Type) error {
 	return fmt.Errorf("JSON would drop the text of an error; use a string in place of %v", kind)
@@ -97,24 +101,29 @@ func (s *shape) addFields(kind reflect.Type, outer member, embedders []reflect.T
 		if isWithoutContent(kind, field) {
 			continue
 		}
-		name, rest, _ := strings.Cut(field.Tag.Get("json"), ",")
-		if strings.ContainsFunc(name, isInvalidInName) {
-			name = ""
-		}
-		options, target := strings.Split(rest, ","), withoutPointer(field.Type)
+		tag, target := parseTag(field), withoutPointer(field.Type)
 		field.Index = slices.Concat(outer.Index, field.Index)
-		added := member{StructField: field, name: name, isOptional: outer.isOptional || field.Type.Kind() == reflect.Pointer}
+		added := member{StructField: field, name: tag.name, isOptional: outer.isOptional || field.Type.Kind() == reflect.Pointer}
 		isEmbeddedStruct := field.Anonymous && target.Kind() == reflect.Struct
-		if isEmbeddedStruct && name == "" {
+		isNamedPointer := field.Type.Kind() == reflect.Pointer && field.Type.Name() != ""
+		isFlattened := tag.name == "" && (isEmbeddedStruct || tag.options["embed"] && field.IsExported() && !isNamedPointer)
+		if isFlattened && target.Kind() == reflect.Struct {
 			s.addFields(target, added, append(embedders, kind))
 			continue
 		}
-		if !field.IsExported() && !isEmbeddedStruct {
+		if isFlattened && holdsAnyMembers(target) {
+			if s.rest != nil {
+				lose("JSON would drop a field, because %s of %v is the second one for unknown members; remove its tag option embed", field.Name, kind)
+			}
+			s.rest = &field
+			continue
+		}
+		if !field.IsExported() && (!isEmbeddedStruct || hasMethods(target)) {
 			lose("JSON would drop the unexported field %s of %v; export the field, tag it `json:\"-\"`, or give the type MarshalJSON and UnmarshalJSON",
 				field.Name, kind)
 			continue
 		}
-		if name == "" {
+		if tag.name == "" {
 			added.name = field.Name
 		}
 		if _, isTaken := s.indexes[added.name]; isTaken {
@@ -122,15 +131,51 @@ func (s *shape) addFields(kind reflect.Type, outer member, embedders []reflect.T
 				field.Name, kind, added.name)
 			continue
 		}
-		added.isOptional = added.isOptional || target.Kind() == reflect.Interface || slices.Contains(options, "omitempty") || slices.Contains(options, "omitzero")
-		added.isQuoted = slices.Contains(options, "string") && (target.Kind() <= reflect.Float64 || target.Kind() == reflect.String)
+		added.isOptional = added.isOptional || target.Kind() == reflect.Interface || tag.options["omitempty"] || tag.options["omitzero"]
+		added.isQuoted = tag.options["string"] && (target.Kind() <= reflect.Float64 || target.Kind() == reflect.String)
+		added.isCaseStrict = tag.options["case:strict"] && !tag.options["case:ignore"]
 		s.indexes[added.name] = len(s.members)
 		s.members = append(s.members, added)
 	}
 }
 
-func isInvalidInName(letter rune) bool {
-	return !strings.ContainsRune("!#$%&()*+-./:;<=>?@[]^_{|}~ ", letter) && !unicode.IsLetter(letter) && !unicode.IsDigit(letter)
+var rawType = reflect.TypeFor[jsontext.Value]()
+
+// holdsAnyMembers is true for the types that the tag option "embed" makes the place for a struct's unknown members.
+func holdsAnyMembers(kind reflect.Type) bool {
+	return kind == rawType || kind.Kind() == reflect.Map && kind.Key().Kind() == reflect.String && !hasMethods(kind.Key())
+}
+
+func hasMethods(kind reflect.Type) bool {
+	_, writes := writingMethod(reflect.PointerTo(kind))
+	_, reads := readingMethod(reflect.PointerTo(kind))
+	return writes || reads
+}
+
+// restItem returns the type into which an unknown member is read, or nil if it is dropped.
+func (s *shape) restItem() reflect.Type {
+	if s.rest == nil {
+		return nil
+	}
+	if kind := withoutPointer(s.rest.Type); kind != rawType {
+		return kind.Elem()
+	}
+	return rawType
+}
+
+// indexOf returns the position of the member that encoding/json fills for a name, or -1. Without an exact match, it ignores case, and prefers
+// the outermost field.
+func (s *shape) indexOf(name []byte) int {
+	if index, isExact := s.indexes[string(name)]; isExact {
+		return index
+	}
+	found := -1
+	for index, m := range s.members {
+		if !m.isCaseStrict && bytes.EqualFold([]byte(m.name), name) && (found < 0 || len(m.Index) < len(s.members[found].Index)) {
+			found = index
+		}
+	}
+	return found
 }
 
 func withoutPointer(kind reflect.Type) reflect.Type {
@@ -154,60 +199,7 @@ func isWithoutContent(owner reflect.Type, field reflect.StructField) bool {
 		slices.Contains(protobufFields, field.Name) && reflect.PointerTo(owner).Implements(reflect.TypeFor[proto.Message]()))
 }
 
-// writingMethod returns the type's MarshalJSON or MarshalText. It passes only constants to MethodByName, because the linker would otherwise
-// keep every exported method of the user's program.
-func writingMethod(kind reflect.Type) (reflect.Method, bool) {
-	if method, exists := kind.MethodByName("MarshalJSON"); exists {
-		return method, true
-	}
-	return kind.MethodByName("MarshalText")
-}
-
-func readingMethod(kind reflect.Type) (reflect.Method, bool) {
-	if method, exists := kind.MethodByName("UnmarshalJSON"); exists {
-		return method, true
-	}
-	return kind.MethodByName("UnmarshalText")
-}
-
-// promotionLoss finds a struct such as struct{ time.Time; Note string }. It gets the method of its embedded field, which knows nothing of the
-// other fields.
-func promotionLoss(kind reflect.Type, methodOf func(reflect.Type) (reflect.Method, bool)) error {
-	method, exists := methodOf(kind)
-	if !exists {
-		method, exists = methodOf(reflect.PointerTo(kind))
-	}
-	if !exists {
-		return nil
-	}
-	// Reflection does not say where a method is declared. The compiler makes a wrapper without a source file for a promoted one.
-	if file, _ := runtime.FuncForPC(method.Func.Pointer()).FileLine(method.Func.Pointer()); file != "<autogenerated>" {
-		return nil
-	}
-	var embedded reflect.Type
-	var others []string
-	for field := range kind.Fields() {
-		_, ofValue := methodOf(field.Type)
-		if _, ofPointer := methodOf(reflect.PointerTo(field.Type)); embedded == nil && field.Anonymous && (ofValue || ofPointer) {
-			embedded = withoutPointer(field.Type)
-		} else if !isWithoutContent(kind, field) {
-			others = append(others, field.Name)
-		}
-	}
-	switch {
-	case embedded == nil:
-		return nil
-	case len(others) > 0:
-		return fmt.Errorf("JSON would drop the field %s of %v, which has the %s of the embedded %v; give the embedded field a name",
-			others[0], kind, method.Name, embedded)
-	case embedded.Kind() == reflect.Struct:
-		return promotionLoss(embedded, methodOf)
-	default:
-		return nil
-	}
-}
-
 // isBytes is true for a slice that JSON has as a string in Base64.
 func isBytes(kind reflect.Type) bool {
-	return kind.Kind() == reflect.Slice && kind.Elem().Kind() == reflect.Uint8 && !shapeOf(kind.Elem()).pointerWritesItself
+	return kind.Kind() == reflect.Slice && kind.Elem().Kind() == reflect.Uint8 && shapeOf(kind.Elem()).pointerWriting == never
 }

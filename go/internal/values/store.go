@@ -2,11 +2,11 @@ package values
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"uuid"
 
 	"baton.invalid/baton.git/go/batonpb"
 	"baton.invalid/baton.git/go/internal/fault"
@@ -25,7 +25,7 @@ type Store struct {
 
 // upload returns the opaque value that refers to the content.
 func (s Store) upload(ctx context.Context, content []byte) ([]byte, error) {
-	id, index, hashes := RandomUUID(), int32(0), sha256.New()
+	id, index, hashes := uuid.NewV4().String(), int32(0), sha256.New()
 	for part := range slices.Chunk(content, partBytes) {
 		request := &batonpb.PutValuePartRequest{Id: id, Index: index, Data: part}
 		if s.JobID != "" {
@@ -54,12 +54,4 @@ func (s Store) download(ctx context.Context, id string, size int, hash string) (
 		return nil, fault.New(fault.ValueUnreadable, "the stored value %s does not match its hash; restore it from a backup", id)
 	}
 	return content, nil
-}
-
-// RandomUUID returns a UUID of version 4 (RFC 9562, section 5.4).
-func RandomUUID() string {
-	var id [16]byte
-	rand.Read(id[:])
-	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
 }

@@ -8,6 +8,7 @@ import (
 	"bytes"
 	"encoding"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"math"
@@ -65,8 +66,14 @@ const notUTF8 = ": a string is not valid UTF-8, so JSON would change it; use []b
 
 func (w *writer) review(value reflect.Value) error {
 	kind, s := value.Kind(), shapeOf(value.Type())
+	writesItself := s.writesItself(value)
+	if !writesItself && (s.writing == unlessDeclined || s.pointerWriting == unlessDeclined) {
+		if loss := lossOf(use{kind: value.Type(), isAddressable: value.CanAddr(), isDeclined: true}); loss != nil {
+			return w.errorf("%w", loss)
+		}
+	}
 	switch {
-	case s.writesItself || s.pointerWritesItself && value.CanAddr():
+	case writesItself:
 		written := w.take()
 		if !utf8.Valid(written) {
 			return w.errorf(notUTF8)
@@ -119,19 +126,9 @@ func emptyForm(kind reflect.Type) string {
 }
 
 func (w *writer) reviewChildren(value reflect.Value, s *shape) error {
-	var entries map[string]reflect.Value
-	if value.Kind() == reflect.Map {
-		entries = make(map[string]reflect.Value, value.Len())
-		for key, entry := range value.Seq2() {
-			name := keyName(key)
-			if !utf8.ValidString(name) {
-				return w.errorf(notUTF8)
-			}
-			if _, isTaken := entries[name]; isTaken {
-				return w.errorf(": two keys of a map have the text %q, so a reader would drop one of them", name)
-			}
-			entries[name] = entry
-		}
+	entries, err := w.entriesOf(value, s)
+	if err != nil {
+		return err
 	}
 	for index, name := range w.children() {
 		var child reflect.Value
@@ -141,6 +138,8 @@ func (w *writer) reviewChildren(value reflect.Value, s *shape) error {
 		case reflect.Struct:
 			if position, isKnown := s.indexes[string(unquote(name))]; isKnown {
 				child = value.FieldByIndex(s.members[position].Index)
+			} else {
+				child = entries[string(unquote(name))]
 			}
 		default:
 			child = value.Index(index)
@@ -155,20 +154,77 @@ func (w *writer) reviewChildren(value reflect.Value, s *shape) error {
 	return nil
 }
 
+// entriesOf returns the values of a map by their names in JSON. For a struct, it returns those in the field for unknown members.
+func (w *writer) entriesOf(value reflect.Value, s *shape) (map[string]reflect.Value, error) {
+	if s.rest != nil {
+		value = restOf(value, s)
+	}
+	if value.IsValid() && value.Type() == rawType && value.Len() > 0 {
+		if !utf8.Valid(value.Bytes()) {
+			return nil, w.errorf(notUTF8)
+		}
+		var members map[string]jsontext.Value
+		if err := json.Unmarshal(value.Bytes(), &members); err != nil {
+			return nil, w.errorf(": %w", err)
+		}
+		value = reflect.ValueOf(members)
+	}
+	if value.Kind() != reflect.Map {
+		return nil, nil
+	}
+	entries := make(map[string]reflect.Value, value.Len())
+	for key, entry := range value.Seq2() {
+		name := keyName(key)
+		if !utf8.ValidString(name) {
+			return nil, w.errorf(notUTF8)
+		}
+		if _, isTaken := entries[name]; isTaken {
+			return nil, w.errorf(": two keys of a map have the text %q, so a reader would drop one of them", name)
+		}
+		if s.rest != nil {
+			if index := s.indexOf([]byte(name)); index >= 0 {
+				return nil, w.errorf(": %s has the key %q, which a reader would take for the field %s", s.rest.Name, name, s.members[index].Name)
+			}
+		}
+		entries[name] = entry
+	}
+	return entries, nil
+}
+
+// restOf returns the zero Value if a nil pointer is on the way to the field.
+func restOf(value reflect.Value, s *shape) reflect.Value {
+	rest, _ := value.FieldByIndexErr(s.rest.Index)
+	return reflect.Indirect(rest)
+}
+
 // keyName returns the name that encoding/json has given to a key.
 func keyName(key reflect.Value) string {
+	if key.Kind() == reflect.Interface {
+		key = key.Elem()
+	}
 	if key.Kind() == reflect.String {
 		return key.String()
 	}
-	marshaler, hasText := reflect.TypeAssert[encoding.TextMarshaler](key)
-	switch {
-	case hasText && (key.Kind() != reflect.Pointer || !key.IsNil()):
+	if !key.IsValid() || key.Kind() == reflect.Pointer && key.IsNil() {
+		return ""
+	}
+	if appender, has := reflect.TypeAssert[encoding.TextAppender](key); has {
+		text, _ := appender.AppendText(nil)
+		return string(text)
+	}
+	if marshaler, has := reflect.TypeAssert[encoding.TextMarshaler](key); has {
 		text, _ := marshaler.MarshalText()
 		return string(text)
+	}
+	switch {
 	case key.CanInt():
 		return strconv.FormatInt(key.Int(), 10)
 	case key.CanUint():
 		return strconv.FormatUint(key.Uint(), 10)
+	case key.CanFloat():
+		return string(jsontext.AppendFloat(nil, key.Float(), key.Type().Bits()))
+	case key.Kind() == reflect.Pointer:
+		return keyName(key.Elem())
 	default:
 		return ""
 	}
@@ -195,6 +251,9 @@ func pathOfNonFinite(value reflect.Value, depth int) (path string, isDone bool) 
 			if path, isDone := pathOfNonFinite(child, depth+1); isDone {
 				return "." + member.name + path, true
 			}
+		}
+		if s := shapeOf(value.Type()); s.rest != nil {
+			return pathOfNonFinite(restOf(value, s), depth+1)
 		}
 	case reflect.Map, reflect.Slice, reflect.Array:
 		for key, child := range value.Seq2() {
