@@ -3,18 +3,44 @@
 import os
 import sys
 from collections.abc import Callable, Iterator
-from types import ModuleType
+from importlib import import_module
+from importlib.machinery import PathFinder, SourceFileLoader, SourcelessFileLoader
+from types import LazyImportType, ModuleType
 from typing import Any
 
 _SOURCE_CHARACTERS_MAX = 256
 _DECORATORS = ("task", "durable")
 
 
-def members_of(module: ModuleType | None) -> Iterator[Any]:
-    """Yields the tasks and workflows at the top level of a module."""
+def members_of(module: ModuleType) -> Iterator[Any]:
+    """Yields the tasks and workflows at the top level of a module that the user has named."""
+    run_lazy_imports(module)
+    return loaded_members_of(module)
+
+
+def loaded_members_of(module: ModuleType | None) -> Iterator[Any]:
+    """Like `members_of`, but imports nothing, so any module can be asked."""
     # By `type`: `isinstance` would evaluate lazy objects, such as a framework's request.
     members = list(getattr(module, "__dict__", {}).values())
     return (one for one in members if hasattr(type(one), "_is_work"))
+
+
+def run_lazy_imports(module: ModuleType) -> None:
+    """Runs all of a module's lazy imports, and raises the error of one that fails.
+
+    A module that only gathers tasks never uses their names. Any of its imports may bring a task,
+    or add a schedule to one. A worker that missed these would delete them when it prunes.
+    """
+    for name, one in list(vars(module).items()):
+        if type(one) is LazyImportType:
+            getattr(module, name)
+    # `lazy import shop.mail` binds only `shop`. Using that name does not import the submodule.
+    pending = {name for name in sys.lazy_modules.copy() if name.partition(".")[0] in vars(module)}
+    loader = getattr(module, "__loader__", None)
+    if pending and isinstance(loader, SourceFileLoader | SourcelessFileLoader):
+        for name in getattr(loader.get_code(loader.name), "co_names", ()):
+            if "." in name and name in pending:
+                import_module(name)
 
 
 def source_of(function: Callable[..., Any]) -> str:
@@ -61,7 +87,6 @@ def file_that_defines(module: str, function: str, name: str | None = None) -> st
 
 
 def _file_of(module: str) -> str | None:
-    from importlib.machinery import PathFinder
     from importlib.util import find_spec
 
     first, *parts = module.split(".")

@@ -17,7 +17,7 @@ from typing import Any
 
 from ..client.defaults import follow_worker
 from ..client.guards import Waiter
-from ..discovery import members_of
+from ..discovery import loaded_members_of, members_of
 from ..embed import process
 from ..gen import wire
 from ..operating_system import resident_bytes
@@ -115,10 +115,20 @@ class _IsolatedHost(Host):
             self.around = [resolve_name(path) for path in setup["around"]]
             self.fatal = [resolve_name(path) for path in setup["fatal"]]
             self._is_set_up = True
-        members = (
-            [resolve_name(module)(name)] if ":" in module else members_of(import_module(module))
+        task: Task[..., Any] = (
+            resolve_name(module)(name) if ":" in module else _task_in(module, name)
         )
         if setup["has_console"] and not has_console():
             log_to_console()
         capture_logs()
-        return {one.name: one for one in members if isinstance(one, Task)}[name]
+        return task
+
+
+def _task_in(module_name: str, name: str) -> Task[..., Any]:
+    module = import_module(module_name)
+    # The worker may never have run this module's lazy imports, and one of them may fail.
+    for members in (loaded_members_of, members_of):
+        for one in members(module):
+            if isinstance(one, Task) and one.name == name:
+                return one
+    raise KeyError(name)

@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import Any
 
-from ..discovery import members_of
+from ..discovery import loaded_members_of
 from ..errors import BatonError, refuse
 from ..gen import wire
 from ..job_error import job_error
@@ -37,7 +37,7 @@ def module_of(task: Task[..., Any]) -> str:
         return task._finder
     for name in (task.function.__module__, *sys.modules):
         module = sys.modules.get(name)
-        is_in_it = any(one.signature is task.signature for one in members_of(module))
+        is_in_it = any(one.signature is task.signature for one in loaded_members_of(module))
         if is_in_it and "__file__" in vars(module):
             return name
     refuse(f'the isolated task "{task.name}" must be defined at the top level of a module')
