@@ -2,7 +2,7 @@
 #   docker build -f deploy/Dockerfile -t baton .
 
 # Another base needs apt, Node 26 with npm, and a user 1000 whose home is /home/node.
-ARG BASE_IMAGE=node:26-bookworm-slim
+ARG BASE_IMAGE=node:26-trixie-slim
 
 FROM ${BASE_IMAGE} AS build
 WORKDIR /source

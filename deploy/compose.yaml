@@ -10,7 +10,8 @@ x-baton: &baton
 
 services:
   postgres:
-    image: postgres:18
+    # The image refuses to start on the data of another major version: see README.md.
+    image: postgres:${POSTGRES_VERSION:-19}
     restart: unless-stopped
     environment:
       POSTGRES_USER: baton
@@ -66,7 +67,7 @@ services:
       BATON_ADDRESS: server:9000
 
   prometheus:
-    image: prom/prometheus:v3.5.0
+    image: prom/prometheus:v3.17.1
     restart: unless-stopped
     ports: ["127.0.0.1:9090:9090"]
     volumes:
@@ -74,7 +75,7 @@ services:
       - prometheus:/prometheus
 
   grafana:
-    image: grafana/grafana:12.1.0
+    image: grafana/grafana:13.3.1
     restart: unless-stopped
     depends_on: [prometheus]
     ports: ["127.0.0.1:3000:3000"]

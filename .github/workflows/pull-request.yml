@@ -21,7 +21,7 @@ jobs:
       image: python:3.15-bookworm
       options: --init --shm-size=2g
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # The upgrade tests build each release from the history.
           fetch-depth: 0

@@ -8,7 +8,7 @@ const PLATFORMS = ["linux-x64", "linux-arm64", "darwin-arm64", "darwin-x64"];
 
 /** A Python with the tools of a release. They are pinned, because a newer hatchling can write metadata that PyPI does not know yet. */
 export function releasePython(): string {
-  return pythonEnvironment({ packages: ["hatchling==1.27.0", "twine==6.2.0"] });
+  return pythonEnvironment({ packages: ["hatchling==1.33.0", "twine==7.0.0"] });
 }
 
 /** Builds the wheels for PyPI, for all platforms. @param copy of the working tree, with its packages compiled */

@@ -7,7 +7,7 @@ import type { Scenario, Turn } from "../scenario.ts";
 import { BATON_SYSTEM } from "../systems/baton.ts";
 import { redisVersion, startRedis } from "../systems/redis.ts";
 
-const PEERS = ["celery[redis]==5.7.0", "procrastinate==3.10.0", "dbos==3.9.0"];
+const PEERS = ["celery[redis]==5.7.0", "procrastinate==3.12.0", "dbos==3.9.0"];
 const DATABASE = "bench_python";
 
 export const PYTHON: Scenario = {

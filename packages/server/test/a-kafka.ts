@@ -14,7 +14,7 @@ import { promisify } from "node:util";
 import { freePorts } from "../src/local-cluster/free-ports.ts";
 import { aProgramLog } from "./program-log.ts";
 
-const VERSION = "3.9.1";
+const VERSION = "4.4.0";
 const START_MS_MAX = 10 * 60_000;
 const run = promisify(execFile);
 

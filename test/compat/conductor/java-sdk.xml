@@ -7,7 +7,7 @@
     <dependency>
       <groupId>org.conductoross</groupId>
       <artifactId>conductor-client</artifactId>
-      <version>4.0.10</version>
+      <version>6.0.0</version>
     </dependency>
   </dependencies>
 </project>

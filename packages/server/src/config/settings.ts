@@ -125,7 +125,7 @@ const SETTINGS = {
   ),
   DATABASE_URL: databaseUrl.meta({
     description:
-      "Connection string of your PostgreSQL (15 to 18). With several hosts, as in postgres://baton@a:5432,b:5432/baton, connections follow the primary. Without it, Baton uses the embedded one.",
+      "Connection string of your PostgreSQL (15 to 19). With several hosts, as in postgres://baton@a:5432,b:5432/baton, connections follow the primary. Without it, Baton uses the embedded one.",
     isSecret: true,
   }),
   BATON_READ_DATABASE_URL: databaseUrl.meta({

@@ -34,8 +34,13 @@ describe("a session", () => {
     const connection = await anEmptyDatabaseConnection(t);
     await onServer(connection, async (client) => {
       for (const [name, value] of Object.entries(DEFAULTS)) {
-        // PostgreSQL 15 lacks transaction_timeout.
-        const known = await client.query("select from pg_settings where lower(name) = $1", [name]);
+        // PostgreSQL 15 lacks transaction_timeout, and 19 cannot turn standard_conforming_strings off.
+        const known = await client.query(
+          `select from pg_settings
+            where lower(name) = $1
+              and (name <> 'standard_conforming_strings' or current_setting('server_version_num')::integer < 190000)`,
+          [name],
+        );
         if (known.rowCount === 0) continue;
         await client.query(`alter database ${connection.database} set ${name} = '${value}'`);
       }
